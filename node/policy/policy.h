@@ -92,6 +92,11 @@ struct rate_limit_plan {
     struct slice header; /* with KEY_HEADER */
 };
 
+/* Under which a caller is counted, who is known `by` his address, name, header or route.
+ * `quotas` knows the node's region. Any thread. */
+uint64_t rate_limit_key(const struct rate_limit_plan *limit, enum limit_key by,
+                        struct slice caller, const struct quota_table *quotas);
+
 /* One inFlight section; counted in a struct crowd. */
 struct in_flight_plan {
     struct rate_limit_plan who; /* of it: name, id, key, header, ipv6_prefix */

@@ -12,7 +12,49 @@
 
 #include "base/hash.h"
 
+#include <arpa/inet.h>
 #include <string.h>
+
+#define KIND_SHIFT \
+    32u /* two bits of a key that all tables keep, and none finds a place by */
+
+/* Nodes that share a limit must know a caller by the same number, so that one has no
+ * secret: who makes two callers meet spends their common rate. */
+static uint64_t digest(const struct rate_limit_plan *limit, struct slice text)
+{
+    return limit->is_shared ? hash_stable_seeded(text, limit->id) : hash_keyed(text);
+}
+
+/* IPv6 by prefix: one client has as many addresses as it likes. */
+static uint64_t address_key(const struct rate_limit_plan *limit, struct slice ip)
+{
+    unsigned ipv6_prefix = limit->ipv6_prefix;
+    char text[INET6_ADDRSTRLEN + 1];
+    uint8_t bytes[16];
+    if (slice_find_byte(ip, ':') == SIZE_MAX || ip.size >= sizeof text)
+        return digest(limit, ip);
+    memcpy(text, ip.data, ip.size);
+    text[ip.size] = '\0';
+    if (inet_pton(AF_INET6, text, bytes) != 1)
+        return digest(limit, ip);
+    for (unsigned bit = ipv6_prefix; bit < 128; bit++)
+        bytes[bit / 8] &= (uint8_t) ~(0x80u >> bit % 8);
+    return digest(limit, slice_of((const char *)bytes, sizeof bytes));
+}
+
+/* What the caller is known by stands in the key as it is: no header value, however it is
+ * chosen, comes to be an address. */
+uint64_t rate_limit_key(const struct rate_limit_plan *limit, enum limit_key by,
+                        struct slice caller, const struct quota_table *quotas)
+{
+    uint64_t both[2] = {limit->id, by == KEY_CLIENT_IP ? address_key(limit, caller)
+                                                       : digest(limit, caller)};
+
+    if ((limit->shared.kind & QUOTA_REGIONAL) != 0)
+        both[0] ^= atomic_load_explicit(&quotas->region, memory_order_relaxed);
+    uint64_t key = digest(limit, slice_of((const char *)both, sizeof both));
+    return (key & ~(UINT64_C(3) << KIND_SHIFT)) | (uint64_t)by << KIND_SHIFT;
+}
 
 static uint64_t interval_ns(const struct rate *rate)
 {

@@ -2,63 +2,26 @@
  * together, or quota_table.c's, for all nodes. */
 #include "node/proxy/rate.h"
 
-#include "base/hash.h"
 #include "base/instant.h"
 #include "node/proxy/rate_wait.h"
 
-#include <arpa/inet.h>
-
-/* Nodes that share a limit must know a caller by the same number, so that one has no
- * secret: who makes two callers meet spends their common rate. */
-static uint64_t digest(const struct rate_limit_plan *limit, struct slice text)
-{
-    return limit->is_shared ? hash_stable_seeded(text, limit->id) : hash_keyed(text);
-}
-
-/* IPv6 by prefix: one client has as many addresses as it likes. */
-static uint64_t address_key(const struct rate_limit_plan *limit, struct slice ip)
-{
-    unsigned ipv6_prefix = limit->ipv6_prefix;
-    char text[INET6_ADDRSTRLEN + 1];
-    uint8_t bytes[16];
-    if (slice_find_byte(ip, ':') == SIZE_MAX || ip.size >= sizeof text)
-        return digest(limit, ip);
-    memcpy(text, ip.data, ip.size);
-    text[ip.size] = '\0';
-    if (inet_pton(AF_INET6, text, bytes) != 1)
-        return digest(limit, ip);
-    for (unsigned bit = ipv6_prefix; bit < 128; bit++)
-        bytes[bit / 8] &= (uint8_t) ~(0x80u >> bit % 8);
-    return digest(limit, slice_of((const char *)bytes, sizeof bytes));
-}
-
 /* A call without the header is told apart by its address: leaving it out is no way
  * around the limit. So is who is no consumer. */
-static uint64_t key_of(const struct rate_limit_plan *limit, const struct exchange *exchange,
-                       const struct template_vars *vars)
-{
-    uint64_t both[2] = {limit->id, 0};
-    const struct http_header *header = NULL;
-    if (limit->key == KEY_HEADER)
-        header = message_find(vars->query->message, limit->header, NULL);
-    if (header != NULL)
-        both[1] = digest(limit, header->value);
-    else if (limit->key == KEY_ROUTE)
-        both[1] = digest(limit, exchange->plan->route);
-    else if (limit->key == KEY_CONSUMER && vars->consumer.size > 0)
-        both[1] = digest(limit, vars->consumer);
-    else
-        both[1] = address_key(limit, vars->client_ip);
-    if ((limit->shared.kind & QUOTA_REGIONAL) != 0)
-        both[0] ^= atomic_load_explicit(&exchange->worker->ledger->quotas.region,
-                                        memory_order_relaxed);
-    return digest(limit, slice_of((const char *)both, sizeof both));
-}
-
 uint64_t rate_key(const struct rate_limit_plan *limit, const struct exchange *exchange,
                   const struct template_vars *vars)
 {
-    return key_of(limit, exchange, vars);
+    const struct quota_table *quotas = &exchange->worker->ledger->quotas;
+    const struct http_header *header = NULL;
+
+    if (limit->key == KEY_HEADER)
+        header = message_find(vars->query->message, limit->header, NULL);
+    if (header != NULL)
+        return rate_limit_key(limit, KEY_HEADER, header->value, quotas);
+    if (limit->key == KEY_ROUTE)
+        return rate_limit_key(limit, KEY_ROUTE, exchange->plan->route, quotas);
+    if (limit->key == KEY_CONSUMER && vars->consumer.size > 0)
+        return rate_limit_key(limit, KEY_CONSUMER, vars->consumer, quotas);
+    return rate_limit_key(limit, KEY_CLIENT_IP, vars->client_ip, quotas);
 }
 
 /* Whole seconds, upwards: earlier would be in vain. */
@@ -110,7 +73,7 @@ static void prepare(struct exchange *exchange, const struct template_vars *vars,
     const struct consumer_rate *own = exchange->own_rate;
 
     *asked = (struct asked){
-        .key = key_of(limit, exchange, vars),
+        .key = rate_key(limit, exchange, vars),
         .rule = limit->rule,
         .shared = limit->shared,
         .count = limit->count,

@@ -82,6 +82,9 @@ static void callers_are_told_apart_by_a_header(void **state)
     assert_int_equal(ask_status(gateway.port, WITH("a")), 200);
     assert_int_equal(ask_status(gateway.port, WITH("a")), 429);
     assert_int_equal(ask_status(gateway.port, WITH("b")), 200);
+    /* Who names another's address spends nothing of his. */
+    assert_int_equal(ask_status(gateway.port, WITH("203.0.113.7")), 200);
+    assert_int_equal(ask_status(gateway.port, FROM("203.0.113.7")), 200);
     /* Leaving it out is no way around. */
     assert_int_equal(ask_status(gateway.port, GET("/")), 200);
     assert_int_equal(ask_status(gateway.port, GET("/")), 429);
