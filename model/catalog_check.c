@@ -350,6 +350,27 @@ static void check_members(struct check *check, const struct member_region *membe
                          SLICE_ARG(members[i].region), SLICE_ARG(members[i].node));
 }
 
+static void check_quota_shares(struct check *check)
+{
+    const struct resource *resource;
+    struct problem place = {.line = 0};
+    char object[OBJECT_SIZE];
+    uint64_t sum = 0;
+
+    catalog_each(check->after, KIND_REGION, resource)
+    {
+        if (resource->region->quota_share == GW_ABSENT_SHARE)
+            continue;
+        sum += resource->region->quota_share;
+        if (place.line == 0)
+            place = place_of(check, resource, "spec.quotaShare", object, sizeof object);
+    }
+    if (sum > 10000)
+        problems_add(check->problems, &place, "out_of_range",
+                     "quotaShare of all Regions together is %g%%, more than the whole",
+                     (double)sum / 100);
+}
+
 struct touched {
     bool kinds[KIND_COUNT];
     bool deleted;
@@ -421,6 +442,8 @@ bool catalog_check(const struct catalog *after, const struct change *change,
     }
     if (touched.kinds[KIND_REGION])
         check_members(&check, members, members == NULL ? 0 : member_count);
+    if (touched.kinds[KIND_REGION])
+        check_quota_shares(&check);
     if (touched.kinds[KIND_CLUSTER])
         check_cluster(&check);
     if (touched.kinds[KIND_LISTENER])

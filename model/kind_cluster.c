@@ -124,9 +124,9 @@ SCHEMA(verdicts_schema, struct cluster_verdicts, "verdicts", .fields = verdicts_
 
 static const struct field quotas_fields[] = {
     DURATION(1, struct cluster_quotas, ownership_ms, "ownership", .initial = "5s",
-             .min = 500, .max = 600000, .help = "Lease of a limit's owner."),
+             .min = 500, .max = 600000, HONOURED, .help = "Lease of a limit's owner."),
     DURATION(2, struct cluster_quotas, grant_ms, "grant", .initial = "2s", .min = 100,
-             .max = 600000, .help = "Lease of a node's grant."),
+             .max = 600000, HONOURED, .help = "Lease of a node's grant."),
     END,
 };
 SCHEMA(quotas_schema, struct cluster_quotas, "quotas", .fields = quotas_fields);
@@ -315,7 +315,7 @@ static const struct field fields[] = {
            .help = "Between nodes."),
     STRUCT(5, struct cluster_spec, verdicts, "verdicts", verdicts_schema, HONOURED,
            .help = "How the cluster judges."),
-    STRUCT(6, struct cluster_spec, quotas, "quotas", quotas_schema,
+    STRUCT(6, struct cluster_spec, quotas, "quotas", quotas_schema, HONOURED,
            .help = "Leases of cluster rate limits."),
     STRUCT(7, struct cluster_spec, proof, "proof", proof_schema, HONOURED,
            .help = "That all nodes have the same."),

@@ -33,7 +33,7 @@ static const struct field fields[] = {
     CHOICE(5, struct region_spec, failback, "failback", .values = failbacks, HONOURED,
            .help = "Overrides Cluster.failover.failback."),
     SHARE(6, struct region_spec, quota_share, "quotaShare", .min = 0, .max = 10000,
-          .help = "Fixed part of cluster rate limits; default: by demand."),
+          HONOURED, .help = "Fixed part of cluster rate limits; default: by demand."),
     LIST(CIDR, 7, struct region_spec, clients, "clients", HONOURED,
          .help = "Clients that DNS sends here as the nearest."),
     STRUCT(REGION_NODES, struct region_spec, nodes, "nodes", nodes_schema, HONOURED,

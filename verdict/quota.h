@@ -7,11 +7,15 @@
  * with them.
  *
  * A range is moved once its owner has surely noticed that it lost it: he grants only for
- * QUOTA_LEASE_MS after he asked a leader who was confirmed later, and the leader waits
+ * his lease after he asked a leader who was confirmed later, and the leader waits
  * longer than that. Floors change in two entries: first they shrink, and owners keep the
  * greater of old and new; once every member has gone by that for as long as a grant lasts,
  * they grow, and no more is kept than is used. Before there is a record, each node uses an
- * even part of every limit. Pure functions of state and time. */
+ * even part of every limit.
+ *
+ * How long leases last changes in the same two entries: meanwhile who holds one goes by the
+ * shorter time, and who waits for its end by the longer. Pure functions of state and time.
+ */
 #ifndef GW_VERDICT_QUOTA_H
 #define GW_VERDICT_QUOTA_H
 
@@ -23,31 +27,46 @@
 #define QUOTA_RANGES (QUOTA_SPREAD + 32u) /* and one for each region */
 #define QUOTA_NODES  32u
 
-#define QUOTA_LEASE_MS   5000 /* an owner's, from asking; CLOCK_BOOTTIME */
-#define QUOTA_MOVE_MS    5250 /* the leader's, from its last answer; CLOCK_MONOTONIC */
-#define QUOTA_HUSH_MS    2100 /* a new owner grants nothing: old grants run out */
-#define QUOTA_GRANT_MS   2000 /* a grant's, from asking for it; CLOCK_BOOTTIME */
-#define QUOTA_RESERVE_MS 2100 /* an owner's, from granting */
-#define QUOTA_LEND_MS    1740 /* a floor is lent while a grant this young was acknowledged */
-#define QUOTA_FLOOR_MS   4000 /* a node's, from its last receipt of a grant */
-#define QUOTA_GATHER_MS  1500 /* the first owners are chosen from who asked by then */
-#define QUOTA_SILENT_MS  3000 /* an owner who did not ask for this long is gone */
+#define QUOTA_BY_DEMAND UINT32_MAX /* a region without a fixed share */
+#define QUOTA_GATHER_MS 1500       /* the first owners are chosen from who asked by then */
+
+/* Cluster.quotas */
+struct quota_leases {
+    uint32_t ownership_ms, grant_ms;
+};
+#define QUOTA_LEASES ((struct quota_leases){5000, 2000}) /* before there is a record */
+
+/* What follows from them; in brackets by default. */
+struct quota_times {
+    uint32_t lease_ms;   /* an owner's, from asking; CLOCK_BOOTTIME (5 s) */
+    uint32_t move_ms;    /* the leader's, from its last answer; CLOCK_MONOTONIC (5.25 s) */
+    uint32_t stand_ms;   /* between a node's questions to the leader (1 s) */
+    uint32_t silent_ms;  /* who did not ask for this long is gone (3 s) */
+    uint32_t grant_ms;   /* a grant's, from asking for it; CLOCK_BOOTTIME (2 s) */
+    uint32_t renew_ms;   /* it is asked for again (0.4 s) */
+    uint32_t reserve_ms; /* an owner's, from granting; a new one waits as long (2.1 s) */
+    uint32_t lend_ms;    /* a floor is lent on an acknowledged grant this young (1.74 s) */
+    uint32_t floor_ms;   /* a node's, from its last receipt of a grant (4 s) */
+};
 
 struct quota_range {
     uint64_t region; /* hash of its name; 0: all regions */
     uint64_t owner;  /* 0: none yet */
     uint64_t epoch;  /* another with each owner */
 };
-/* What a node may use, and what owners keep for it, which is never less at any time. */
-struct quota_floor {
-    uint32_t used, kept; /* parts */
+/* What a node may use, and what others allow for, which is never less at any time. */
+struct quota_bounds {
+    uint32_t used, kept;
 };
 struct quota_seat {
     uint64_t node, region;
-    struct quota_floor shared, regional; /* of the cluster's limits, and of its region's */
+    struct quota_bounds shared,
+        regional;   /* floors: parts of the cluster's limits, its region's */
+    uint32_t share; /* its region's parts of the cluster's limits, or QUOTA_BY_DEMAND */
 };
 struct quota_record {
     uint64_t version; /* 0: there is none */
+    struct quota_bounds ownership_ms, grant_ms;
     uint32_t range_count, seat_count;
     struct quota_range ranges[QUOTA_RANGES];
     struct quota_seat seats[QUOTA_NODES];
@@ -59,6 +78,17 @@ bool quota_record_unpack(struct slice bytes, struct quota_record *ret_record);
  * nobody counts it yet. */
 uint32_t quota_range_of(const struct quota_record *record, uint64_t region, uint64_t key);
 const struct quota_seat *quota_seat_of(const struct quota_record *record, uint64_t node);
+struct quota_times quota_times_of(const struct quota_record *record);
+
+/* The nodes that have a part of the cluster's limits together: those of a region with a
+ * fixed share, or all others, who have the rest. */
+struct quota_circle {
+    uint32_t seats; /* bits, by their places in the record */
+    uint32_t parts;
+};
+struct quota_circle quota_circle_of(const struct quota_record *record,
+                                    const struct quota_seat *seat);
+
 /* A floor that would not let a single call through is none: then all of the limit is
  * granted. */
 static inline uint32_t quota_floor_for(uint32_t floor, uint64_t burst, bool is_strict)
@@ -70,6 +100,7 @@ static inline uint32_t quota_floor_for(uint32_t floor, uint64_t burst, bool is_s
 
 struct quota_node {
     uint64_t id, region;
+    uint32_t share; /* as of a seat */
 };
 struct quota_heard {
     uint64_t node;
@@ -77,6 +108,7 @@ struct quota_heard {
     uint64_t version, version_ms;   /* of the record that it goes by, and since when */
 };
 struct quota_lead {
+    struct quota_times times; /* of the record in force */
     uint64_t began_ms;
     uint64_t heard_ms; /* anybody for the first time; 0: nobody yet */
     uint32_t heard_count;
@@ -95,7 +127,8 @@ uint64_t quota_lead_answer(struct quota_lead *lead, const struct quota_record *r
 /* The next record, to be proposed. False: nothing is to change. Until it is settled, the
  * ranges that it moves are confirmed to nobody. */
 bool quota_lead_next(struct quota_lead *lead, const struct quota_record *record,
-                     const struct quota_node *nodes, uint32_t count, uint64_t now_ms,
+                     const struct quota_node *nodes, uint32_t count,
+                     struct quota_leases leases, uint64_t now_ms,
                      struct quota_record *ret_next);
 /* It is applied, or surely will not be. */
 void quota_lead_settled(struct quota_lead *lead);

@@ -14,6 +14,13 @@
 #define DEMAND_MS 2000 /* after which a node that does not ask wants nothing */
 #define PLEA_MS   400
 
+#define EVERYBODY ((struct quota_circle){UINT32_MAX, QUOTA_WHOLE}) /* also without a seat \
+                                                                    */
+
+struct pool {
+    uint64_t tokens, at_ms; /* parts x us */
+    uint64_t free;          /* parts that fill it */
+};
 struct part {
     uint64_t node;
     uint32_t held, next;
@@ -21,13 +28,14 @@ struct part {
     uint64_t issued_ms; /* the last grant: its name, too */
     uint64_t acked_ms;  /* grant of that time was acknowledged; 0: none */
     uint64_t demand, demand_ms;
+    struct pool pool; /* of its circle, where it is the first of that */
 };
 struct entry {
     struct list_link link; /* who was asked for last is last */
     uint64_t key, region, burst, span_us, nonce;
     bool is_strict;
-    uint64_t pool, pool_ms; /* parts x us */
-    uint64_t free;          /* parts that fill it */
+    struct pool pool;
+    uint64_t empty_ms; /* when pools began to fill */
     uint64_t plea_ms;
     uint32_t count, room;
     struct part *parts; /* owned */
@@ -41,6 +49,9 @@ struct hold {
 };
 struct quota_owner {
     struct quota_record record;
+    struct quota_times times;
+    struct quota_circle circles[QUOTA_NODES]; /* by seat */
+    uint32_t least_parts;                     /* of a circle that has any */
     struct hold holds[QUOTA_RANGES];
     struct table entries; /* owned; keys are the entries' own */
     struct list_link lined;
@@ -104,6 +115,13 @@ void quota_owner_record(struct quota_owner *owner, const struct quota_record *re
     }
     owner->saw_none = record->version == 0;
     owner->record = *record;
+    owner->times = quota_times_of(record);
+    owner->least_parts = QUOTA_WHOLE;
+    for (uint32_t i = 0; i < record->seat_count; i++) {
+        owner->circles[i] = quota_circle_of(record, &record->seats[i]);
+        if (owner->circles[i].parts > 0 && owner->circles[i].parts < owner->least_parts)
+            owner->least_parts = owner->circles[i].parts;
+    }
 }
 
 void quota_owner_confirmed(struct quota_owner *owner, uint64_t version, uint64_t ranges,
@@ -115,15 +133,20 @@ void quota_owner_confirmed(struct quota_owner *owner, uint64_t version, uint64_t
         if (hold->epoch == 0 || version < hold->version || (ranges >> i & 1) == 0)
             continue;
         if (hold->open_ms == 0)
-            hold->open_ms =
-                now_ms +
-                (hold->is_first || GW_PLANTED("quota-no-hush") ? 0 : QUOTA_HUSH_MS);
-        if (asked_ms + QUOTA_LEASE_MS > hold->until_ms)
-            hold->until_ms = asked_ms + QUOTA_LEASE_MS;
+            hold->open_ms = now_ms + (hold->is_first || GW_PLANTED("quota-no-hush")
+                                          ? 0
+                                          : owner->times.reserve_ms);
+        if (asked_ms + owner->times.lease_ms > hold->until_ms)
+            hold->until_ms = asked_ms + owner->times.lease_ms;
     }
 }
 
 /* ---- what is out ---- */
+
+static uint64_t least(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
 
 static void age(struct part *part, uint64_t now_ms)
 {
@@ -163,41 +186,75 @@ static uint32_t in_use(struct quota_owner *owner, struct entry *entry, uint64_t 
     if (part == NULL)
         return floor;
     age(part, now_ms);
-    if (part->acked_ms != 0 && now_ms < part->acked_ms + QUOTA_LEND_MS)
+    if (part->acked_ms != 0 && now_ms < part->acked_ms + owner->times.lend_ms)
         floor = 0;
     return part->held > floor ? part->held : floor;
 }
 
-/* Seats, and who has none. */
-static uint64_t sum_in_use(struct quota_owner *owner, struct entry *entry, uint64_t now_ms)
+/* A limit of which some share would not let a single call through goes by demand. */
+static struct quota_circle circle_of(const struct quota_owner *owner,
+                                     const struct entry *entry, uint64_t node)
+{
+    const struct quota_seat *seat = quota_seat_of(&owner->record, node);
+
+    if (seat == NULL || entry->region != 0 || GW_PLANTED("quota-no-share"))
+        return EVERYBODY;
+    const struct quota_circle circle = owner->circles[seat - owner->record.seats];
+    const bool is_small = entry->burst * owner->least_parts < QUOTA_WHOLE;
+    return circle.parts == QUOTA_WHOLE || (is_small && circle.parts > 0) ? EVERYBODY
+                                                                         : circle;
+}
+
+static bool is_within(const struct quota_owner *owner, struct quota_circle circle,
+                      uint64_t node)
+{
+    if (circle.parts == QUOTA_WHOLE)
+        return true;
+    const struct quota_seat *seat = quota_seat_of(&owner->record, node);
+    return seat != NULL && (circle.seats >> (seat - owner->record.seats) & 1) != 0;
+}
+
+/* What a circle's nodes leave of its parts, were `besides` not in use. */
+static uint64_t left_by(struct quota_owner *owner, struct entry *entry,
+                        struct quota_circle circle, uint64_t besides, uint64_t now_ms)
 {
     uint64_t sum = 0;
 
-    for (uint32_t i = 0; i < owner->record.seat_count; i++)
-        sum += in_use(owner, entry, owner->record.seats[i].node, now_ms);
-    for (uint32_t i = 0; i < entry->count; i++) {
+    for (uint32_t i = 0; i < owner->record.seat_count; i++) {
+        if ((circle.seats >> i & 1) != 0)
+            sum += in_use(owner, entry, owner->record.seats[i].node, now_ms);
+    }
+    for (uint32_t i = 0; circle.parts == QUOTA_WHOLE && i < entry->count; i++) {
         if (quota_seat_of(&owner->record, entry->parts[i].node) == NULL)
             sum += in_use(owner, entry, entry->parts[i].node, now_ms);
     }
-    return sum;
+    return sum - besides >= circle.parts ? 0 : circle.parts - (sum - besides);
 }
 
-/* What filled the pool until now is what nobody had when it was last looked at, which is
- * never more than what nobody had since. */
-static void settle(struct quota_owner *owner, struct entry *entry, uint64_t now_ms)
+static struct pool *pool_of(const struct quota_owner *owner, struct entry *entry,
+                            struct quota_circle circle)
 {
-    uint64_t used = sum_in_use(owner, entry, now_ms);
-    uint64_t free = used >= QUOTA_WHOLE ? 0 : QUOTA_WHOLE - used;
-    uint64_t filled = entry->free < free ? entry->free : free;
-    uint64_t past_us = (now_ms - entry->pool_ms) * 1000;
+    for (uint32_t i = 0; circle.parts < QUOTA_WHOLE && i < entry->count; i++) {
+        if (is_within(owner, circle, entry->parts[i].node))
+            return &entry->parts[i].pool;
+    }
+    return &entry->pool;
+}
 
-    if (past_us > entry->span_us)
-        past_us = entry->span_us;
-    entry->pool += filled * past_us;
-    if (entry->pool > free * entry->span_us)
-        entry->pool = free * entry->span_us;
-    entry->pool_ms = now_ms;
-    entry->free = free;
+/* What filled a pool until now is what nobody had when it was last looked at, which is
+ * never more than what nobody had since. True: it is full. */
+static bool settle(struct quota_owner *owner, struct entry *entry,
+                   struct quota_circle circle, uint64_t now_ms)
+{
+    struct pool *pool = pool_of(owner, entry, circle);
+    uint64_t free = left_by(owner, entry, circle, 0, now_ms);
+    uint64_t past_us = least((now_ms - pool->at_ms) * 1000, entry->span_us);
+
+    pool->tokens =
+        least(pool->tokens + least(pool->free, free) * past_us, free * entry->span_us);
+    pool->at_ms = now_ms;
+    pool->free = free;
+    return pool->tokens == free * entry->span_us;
 }
 
 /* ---- keys ---- */
@@ -206,11 +263,15 @@ static bool is_done(struct quota_owner *owner, struct entry *entry, uint64_t now
 {
     for (uint32_t i = 0; i < entry->count; i++) {
         age(&entry->parts[i], now_ms);
-        if (entry->parts[i].held > 0 || now_ms < entry->parts[i].acked_ms + QUOTA_FLOOR_MS)
+        if (entry->parts[i].held > 0 ||
+            now_ms < entry->parts[i].acked_ms + owner->times.floor_ms)
             return false;
     }
-    settle(owner, entry, now_ms);
-    return entry->pool >= entry->free * entry->span_us;
+    for (uint32_t i = 0; i < entry->count; i++) {
+        if (!settle(owner, entry, circle_of(owner, entry, entry->parts[i].node), now_ms))
+            return false;
+    }
+    return settle(owner, entry, EVERYBODY, now_ms);
 }
 
 /* Those that nobody asked for lately and that say no more than no entry does. */
@@ -250,10 +311,9 @@ static struct entry *entry_new(struct quota_owner *owner, const struct quota_ask
     }
     list_append(&owner->lined, &entry->link);
     /* Nothing was granted since this owner may grant, or it would be here. */
-    entry->free = QUOTA_WHOLE;
-    entry->pool_ms = hold->open_ms > owner->alone_ms ? hold->open_ms : owner->alone_ms;
-    if (entry->pool_ms > now_ms)
-        entry->pool_ms = now_ms;
+    entry->empty_ms =
+        least(hold->open_ms > owner->alone_ms ? hold->open_ms : owner->alone_ms, now_ms);
+    entry->pool = (struct pool){.at_ms = entry->empty_ms, .free = QUOTA_WHOLE};
     return entry;
 }
 
@@ -268,7 +328,7 @@ static struct entry *entry_of(struct quota_owner *owner, const struct quota_ask 
     }
     if (entry == NULL)
         return now_ms < owner->alone_ms ? NULL : entry_new(owner, ask, hold, now_ms);
-    settle(owner, entry, now_ms);
+    settle(owner, entry, EVERYBODY, now_ms);
     entry->burst = ask->burst;
     entry->span_us = ask->span_us;
     entry->is_strict = ask->is_strict;
@@ -290,18 +350,21 @@ static struct part *part_add(struct entry *entry, uint64_t node)
         entry->room = room;
     }
     part = &entry->parts[entry->count++];
-    *part = (struct part){.node = node};
+    *part = (struct part){.node = node,
+                          .pool = {.at_ms = entry->empty_ms, .free = QUOTA_WHOLE}};
     return part;
 }
 
 /* ---- granting ---- */
 
-static uint64_t demand_of(const struct entry *entry, uint64_t now_ms)
+static uint64_t demand_of(const struct quota_owner *owner, const struct entry *entry,
+                          struct quota_circle circle, uint64_t now_ms)
 {
     uint64_t sum = 0;
 
     for (uint32_t i = 0; i < entry->count; i++) {
-        if (now_ms < entry->parts[i].demand_ms + DEMAND_MS)
+        if (now_ms < entry->parts[i].demand_ms + DEMAND_MS &&
+            is_within(owner, circle, entry->parts[i].node))
             sum += entry->parts[i].demand;
     }
     return sum;
@@ -309,23 +372,19 @@ static uint64_t demand_of(const struct entry *entry, uint64_t now_ms)
 
 /* Twice what it needs while there is enough, so that more calls than before need not wait
  * for the next grant; else by demand. */
-static uint64_t fair_part(const struct entry *entry, const struct part *part,
-                          uint64_t now_ms)
+static uint64_t fair_part(uint64_t demand, uint64_t sum, uint64_t whole)
 {
-    uint64_t sum = demand_of(entry, now_ms);
-
-    if (sum * 2 <= QUOTA_WHOLE)
-        return part->demand * 2;
-    return (uint64_t)((unsigned __int128)part->demand * QUOTA_WHOLE / sum);
+    if (sum * 2 <= whole)
+        return demand * 2;
+    return (uint64_t)((unsigned __int128)demand * whole / sum);
 }
 
 /* A part that does not let one call through is of no use: whole calls, at least one, of
  * what the others leave. And little less is no less, since what is taken back is of no use
  * to anybody until it has run out. */
 static uint64_t fit_part(const struct entry *entry, const struct part *part, uint64_t parts,
-                         uint64_t others)
+                         uint64_t free)
 {
-    uint64_t free = others >= QUOTA_WHOLE ? 0 : QUOTA_WHOLE - others;
     uint64_t one = entry->burst >= QUOTA_WHOLE ? 1 : QUOTA_WHOLE / entry->burst;
 
     if (parts < part->held && parts > part->held - part->held / 3)
@@ -336,11 +395,11 @@ static uint64_t fit_part(const struct entry *entry, const struct part *part, uin
     return parts < one ? 0 : parts;
 }
 
-static void reserve(struct part *part, uint32_t parts, uint64_t now_ms)
+static void reserve(struct part *part, uint32_t parts, uint64_t until_ms)
 {
     if (parts >= part->held) {
         part->held = parts;
-        part->held_until_ms = now_ms + QUOTA_RESERVE_MS;
+        part->held_until_ms = until_ms;
         part->next = 0;
         return;
     }
@@ -349,7 +408,23 @@ static void reserve(struct part *part, uint32_t parts, uint64_t now_ms)
         return;
     }
     part->next = parts > part->next ? parts : part->next;
-    part->next_until_ms = now_ms + QUOTA_RESERVE_MS;
+    part->next_until_ms = until_ms;
+}
+
+/* Parts take their share of the circle's pool along; it comes out of everybody's. */
+static uint64_t draw(struct entry *entry, struct pool *pool, uint64_t parts)
+{
+    uint64_t tokens =
+        least((uint64_t)((unsigned __int128)pool->tokens * parts / pool->free),
+              entry->pool.tokens);
+
+    pool->tokens -= tokens;
+    pool->free -= parts;
+    if (pool != &entry->pool) {
+        entry->pool.tokens -= tokens;
+        entry->pool.free -= parts;
+    }
+    return tokens;
 }
 
 /* For want of room: an even part for each, and it counts alone. */
@@ -362,7 +437,7 @@ static void grant_alone(struct quota_owner *owner, const struct quota_ask *ask,
         count += ask->region == 0 || owner->record.seats[i].region == ask->region;
     owner->turned_away++;
     if (owner->entries.count >= owner->most)
-        owner->alone_ms = now_ms + QUOTA_RESERVE_MS;
+        owner->alone_ms = now_ms + owner->times.reserve_ms;
     if (count > 0 && quota_seat_of(&owner->record, ask->node) != NULL) {
         grant->parts = QUOTA_WHOLE / count;
         grant->tokens = 0;
@@ -389,34 +464,39 @@ bool quota_owner_ask(struct quota_owner *owner, const struct quota_ask *ask,
     }
     if (ask->nonce == hold->nonce && ask->acked_ms > part->acked_ms)
         part->acked_ms = ask->acked_ms;
-    part->demand = ask->demand;
+    const struct quota_circle circle = circle_of(owner, entry, ask->node);
+    struct pool *pool = pool_of(owner, entry, circle);
+    part->demand = circle.parts == 0 ? 0 : ask->demand;
     part->demand_ms = now_ms;
     /* Only if it had the last that was granted: an old word may come late. */
     bool is_over =
         ask->is_over && ask->nonce == hold->nonce && ask->acked_ms == part->issued_ms;
     if (is_over) {
         if (part->held > 0)
-            entry->pool += ask->back;
+            entry->pool.tokens += ask->back;
+        if (part->held > 0 && pool != &entry->pool)
+            pool->tokens += ask->back;
         part->held = part->next = 0;
     }
-    settle(owner, entry, now_ms);
+    settle(owner, entry, EVERYBODY, now_ms);
+    if (pool != &entry->pool)
+        settle(owner, entry, circle, now_ms);
     if (ask->is_over)
         return true;
     /* A floor that is lent comes back in advance: so it may be that all together have more
      * than the whole for a while, and then nobody keeps what he had. */
     uint64_t before = in_use(owner, entry, ask->node, now_ms);
-    uint64_t others = sum_in_use(owner, entry, now_ms) - before;
-    uint64_t parts = fit_part(entry, part, fair_part(entry, part, now_ms), others);
-    if (parts > before) {
-        ret_grant->tokens =
-            (uint64_t)((unsigned __int128)entry->pool * (parts - before) / entry->free);
-        entry->pool -= ret_grant->tokens;
-        entry->free -= parts - before;
-    }
+    uint64_t free = least(left_by(owner, entry, EVERYBODY, before, now_ms),
+                          left_by(owner, entry, circle, before, now_ms));
+    uint64_t fair =
+        fair_part(part->demand, demand_of(owner, entry, circle, now_ms), circle.parts);
+    uint64_t parts = fit_part(entry, part, fair, free);
+    if (parts > before)
+        ret_grant->tokens = draw(entry, pool, parts - before);
     ret_grant->parts = (uint32_t)parts;
     part->issued_ms = now_ms > part->issued_ms ? now_ms : part->issued_ms + 1;
     ret_grant->at_ms = part->issued_ms;
-    reserve(part, ret_grant->parts, now_ms);
+    reserve(part, ret_grant->parts, now_ms + owner->times.reserve_ms);
     return true;
 }
 
@@ -427,12 +507,14 @@ uint32_t quota_owner_pleas(struct quota_owner *owner, uint64_t key, uint64_t now
     uint32_t count = 0;
 
     if (entry == NULL || now_ms < entry->plea_ms + PLEA_MS ||
-        demand_of(entry, now_ms) * 2 < QUOTA_WHOLE)
+        demand_of(owner, entry, EVERYBODY, now_ms) * 2 < owner->least_parts)
         return 0;
     for (uint32_t i = 0; i < owner->record.seat_count && count < most; i++) {
         const struct quota_seat *seat = &owner->record.seats[i];
         const struct part *part = part_of(entry, seat->node);
+        const struct quota_circle circle = circle_of(owner, entry, seat->node);
         if (floor_of(seat, entry) == 0 ||
+            demand_of(owner, entry, circle, now_ms) * 2 < circle.parts ||
             (part != NULL && part->demand > 0 && now_ms < part->demand_ms + DEMAND_MS))
             continue;
         pleas[count++] = (struct quota_plea){.node = seat->node,
@@ -443,20 +525,6 @@ uint32_t quota_owner_pleas(struct quota_owner *owner, uint64_t key, uint64_t now
                                                      .is_strict = entry->is_strict}};
     }
     entry->plea_ms = now_ms;
-    return count;
-}
-
-uint32_t quota_owner_lines(const struct quota_owner *owner, uint64_t key, uint64_t now_ms,
-                           struct quota_line *lines, uint32_t most)
-{
-    const struct entry *entry = table_get(&owner->entries, name_of(&key));
-    uint32_t count = 0;
-
-    for (uint32_t i = 0; entry != NULL && i < entry->count && count < most; i++) {
-        const struct part *part = &entry->parts[i];
-        if (now_ms < part->held_until_ms || part->next > 0)
-            lines[count++] = (struct quota_line){key, part->node, part->held, part->demand};
-    }
     return count;
 }
 

@@ -5,6 +5,9 @@
  * grant takes its share of it along, so that a caller who was quiet finds his burst. What
  * is lost on the way is lost: an unused rest never comes back.
  *
+ * Where regions have fixed shares, each circle (quota.h) is also held to its own parts and
+ * its own pool. That only ever grants less, so shares may change at any moment.
+ *
  * A key is remembered while something of it is granted or its pool is not full. There is
  * room for QUOTA_KEYS; beyond that each node gets an even part of the limit, by which it
  * counts alone. Time is CLOCK_BOOTTIME. One thread. */
@@ -56,14 +59,6 @@ bool quota_owner_ask(struct quota_owner *owner, const struct quota_ask *ask,
 uint32_t quota_owner_pleas(struct quota_owner *owner, uint64_t key, uint64_t now_ms,
                            struct quota_plea *pleas, uint32_t most);
 
-struct quota_line { /* of `gwctl limits` */
-    uint64_t key, node;
-    uint32_t parts;
-    uint64_t demand;
-};
-/* The parts that are granted of a key now; returns how many lines. */
-uint32_t quota_owner_lines(const struct quota_owner *owner, uint64_t key, uint64_t now_ms,
-                           struct quota_line *lines, uint32_t most);
 uint32_t quota_owner_count(const struct quota_owner *owner);
 uint64_t quota_owner_turned_away(const struct quota_owner *owner); /* for want of room */
 

@@ -16,8 +16,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define STANDING_MS  1000 /* between questions to the leader */
-#define DEAL_MS      200  /* between looks at what is to change */
+#define DEAL_MS      200 /* between looks at what is to change */
 #define TIMEOUT_MS   1000
 #define CALLS_MAX    32
 #define FAILURES_MAX 3
@@ -69,7 +68,7 @@ bool quotas_open(struct health *health)
     quotas->ledger = ledger;
     quotas->asker = quota_asker_new(&ledger->quotas, health->options.node);
     quotas->owner = quota_owner_new(rng_next(&health->rng), QUOTA_KEYS);
-    quotas->start_ms = instant_boot_ms() + QUOTA_FLOOR_MS;
+    quotas->start_ms = instant_boot_ms();
     if (quotas->asker == NULL || quotas->owner == NULL ||
         uv_poll_init(&health->uv, &quotas->bell, ledger->quotas.bell) != 0) {
         quota_asker_free(quotas->asker);
@@ -121,14 +120,27 @@ static uint64_t region_of(const char *name)
     return hash_stable(slice_from_string(name)) | 1; /* 0 is no region */
 }
 
+static uint32_t share_of(const struct health *health, const char *region)
+{
+    const struct snapshot_settings *settings =
+        health->snapshot == NULL ? NULL : snapshot_settings(health->snapshot);
+
+    for (uint32_t i = 0; settings != NULL && i < settings->quota_share_count; i++) {
+        if (slice_equal(settings->quota_shares[i].region, slice_from_string(region)))
+            return settings->quota_shares[i].parts;
+    }
+    return QUOTA_BY_DEMAND;
+}
+
 static uint32_t gather(const struct health *health, struct quota_node nodes[QUOTA_NODES])
 {
     uint32_t count = 0;
 
     for (size_t i = 0; i < health->node_count && count < QUOTA_NODES; i++) {
         if (!health->nodes[i].is_witness)
-            nodes[count++] = (struct quota_node){health->nodes[i].id,
-                                                 region_of(health->nodes[i].region)};
+            nodes[count++] =
+                (struct quota_node){health->nodes[i].id, region_of(health->nodes[i].region),
+                                    share_of(health, health->nodes[i].region)};
     }
     return count;
 }
@@ -173,8 +185,11 @@ void quotas_read(struct health *health, struct txn *txn)
         return;
     quotas->is_wanted = format >= QUOTAS_FORMAT && health->snapshot != NULL &&
                         snapshot_shares_rates(health->snapshot);
-    if (quotas->record.version == 0 && record.version != 0)
+    quotas->ledger->quotas.times = quota_times_of(&record);
+    if (quotas->record.version == 0 && record.version != 0) {
+        quotas->start_ms += quotas->ledger->quotas.times.floor_ms;
         atomic_store(&quotas->ledger->quotas.has_owner, true);
+    }
     quotas->record = record;
     set_parts(health, nodes, gather(health, nodes));
     quota_owner_record(quotas->owner, &record, health->options.node);
@@ -248,8 +263,8 @@ static void stand(struct health *health, uint64_t now_ms)
 {
     struct quotas *quotas = health->quotas;
 
-    if (now_ms < quotas->standing_ms + STANDING_MS || health->leader == 0 ||
-        health->is_witness)
+    if (now_ms < quotas->standing_ms + quotas->ledger->quotas.times.stand_ms ||
+        health->leader == 0 || health->is_witness)
         return;
     quotas->standing_ms = now_ms;
     if (health->leader == health->options.node) {
@@ -404,7 +419,8 @@ static void deal(struct health *health)
         (quotas->record.version == 0 && count < 2))
         return;
     quotas->dealt_ms = now_ms;
-    if (!quota_lead_next(&quotas->lead, &quotas->record, nodes, count, now_ms, &next))
+    if (!quota_lead_next(&quotas->lead, &quotas->record, nodes, count,
+                         snapshot_settings(health->snapshot)->quota_leases, now_ms, &next))
         return;
     struct health_call *call = call_new(health, MEMBER_PROPOSE, CALL_DEAL, 0);
     if (call != NULL && quotas_encode(&call->member.payload, &header, &next)) {

@@ -5,12 +5,10 @@
 
 #include <stdlib.h>
 
-#define RENEW_MS   400  /* a floor is lent on grants younger than QUOTA_LEND_MS */
-#define EAGER_MS   60   /* while calls are refused */
-#define OVERDUE_MS 1000 /* no answer */
-#define QUIET_MS   300  /* without a call: it is given back */
-#define CALM_MS    3000 /* likewise, where floors have to be lent again first */
-#define PLEA_MS    1500 /* a floor stays lent after the last plea */
+#define EAGER_MS 60   /* while calls are refused */
+#define QUIET_MS 300  /* without a call: it is given back */
+#define CALM_MS  3000 /* likewise, where floors have to be lent again first */
+#define PLEA_MS  1500 /* a floor stays lent after the last plea */
 
 struct want {
     uint64_t key;
@@ -137,8 +135,8 @@ static bool is_due(const struct quota_asker *asker, const struct want *want,
     if (want->asked_ms == 0)
         return true;
     if (want->is_waiting)
-        return past_ms >= OVERDUE_MS;
-    if (past_ms >= RENEW_MS)
+        return past_ms >= asker->quotas->times.renew_ms * 5 / 2; /* overdue */
+    if (past_ms >= asker->quotas->times.renew_ms)
         return true;
     /* Calls come, and the grant does not even let one through. */
     uint64_t burst = atomic_load_explicit(&place->burst, memory_order_relaxed);
@@ -221,12 +219,12 @@ void quota_asker_granted(struct quota_asker *asker, const struct quota_grant *gr
     if (want == NULL || asked_ms != want->asked_ms)
         return; /* given back, or asked for again, since */
     want->is_waiting = false;
-    if (now_ms >= asked_ms + QUOTA_GRANT_MS)
+    if (now_ms >= asked_ms + asker->quotas->times.grant_ms)
         return;
     want->nonce = grant->nonce;
     want->granted_ms = grant->at_ms;
     quota_table_grant(asker->quotas, want->place, grant->parts, grant->tokens,
-                      asked_ms + QUOTA_GRANT_MS, now_ms * 1000000u);
+                      asked_ms + asker->quotas->times.grant_ms, now_ms * 1000000u);
 }
 
 void quota_asker_pleaded(struct quota_asker *asker, const struct quota_ask *ask,

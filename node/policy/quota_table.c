@@ -38,7 +38,8 @@ static bool change(_Atomic uint64_t *number, uint64_t from, uint64_t to)
 
 bool quota_table_init(struct quota_table *table)
 {
-    *table = (struct quota_table){.bell = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)};
+    *table = (struct quota_table){.bell = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC),
+                                  .times = quota_times_of(&(struct quota_record){0})};
     /* calloc of this size maps pages of zeros: a cluster without such limits touches none.
      * A page begins a cache line, but for the allocator's 16 bytes. */
     table->places =
@@ -336,7 +337,7 @@ void quota_table_grant(struct quota_table *table, uint32_t number, uint32_t part
         put(&place->grant, grant);
     refill(table, place, parts, old_parts, tokens, now_ns);
     put(&place->grant, grant);
-    put(&place->floor_ms, now_ns / NS_PER_MS + QUOTA_FLOOR_MS);
+    put(&place->floor_ms, now_ns / NS_PER_MS + table->times.floor_ms);
 }
 
 uint64_t quota_table_end(struct quota_table *table, uint32_t number, uint64_t now_ns)

@@ -42,6 +42,7 @@ struct quota_table {
     _Atomic uint64_t region; /* hash of this node's: part of the keys of its limits */
     int bell;                /* eventfd: rings when somebody lines up where nobody was */
     _Atomic uint64_t evicted;
+    struct quota_times times; /* in force; of the thread that grants */
 };
 
 /* A limit is shared only where somebody deals it out: without that thread, and until the

@@ -543,6 +543,8 @@ static enum result compile_frame(struct compile *compile, struct error *err)
     snapshot->settings.vote_rate = verdicts->node_rate;
     snapshot->settings.verdict_rate = verdicts->rate;
     snapshot->settings.verdict_burst = policy_ms((uint64_t)verdicts->burst);
+    if (!compile_quotas(compile))
+        return error_set(err, GW_NO_MEMORY, "compile quotas");
     if (cluster != NULL && !compile_access_log(snapshot, &cluster->telemetry.access_log))
         return error_set(err, GW_NO_MEMORY, "compile the access log");
     return GW_OK;

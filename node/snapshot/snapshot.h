@@ -300,10 +300,19 @@ struct access_names {
     uint32_t count;
 };
 
+/* Region.quotaShare */
+struct snapshot_share {
+    struct slice region;
+    uint32_t parts;
+};
+
 /* Settings of the Cluster object that the data side and health follow. */
 struct snapshot_settings {
     struct rate vote_rate, verdict_rate; /* Cluster.verdicts.nodeRate, .rate */
     uint32_t verdict_burst;
+    struct quota_leases quota_leases;
+    const struct snapshot_share *quota_shares; /* of the regions that have one */
+    uint32_t quota_share_count;
     bool reason_header;
     bool endpoint_label;             /* in metrics */
     size_t max_series;               /* of metrics */

@@ -87,6 +87,8 @@ struct compile_endpoint *compile_endpoints(struct compile *compile,
 /* compile_watch.c; its endpoints are compiled. False: out of memory. */
 bool compile_watch(struct compile *compile, const struct service_spec *spec,
                    uint64_t revision, struct target_service *service);
+/* compile_quotas.c; false: out of memory. */
+bool compile_quotas(struct compile *compile);
 /* compile_guard.c */
 enum result compile_spared(struct compile *compile, struct error *err);
 enum result compile_consumers(struct compile *compile, struct error *err);

@@ -100,17 +100,12 @@ says "has its place" "^environment\.yaml:[0-9]+:[0-9]+: error: .*GW_STORY_PATH"
 expect 0 "set, it is filled in" env GW_STORY_PATH=/filled "$GW_BIN/gwctl" -e "unix:${data[1]}/admin.sock" apply -f environment.yaml
 check "and served" wait_until 5 all_serve /filled
 
-# What nothing honours yet is stored, and said.
-cat >later.yaml <<YAML
-apiVersion: gw/v1
-kind: Cluster
-metadata: {name: story}
-spec:
-  quotas: {grant: 3s}
-YAML
-expect 0 "a field without effect yet is taken" gw 1 apply -f later.yaml
-says "with a warning at its place" '^later\.yaml:5:[0-9]+: warning: .*quotas.*no effect yet'
-check "and stored" is_true '.spec.quotas.grant == "3s"' <<<"$(gw 1 get cluster story -o json)"
+# What is wrong only together.
+for at in eu us ap; do
+    printf -- '---\napiVersion: gw/v1\nkind: Region\nmetadata: {name: %s}\nspec: {quotaShare: 40%%}\n' "$at"
+done >shares.yaml
+expect 8 "shares of more than the whole are refused" gw 1 apply -f shares.yaml
+says "at the place of one" '^shares\.yaml:[0-9]+:[0-9]+: error: .*quotaShare.* 120%'
 
 # A revision that is no longer the last one.
 old=$(basic | apply 1 -o json | jq -r .revision)

@@ -5,9 +5,10 @@
  *
  * Each seed draws a cluster of 2 to 6 nodes with clocks that drift by up to 1 %, traffic
  * that hops between them, and troubles: cuts, one-way cuts, delays, pauses, deaths, new
- * leaders, nodes that come and go. GW_PLANT names a bug that must be found: --plants tries
- * each. What is checked at every moment: parts in use are at most the whole; and what all
- * nodes admitted in any window W is at most limit x (W + burst / limit).
+ * leaders, nodes that come and go; in every other seed leases and regions' shares change.
+ * GW_PLANT names a bug that must be found: --plants tries each. What is checked at every
+ * moment: parts in use are at most the whole; and what all nodes admitted in any window W
+ * is at most limit x (W + burst / limit).
  *
  * Raft itself is an oracle here, as in notes of the rules: one leader at a time for who can
  * hear a majority, and a log that reaches each node after a delay. */
@@ -20,9 +21,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-static const char *const plants[] = {"quota-early-move",    "quota-early-floor",
-                                     "quota-no-hush",       "quota-last-grant",
-                                     "quota-floor-at-once", "quota-full-bucket"};
+static const char *const plants[] = {
+    "quota-early-move",    "quota-early-floor", "quota-no-hush",     "quota-last-grant",
+    "quota-floor-at-once", "quota-full-bucket", "quota-early-lease", "quota-no-share"};
 
 static uint64_t number(const char *text)
 {

@@ -16,6 +16,7 @@
 #define KEY        0x1234567890abcdefull
 #define NOBODY     NODES
 #define ELECTION_S 1
+#define REGIONS    3u /* node i is in region i % REGIONS */
 
 enum letter_type { ASK, GRANT, PLEA, PING, CONFIRM, PONG };
 struct letter {
@@ -56,6 +57,9 @@ struct world {
     struct quota_rule rule;
     double limit_per_ms, level, load, owed[NODES];
     unsigned hot;
+    struct quota_leases leases; /* as configured */
+    uint32_t shares[REGIONS];
+    uint64_t unsettled_ms; /* when some node last had other shares to allow for */
 };
 
 static uint64_t boot_ms(const struct world *world, const struct node *node)
@@ -121,7 +125,7 @@ static void node_live(struct world *world, unsigned i)
     struct node *node = &world->nodes[i];
 
     node->is_up = quota_table_init(&node->table);
-    node->start_ms = boot_ms(world, node) + QUOTA_FLOOR_MS;
+    node->start_ms = boot_ms(world, node) + quota_times_of(&world->log).floor_ms;
     node->table.start_ms = node->start_ms;
     node->table.has_owner = true;
     node->asker = quota_asker_new(&node->table, i + 1);
@@ -142,6 +146,7 @@ static void node_see(struct world *world, unsigned i)
     for (unsigned k = 0; k < world->count; k++)
         members += world->nodes[k].is_member;
     node->record = world->log;
+    node->table.times = quota_times_of(&node->record);
     node->table.floor = world->log.version == 0 ? QUOTA_WHOLE / (members + (members == 0))
                         : seat == NULL          ? 0
                                                 : seat->shared.used;
@@ -166,7 +171,7 @@ static void node_turn(struct world *world, unsigned i)
     if (node->record.version != world->log.version && world->leader != NOBODY &&
         is_heard(world, world->leader, i) && rng_chance(&world->rng, 100))
         node_see(world, i);
-    if (now_ms >= node->pinged_ms + 1000 && world->leader != NOBODY) {
+    if (now_ms >= node->pinged_ms + node->table.times.stand_ms && world->leader != NOBODY) {
         node->pinged_ms = now_ms;
         send(world, &(struct letter){.type = PING,
                                      .from = i,
@@ -194,11 +199,12 @@ static void lead_turn(struct world *world)
 
     for (unsigned i = 0; i < world->count; i++) {
         if (world->nodes[i].is_member)
-            nodes[count++] = (struct quota_node){i + 1, 7};
+            nodes[count++] =
+                (struct quota_node){i + 1, 7 + i % REGIONS, world->shares[i % REGIONS]};
     }
     if (node->record.version == world->log.version &&
-        quota_lead_next(&node->lead, &node->record, nodes, count, mono_ms(world, node),
-                        &next)) {
+        quota_lead_next(&node->lead, &node->record, nodes, count, world->leases,
+                        mono_ms(world, node), &next)) {
         world->log = next;
         node_see(world, world->leader);
     }
@@ -362,8 +368,33 @@ static void trouble(struct world *world)
     }
 }
 
+static void configure(struct world *world)
+{
+    static const uint32_t ownerships_ms[] = {500, 1500, 5000, 15000};
+    static const uint32_t grants_ms[] = {100, 500, 2000, 6000};
+    struct rng *rng = &world->rng;
+    uint32_t left = 10; /* tenths */
+
+    if (rng_chance(rng, 600)) {
+        world->leases.ownership_ms = ownerships_ms[rng_below(rng, 4)];
+        world->leases.grant_ms = grants_ms[rng_below(rng, 4)];
+        return;
+    }
+    for (unsigned i = 0; i < REGIONS; i++) {
+        uint32_t tenths = (uint32_t)rng_below(rng, left + 1);
+        world->shares[i] =
+            rng_chance(rng, 500) ? QUOTA_BY_DEMAND : tenths * (QUOTA_WHOLE / 10);
+        left -= tenths;
+    }
+    world->unsettled_ms = world->now_ms;
+}
+
 static void troubles(struct world *world)
 {
+    if (world->run->seed % 2 == 0 && !world->run->is_calm &&
+        world->now_ms % 1000 == STEP_MS &&
+        rng_chance(&world->rng, world->now_ms < 1000 ? 700 : 70))
+        configure(world);
     if (world->now_ms % 100 == 0 && !world->run->is_calm && rng_chance(&world->rng, 25))
         trouble(world);
     if (world->now_ms >= world->heals_ms)
@@ -434,6 +465,35 @@ static void traffic(struct world *world)
 
 /* ---- what must hold ---- */
 
+/* Once all have gone by the same shares for longer than any grant lasts. */
+static bool check_shares(struct world *world)
+{
+    uint64_t sums[REGIONS] = {0};
+
+    for (unsigned i = 0; i < world->count; i++) {
+        const struct node *node = &world->nodes[i];
+        const struct quota_seat *seat = quota_seat_of(&node->record, i + 1);
+        if (!node->is_up)
+            continue;
+        if (seat == NULL || node->record.version != world->log.version ||
+            seat->share != world->shares[i % REGIONS])
+            world->unsettled_ms = world->now_ms;
+        sums[i % REGIONS] += quota_table_usable(&node->table, &world->rule, KEY,
+                                                boot_ms(world, node) * 1000000);
+    }
+    if (world->now_ms < world->unsettled_ms + 7000 || world->rule.rate.burst < 10)
+        return true;
+    for (unsigned i = 0; i < REGIONS; i++) {
+        if (sums[i] <= world->shares[i])
+            continue;
+        snprintf(world->run->why, sizeof world->run->why,
+                 "a region uses %.1f %% for its %u %% at %llu ms", (double)sums[i] / 10000,
+                 world->shares[i] / 10000, (unsigned long long)world->now_ms);
+        return false;
+    }
+    return true;
+}
+
 static bool check(struct world *world)
 {
     uint64_t sum = 0;
@@ -467,6 +527,9 @@ static void begin(struct world *world)
     struct rng *rng = &world->rng;
 
     rng_init(rng, world->run->seed);
+    world->leases = QUOTA_LEASES;
+    for (unsigned i = 0; i < REGIONS; i++)
+        world->shares[i] = QUOTA_BY_DEMAND;
     world->run->is_calm = rng_chance(rng, 150);
     world->count = (unsigned)rng_between(rng, 2, 6);
     uint64_t burst = bursts[rng_below(rng, 5)], span_ms = spans_ms[rng_below(rng, 5)];
@@ -511,7 +574,7 @@ bool quota_run(struct quota_run *run)
                 node_turn(world, i);
         }
         traffic(world);
-        is_good = check(world);
+        is_good = check(world) && check_shares(world);
     }
     if (run->is_verbose)
         printf("seed %llu: %u nodes, burst %llu in %llu ms%s, load %.1f%s: %.1f %%\n",

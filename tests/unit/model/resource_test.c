@@ -1,5 +1,7 @@
 #include "fixture.h"
 
+#include "model/rows.h"
+
 /* Every field of a kind, most of them off their defaults. */
 static const char *const whole[] = {
     GW
@@ -395,20 +397,36 @@ static void all_errors_come_at_once(void **state)
     problems_deinit(&problems);
 }
 
+/* No kind has such a field. */
+struct later {
+    uint64_t set;
+    uint64_t wait_ms;
+};
+static const struct field later_fields[] = {
+    DURATION(1, struct later, wait_ms, "wait", .help = "Nothing honours it."),
+    END,
+};
+SCHEMA(later_schema, struct later, "Later", .fields = later_fields);
+
 static void what_has_no_effect_yet_is_a_warning_once(void **state)
 {
     (void)state;
     struct problems problems;
     problems_init(&problems);
+    struct arena arena;
+    arena_init(&arena, 0, 0);
+    const struct value *roots =
+        yaml_read(&arena, SLICE("test.yaml"), SLICE("wait: 1s\n"), &problems);
     for (int i = 0; i < 1000; i++) {
-        struct resource *resource = decode_text(
-            GW "kind: Region\nmetadata: {name: x}\nspec: {quotaShare: 10%}\n", &problems);
-        assert_non_null(resource);
-        resource_unref(resource);
+        struct decode decode = {
+            .arena = &arena, .problems = &problems, .object = SLICE("Later/x")};
+        struct later later = {0};
+        assert_true(schema_decode(&decode, &later_schema, roots->first, &later));
     }
+    arena_deinit(&arena);
     assert_int_equal(problems.errors, 0);
     assert_int_equal(problems.warnings, 1);
-    assert_true(has_problem(&problems, "no_effect", "quotaShare has no effect yet"));
+    assert_true(has_problem(&problems, "no_effect", "wait has no effect yet"));
     problems_deinit(&problems);
 }
 
@@ -520,13 +538,14 @@ static void help_tells_types_defaults_and_what_has_no_effect(void **state)
     assert_true(slice_find(buffer_slice(&out), SLICE("headerBytes: size = 32KiB")) !=
                 SIZE_MAX);
     buffer_reset(&out);
-    assert_int_equal(schema_describe(&cluster_schema, SLICE("quotas"), &out, &err), GW_OK);
+    assert_int_equal(schema_describe(&later_schema, SLICE(""), &out, &err), GW_OK);
     assert_true(slice_find(buffer_slice(&out), SLICE("(no effect yet)")) != SIZE_MAX);
     assert_int_equal(schema_describe(&listener_schema, SLICE("limtis"), &out, &err),
                      GW_NOT_FOUND);
     buffer_reset(&out);
     schema_document(&out);
     assert_true(slice_find(buffer_slice(&out), SLICE("## Route")) != SIZE_MAX);
+    assert_true(slice_find(buffer_slice(&out), SLICE("No effect yet")) == SIZE_MAX);
     buffer_deinit(&out);
 }
 
