@@ -12,7 +12,7 @@
 
 /* Named in the contract, built later: said so rather than "unknown". */
 static const char *const unbuilt[] = {
-    "limits", "drill", "drain", "undrain", "top", "events", "log", "debug", NULL,
+    "drill", "drain", "undrain", "top", "events", "log", "debug", NULL,
 };
 
 /* What people type who come from elsewhere. */

@@ -117,6 +117,7 @@ int run_breakers_list(struct invocation *invocation);
 int run_breakers_trip(struct invocation *invocation);
 int run_breakers_close(struct invocation *invocation);
 int run_breakers_reset(struct invocation *invocation);
+int run_limits_list(struct invocation *invocation);
 int run_bans_list(struct invocation *invocation);
 int run_bans_add(struct invocation *invocation);
 int run_bans_remove(struct invocation *invocation);

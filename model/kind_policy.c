@@ -10,7 +10,7 @@ extern const struct schema policy_auth_schema, policy_authorize_schema;
 static const char *const importances[] = {"normal", "critical",    "high", "low",
                                           "batch",  "best-effort", NULL};
 static const char *const modes[] = {"enforce", "dry-run", NULL};
-static const char *const keys[] = {"client-ip", "consumer", "header", "route", NULL};
+const char *const limit_keys[] = {"client-ip", "consumer", "header", "route", NULL};
 static const char *const scopes[] = {"cluster", "region", "node", NULL};
 static const char *const algorithms[] = {"gzip", NULL};
 
@@ -135,7 +135,7 @@ static const struct field rate_limit_fields[] = {
     NUMBER(2, struct rate_limit_policy, burst, "burst", HONOURED, .min = 1,
            .max = 1000000000,
            .help = "At once after a quiet time; default: the rate's count."),
-    CHOICE(3, struct rate_limit_policy, key, "key", HONOURED, .values = keys,
+    CHOICE(3, struct rate_limit_policy, key, "key", HONOURED, .values = limit_keys,
            .initial = "client-ip", .help = "What is counted apart."),
     HEADER(4, struct rate_limit_policy, header, "header", HONOURED,
            .help = "With key header."),
@@ -180,7 +180,7 @@ SCHEMA(rate_limit_schema, struct rate_limit_policy, "rateLimit",
 static const struct field in_flight_fields[] = {
     NUMBER(1, struct in_flight_policy, max, "max", .required = true, HONOURED, .min = 1,
            .max = 1000000, .help = "Requests at a time, per node."),
-    CHOICE(2, struct in_flight_policy, key, "key", HONOURED, .values = keys,
+    CHOICE(2, struct in_flight_policy, key, "key", HONOURED, .values = limit_keys,
            .initial = "client-ip", .help = "What is counted apart."),
     HEADER(3, struct in_flight_policy, header, "header", HONOURED,
            .help = "With key header."),

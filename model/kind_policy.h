@@ -17,6 +17,7 @@ enum importance {
 };
 enum policy_mode { MODE_ENFORCE, MODE_DRY_RUN };
 enum limit_key { KEY_CLIENT_IP, KEY_CONSUMER, KEY_HEADER, KEY_ROUTE };
+extern const char *const limit_keys[]; /* their words */
 enum limit_scope { SCOPE_CLUSTER, SCOPE_REGION, SCOPE_NODE };
 enum auth_require { REQUIRE_ANY, REQUIRE_ALL };
 enum cert_consumer { CERT_SUBJECT, CERT_SAN_DNS, CERT_SAN_URI, CERT_NONE };

@@ -71,6 +71,7 @@ static const struct admin_route routes[] = {
     {"GET", "v1/bans", LEAST_VIEWER, bans_list},
     {"POST", "v1/bans", LEAST_OPERATOR, bans_add},
     {"DELETE", "v1/bans/*", LEAST_OPERATOR, bans_remove},
+    {"GET", "v1/limits", LEAST_VIEWER, limits_list},
     {"GET", "v1/health", LEAST_VIEWER, health_list},
     {"POST", "v1/health", LEAST_OPERATOR, health_set},
     {"GET", "v1/jwks", LEAST_VIEWER, jwks_list},

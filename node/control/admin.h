@@ -91,6 +91,11 @@ void health_set(struct request *request);
 void bans_list(struct request *request);
 void bans_add(struct request *request);
 void bans_remove(struct request *request);
+
+/* limits.c */
+void limits_list(struct request *request);
+/* Another node asks for this one's parts ('P'). */
+void limits_asked(struct control *control, struct member_forwarded *forwarded);
 /* jwks.c */
 void jwks_list(struct request *request);
 void jwks_refresh(struct request *request);

@@ -23,6 +23,7 @@ struct member;
 struct member_forwarded;
 struct member_view;
 struct pulses;
+struct quota_table;
 struct strikes;
 
 #define CONTROL_VERSION "0.1.0"
@@ -61,8 +62,9 @@ struct control_side {
     void (*relay)(void *owner, int fd);
     /* Who is shut out from now on, NULL: nobody; shares it. */
     void (*ban)(void *owner, unsigned worker, struct banned *banned);
-    struct pulses *pulses;   /* likewise */
-    struct strikes *strikes; /* of all workers; they outlive control */
+    struct pulses *pulses;            /* likewise */
+    struct strikes *strikes;          /* of all workers; they outlive control */
+    const struct quota_table *quotas; /* likewise */
     /* See recall_find. */
     bool (*recall)(void *owner, struct slice request_id, struct buffer *out);
     /* See spans_take. */

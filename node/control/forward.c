@@ -1,4 +1,5 @@
 /* What other nodes and joiners ask of this one. The first byte says what it is:
+ * 'P' this node's parts of shared rates,
  * 'H' a request to the admin API, 'B' the index of a linearizable read, 'N' a
  * node's own record, 'V' verdicts and 'Q' shared rates (the health thread's), 'D' an act of
  * a drill, 'S' what names of Services stand for, 'A' addresses that failed too often, 'E'
@@ -88,6 +89,9 @@ void forward_arrived(struct control *control, struct member_forwarded *forwarded
         return;
     case 'S':
         resolver_told(control, forwarded);
+        return;
+    case 'P':
+        limits_asked(control, forwarded);
         return;
     case 'A':
         bans_told(control, forwarded);

@@ -79,10 +79,10 @@ struct slice cors_allowed(const struct cors_plan *cors, struct slice origin);
 
 /* One rateLimit section; counted in a struct rate_table under `id` and the caller's key. */
 struct rate_limit_plan {
-    struct slice name;     /* "Policy/fair" or "Route/hello" */
-    uint64_t id;           /* of the name */
-    struct rate_rule rule; /* of the node */
-    uint64_t count;        /* of the rate, as configured: RateLimit-Limit */
+    struct slice name;      /* "Policy/fair" or "Route/hello" */
+    uint64_t id;            /* of the name */
+    struct rate_rule rule;  /* of the node */
+    uint64_t count, per_ms; /* of the rate, as configured: RateLimit-Limit */
     uint64_t cost;
     bool is_shared; /* by the nodes of the cluster, or of a region: quota_table.h */
     struct quota_rule shared;

@@ -261,6 +261,7 @@ static void each_address_takes_a_role(void **state)
         {"viewer", "GET", "v1/bans"},
         {"operator", "POST", "v1/bans"},
         {"operator", "DELETE", "v1/bans/*"},
+        {"viewer", "GET", "v1/limits"},
         {"viewer", "GET", "v1/health"},
         {"viewer", "GET", "v1/jwks"},
         {"operator", "POST", "v1/jwks/*/refresh"},
