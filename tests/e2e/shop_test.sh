@@ -54,6 +54,33 @@ is "a partner orders, over TLS to the upstream" 200 "$shop/v2/checkout" -d order
 check "which does not hear the key" sh -c '! grep -q x-api-key body'
 is "the other name leads on" 308 "$plain/any" -H 'host: www.shop.example'
 
+is_limited() {
+    curl -s --max-time 20 -D head -o /dev/null --cacert "$files/certs/ca.pem" --resolve "shop.example:$port:127.0.0.1" \
+        -d order=1 -H "$partner" "$shop/v1/checkout?n=[1-60]"
+    grep -q '^HTTP/[0-9.]* 429' head
+}
+check "a partner who orders too fast gets 429" wait_until 30 is_limited
+check "and is told why, and when to come again" sh -c 'grep -qi "^gw-reason: rate_limited" head && grep -qi "^retry-after: [1-9]" head'
+
+upstream() { jq -r ".upstreams[] | select(.name == \"$1\").pid" said; }
+metrics() { curl -s --max-time 5 "$(said eu-1 metrics)"; }
+retries() { metrics | awk '/^gw_[a-z_]*retries_total\{.*service="catalog"/ { sum += $2 } END { print sum + 0 }'; }
+before=$(retries)
+kill -9 "$(upstream cat-eu-1)" "$(upstream cat-eu-2)"
+is "the catalogues nearby die, and the caller does not notice" 200 "$plain/api/catalog" -H 'host: shop.example'
+is_retried() { [ "$(retries)" -gt "$before" ]; }
+check "since his call is tried again elsewhere" wait_until 10 is_retried
+
+canary() { ask "$shop/api/cart$1" -H "$customer" -H 'x-canary: 1'; }
+is_tripped() {
+    canary '?status=502' >/dev/null
+    gw breakers -o json | jq -e 'any(.breakers[]; .service == "cart-next" and .state == "open" and (.evidence | length) > 0)' >/dev/null
+}
+check "the canary fails, and its breaker opens on that evidence" wait_until 40 is_tripped
+is_kept_back() { [ "$(canary '?status=502')" = 503 ] && grep -q breaker_open head; }
+check "calls are kept back from it" wait_until 20 is_kept_back
+is "the old carts go on" 200 "$shop/api/cart" -H "$customer"
+
 check "an operator opens a breaker" gw breakers trip checkout --reason 'a test' --for 5m
 opened() { [ "$(ask "$shop/v1/checkout" -d order=1 -H "$partner")" = 503 ] && grep -q breaker_open head; }
 check "and another node keeps orders back" wait_until 20 opened
