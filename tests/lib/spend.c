@@ -6,10 +6,15 @@
  *   {"seconds":N,"admitted":N,"refused":N,"failed":N,"share":PERCENT,"peak":CALLS}
  * `share`: of PER_SECOND x SECONDS. `peak`: the most that was admitted in any window beyond
  * the window's rate; above BURST the limit was broken. A call that fails is made anew on
- * another connection. */
+ * another connection.
+ *
+ * SIGUSR1 prints such a line of what came since the last, and SIGTERM ends it early.
+ * Windows reach across lines. */
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
 #include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -24,7 +29,8 @@
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static double per_s, level, peak;
-static uint64_t end_us, last_us, admitted, refused, failed;
+static _Atomic uint64_t end_us;
+static uint64_t told_us, last_us, admitted, refused, failed;
 
 struct target {
     struct sockaddr_in address;
@@ -129,10 +135,28 @@ static void *run(void *argument)
     return NULL;
 }
 
+static void tell(const char *burst)
+{
+    pthread_mutex_lock(&lock);
+    uint64_t at_us = now_us();
+    double seconds = (double)(at_us - told_us) / 1e6;
+    printf("{\"seconds\":%.1f,\"admitted\":%llu,\"refused\":%llu,\"failed\":%llu,"
+           "\"share\":%.1f,\"peak\":%.0f,\"burst\":%s}\n",
+           seconds, (unsigned long long)admitted, (unsigned long long)refused,
+           (unsigned long long)failed, (double)admitted * 100 / (per_s * seconds), peak,
+           burst);
+    fflush(stdout);
+    told_us = at_us;
+    admitted = refused = failed = 0;
+    peak = 0;
+    pthread_mutex_unlock(&lock);
+}
+
 int main(int argc, char **argv)
 {
     static struct target targets[16];
     pthread_t threads[16 * CONNECTIONS];
+    sigset_t signals;
     int count = 0;
 
     if (argc < 5 || argc > 20) {
@@ -141,7 +165,11 @@ int main(int argc, char **argv)
     }
     double seconds = atof(argv[3]);
     per_s = atof(argv[1]);
-    last_us = now_us();
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGUSR1);
+    sigaddset(&signals, SIGTERM);
+    pthread_sigmask(SIG_BLOCK, &signals, NULL);
+    told_us = last_us = now_us();
     end_us = last_us + (uint64_t)(seconds * 1e6);
     for (int i = 4; i < argc; i++) {
         char host[64];
@@ -156,12 +184,15 @@ int main(int argc, char **argv)
             if (pthread_create(&threads[count++], NULL, run, target) != 0)
                 return 1;
     }
+    while (now_us() < end_us) {
+        int came = sigtimedwait(&signals, NULL, &(struct timespec){.tv_nsec = 10000000});
+        if (came == SIGUSR1)
+            tell(argv[2]);
+        if (came == SIGTERM)
+            end_us = 0;
+    }
     while (count > 0)
         pthread_join(threads[--count], NULL);
-    printf("{\"seconds\":%.0f,\"admitted\":%llu,\"refused\":%llu,\"failed\":%llu,"
-           "\"share\":%.1f,\"peak\":%.0f,\"burst\":%s}\n",
-           seconds, (unsigned long long)admitted, (unsigned long long)refused,
-           (unsigned long long)failed, (double)admitted * 100 / (per_s * seconds), peak,
-           argv[2]);
+    tell(argv[2]);
     return 0;
 }
