@@ -82,9 +82,19 @@ static void make_room(struct worker *worker)
     }
 }
 
+/* Just below the limit every call is refused, too: it is itself what goes above. */
+static bool has_room_for_a_call(const struct worker *worker)
+{
+    const uint64_t limit = worker->budget.limit_bytes, used = budget_used(worker);
+    const size_t call =
+        sizeof(struct client) + sizeof(struct exchange) + FLOW_TLS_HANDSHAKE_BYTES;
+
+    return limit == 0 || used <= BUDGET_LOW(limit) || used + call <= limit;
+}
+
 void budget_sweep(struct worker *worker)
 {
-    if (budget_is_spent(worker))
+    if (budget_is_spent(worker) || !has_room_for_a_call(worker))
         make_room(worker);
     metric_set(worker->budget.used, budget_used(worker));
     metric_set(worker->budget.denied, worker->blocks.denied);
