@@ -91,6 +91,8 @@ const struct target_service *affinity_service(struct exchange *exchange,
     const struct plan *plan = exchange->plan;
     const struct plan_split *splits = plan->splits;
 
+    if (plan->only != NULL)
+        return plan->only;
     if (plan->split_count == 1 && splits[0].when_header.size == 0 &&
         splits[0].when_cookie.size == 0)
         return splits[0].service;

@@ -2,6 +2,8 @@
  * its bytes go from the read buffer to the socket. */
 #include "node/proxy/blocks.h"
 
+#include "base/prefetch.h"
+
 #include <stdlib.h>
 
 static const size_t sizes[BLOCKS_SIZES] = {BLOCK_SMALL, BLOCK_MEDIUM, BLOCK_LARGE,
@@ -42,6 +44,7 @@ struct block *block_take(struct blocks *blocks, size_t capacity)
     if (block != NULL) {
         blocks->free[number] = block->next;
         blocks->free_count[number]--;
+        prefetch(block->next, sizeof *block); /* a batch takes many in a row */
     } else {
         block = malloc(sizeof *block + sizes[number]);
         if (block == NULL)

@@ -2,6 +2,8 @@
  * and memory; that happens the first time a route gives a status, not again. */
 #include "node/proxy/counts.h"
 
+#include "base/prefetch.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -147,14 +149,27 @@ static void add_bytes(struct counts *counts, struct route_counts *route,
     metric_add(*cell, bytes);
 }
 
+void counts_expect(const struct route_counts *route)
+{
+    prefetch(route->last.cell, 1);
+    prefetch(route->last_duration, sizeof *route->last_duration);
+    prefetch(route->response_bytes, 1);
+}
+
 void counts_request(struct counts *counts, struct route_counts *route,
                     enum http_method method, unsigned status, uint64_t duration_us,
                     uint64_t request_bytes, uint64_t response_bytes)
 {
     counts->answered++;
     counts->failed += status >= 500 || status == 0;
-    metric_add(code_cell(counts, route, method, status), 1);
-    metric_observe_us(duration_histogram(counts, route, status), duration_us);
+    if (route->last.cell == NULL || route->last.status != status ||
+        route->last.method != method) {
+        route->last = (struct counts_code){(uint16_t)status, (uint8_t)method,
+                                           code_cell(counts, route, method, status)};
+        route->last_duration = duration_histogram(counts, route, status);
+    }
+    metric_add(route->last.cell, 1);
+    metric_observe_us(route->last_duration, duration_us);
     add_bytes(counts, route, &route->request_bytes, "gw_http_request_bytes_total",
               "Bytes of request bodies.", request_bytes);
     add_bytes(counts, route, &route->response_bytes, "gw_http_response_bytes_total",

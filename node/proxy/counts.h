@@ -20,13 +20,17 @@ struct counts_code {
 
 /* Of one route. */
 struct route_counts {
+    /* All that a request like the last one needs, side by side. */
+    struct counts_code last;
+    struct metric_histogram *last_duration;
+    struct metric_cell *request_bytes, *response_bytes;
+
     struct slice route; /* owned */
     struct counts_code *codes;
     unsigned code_count, code_capacity;
     struct metric_cell *reasons[REASON_COUNT];
     struct metric_cell *raw[REASON_COUNT]; /* of connections that are not HTTP */
     struct metric_histogram *durations[6]; /* by class of status */
-    struct metric_cell *request_bytes, *response_bytes;
     struct metric_cell *tunnels_active;
 };
 
@@ -117,6 +121,8 @@ struct route_counts *counts_route(struct counts *counts, struct slice route);
 void counts_request(struct counts *counts, struct route_counts *route,
                     enum http_method method, unsigned status, uint64_t duration_us,
                     uint64_t request_bytes, uint64_t response_bytes);
+/* counts_request follows soon: what it will write to is fetched meanwhile. */
+void counts_expect(const struct route_counts *route);
 void counts_reason(struct counts *counts, struct route_counts *route, enum reason reason);
 /* A connection that is not HTTP is over. */
 void counts_raw(struct counts *counts, struct route_counts *route, enum reason reason);

@@ -33,7 +33,9 @@ static enum result plan_services(struct compile *compile, const struct route_spe
     plan->split_count = (uint32_t)count;
     if (spec->split.count == 0) {
         splits[0].weight = plan->weight_total = 1;
-        return find_service(compile, spec->service, &splits[0].service, err);
+        result = find_service(compile, spec->service, &splits[0].service, err);
+        plan->only = splits[0].service;
+        return result;
     }
     for (size_t i = 0; i < count; i++) {
         const struct split_part *part = &spec->split.items[i];

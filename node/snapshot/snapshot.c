@@ -5,6 +5,7 @@
  * on to a thread that may. */
 #include "node/snapshot/snapshot_private.h"
 
+#include "base/prefetch.h"
 #include "http/uri.h"
 
 #include <assert.h>
@@ -183,6 +184,7 @@ static const struct plan *plan_found(const struct snapshot *snapshot,
         return NULL;
     if (query->listener != NULL && query->listener->number < snapshot->listener_count)
         class = snapshot->listener_classes[query->listener->number];
+    prefetch(&plans[class], sizeof *plans); /* of many routes, few are in the cache */
     return &plans[class];
 }
 

@@ -126,7 +126,8 @@ struct plan {
     uint64_t revision;         /* of the snapshot */
     struct slice path_pattern; /* what it matches: "/api/...", as traces tell it */
     enum plan_action action;
-    const struct plan_split *splits; /* one, with weight 1, for `service` */
+    const struct target_service *only; /* where there is no split: spares a look at them */
+    const struct plan_split *splits;   /* one, with weight 1, for `service` */
     uint32_t split_count, weight_total;
     uint8_t split_by;                /* enum split_by of the schema */
     struct bulkhead_limits bulkhead; /* of the node */
