@@ -29,6 +29,7 @@ if(GW_PLANTS)
 endif()
 
 if(GW_SANITIZE)
+  add_compile_definitions(GW_SANITIZED)
   add_compile_options(-fsanitize=${GW_SANITIZE} -fno-omit-frame-pointer -g -O1)
   add_link_options(-fsanitize=${GW_SANITIZE})
   if(GW_SANITIZE MATCHES "undefined")

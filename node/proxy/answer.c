@@ -2,6 +2,7 @@
 #include "node/proxy/answer.h"
 
 #include "base/instant.h"
+#include "base/prefetch.h"
 #include "node/proxy/admission.h"
 #include "node/proxy/attempt.h"
 #include "node/proxy/compress.h"
@@ -133,6 +134,7 @@ static void begin(struct exchange *exchange, const struct http_message *message,
     exchange->held_is_all = exchange->keep_held = false;
     if (exchange->held.next == NULL)
         held_drop(&exchange->held, &worker->blocks);
+    counts_expect(exchange->route);
     relay_on(exchange, h1_write_slice(&out), rest);
     if (exchange->phase == PHASE_RELAY)
         exchange_rearm(exchange);
@@ -144,6 +146,8 @@ static void on_answered(struct upstream *upstream, const struct http_message *me
     struct exchange *exchange = upstream->user;
     bool is_switch = message->status == 101;
 
+    prefetch(exchange->plan, sizeof *exchange->plan);
+    prefetch(exchange->route, offsetof(struct route_counts, route));
     if (is_switch && !tunnel_accepts(exchange, message)) {
         attempt_fail(exchange, OUTCOME_INVALID);
         return;
@@ -223,6 +227,7 @@ static void on_drained(struct upstream *upstream, bool is_broken)
         tunnel_upstream_drained(exchange);
         return;
     }
+    relay_sent(exchange);
     enum relay_result held = relay_held(exchange);
     if (held == RELAY_FAILED)
         exchange->upstream_broken = true;

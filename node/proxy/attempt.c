@@ -144,9 +144,8 @@ static void send_head(struct exchange *exchange)
     }
     uint32_t per_try_ms = exchange->plan->retry.per_try_ms;
     exchange->try_due_ms = per_try_ms == 0 ? UINT64_MAX : exchange->attempt_ms + per_try_ms;
-    if (exchange->held.next == NULL && exchange->held.size > 0 &&
-        (!exchange->keep_held || exchange->held.size > exchange->plan->retry.buffer_bytes))
-        relay_forget(exchange);
+    if (result == FLOW_SENT || !gather_is_whole(&gather)) /* else none of it may leave */
+        relay_sent(exchange);
     exchange_touch(exchange);
     exchange_rearm(exchange);
     if (result == FLOW_SENT && relay_held(exchange) == RELAY_FAILED)

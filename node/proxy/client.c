@@ -88,9 +88,8 @@ void client_abort(struct client *client)
 
 /* ---- sending ---- */
 
-enum flow_result client_send(struct client *client, uv_buf_t *bufs, unsigned count)
+static enum flow_result watch_stall(struct client *client, enum flow_result result)
 {
-    enum flow_result result = flow_send(&client->flow, bufs, count, NULL);
     if (result == FLOW_QUEUED) {
         client->stall_bytes = flow_queued_bytes(&client->flow);
         deadline_set(&client->deadline,
@@ -100,13 +99,21 @@ enum flow_result client_send(struct client *client, uv_buf_t *bufs, unsigned cou
     return result;
 }
 
+enum flow_result client_send(struct client *client, uv_buf_t *bufs, unsigned count)
+{
+    return watch_stall(client, flow_send(&client->flow, bufs, count, NULL));
+}
+
 static enum flow_result send_answer(struct caller *caller, struct gather *gather)
 {
+    struct client *client = client_of_caller(caller);
     unsigned count;
     uv_buf_t *bufs = gather_frame(gather, &count);
     if (count == 0) /* the end of a body whose length was told */
         return caller->type->is_writing(caller) ? FLOW_QUEUED : FLOW_SENT;
-    return client_send(client_of_caller(caller), bufs, count);
+    if (gather_is_whole(gather) && caller->exchange != NULL && caller->exchange->body_done)
+        return watch_stall(client, flow_send_whole(&client->flow, bufs, count, NULL));
+    return client_send(client, bufs, count);
 }
 
 static bool is_writing(const struct caller *caller)
@@ -656,15 +663,7 @@ void client_open(struct acceptor *acceptor, int fd)
         (struct caller){.type = &caller_type, .worker = worker, .peer = &client->peer};
     list_init(&client->peer.kept);
     deadline_init(&client->deadline, &worker->loop, on_deadline);
-    if (!flow_init(&client->flow, &worker->uv, &worker->blocks, worker->read_buffer,
-                   &events)) {
-        door_leave(worker, place);
-        close(fd);
-        client->next_free = worker->free_clients;
-        worker->free_clients = client;
-        return;
-    }
-    client->flow.valve = &worker->valve;
+    flow_init(&client->flow, &worker->flows, &events);
     acceptor->client_count++;
     worker->client_count++;
     acceptor_count(acceptor);

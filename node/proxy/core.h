@@ -40,8 +40,6 @@ struct outlet;
 struct serving;
 struct spans;
 
-/* One read, and so the most that is in flight per direction of a call. */
-#define CORE_READ_BYTES ((size_t)64 << 10)
 /* Room for a head written anew: the largest limit of a listener and what we add. */
 #define CORE_HEAD_BYTES ((size_t)128 << 10)
 #define CORE_SWEEP_MS   1000u
@@ -71,7 +69,7 @@ struct worker {
     struct valve valve;
     struct overload overload;
     struct door door;
-    struct slice read_buffer;    /* all flows read into it */
+    struct flow_desk flows;
     struct flow_tls_desk tls;    /* what flows in TLS share */
     struct intake_head *request; /* scratch of parsers */
     struct intake_head *response;

@@ -23,33 +23,20 @@ static void go_on(struct valve_wait *wait);
 
 /* ---- the socket ---- */
 
-bool flow_init(struct flow *flow, uv_loop_t *loop, struct blocks *blocks,
-               struct slice read_buffer, const struct flow_events *events)
+void flow_init(struct flow *flow, struct flow_desk *desk, const struct flow_events *events)
 {
-    flow->loop = loop;
-    flow->events = events;
-    flow->blocks = blocks;
-    flow->tls = NULL;
-    flow->read_buffer = read_buffer;
-    flow->queue = NULL;
-    flow->queue_at = 0;
-    flow->fd = -1;
-    flow->polled = 0;
-    flow->is_open = true;
-    flow->is_connecting = false;
-    flow->is_reading = false;
-    flow->is_shut = false;
-    flow->is_bulk = flow->has_held = false;
-    flow->valve = NULL;
-    flow->turn = (struct valve_wait){.go_on = go_on};
-    return true;
+    *flow = (struct flow){.desk = desk,
+                          .events = events,
+                          .turn = {.go_on = go_on},
+                          .fd = -1,
+                          .is_open = true};
 }
 
 /* Takes the descriptor. */
 static bool take(struct flow *flow, int fd)
 {
     int on = 1;
-    if (uv_poll_init(flow->loop, &flow->io.poll, fd) != 0) {
+    if (uv_poll_init(flow->desk->check.loop, &flow->io.poll, fd) != 0) {
         close(fd);
         return false;
     }
@@ -67,7 +54,7 @@ bool flow_adopt(struct flow *flow, int fd)
 /* Waits for what is due. Costs two epoll_ctl when that changes. */
 static bool poll_on(struct flow *flow)
 {
-    bool waits_to_write = flow->is_connecting || flow->queue != NULL;
+    bool waits_to_write = flow->is_connecting || (flow->queue != NULL && !flow->is_put_off);
     bool waits_to_read = flow->is_reading && !flow_is_held(flow);
     uint8_t due = (waits_to_read ? UV_READABLE : 0) | (waits_to_write ? UV_WRITABLE : 0);
     if (due == flow->polled)
@@ -96,28 +83,56 @@ bool flow_connect(struct flow *flow, const struct address *address)
     return poll_on(flow);
 }
 
-static ssize_t give(struct flow *flow, const uv_buf_t *bufs, unsigned count);
+/* ---- the queue ---- */
+
+static void drop_first(struct flow *flow)
+{
+    struct block *block = flow->queue;
+
+    flow->queue = block->next;
+    flow->queue_at = 0;
+    block_give(flow->desk->blocks, block);
+}
+
+/* Whether that was the rest of the first block. */
+static bool advance(struct flow *flow, size_t sent)
+{
+    flow->queue_at += sent;
+    if (flow->queue_at < flow->queue->size)
+        return false;
+    drop_first(flow);
+    return true;
+}
+
+struct transfer flow_next_write(const struct flow *flow)
+{
+    return (struct transfer){.fd = flow->fd,
+                             .data = flow->queue->data + flow->queue_at,
+                             .size = flow->queue->size - flow->queue_at};
+}
+
+static ssize_t write_alone(const struct flow *flow)
+{
+    struct transfer write = flow_next_write(flow);
+
+    transfer_send(&write, 1);
+    return write.result;
+}
 
 bool flow_first(struct flow *flow, struct slice bytes)
 {
-    return block_append(flow->blocks, &flow->queue, bytes);
+    return block_append(flow->desk->blocks, &flow->queue, bytes);
 }
 
 /* What the kernel does not take at once, which a new connection's does, stays in the
  * queue, so that all else comes behind it. Returns an errno. */
 static int send_first(struct flow *flow)
 {
-    struct block *block = flow->queue;
-    uv_buf_t buf = uv_buf_init(block->data, (unsigned)block->size);
-    ssize_t sent = give(flow, &buf, 1);
+    ssize_t sent = write_alone(flow);
+
     if (sent < 0)
-        return (int)-sent;
-    flow->queue_at = (size_t)sent;
-    if (flow->queue_at == block->size) {
-        flow->queue = block->next;
-        flow->queue_at = 0;
-        block_give(flow->blocks, block);
-    }
+        return sent == -EAGAIN ? 0 : (int)-sent;
+    advance(flow, (size_t)sent);
     return 0;
 }
 
@@ -157,7 +172,8 @@ static void go_on(struct valve_wait *wait)
 
 static bool may_read(struct flow *flow)
 {
-    if (!flow->is_bulk || flow->valve == NULL || valve_admits(flow->valve, &flow->turn))
+    if (!flow->is_bulk || flow->desk->valve == NULL ||
+        valve_admits(flow->desk->valve, &flow->turn))
         return true;
     flow->has_held = true;
     poll_on(flow);
@@ -169,38 +185,43 @@ void flow_set_bulk(struct flow *flow, bool is_bulk)
     if (flow->is_bulk == is_bulk)
         return;
     flow->is_bulk = is_bulk;
-    if (is_bulk || flow->valve == NULL)
+    if (is_bulk || flow->desk->valve == NULL)
         return;
-    valve_leave(flow->valve, &flow->turn);
+    valve_leave(flow->desk->valve, &flow->turn);
     poll_on(flow);
 }
 
-static void receive(struct flow *flow)
+struct transfer flow_next_read(struct flow *flow)
 {
-    size_t room = flow->read_buffer.size;
-    if (flow->tls != NULL && room > FLOW_TLS_READ_BYTES)
-        room = FLOW_TLS_READ_BYTES;
-    char *buffer = (char *)(uintptr_t)flow->read_buffer.data;
-    for (unsigned i = 0; i < FLOW_READS && flow->is_open && flow->is_reading; i++) {
-        ssize_t got;
-        if (!may_read(flow))
+    return (struct transfer){.fd = flow->is_reading && may_read(flow) ? flow->fd : -1,
+                             .size =
+                                 flow->tls != NULL ? FLOW_TLS_READ_BYTES : FLOW_READ_BYTES};
+}
+
+static struct transfer read_alone(struct flow *flow)
+{
+    struct transfer read = flow_next_read(flow);
+
+    transfer_receive(&read, 1, flow->desk->bytes, FLOW_READ_BYTES);
+    return read;
+}
+
+void flow_has_read(struct flow *flow, struct transfer read)
+{
+    if (!flow->is_open)
+        return;
+    for (unsigned reads = 1; read.result > 0; reads++) {
+        deliver(flow, slice_of(read.data, (size_t)read.result), 0);
+        if ((size_t)read.result < read.size || reads == FLOW_READS)
             return;
-        do
-            got = recv(flow->fd, buffer, room, MSG_DONTWAIT);
-        while (got < 0 && errno == EINTR);
-        if (got < 0 && (errno == EAGAIN || errno == EWOULDBLOCK))
-            return;
-        if (got <= 0) {
-            int error = got == 0 ? UV_EOF : -errno;
-            flow->is_reading = false;
-            poll_on(flow);
-            deliver(flow, (struct slice){NULL, 0}, error);
-            return;
-        }
-        deliver(flow, slice_of(buffer, (size_t)got), 0);
-        if ((size_t)got < room)
-            return;
+        read = read_alone(flow);
     }
+    /* An end comes again when he reads again, behind what he has yet to take. */
+    if (read.result == -EAGAIN || (read.result == 0 && !flow->is_reading))
+        return;
+    flow->is_reading = false;
+    poll_on(flow);
+    deliver(flow, (struct slice){NULL, 0}, read.result == 0 ? UV_EOF : (int)read.result);
 }
 
 bool flow_read(struct flow *flow)
@@ -256,31 +277,20 @@ static ssize_t give(struct flow *flow, const uv_buf_t *bufs, unsigned count)
     return errno == EAGAIN || errno == EWOULDBLOCK ? 0 : -errno;
 }
 
-static void send_queue(struct flow *flow)
+void flow_has_written(struct flow *flow, ssize_t result)
 {
-    ssize_t sent = 0;
-    while (flow->queue != NULL) {
-        struct block *block = flow->queue;
-        uv_buf_t rest = uv_buf_init(block->data + flow->queue_at,
-                                    (unsigned)(block->size - flow->queue_at));
-        sent = give(flow, &rest, 1);
-        if (sent < 0)
-            break;
-        flow->queue_at += (size_t)sent;
-        if (flow->queue_at < block->size)
-            return; /* on_event again */
-        flow->queue = block->next;
-        flow->queue_at = 0;
-        block_give(flow->blocks, block);
-    }
-    while (sent < 0 && flow->queue != NULL) { /* nobody will take it */
-        struct block *block = flow->queue;
-        flow->queue = block->next;
-        block_give(flow->blocks, block);
-    }
-    flow->queue_at = 0;
+    if (!flow->is_open)
+        return;
+    flow->is_unsent = flow->is_put_off && result < 0;
+    flow->is_put_off = false;
+    while (result >= 0 && advance(flow, (size_t)result) && flow->queue != NULL)
+        result = write_alone(flow);
+    const int error = result < 0 && result != -EAGAIN ? (int)result : 0;
+    while (error != 0 && flow->queue != NULL) /* nobody will take it */
+        drop_first(flow);
     poll_on(flow);
-    drained(flow, sent < 0 ? (int)sent : 0);
+    if (flow->queue == NULL)
+        drained(flow, error);
 }
 
 /* Copies the buffers from byte `sent` on behind the queue. */
@@ -290,7 +300,7 @@ static bool queue_rest(struct flow *flow, const uv_buf_t *bufs, unsigned count, 
     for (unsigned i = 0; i < count; i++)
         rest += bufs[i].len;
     rest -= sent;
-    struct block *block = block_take(flow->blocks, rest);
+    struct block *block = block_take(flow->desk->blocks, rest);
     if (block == NULL)
         return false;
     for (unsigned i = 0; i < count; i++) {
@@ -321,6 +331,18 @@ enum flow_result flow_send(struct flow *flow, uv_buf_t *bufs, unsigned count,
     return flow_send_raw(flow, bufs, count, ret_sent);
 }
 
+enum flow_result flow_send_whole(struct flow *flow, uv_buf_t *bufs, unsigned count,
+                                 size_t *ret_sent)
+{
+    size_t size = 0;
+    for (unsigned i = 0; i < count; i++)
+        size += bufs[i].len;
+    flow->may_put_off = size <= BLOCK_MEDIUM; /* TLS sends a large one in several runs */
+    enum flow_result result = flow_send(flow, bufs, count, ret_sent);
+    flow->may_put_off = false;
+    return result;
+}
+
 enum flow_result flow_send_raw(struct flow *flow, uv_buf_t *bufs, unsigned count,
                                size_t *ret_sent)
 {
@@ -328,6 +350,12 @@ enum flow_result flow_send_raw(struct flow *flow, uv_buf_t *bufs, unsigned count
     for (unsigned i = 0; i < count; i++)
         size += bufs[i].len;
     bool was_writing = flow_is_writing(flow);
+    if (flow->may_put_off && !was_writing && flow_desk_has_room(flow->desk, size) &&
+        queue_rest(flow, bufs, count, 0)) {
+        flow->is_put_off = true;
+        flow->desk->put_off[flow->desk->put_off_count++] = flow;
+        return FLOW_QUEUED;
+    }
     /* One write(2) of a few kilobytes costs less than a writev(2) of their pieces. */
     char joined[FLOW_JOIN_BYTES];
     uv_buf_t one;
@@ -392,10 +420,16 @@ static void on_event(uv_poll_t *poll, int status, int events)
         connected(flow);
         return;
     }
-    if ((events & UV_READABLE) != 0 && flow->is_reading && !flow_is_held(flow))
-        receive(flow);
+    /* Bodies gain nothing by a batch, and handshakes would hold it up. */
+    if (events == UV_READABLE && !flow->is_bulk &&
+        (flow->tls == NULL || flow->tls->is_secured)) {
+        flow_desk_ready(flow->desk, flow);
+        return;
+    }
+    if ((events & UV_READABLE) != 0 && !flow_is_held(flow))
+        flow_has_read(flow, read_alone(flow));
     if ((events & UV_WRITABLE) != 0 && flow->is_open && flow->queue != NULL)
-        send_queue(flow);
+        flow_has_written(flow, write_alone(flow));
     if (status < 0 && flow->is_open)
         poll_on(flow);
 }
@@ -403,11 +437,8 @@ static void on_event(uv_poll_t *poll, int status, int events)
 static void on_closed(uv_handle_t *handle)
 {
     struct flow *flow = handle->data;
-    while (flow->queue != NULL) {
-        struct block *block = flow->queue;
-        flow->queue = block->next;
-        block_give(flow->blocks, block);
-    }
+    while (flow->queue != NULL)
+        drop_first(flow);
     if (flow->tls != NULL)
         flow_tls_free(flow);
     flow->events->closed(flow);
@@ -417,10 +448,10 @@ static void end(struct flow *flow)
 {
     flow->is_open = false;
     flow->is_reading = false;
-    if (flow->valve != NULL)
-        valve_leave(flow->valve, &flow->turn);
+    if (flow->desk->valve != NULL)
+        valve_leave(flow->desk->valve, &flow->turn);
     if (flow->fd < 0) {
-        uv_timer_init(flow->loop, &flow->io.timer);
+        uv_timer_init(flow->desk->check.loop, &flow->io.timer);
         flow->io.handle.data = flow;
     }
     uv_close(&flow->io.handle, on_closed);

@@ -3,7 +3,7 @@
  * another kind of I/O can take its place.
  *
  * Reading starts once and is paused only for back-pressure, or waits for memory; all flows
- * of a worker read into its one buffer, so the bytes of a read callback are valid until it
+ * of a worker read into its desk, so the bytes of a read callback are valid until it
  * returns. Writing tries at once; only what the kernel did not take is copied into a block
  * and written later. Whoever gets FLOW_QUEUED stops feeding until `drained`. The worker's
  * thread only. */
@@ -11,8 +11,7 @@
 #define GW_NODE_PROXY_FLOW_H
 
 #include "net/address.h"
-#include "node/proxy/blocks.h"
-#include "node/proxy/valve.h"
+#include "node/proxy/flow_desk.h"
 
 #include <uv.h>
 
@@ -53,28 +52,28 @@ struct flow {
         uv_poll_t poll;
         uv_timer_t timer; /* never started: closes where there is no socket */
     } io;
-    uv_loop_t *loop;
+    struct flow_desk *desk; /* borrowed */
     const struct flow_events *events;
-    struct blocks *blocks; /* borrowed */
-    struct valve *valve;   /* borrowed; NULL: nothing waits */
     struct valve_wait turn;
     struct flow_tls *tls; /* owned; NULL: plain */
-    struct slice read_buffer;
-    struct block *queue; /* what waits for the kernel; owned chain */
-    size_t queue_at;     /* of the first, from here on */
-    int fd;              /* owned; -1: none */
-    uint8_t polled;      /* UV_READABLE, UV_WRITABLE: what is waited for */
+    struct block *queue;  /* what waits for the kernel; owned chain */
+    size_t queue_at;      /* of the first, from here on */
+    int fd;               /* owned; -1: none */
+    uint8_t polled;       /* UV_READABLE, UV_WRITABLE: what is waited for */
     bool is_open;
     bool is_connecting;
     bool is_reading;
-    bool is_bulk;  /* what comes may have to be held: it waits for room (valve.h) */
-    bool has_held; /* it did wait; for who judges how fast bytes come */
-    bool is_shut;  /* our side is closed for writing */
+    bool is_bulk;     /* what comes may have to be held: it waits for room (valve.h) */
+    bool has_held;    /* it did wait; for who judges how fast bytes come */
+    bool is_shut;     /* our side is closed for writing */
+    bool is_ready;    /* it stands in the desk's batch */
+    bool may_put_off; /* within flow_send_whole */
+    bool is_put_off;  /* the queue waits for the end of the batch, not for the kernel */
+    bool is_unsent;   /* for `drained`: no byte of flow_send_whole's message has left */
 };
 
-/* Makes the handle. After false there is nothing to close. */
-bool flow_init(struct flow *flow, uv_loop_t *loop, struct blocks *blocks,
-               struct slice read_buffer, const struct flow_events *events);
+/* From here on it is to be closed. */
+void flow_init(struct flow *flow, struct flow_desk *desk, const struct flow_events *events);
 /* Takes the descriptor; on failure it is closed with the flow. */
 bool flow_adopt(struct flow *flow, int fd);
 /* Before flow_connect: bytes that go first, before TLS too. False: out of memory. */
@@ -82,6 +81,7 @@ bool flow_first(struct flow *flow, struct slice bytes);
 /* `connected` follows, unless false. */
 bool flow_connect(struct flow *flow, const struct address *address);
 bool flow_read(struct flow *flow);
+/* One read may still be told, where it is part of the batch under way. */
 void flow_pause(struct flow *flow);
 /* What is read from here on is of a body or a tunnel, or is not. */
 void flow_set_bulk(struct flow *flow, bool is_bulk);
@@ -93,6 +93,10 @@ static inline bool flow_is_held(const struct flow *flow)
 /* Sends all buffers in order. Bytes taken by the kernel at once: *ret_sent, may be NULL. */
 enum flow_result flow_send(struct flow *flow, uv_buf_t *bufs, unsigned count,
                            size_t *ret_sent);
+/* The same for a whole message, after which nothing is to be fed: it may be queued until
+ * the end of the batch, though the kernel has room. */
+enum flow_result flow_send_whole(struct flow *flow, uv_buf_t *bufs, unsigned count,
+                                 size_t *ret_sent);
 static inline bool flow_is_writing(const struct flow *flow)
 {
     return flow->queue != NULL;

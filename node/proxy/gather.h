@@ -52,6 +52,12 @@ static inline bool gather_is_empty(const struct gather *gather)
     return gather->head.size == 0 && gather->bytes == 0 && gather->end.size == 0;
 }
 
+/* Whether it is a message from its head to its end. */
+static inline bool gather_is_whole(const struct gather *gather)
+{
+    return gather->head.size > 0 && gather->is_last;
+}
+
 /* All of it as HTTP/1; once. */
 static inline uv_buf_t *gather_frame(struct gather *gather, unsigned *ret_count)
 {

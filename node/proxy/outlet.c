@@ -142,6 +142,8 @@ static void on_read(struct flow *flow, struct slice data, int error)
 static void on_drained(struct flow *flow, int error)
 {
     struct outlet *outlet = outlet_of(flow);
+    if (flow->is_unsent)
+        outlet->upstream.has_sent = false;
     if (outlet->h2 != NULL)
         h2_outlet_drained(outlet->h2, error);
     else if (outlet->upstream.user == NULL)
@@ -221,7 +223,9 @@ static enum flow_result send_out(struct upstream *upstream, struct gather *gathe
     uv_buf_t *bufs = gather_frame(gather, &count);
     if (count == 0) /* the end of a body whose length was told */
         return flow_is_writing(&of(upstream)->flow) ? FLOW_QUEUED : FLOW_SENT;
-    enum flow_result result = flow_send(&of(upstream)->flow, bufs, count, &sent);
+    enum flow_result result = gather_is_whole(gather)
+                                  ? flow_send_whole(&of(upstream)->flow, bufs, count, &sent)
+                                  : flow_send(&of(upstream)->flow, bufs, count, &sent);
     if (sent > 0 || result == FLOW_QUEUED)
         upstream->has_sent = true;
     return result;
@@ -319,14 +323,8 @@ static struct outlet *outlet_new(struct worker *worker)
         worker->allocated++;
     }
     *outlet = (struct outlet){.upstream = {.type = &http1, .worker = worker}};
-    if (flow_init(&outlet->flow, &worker->uv, &worker->blocks, worker->read_buffer,
-                  &events)) {
-        outlet->flow.valve = &worker->valve;
-        return outlet;
-    }
-    outlet->next_free = worker->free_outlets;
-    worker->free_outlets = outlet;
-    return NULL;
+    flow_init(&outlet->flow, &worker->flows, &events);
+    return outlet;
 }
 
 static bool secure(struct outlet *outlet, const struct pool_call *call)

@@ -111,10 +111,17 @@ static enum relay_result hold_request(struct exchange *exchange, struct slice *d
     return RELAY_OK;
 }
 
-void relay_forget(struct exchange *exchange)
+static void forget(struct exchange *exchange)
 {
     held_drop(&exchange->held, &exchange->worker->blocks);
     exchange->held_is_all = false;
+}
+
+void relay_sent(struct exchange *exchange)
+{
+    if (exchange->held.next == NULL && exchange->held.size > 0 &&
+        (!exchange->keep_held || exchange->held.size > exchange->plan->retry.buffer_bytes))
+        forget(exchange);
 }
 
 /* Keeps a copy of what is being sent, for another try, while it fits. More than the usual
@@ -124,12 +131,12 @@ static void keep_copy(struct exchange *exchange, const struct gather *gather)
     size_t size = exchange->held.size + gather->bytes;
     if (!exchange->keep_held || size > exchange->plan->retry.buffer_bytes ||
         (size > HELD_RUN_BYTES && budget_is_spent(exchange->worker))) {
-        relay_forget(exchange);
+        forget(exchange);
         return;
     }
     for (unsigned i = GATHER_PIECES; i < gather->count; i++)
         if (!hold(exchange, slice_of(gather->bufs[i].base, gather->bufs[i].len))) {
-            relay_forget(exchange);
+            forget(exchange);
             return;
         }
 }

@@ -22,8 +22,8 @@ enum relay_result relay_request(struct exchange *exchange, struct slice *data);
 void relay_gather_held(struct exchange *exchange, struct gather *gather);
 /* Sends on what is held. BLOCKED: until the upstream has drained. */
 enum relay_result relay_held(struct exchange *exchange);
-/* The body cannot be sent again. */
-void relay_forget(struct exchange *exchange);
+/* What was held has left: it is dropped, unless it is kept for another try. */
+void relay_sent(struct exchange *exchange);
 /* Bytes of the answer's body, behind `head` (may be empty), to the client.
  * *data keeps what follows the body. BLOCKED: all is taken, the client's flow queues. */
 enum relay_result relay_answer(struct exchange *exchange, struct slice head,

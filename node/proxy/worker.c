@@ -128,6 +128,7 @@ static void stop(struct worker *worker)
     serving_unpin(worker->serving);
     worker->serving = NULL;
     uv_close((uv_handle_t *)&worker->prepare, on_prepare_closed);
+    flow_desk_close(&worker->flows);
     loop_close(&worker->loop, NULL, NULL);
     commons_ignore(&worker->ledger->commons, &worker->ear);
     mailbox_close(&worker->inbox, NULL);
@@ -265,7 +266,7 @@ static void worker_free(struct worker *worker)
     blocks_deinit(&worker->blocks);
     flow_tls_desk_deinit(&worker->tls);
     door_deinit(&worker->door);
-    free((void *)(uintptr_t)worker->read_buffer.data);
+    flow_desk_deinit(&worker->flows);
     free(worker->request);
     free(worker->response);
     free(worker->head);
@@ -308,17 +309,15 @@ enum result worker_start(const struct worker_options *options, struct worker **r
     list_init(&worker->acceptors);
     list_init(&worker->clients);
     request_id_start(worker);
-    char *memory = malloc(CORE_READ_BYTES);
-    worker->read_buffer = slice_of(memory, CORE_READ_BYTES);
     worker->request = malloc(sizeof *worker->request);
     worker->response = malloc(sizeof *worker->response);
     worker->head = malloc(CORE_HEAD_BYTES);
     bool has_log =
         options->access_log == NULL || access_log_add(options->access_log, options->number);
-    if (!has_log || memory == NULL || worker->request == NULL || worker->response == NULL ||
-        worker->head == NULL || worker->ledger == NULL ||
-        !h2_session_start_worker(worker) || !h2_outlet_start_worker(worker) ||
-        !flow_tls_desk_init(&worker->tls) ||
+    if (!has_log || !flow_desk_init(&worker->flows, &worker->blocks, &worker->valve) ||
+        worker->request == NULL || worker->response == NULL || worker->head == NULL ||
+        worker->ledger == NULL || !h2_session_start_worker(worker) ||
+        !h2_outlet_start_worker(worker) || !flow_tls_desk_init(&worker->tls) ||
         !counts_init(&worker->counts, options->metrics, (int)options->number)) {
         worker_free(worker);
         return error_set(err, GW_NO_MEMORY, "start worker %u", options->number);
@@ -340,6 +339,7 @@ enum result worker_start(const struct worker_options *options, struct worker **r
         return error_set(err, GW_IO, "start worker %u: %s", options->number,
                          uv_strerror(rc));
     }
+    flow_desk_open(&worker->flows, &worker->uv);
     uv_prepare_init(&worker->uv, &worker->prepare);
     worker->prepare.data = worker;
     uv_prepare_start(&worker->prepare, on_prepare);

@@ -10,13 +10,11 @@
 #include <openssl/err.h>
 #include <signal.h>
 
-#define READ_BYTES ((size_t)64 << 10)
-
 static uv_loop_t loop;
 static uv_prepare_t prepare;
 static struct blocks blocks;
 static struct flow_tls_desk desk;
-static char read_bytes[READ_BYTES];
+static struct flow_desk flows;
 static SSL_CTX *server_context, *client_context;
 static X509 *server_certificate;
 static int listen_fd;
@@ -178,6 +176,8 @@ static int set_up(void **state)
     uv_prepare_init(&loop, &prepare);
     uv_prepare_start(&prepare, on_prepare);
     blocks_init(&blocks);
+    assert_true(flow_desk_init(&flows, &blocks, NULL));
+    flow_desk_open(&flows, &loop);
     assert_true(flow_tls_desk_init(&desk));
     server = client = (struct end){0};
     return 0;
@@ -194,11 +194,13 @@ static int tear_down(void **state)
         }
         free(ends[i]->data);
     }
+    flow_desk_close(&flows);
     uv_close((uv_handle_t *)&prepare, NULL);
     uv_run(&loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&loop), 0);
     flow_tls_desk_deinit(&desk);
     assert_int_equal(blocks.used_bytes, 0);
+    flow_desk_deinit(&flows);
     blocks_deinit(&blocks);
     assert_int_equal(ERR_peek_error(), 0); /* nobody's error is left for the next one */
     return 0;
@@ -206,8 +208,7 @@ static int tear_down(void **state)
 
 static void open_end(struct end *end)
 {
-    assert_true(
-        flow_init(&end->flow, &loop, &blocks, slice_of(read_bytes, READ_BYTES), &events));
+    flow_init(&end->flow, &flows, &events);
 }
 
 /* A flow of the server for the connection that waits. */

@@ -1,0 +1,59 @@
+/* What all flows of a worker share, and the batch in which they are served.
+ *
+ * Flows that have something to read in one turn of the loop are served in three steps:
+ * all are read, all that came is worked on, all that is to go is sent. The system calls
+ * are the same as one by one, but none stands between two requests' work, so that the
+ * second finds our code and data where the first left them: in the caches, the branch
+ * predictor and the TLB (cohort scheduling: Larus and Parkes, USENIX 2002). Nobody waits
+ * for a batch to fill. The worker's thread only. */
+#ifndef GW_NODE_PROXY_FLOW_DESK_H
+#define GW_NODE_PROXY_FLOW_DESK_H
+
+#include "node/proxy/blocks.h"
+#include "node/proxy/transfer.h"
+#include "node/proxy/valve.h"
+
+#include <uv.h>
+
+/* One read, and so the most that is in flight per direction of a call. */
+#define FLOW_READ_BYTES ((size_t)64 << 10)
+/* Flows of a batch. Its first message leaves so many requests' work later than alone. */
+#define FLOW_BATCH 32u
+/* One read of HTTP/2 brings many requests. Those beyond this leave at once. */
+#define FLOW_PUT_OFF 64u
+
+struct flow;
+
+struct flow_desk {
+    uv_check_t check;
+    struct blocks *blocks; /* borrowed */
+    struct valve *valve;   /* borrowed; NULL: nothing waits */
+    char *bytes;           /* owned: a read by itself, then room for those of a batch */
+    bool is_gathering;     /* a batch is worked on: what is put off goes at its end */
+    unsigned ready_count, put_off_count;
+    /* Closed flows may stand here: libuv tells of their end after its check handles. */
+    struct flow *ready[FLOW_BATCH], *put_off[FLOW_PUT_OFF];
+};
+
+/* False: no memory. */
+bool flow_desk_init(struct flow_desk *desk, struct blocks *blocks, struct valve *valve);
+/* After the loop has ended. */
+void flow_desk_deinit(struct flow_desk *desk);
+/* Does not keep the loop alive. */
+void flow_desk_open(struct flow_desk *desk, uv_loop_t *loop);
+void flow_desk_close(struct flow_desk *desk);
+
+/* ---- between flow.c and flow_desk.c ---- */
+
+/* It is read before this turn of the loop ends. */
+void flow_desk_ready(struct flow_desk *desk, struct flow *flow);
+/* Whether a message of so many bytes may wait for the end of the batch. */
+bool flow_desk_has_room(const struct flow_desk *desk, size_t size);
+
+/* What a flow wants of the kernel, and what came of it; its owner is told of that. */
+struct transfer flow_next_read(struct flow *flow);
+void flow_has_read(struct flow *flow, struct transfer read);
+struct transfer flow_next_write(const struct flow *flow);
+void flow_has_written(struct flow *flow, ssize_t result);
+
+#endif
