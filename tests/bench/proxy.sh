@@ -22,7 +22,7 @@
 # LOAD_CPU (1). Rounds rotate, so that what else the machine does falls on all alike. The cost is processor time of all
 # threads of a proxy, by the scheduler's account. `floor` relays with four system calls a request and no features.
 # Proxies that are not installed are left out by name, workloads that need what `apply` refuses are skipped by name.
-# Nothing is judged. GW_ROUNDS (5) and GW_SECONDS (2) say how long, GW_PEERS ("floor nginx haproxy h2o") beside whom,
+# Nothing is judged. GW_ROUNDS (5; W10: 7) and GW_SECONDS (2) say how long, GW_PEERS ("floor nginx haproxy h2o") beside whom,
 # GW_IDLE (10000) how many connections in W8, GW_ROUTES (100000) how many routes in W6.
 # Ends with lines `RATIO WORKLOAD PEER X.XX`: ours divided by theirs, the median of the rounds' own ratios.
 # All is on loopback, on ports above 18100, and ended by pid.
@@ -281,7 +281,7 @@ by_memory() { # one after the other: 10,000 connections are enough at a time
 by_reload() {
     local name round quiet loaded where
     for name in "${names[@]}"; do
-        for ((round = 1; round <= (rounds < 3 ? rounds : 3); round++)); do
+        for ((round = 1; round <= ${GW_ROUNDS:-7}; round++)); do
             canary=0
             start "$name" || { [ "$name" = gw ] && return; continue 2; }
             where=$(scratch "$name")
@@ -300,9 +300,11 @@ by_reload() {
             awk -v name="$name" -v round="$round" -v quiet="$quiet" -v loaded="$loaded" \
                 -v taken="$(curl -s -D - -o /dev/null "http://127.0.0.1:$(port_of "$name")/canary" | grep -ci '^x-origin: canary')" '
                 BEGIN { split(quiet, q); split(loaded, l); printf "W10 %s round %d: %d failed requests, p99 %d us, quiet %d us (%.2f times), %s\n",
-                    name, round, l[3] - q[3], l[5], q[5], l[5] / (q[5] > 0 ? q[5] : 1), (taken + 0 ? "taken" : "NOT TAKEN") }'
+                    name, round, l[3] - q[3], l[5], q[5], l[5] / (q[5] > 0 ? q[5] : 1), (taken + 0 ? "taken" : "NOT TAKEN") }' | tee -a "$dir/reloads.$name"
             stop "$name"
         done
+        sed 's/.*(\([0-9.]*\) times.*/\1/' "$dir/reloads.$name" | sort -n |
+            awk -v name="$name" '{ times[NR] = $1 } END { printf "W10 %s: p99 %s times the quiet one, median of %d\n", name, times[int((NR + 1) / 2)], NR }'
     done
 }
 by_kill() {
