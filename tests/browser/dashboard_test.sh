@@ -91,11 +91,17 @@ contrast='
         .map((node) => { const [a, b] = [light(getComputedStyle(node).color), light(ground(node))].sort((a, b) => b - a); return [(a + 0.05) / (b + 0.05), node.tagName + " " + node.innerText]; })
         .filter(([ratio]) => ratio < 4.5)'
 pale() { [ "$(page "$contrast")" = '[]' ] || { note "$(page "$contrast")"; return 1; }; }
+# Pictures for people to look at, beside the logs.
+shots=$GW_ROOT/build/results/browser
+mkdir -p "$shots"
+browser_size 1280 1900
+browser_shot "$shots/dashboard.png"
 check "text stands out from its ground" pale
 browser_ask POST /goog/cdp/execute '{"cmd": "Emulation.setEmulatedMedia", "params": {"features": [{"name": "prefers-color-scheme", "value": "dark"}]}}' >/dev/null
 check "in the dark, too" pale
 browser_ask POST /goog/cdp/execute '{"cmd": "Emulation.setDeviceMetricsOverride", "params": {"width": 360, "height": 740, "deviceScaleFactor": 1, "mobile": true}}' >/dev/null
 check "on a phone nothing stands out at the side" shows 'return document.documentElement.scrollWidth <= 360'
+browser_shot "$shots/dashboard-phone.png"
 
 # The 401 is that of the page that the address opens first: the form.
 complaints=$(browser_complaints | grep -v 'status of 401')

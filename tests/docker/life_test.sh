@@ -23,6 +23,7 @@ check "the root is read-only, says the engine" [ "$(state 1 '{{.HostConfig.Reado
 expect 1 "and a try to write" docker exec "${container[1]}" touch /usr/local/bin/x /x /tmp/x
 says "is refused everywhere" "'/x': Read-only" "'/tmp/x': Read-only"
 check "no capability, and none to be had" [ "$(docker exec "${container[1]}" sed -n 's/^\(CapEff\|CapBnd\|NoNewPrivs\):\t//p' /proc/1/status | tr '\n' ' ')" = '0000000000000000 0000000000000000 1 ' ]
+check "its system calls are filtered" docker exec "${container[1]}" grep -q '^Seccomp:.2' /proc/1/status
 check "gwd is process 1" [ "$(docker exec "${container[1]}" cat /proc/1/comm)" = gwd ]
 check "the token is its owner's alone" [ "$(docker exec "${container[1]}" stat -c '%a %u' /shared/token)" = '600 10001' ]
 check "nothing but loopback is published" [ -z "$(docker port "${container[1]}" | grep -v ' 127\.0\.0\.1:')" ]

@@ -44,6 +44,18 @@ docker volume rm "${project}_eu-2" >/dev/null
 pid[4]= nodes=3
 check "three are whole without it" wait_until 20 gw 1 -q cluster wait --healthy
 
+# The same by the sample autoscaler, which follows what the cluster wants.
+autoscale() { COMPOSE="${compose[*]} --project-directory $place" PROJECT=$project COMPOSE_FILE=$dir/compose.yml "$GW_ROOT/deploy/compose/autoscale.sh" --once; }
+eu_says() { gw 1 region list -o json | is_true ".regions[] | select(.name == \"eu\") | $1"; }
+for wanted in 2 1; do
+    gw 1 -q set region eu "nodes.min=$wanted" "nodes.max=$wanted" nodes.coolDown=1s
+    check "the cluster wants $wanted in eu" wait_until 40 eu_says ".desiredNodes == $wanted"
+    expect 0 "the autoscaler goes for $wanted" autoscale
+    check "and eu has $wanted" wait_until 40 eu_says ".nodes == $wanted"
+    check "all are well with $wanted there" wait_until 40 gw 1 -q cluster wait --healthy
+done
+check "its container is gone" [ -z "$(service eu-more)" ]
+
 # A follower's volume is lost: by itself it stays out, told to it takes its own place.
 lost() { # I
     dc rm -sf "${name[$1]}" >/dev/null
