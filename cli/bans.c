@@ -25,14 +25,14 @@ static struct slice sum_up(const struct value *ban, char *out, size_t size)
 
 static void print_list(const struct answer *answer)
 {
-    static const char *const heads[] = {"CIDR",   "BY",    "EVIDENCE",
-                                        "REASON", "SINCE", "UNTIL"};
+    static const char *const heads[] = {"CIDR",  "BY",    "EVIDENCE", "REASON",
+                                        "SINCE", "UNTIL", "ACTION"};
     const struct value *bans = value_get(answer->root, "bans");
     struct output_table table;
     char text[256];
 
     answer_tell_age(answer, stdout);
-    output_table_init(&table, heads, 6);
+    output_table_init(&table, heads, 7);
     for (const struct value *ban = bans == NULL ? NULL : bans->first; ban != NULL;
          ban = ban->next) {
         output_cell(&table, value_text(ban, "cidr"));
@@ -41,6 +41,7 @@ static void print_list(const struct answer *answer)
         output_cell(&table, value_text(ban, "reason"));
         output_cell(&table, value_text(ban, "since"));
         output_cell(&table, value_text(ban, "until"));
+        output_cell(&table, value_text(ban, "action"));
     }
     output_table_print(&table);
 }

@@ -251,9 +251,19 @@ static const struct field sample_fields[] = {
 };
 SCHEMA(sample_schema, struct sample_policy, "sample", .fields = sample_fields);
 
+static const char *const anomaly_actions[] = {"event", "throttle", "ban", NULL};
+
 static const struct field anomaly_fields[] = {
     DURATION(1, struct anomaly_policy, warm_up_ms, "warmUp", .initial = "10m", .min = 10000,
              .max = 86400000, HONOURED, .help = "So long it learns what is usual."),
+    CHOICE(2, struct anomaly_policy, action, "action", .values = anomaly_actions,
+           .initial = "event", HONOURED,
+           .help = "For a client whose rate strays at two nodes: no more than the event, "
+                   "429, or a ban."),
+    DURATION(3, struct anomaly_policy, for_ms, "for", .initial = "10m", .min = 1000,
+             .max = 2592000000, HONOURED, .help = "So long he is throttled or banned."),
+    RATE(4, struct anomaly_policy, min_rate, "minRate", .initial = "10/1s", HONOURED,
+         .help = "Below this, at one node, no client's rate is strange."),
     END,
 };
 SCHEMA(anomaly_schema, struct anomaly_policy, "anomaly", .fields = anomaly_fields);

@@ -168,9 +168,13 @@ struct sample_policy { /* trace, accessLog */
     uint32_t sample; /* GW_ABSENT_SHARE */
 };
 
+enum anomaly_action { ANOMALY_TELLS, ANOMALY_THROTTLES, ANOMALY_BANS };
 struct anomaly_policy {
     uint64_t set;
     uint64_t warm_up_ms;
+    int action; /* enum anomaly_action */
+    uint64_t for_ms;
+    struct rate min_rate;
 };
 
 struct policy_spec {

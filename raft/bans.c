@@ -14,7 +14,7 @@
 
 #define KEY_SIZE   (UNIT_TEXT_SIZE + 8)
 #define ACTOR_SIZE 255
-#define ACT_FIELDS 9
+#define ACT_FIELDS 10
 #define ENDED_MAX  1000 /* by one tick; the others by the next */
 
 /* ---- packing ---- */
@@ -64,7 +64,7 @@ static uint32_t unpack_evidence(struct unpack *in, struct ban_evidence *evidence
 
 static void record_pack(struct buffer *out, const struct ban_record *record)
 {
-    pack_array(out, 8);
+    pack_array(out, 9);
     pack_u64(out, 1);
     pack_cidr(out, &record->client);
     pack_u64(out, record->since_ms);
@@ -72,6 +72,7 @@ static void record_pack(struct buffer *out, const struct ban_record *record)
     pack_text(out, record->why);
     pack_text(out, record->actor);
     pack_evidence(out, record->evidence, record->evidence_count);
+    pack_bool(out, record->is_throttle);
 }
 
 bool ban_record_unpack(struct slice bytes, struct ban_record *ret_record)
@@ -79,7 +80,7 @@ bool ban_record_unpack(struct slice bytes, struct ban_record *ret_record)
     struct unpack in = unpack_init(bytes);
     struct ban_record record = {0};
 
-    unpack_array(&in, 8);
+    unpack_array(&in, 9);
     if (unpack_u64(&in) != 1)
         return false;
     unpack_cidr(&in, &record.client);
@@ -88,6 +89,7 @@ bool ban_record_unpack(struct slice bytes, struct ban_record *ret_record)
     record.why = unpack_text(&in, BAN_WHY_SIZE);
     record.actor = unpack_text(&in, ACTOR_SIZE);
     record.evidence_count = unpack_evidence(&in, record.evidence);
+    record.is_throttle = unpack_bool(&in);
     if (!unpack_done(&in))
         return false;
     *ret_record = record;
@@ -107,6 +109,7 @@ void bans_pack(struct buffer *out, const struct ban_act *acts, size_t count)
         pack_u64(out, about->rules.for_ms);
         pack_text(out, slice_sub(acts[i].why, 0, BAN_WHY_SIZE - 1));
         pack_evidence(out, about->evidence, about->evidence_count);
+        pack_bool(out, about->rules.is_throttle);
     }
 }
 
@@ -133,6 +136,7 @@ static bool unpack_act(struct unpack *in, struct ban_act *ret_act)
     about->rules.for_ms = unpack_u64_max(in, BAN_FOR_MAX_MS);
     ret_act->why = unpack_text(in, BAN_WHY_SIZE);
     about->evidence_count = unpack_evidence(in, about->evidence);
+    about->rules.is_throttle = unpack_bool(in);
     return !in->failed && ret_act->type != 0;
 }
 
@@ -192,6 +196,7 @@ struct scene {
     struct resource *cluster; /* owned; NULL: none */
     size_t begun, lifted;
     struct cidr first;
+    bool is_first_throttled;
 };
 
 static bool read_node(void *owner, struct slice key, const struct record *record)
@@ -244,6 +249,17 @@ static const struct cidr *spared(const struct scene *scene, const struct cidr *c
 #define REFUSE(scene, is_alone, ...) \
     ((is_alone) ? command_refuse((scene)->call, __VA_ARGS__) : GW_OK)
 
+/* What nodes have seen makes no ban milder or shorter. */
+static bool is_milder(const struct ban_act *act, const struct record *old, uint64_t now_ms)
+{
+    const struct ban_rules *rules = &act->about.rules;
+    struct ban_record ban;
+
+    return act->type == BAN_ON_EVIDENCE && ban_record_unpack(old->value, &ban) &&
+           !ban.is_throttle &&
+           ban.until_ms > now_ms + (rules->is_throttle ? 0 : rules->for_ms);
+}
+
 static enum result begin(struct scene *scene, const struct ban_act *act, struct slice key,
                          bool is_alone)
 {
@@ -267,6 +283,8 @@ static enum result begin(struct scene *scene, const struct ban_act *act, struct 
     enum result result = record_get(call->txn, key, &old);
     if (result != GW_OK && result != GW_NOT_FOUND)
         return result;
+    if (result == GW_OK && is_milder(act, &old, now_ms))
+        return REFUSE(scene, is_alone, GW_CONFLICT, "%s", "he is banned already");
     if (result == GW_NOT_FOUND && scene->mark.count >= BANS_MAX)
         return REFUSE(scene, is_alone, GW_LIMIT,
                       "there are %d bans already; next: ban whole networks", BANS_MAX);
@@ -275,6 +293,7 @@ static enum result begin(struct scene *scene, const struct ban_act *act, struct 
         .since_ms = now_ms,
         .until_ms = now_ms + act->about.rules.for_ms,
         .why = act->why,
+        .is_throttle = act->about.rules.is_throttle,
         .actor = act->type == BAN_BY_ORDER ? slice_sub(call->header->actor, 0, ACTOR_SIZE)
                                            : (struct slice){"", 0},
         .evidence_count = act->about.evidence_count};
@@ -289,8 +308,10 @@ static enum result begin(struct scene *scene, const struct ban_act *act, struct 
     if (scene->mark.count == 0 || whole.until_ms < scene->mark.due_ms)
         scene->mark.due_ms = whole.until_ms;
     scene->mark.count += is_new;
-    if (scene->begun++ == 0)
+    if (scene->begun++ == 0) {
         scene->first = whole.client;
+        scene->is_first_throttled = whole.is_throttle;
+    }
     return result;
 }
 
@@ -323,13 +344,15 @@ static enum result note(struct scene *scene, struct slice why)
         snprintf(text, sizeof text, "%.*s; and %zu more", SLICE_ARG(why), count - 1);
     else
         snprintf(text, sizeof text, "%.*s", SLICE_ARG(why));
-    return events_note(
-        scene->call,
-        &(struct event){.type = EVENT_BAN,
-                        .object = slice_from_string(object),
-                        .value = scene->begun > 0 ? SLICE("banned") : SLICE("lifted"),
-                        .message = slice_from_string(text),
-                        .actor = scene->call->header->actor});
+    return events_note(scene->call,
+                       &(struct event){.type = EVENT_BAN,
+                                       .object = slice_from_string(object),
+                                       .value = scene->begun == 0 ? SLICE("lifted")
+                                                : scene->is_first_throttled
+                                                    ? SLICE("throttled")
+                                                    : SLICE("banned"),
+                                       .message = slice_from_string(text),
+                                       .actor = scene->call->header->actor});
 }
 
 static enum result act_all(struct scene *scene, const struct ban_act *acts, size_t count)

@@ -36,6 +36,7 @@ struct ban_record {
     struct slice why, actor;     /* actor empty: on evidence */
     struct ban_evidence evidence[BAN_WITNESSES];
     uint32_t evidence_count;
+    bool is_throttle; /* as in struct ban_rules; never takes the place of a ban */
 };
 /* Slices borrow the bytes. */
 bool ban_record_unpack(struct slice bytes, struct ban_record *ret_record);

@@ -7,14 +7,16 @@
 #define RATE_OF             (1.0 / 120) /* by which the usual follows */
 #define SCORE               4.5         /* times the usual straying */
 #define IN_A_ROW            3u
-#define CALM_AGAIN          12u    /* steps; then it may be told anew */
-#define FEW                 20u    /* requests of a step: shares of fewer say nothing */
+#define CALM_AGAIN          12u /* steps; then it may be told anew */
+#define FEW                 20u /* requests of a step: shares of fewer say nothing */
+#define WHIM                0.2 /* one client strays so much: strange is 3.6 x his rate, 3 x his time */
 #define SPREAD_TO_DEVIATION 1.2533 /* of a mean absolute deviation, where it is normal */
 
 struct look {
     double value; /* in the signal's measure */
     double least; /* the straying that is chance */
     bool says_nothing, is_both_ways;
+    bool is_harmless; /* however far it strays */
 };
 
 static double angle_of(double share)
@@ -85,37 +87,113 @@ static void learn(struct anomaly_usual *usual, double away, double deviation,
         usual->steps++;
 }
 
+static double deviation_of(const struct anomaly_usual *usual, const struct look *look)
+{
+    return fmax(usual->spread * SPREAD_TO_DEVIATION, look->least);
+}
+
+/* True: it is to be told now. */
+static bool count_step(struct anomaly_usual *usual, bool is_astray)
+{
+    usual->astray = is_astray ? (uint8_t)(usual->astray + (usual->astray < IN_A_ROW)) : 0;
+    usual->calm = is_astray ? 0 : (uint8_t)(usual->calm + (usual->calm < CALM_AGAIN));
+    if (usual->calm == CALM_AGAIN)
+        usual->is_told = false;
+    if (usual->astray < IN_A_ROW || usual->is_told)
+        return false;
+    usual->is_told = true;
+    return true;
+}
+
+/* What strays from a borrowed `norm` teaches nothing: it would be all that is known. */
+static bool judge(enum anomaly_signal signal, const struct look *look,
+                  struct anomaly_usual *usual, const struct anomaly_usual *norm,
+                  uint32_t warm_up, struct anomaly_finding *ret_finding)
+{
+    const double deviation = deviation_of(norm, look);
+    const double score = (look->value - norm->mean) / deviation;
+    const bool is_astray = norm->steps >= warm_up && !look->is_harmless &&
+                           (look->is_both_ways ? fabs(score) : score) >= SCORE;
+    const bool is_new = count_step(usual, is_astray);
+
+    if (is_new)
+        *ret_finding = (struct anomaly_finding){.signal = signal,
+                                                .value = plain(signal, look->value),
+                                                .usual = plain(signal, norm->mean),
+                                                .score = score};
+    if (norm == usual || !is_astray)
+        learn(usual, look->value - usual->mean, deviation, warm_up);
+    return is_new;
+}
+
 unsigned anomaly_step(struct anomaly_watch *watch, const struct anomaly_sample *sample,
                       uint32_t warm_up,
                       struct anomaly_finding findings[ANOMALY_SIGNAL_COUNT])
 {
     unsigned count = 0;
 
-    for (unsigned i = 0; i < ANOMALY_SIGNAL_COUNT; i++) {
-        struct anomaly_usual *usual = &watch->usual[i];
-        const struct look look = look_at((enum anomaly_signal)i, sample);
-        if (look.says_nothing)
-            continue;
-        const double deviation = fmax(usual->spread * SPREAD_TO_DEVIATION, look.least);
-        const double away = look.value - usual->mean, score = away / deviation;
-        const bool is_astray =
-            usual->steps >= warm_up && (look.is_both_ways ? fabs(score) : score) >= SCORE;
-        usual->astray =
-            is_astray ? (uint8_t)(usual->astray + (usual->astray < IN_A_ROW)) : 0;
-        usual->calm = is_astray ? 0 : (uint8_t)(usual->calm + (usual->calm < CALM_AGAIN));
-        if (usual->calm == CALM_AGAIN)
-            usual->is_told = false;
-        if (usual->astray == IN_A_ROW && !usual->is_told) {
-            usual->is_told = true;
-            findings[count++] = (struct anomaly_finding){
-                .signal = (enum anomaly_signal)i,
-                .value = plain((enum anomaly_signal)i, look.value),
-                .usual = plain((enum anomaly_signal)i, usual->mean),
-                .score = score};
-        }
-        learn(usual, away, deviation, warm_up);
+    for (enum anomaly_signal i = 0; i < ANOMALY_SIGNAL_COUNT; i++) {
+        const struct look look = look_at(i, sample);
+        if (!look.says_nothing)
+            count += judge(i, &look, &watch->usual[i], &watch->usual[i], warm_up,
+                           &findings[count]);
     }
     return count;
+}
+
+static struct look look_at_client(enum anomaly_signal signal,
+                                  const struct anomaly_sample *sample,
+                                  const struct anomaly_usual *norm)
+{
+    struct look look = look_at(signal, sample);
+
+    look.is_both_ways = false;
+    if (signal == ANOMALY_RATE)
+        look.least = fmax(look.least, WHIM * norm->mean);
+    if (signal == ANOMALY_LATENCY)
+        look.least += WHIM;
+    return look;
+}
+
+unsigned anomaly_client_step(struct anomaly_watch *client,
+                             const struct anomaly_watch *route,
+                             const struct anomaly_sample *sample, uint32_t warm_up,
+                             uint64_t least,
+                             struct anomaly_finding findings[ANOMALY_SIGNAL_COUNT])
+{
+    unsigned count = 0;
+
+    for (enum anomaly_signal i = 0; i < ANOMALY_CLIENT; i++) {
+        struct anomaly_usual *usual = &client->usual[i];
+        /* The route would get used to it before who seldom calls, and he be named then. */
+        if (i != ANOMALY_RATE && route->usual[i].astray == IN_A_ROW)
+            *usual = (struct anomaly_usual){0};
+        if (sample->requests < FEW) {
+            count_step(usual, false);
+            continue;
+        }
+        const struct anomaly_usual *norm =
+            i == ANOMALY_RATE && usual->steps < warm_up ? &route->busiest : usual;
+        struct look look = look_at_client(i, sample, norm);
+        look.is_harmless =
+            i == ANOMALY_RATE ? sample->requests < least : route->usual[i].astray > 0;
+        count += judge(i, &look, usual, norm, warm_up, &findings[count]);
+    }
+    return count;
+}
+
+void anomaly_note_busiest(struct anomaly_watch *route, uint64_t requests, uint32_t warm_up)
+{
+    struct anomaly_usual *usual = &route->busiest;
+    const struct look look =
+        look_at_client(ANOMALY_RATE, &(struct anomaly_sample){.requests = requests}, usual);
+
+    learn(usual, look.value - usual->mean, deviation_of(usual, &look), warm_up);
+}
+
+bool anomaly_is_flooding(const struct anomaly_watch *client)
+{
+    return client->usual[ANOMALY_RATE].astray == IN_A_ROW;
 }
 
 const char *anomaly_signal_name(enum anomaly_signal signal)

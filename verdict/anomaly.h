@@ -5,6 +5,10 @@
  * strays far more for three times in a row. What strays teaches little, so that an attack
  * does not become the custom at once; what stays so is the custom after a while.
  *
+ * A client is held against his own past in the same way, but only in steps in which he
+ * calls much, and only for more. While he has no past, his rate is held against what the
+ * route's busiest client usually has. What the whole route suffers is not his.
+ *
  * Counts are looked at by their square roots, shares by their angle, times by their
  * logarithm: then chance alone strays by the same, much or little as there is. Pure. */
 #ifndef GW_VERDICT_ANOMALY_H
@@ -45,9 +49,10 @@ struct anomaly_usual {
     bool is_told;
 };
 
-/* All zero at first. */
+/* Of a route, or of a client on it. All zero at first. */
 struct anomaly_watch {
     struct anomaly_usual usual[ANOMALY_SIGNAL_COUNT];
+    struct anomaly_usual busiest; /* a route's: the rate of whoever calls most */
 };
 
 /* What was found: the evidence. */
@@ -62,6 +67,17 @@ struct anomaly_finding {
 unsigned anomaly_step(struct anomaly_watch *watch, const struct anomaly_sample *sample,
                       uint32_t warm_up,
                       struct anomaly_finding findings[ANOMALY_SIGNAL_COUNT]);
+/* The same of a client, after his route's step. No rate is strange below `least` requests
+ * of a step. */
+unsigned anomaly_client_step(struct anomaly_watch *client,
+                             const struct anomaly_watch *route,
+                             const struct anomaly_sample *sample, uint32_t warm_up,
+                             uint64_t least,
+                             struct anomaly_finding findings[ANOMALY_SIGNAL_COUNT]);
+/* After all its clients' steps: the most that one of them asked. */
+void anomaly_note_busiest(struct anomaly_watch *route, uint64_t requests, uint32_t warm_up);
+/* His rate was found, now or earlier, and strays still. */
+bool anomaly_is_flooding(const struct anomaly_watch *client);
 const char *anomaly_signal_name(enum anomaly_signal signal);
 
 #endif

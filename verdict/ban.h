@@ -23,6 +23,7 @@ struct ban_rules {
     uint64_t window_ms;
     uint64_t local_ms; /* at the node, meanwhile */
     uint64_t for_ms;   /* everywhere */
+    bool is_throttle;  /* no more than 429, on routes whose anomaly section says so */
 };
 
 struct ban_evidence {

@@ -15,11 +15,21 @@
 
 #define FORMAT_ANOMALIES 5
 #define AGAIN_MS         600000
+#define EARLY_MS         500   /* ticks come each second: no step is to be one longer */
+#define EVIDENCE_MS      30000 /* within which a second node has to say the same */
 #define TEXT_SIZE        256
 
 struct watched_route {
     uint64_t id; /* 0: free */
     uint64_t seen_ms;
+    struct anomaly_watch watch;
+    /* Of the step in work: */
+    const struct plan *plan; /* borrowed; NULL: nothing ever came */
+    uint64_t busiest;
+    unsigned told; /* signals of clients, as bits: a crowd is told of by one */
+};
+struct watched_client {
+    uint64_t key;
     struct anomaly_watch watch;
 };
 
@@ -74,7 +84,8 @@ static void told(struct control_call *call)
     control_call_free(call);
 }
 
-static void describe(const struct anomaly_finding *finding, const char *node, char *out)
+static void describe(const struct anomaly_finding *finding, const struct cidr *client,
+                     const char *node, char *out)
 {
     static const char *const units[] = {[ANOMALY_RATE] = "requests/s",
                                         [ANOMALY_ERRORS] = "% fail",
@@ -83,20 +94,27 @@ static void describe(const struct anomaly_finding *finding, const char *node, ch
                                         [ANOMALY_CLIENT] = "% come from one client"};
     bool is_share = finding->signal != ANOMALY_RATE && finding->signal != ANOMALY_LATENCY;
     double factor = is_share ? 100 : 1;
+    char who[UNIT_TEXT_SIZE] = "";
 
-    snprintf(out, TEXT_SIZE, "%.1f %s at %s, where %.1f is usual", finding->value * factor,
-             units[finding->signal], node, finding->usual * factor);
+    if (client != NULL)
+        cidr_print(client, who);
+    snprintf(out, TEXT_SIZE, "%s%s%.1f %s at %s, where %.1f is usual", who,
+             client == NULL ? "" : ": ", finding->value * factor, units[finding->signal],
+             node, finding->usual * factor);
 }
 
-static void tell(struct control *control, struct slice route,
+/* `client` NULL: of the whole route. */
+static void tell(struct control *control, struct slice route, const struct cidr *client,
                  const struct anomaly_finding *finding)
 {
-    struct slice signal = slice_from_string(anomaly_signal_name(finding->signal));
-    char object[TEXT_SIZE], message[TEXT_SIZE];
+    char word[32], object[TEXT_SIZE], message[TEXT_SIZE];
     struct buffer payload;
 
+    snprintf(word, sizeof word, "%s%s", client == NULL ? "" : "client-",
+             anomaly_signal_name(finding->signal));
+    const struct slice signal = slice_from_string(word);
     snprintf(object, sizeof object, "route/%.*s", SLICE_ARG(route));
-    describe(finding, control->options.identity.name, message);
+    describe(finding, client, control->options.identity.name, message);
     control->anomalies.found++;
     log_event(LOG_WARN, "control", "anomaly", LOG_SLICE("route", route),
               LOG_SLICE("signal", signal), LOG_STR("what", message));
@@ -117,19 +135,13 @@ static void tell(struct control *control, struct slice route,
     buffer_deinit(&payload);
 }
 
+/* Of id 0: a free one. */
 static struct watched_route *route_of(struct anomaly_desk *desk, uint64_t id)
 {
-    struct watched_route *free_one = NULL;
-
-    for (unsigned i = 0; i < PULSES_MAX; i++) {
+    for (unsigned i = 0; i < PULSES_MAX; i++)
         if (desk->routes[i].id == id)
             return &desk->routes[i];
-        if (free_one == NULL && desk->routes[i].id == 0)
-            free_one = &desk->routes[i];
-    }
-    if (free_one != NULL)
-        free_one->id = id;
-    return free_one;
+    return NULL;
 }
 
 static void look(struct control *control, const struct plan *plan, uint64_t now_ms)
@@ -138,15 +150,76 @@ static void look(struct control *control, const struct plan *plan, uint64_t now_
     struct watched_route *route = route_of(&control->anomalies, plan->pulse);
     struct anomaly_sample sample;
 
+    if (route == NULL)
+        route = route_of(&control->anomalies, 0);
     if (route == NULL || route->seen_ms == now_ms) /* another Listener's plan of it */
         return;
+    route->id = plan->pulse;
     route->seen_ms = now_ms;
     if (!pulses_take(control->side.pulses, plan->pulse, &sample))
         return;
-    unsigned count = anomaly_step(&route->watch, &sample,
-                                  (uint32_t)(plan->warm_up_ms / ANOMALY_STEP_MS), findings);
+    route->plan = plan;
+    unsigned count = anomaly_step(&route->watch, &sample, plan->anomaly->warm_up, findings);
     for (unsigned i = 0; i < count; i++)
-        tell(control, plan->route, &findings[i]);
+        tell(control, plan->route, NULL, &findings[i]);
+}
+
+/* Anew with each step, so that it is fresh whenever a second node sees it. */
+static void accuse(struct control *control, const struct plan *plan,
+                   const struct pulse_report *report, uint64_t now_ms)
+{
+    struct strike strike = {
+        .client = report->client,
+        .count = report->sample.requests,
+        .rules = {.after = plan->anomaly->least == 0 ? 1 : plan->anomaly->least,
+                  .window_ms = EVIDENCE_MS,
+                  .for_ms = plan->anomaly->for_ms,
+                  .is_throttle = plan->anomaly->action == ANOMALY_THROTTLES}};
+
+    snprintf(strike.why, sizeof strike.why, "anomaly on Route/%.*s",
+             SLICE_ARG(plan->route));
+    bans_accuse(control, &strike, now_ms);
+}
+
+static void look_at_client(struct control *control, uint32_t place, uint64_t now_ms)
+{
+    struct watched_client *client = &control->anomalies.clients[place];
+    struct anomaly_finding findings[ANOMALY_SIGNAL_COUNT];
+    struct pulse_report report;
+
+    if (!pulses_take_client(control->side.pulses, place, &report))
+        return;
+    struct watched_route *route = route_of(&control->anomalies, report.route);
+    if (client->key != report.key || route == NULL)
+        *client = (struct watched_client){.key = report.key};
+    if (route == NULL || route->plan == NULL)
+        return;
+    const struct anomaly_plan *rules = route->plan->anomaly;
+    if (report.sample.requests > route->busiest)
+        route->busiest = report.sample.requests;
+    unsigned count = anomaly_client_step(&client->watch, &route->watch, &report.sample,
+                                         rules->warm_up, rules->least, findings);
+    for (unsigned i = 0; i < count; i++) {
+        if ((route->told >> findings[i].signal & 1) == 0)
+            tell(control, route->plan->route, &report.client, &findings[i]);
+        route->told |= 1u << findings[i].signal;
+    }
+    if (rules->action != ANOMALY_TELLS && anomaly_is_flooding(&client->watch))
+        accuse(control, route->plan, &report, now_ms);
+}
+
+static void end_step(struct control *control, struct watched_route *route, uint64_t now_ms)
+{
+    if (route->plan != NULL) {
+        const uint32_t warm_up = route->plan->anomaly->warm_up;
+        anomaly_note_busiest(&route->watch, route->busiest, warm_up);
+        control->anomalies.learnt += route->watch.busiest.steps >= warm_up;
+        route->plan = NULL;
+        route->busiest = route->told = 0;
+    } else if (route->id != 0 && route->seen_ms != now_ms) {
+        pulses_drop(control->side.pulses, route->id);
+        memset(route, 0, sizeof *route);
+    }
 }
 
 void anomalies_tick(struct control *control, uint64_t now_ms)
@@ -154,7 +227,7 @@ void anomalies_tick(struct control *control, uint64_t now_ms)
     struct anomaly_desk *desk = &control->anomalies;
     const struct snapshot *snapshot = control->publish.current;
 
-    if (now_ms < desk->looked_ms + ANOMALY_STEP_MS || snapshot == NULL ||
+    if (now_ms < desk->looked_ms + ANOMALY_STEP_MS - EARLY_MS || snapshot == NULL ||
         !control->has_side || control->side.pulses == NULL)
         return;
     desk->looked_ms = now_ms;
@@ -162,19 +235,26 @@ void anomalies_tick(struct control *control, uint64_t now_ms)
         return;
     if (desk->routes == NULL)
         desk->routes = calloc(PULSES_MAX, sizeof *desk->routes);
-    for (uint32_t i = 0; desk->routes != NULL && i < snapshot_plan_count(snapshot); i++)
+    if (desk->clients == NULL)
+        desk->clients = calloc(PULSE_CLIENTS, sizeof *desk->clients);
+    if (desk->routes == NULL || desk->clients == NULL)
+        return;
+    for (uint32_t i = 0; i < snapshot_plan_count(snapshot); i++)
         if (snapshot_plan_at(snapshot, i)->pulse != 0)
             look(control, snapshot_plan_at(snapshot, i), now_ms);
-    for (unsigned i = 0; desk->routes != NULL && i < PULSES_MAX; i++) {
-        if (desk->routes[i].id == 0 || desk->routes[i].seen_ms == now_ms)
-            continue;
-        pulses_drop(control->side.pulses, desk->routes[i].id);
-        memset(&desk->routes[i], 0, sizeof desk->routes[i]);
-    }
+    for (uint32_t i = 0; i < PULSE_CLIENTS; i++)
+        look_at_client(control, i, now_ms);
+    desk->learnt = 0;
+    for (unsigned i = 0; i < PULSES_MAX; i++)
+        end_step(control, &desk->routes[i], now_ms);
+    if (!snapshot_settings(snapshot)->watches_routes)
+        anomalies_close(control);
 }
 
 void anomalies_close(struct control *control)
 {
     free(control->anomalies.routes);
+    free(control->anomalies.clients);
     control->anomalies.routes = NULL;
+    control->anomalies.clients = NULL;
 }

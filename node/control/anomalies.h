@@ -2,7 +2,8 @@
  *
  * Each node looks at what its own workers have seen, every five seconds, and tells the
  * leader, who makes an event of it: one for a route and signal within ten minutes, whoever
- * saw it. Loop's thread. */
+ * saw it. That a client floods is evidence for a ban too (bans.h), where the Policy says
+ * so. Loop's thread. */
 #ifndef GW_NODE_ANOMALIES_H
 #define GW_NODE_ANOMALIES_H
 
@@ -10,12 +11,15 @@
 
 struct control;
 struct member_forwarded;
+struct watched_client;
 struct watched_route;
 
 #define ANOMALIES_TOLD 64
 
 struct anomaly_desk {
-    struct watched_route *routes; /* owned; NULL before the first */
+    struct watched_route *routes;   /* owned; NULL before the first */
+    struct watched_client *clients; /* likewise; as their places in struct pulses */
+    uint32_t learnt;                /* routes that are past their warm-up */
     uint64_t looked_ms;
     uint64_t found, dropped;
     struct {

@@ -53,6 +53,7 @@ static bool list_one(void *owner, struct slice key, const struct record *record)
     emit_string(emit, slice_from(key, BAN_PREFIX.size));
     emit_key(emit, "by");
     emit_cstring(emit, ban.actor.size > 0 ? "operator" : "cluster");
+    emit_text(emit, "action", ban.is_throttle ? SLICE("throttle") : SLICE("ban"));
     moment_emit(emit, listing->control, "since", ban.since_ms);
     moment_emit(emit, listing->control, "until", ban.until_ms);
     emit_key(emit, "reason");

@@ -24,11 +24,10 @@ struct local_ban {
 
 /* ---- this node's own ---- */
 
-static void add(struct control *control, const struct strike *strike, uint64_t now_ms)
+/* False: there is no room. */
+static bool keep(struct ban_desk *desk, const struct strike *strike, uint64_t now_ms)
 {
-    struct ban_desk *desk = &control->bans;
     struct local_ban *local = NULL;
-    char client[UNIT_TEXT_SIZE];
 
     if (desk->locals == NULL)
         desk->locals = calloc(LOCAL_MAX, sizeof *desk->locals);
@@ -41,11 +40,34 @@ static void add(struct control *control, const struct strike *strike, uint64_t n
         local = &desk->locals[desk->local_count++];
     if (local == NULL) {
         desk->dropped++;
-        return;
+        return false;
     }
     *local = (struct local_ban){
         .strike = *strike, .seen_ms = now_ms, .until_ms = now_ms + strike->rules.local_ms};
-    desk->local_total++;
+    return true;
+}
+
+/* Not of whom the cluster has decided already, or never will. */
+void bans_accuse(struct control *control, const struct strike *strike, uint64_t now_ms)
+{
+    const struct cidr *client = &strike->client;
+    const struct banned *decided = control->bans.cluster;
+
+    if (decided != NULL && strike->rules.is_throttle)
+        decided = decided->throttled;
+    if ((decided == NULL || !cidr_set_has(decided->set, client->address, client->is_v6)) &&
+        !cidr_set_has(snapshot_settings(control->publish.current)->never_ban,
+                      client->address, client->is_v6))
+        keep(&control->bans, strike, now_ms);
+}
+
+static void add(struct control *control, const struct strike *strike, uint64_t now_ms)
+{
+    char client[UNIT_TEXT_SIZE];
+
+    if (!keep(&control->bans, strike, now_ms))
+        return;
+    control->bans.local_total++;
     cidr_print(&strike->client, client);
     log_event(LOG_INFO, "control", "banned here", LOG_STR("client", client),
               LOG_STR("by", strike->why), LOG_U64("failures", strike->count),
@@ -102,8 +124,8 @@ bool bans_pardon(struct control *control, const struct cidr *client)
 /* ---- what is decided ---- */
 
 struct reading {
-    struct cidr *clients;
-    size_t count, capacity;
+    struct cidr *clients; /* the banned from its start, the throttled from its end */
+    size_t count, throttled, capacity;
     uint64_t now_ms, until_ms;
 };
 
@@ -114,9 +136,12 @@ static bool read_ban(void *owner, struct slice key, const struct record *record)
 
     (void)key;
     if (!ban_record_unpack(record->value, &ban) || ban.until_ms <= reading->now_ms ||
-        reading->count == reading->capacity)
+        reading->count + reading->throttled == reading->capacity)
         return true;
-    reading->clients[reading->count++] = ban.client;
+    if (ban.is_throttle)
+        reading->clients[reading->capacity - ++reading->throttled] = ban.client;
+    else
+        reading->clients[reading->count++] = ban.client;
     if (ban.until_ms < reading->until_ms)
         reading->until_ms = ban.until_ms;
     return true;
@@ -146,10 +171,15 @@ static void read_bans(struct control *control, struct txn *txn,
     if (reading.clients == NULL)
         return;
     record_walk(txn, BAN_PREFIX, read_ban, &reading);
+    const bool is_empty = reading.count + reading.throttled == 0;
     struct banned *next =
-        reading.count == 0 ? NULL : banned_new(NULL, reading.clients, reading.count);
+        is_empty ? NULL : banned_new(NULL, reading.clients, reading.count);
+    if (next != NULL && reading.throttled > 0)
+        next->throttled =
+            banned_new(NULL, reading.clients + reading.capacity - reading.throttled,
+                       reading.throttled);
     free(reading.clients);
-    if (reading.count > 0 && next == NULL)
+    if (!is_empty && next == NULL)
         return; /* without memory the last ones stay */
     desk->cluster = next;
     desk->changed = mark->changed;
@@ -388,6 +418,7 @@ void bans_emit_local(struct emit *emit, const struct control *control)
         emit_cstring(emit, client);
         emit_key(emit, "by");
         emit_cstring(emit, "node");
+        emit_text(emit, "action", SLICE("ban"));
         moment_emit(emit, control, "since", log_ms > age_ms ? log_ms - age_ms : 1);
         moment_emit(emit, control, "until", log_ms + local->until_ms - now_ms);
         emit_key(emit, "reason");

@@ -13,6 +13,7 @@ struct banned;
 struct control;
 struct local_ban;
 struct member_forwarded;
+struct strike;
 
 struct ban_desk {
     struct local_ban *locals; /* owned; NULL before the first */
@@ -30,6 +31,8 @@ struct ban_desk {
 
 /* Five times a second. */
 void bans_tick_node(struct control *control, uint64_t now_ms);
+/* Evidence of another room for the leader; it keeps nobody out here. */
+void bans_accuse(struct control *control, const struct strike *strike, uint64_t now_ms);
 /* There are new ones. */
 void bans_tell_workers(struct control *control);
 /* Another node's word ('A'). */

@@ -417,10 +417,12 @@ static void update_anomalies(struct control *control)
     const struct slice none = {0};
 
     total(control, "gw_anomalies_total",
-          "Times a route strayed from what is usual at this node.", none,
+          "Times a route or client strayed from what is usual at this node.", none,
           control->anomalies.found);
     total(control, "gw_anomalies_dropped_total", "Those of which no leader heard.", none,
           control->anomalies.dropped);
+    set(control, "gw_anomaly_routes", "Routes of which this node knows what is usual.",
+        none, control->anomalies.learnt);
 }
 
 static void update_fleet(struct control *control)

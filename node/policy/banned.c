@@ -18,6 +18,8 @@ struct banned *banned_new(const struct banned *more, const struct cidr *clients,
         memcpy(all, more->clients, before * sizeof *all);
     if (all != NULL && count > 0)
         memcpy(all + before, clients, count * sizeof *all);
+    if (more != NULL && more->throttled != NULL)
+        banned->throttled = banned_ref(more->throttled);
     banned->clients = all;
     banned->count = before + count;
     if (all != NULL)
@@ -39,6 +41,7 @@ void banned_unref(struct banned *banned)
     if (banned == NULL ||
         atomic_fetch_sub_explicit(&banned->references, 1, memory_order_acq_rel) > 1)
         return;
+    banned_unref(banned->throttled);
     arena_deinit(&banned->arena);
     free(banned);
 }

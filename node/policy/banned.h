@@ -13,6 +13,7 @@ struct banned {
     const struct cidr_set *set;
     const struct cidr *clients; /* of the set, as they were given */
     size_t count;
+    struct banned *throttled; /* shared: who gets 429 instead; NULL: nobody */
 };
 
 /* With one reference: `more`, NULL: nobody, and these. NULL: out of memory. */

@@ -34,13 +34,11 @@ struct slice policy_section_name(struct arena *arena,
 }
 
 const struct policy_type *const policy_list[] = {
-    &policy_addresses, &policy_limits,
-    &policy_auth,      &policy_authorize,
-    &policy_retry,     &policy_hedge,
-    &policy_headers,   &policy_cors,
-    &policy_compress,  &policy_rate_limit,
-    &policy_in_flight, &policy_ban,
-    &policy_sample,    NULL,
+    &policy_addresses,  &policy_limits,    &policy_auth,
+    &policy_authorize,  &policy_retry,     &policy_hedge,
+    &policy_headers,    &policy_cors,      &policy_compress,
+    &policy_rate_limit, &policy_in_flight, &policy_ban,
+    &policy_sample,     &policy_anomaly,   NULL,
 };
 
 enum result policies_compile(struct policy_compile *compile,

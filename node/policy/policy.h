@@ -206,6 +206,13 @@ bool addresses_allow(const struct addresses_plan *const *plans, uint32_t count,
 const struct addresses_plan *addresses_refuse(const struct addresses_plan *const *plans,
                                               uint32_t count, struct slice client_ip);
 
+struct anomaly_plan {
+    uint32_t warm_up; /* steps */
+    uint64_t least;   /* requests of a client in a step, that may be strange */
+    enum anomaly_action action;
+    uint64_t for_ms;
+};
+
 #define POLICY_TIERS 6u
 
 struct policy_set {
@@ -228,7 +235,7 @@ struct policy_set {
     uint32_t authorize_count;
     const struct addresses_plan *const *addresses;
     uint32_t addresses_count;
-    uint64_t warm_up_ms; /* of what is usual on the route; 0: it is not watched */
+    const struct anomaly_plan *anomaly; /* NULL: it is not watched */
     const struct ban_plan *bans;
     uint32_t ban_count;
     uint32_t log_sample;   /* in 1/10,000; GW_ABSENT_SHARE: as the Cluster says */
@@ -305,7 +312,7 @@ static inline uint32_t policy_ms(uint64_t ms)
 
 extern const struct policy_type policy_addresses, policy_auth, policy_authorize, policy_ban,
     policy_compress, policy_cors, policy_headers, policy_hedge, policy_in_flight,
-    policy_limits, policy_rate_limit, policy_retry, policy_sample;
+    policy_limits, policy_rate_limit, policy_retry, policy_sample, policy_anomaly;
 
 /* Of an importance: 0 is shed first. */
 uint8_t policy_tier(int importance);

@@ -12,7 +12,6 @@ static enum result compile_sample(struct policy_compile *compile,
     (void)err;
     ret_set->log_sample = log == NULL ? GW_ABSENT_SHARE : log->sample;
     ret_set->trace_sample = trace == NULL ? GW_ABSENT_SHARE : trace->sample;
-    ret_set->warm_up_ms = effective->anomaly == NULL ? 0 : effective->anomaly->warm_up_ms;
     return GW_OK;
 }
 

@@ -135,9 +135,8 @@ static void hand_over(struct strikes *strikes, const struct ban_plan *plan,
     atomic_fetch_add_explicit(&strikes->waiting, 1, memory_order_release);
 }
 
-/* An IPv4 address, also where it came mapped; of IPv6 the network that is one client. */
-static void client_of(const uint8_t *ip, bool is_ip6, unsigned ipv6_prefix,
-                      struct cidr *ret_client)
+void strikes_client_of(const uint8_t *ip, bool is_ip6, unsigned ipv6_prefix,
+                       struct cidr *ret_client)
 {
     static const uint8_t mapped[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
 
@@ -163,7 +162,7 @@ void strikes_add(struct strikes *strikes, const struct ban_plan *plan, const uin
     uint64_t seen, next;
 
     memset(&who, 0, sizeof who);
-    client_of(ip, is_ip6, plan->ipv6_prefix, &who.client);
+    strikes_client_of(ip, is_ip6, plan->ipv6_prefix, &who.client);
     who.id = plan->id;
     const uint64_t key = hash_keyed(slice_of((const char *)&who, sizeof who)) | 1;
     struct strikes_place *place = claim(strikes, key, tick);

@@ -57,6 +57,9 @@ struct strikes {
 /* False: out of memory. */
 bool strikes_init(struct strikes *strikes);
 void strikes_deinit(struct strikes *strikes);
+/* An IPv4 address, also where it came mapped; of IPv6 the network that is one client. */
+void strikes_client_of(const uint8_t *ip, bool is_ip6, unsigned ipv6_prefix,
+                       struct cidr *ret_client);
 /* A failure of the client at this address (4 or 16 bytes in network order). */
 void strikes_add(struct strikes *strikes, const struct ban_plan *plan, const uint8_t *ip,
                  bool is_ip6, uint64_t now_ms);

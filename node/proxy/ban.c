@@ -6,10 +6,10 @@
 #include "node/proxy/admission.h"
 #include "node/proxy/forwarded.h"
 
-static bool is_banned(const struct worker *worker, const struct snapshot *snapshot,
-                      const uint8_t *ip, bool is_ip6)
+static bool is_among(const struct banned *banned, const struct snapshot *snapshot,
+                     const uint8_t *ip, bool is_ip6)
 {
-    return worker->banned != NULL && cidr_set_has(worker->banned->set, ip, is_ip6) &&
+    return banned != NULL && cidr_set_has(banned->set, ip, is_ip6) &&
            !cidr_set_has(snapshot_settings(snapshot)->never_ban, ip, is_ip6);
 }
 
@@ -17,20 +17,34 @@ bool ban_refuses(struct exchange *exchange, struct slice client_ip)
 {
     const struct worker *worker = exchange->worker;
     const struct plan *plan = exchange->plan;
-    const bool counts = plan != NULL && plan->ban_count > 0;
+    const bool counts = plan != NULL && (plan->ban_count > 0 || plan->pulse != 0);
 
-    if (worker->banned == NULL && !counts && (plan == NULL || plan->pulse == 0))
+    if (worker->banned == NULL && !counts)
         return false;
     const bool is_peer = client_ip.data == exchange->caller->peer->ip_text;
     admission_address(exchange, client_ip, exchange->client_ip, &exchange->is_client_ip6);
-    const bool is_out = is_banned(worker, exchange->serving->snapshot, exchange->client_ip,
-                                  exchange->is_client_ip6);
+    const bool is_out = is_among(worker->banned, exchange->serving->snapshot,
+                                 exchange->client_ip, exchange->is_client_ip6);
     if (!is_out && !counts)
         return false;
     if (plan != NULL && addresses_allow(plan->addresses, plan->addresses_count, client_ip))
         return false;
     exchange->is_watched = counts && !(is_peer && forwarded_is_trusted(exchange->caller));
     return is_out;
+}
+
+bool ban_throttles(struct exchange *exchange)
+{
+    const struct anomaly_plan *anomaly = exchange->plan->anomaly;
+    const struct banned *banned = exchange->worker->banned;
+
+    if (banned == NULL || anomaly == NULL || anomaly->action != ANOMALY_THROTTLES ||
+        !is_among(banned->throttled, exchange->serving->snapshot, exchange->client_ip,
+                  exchange->is_client_ip6))
+        return false;
+    exchange->is_watched = false;
+    exchange->retry_after_s = (anomaly->for_ms + 999) / 1000;
+    return true;
 }
 
 bool ban_keeps_out(const struct acceptor *acceptor, int fd)

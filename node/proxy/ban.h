@@ -13,6 +13,9 @@ bool ban_refuses(struct exchange *exchange, struct slice client_ip);
 /* The same of a new connection, before its handshake; only if nobody on it can be allowed
  * by any route. */
 bool ban_keeps_out(const struct acceptor *acceptor, int fd);
+/* Of a call that is watched: its client is throttled, and its route is one that does that.
+ * Sets exchange->retry_after_s. */
+bool ban_throttles(struct exchange *exchange);
 /* The exchange is over, and its status known. */
 void ban_book(struct exchange *exchange);
 

@@ -121,6 +121,9 @@ static void feel_pulse(const struct exchange *exchange, uint64_t took_us)
     pulses_add(&exchange->worker->ledger->pulses, plan->pulse, exchange->status, took_us,
                hash_keyed(slice_of((const char *)exchange->client_ip,
                                    exchange->is_client_ip6 ? 8 : 4)));
+    if (exchange->is_watched && exchange->reason != REASON_BANNED)
+        pulses_add_client(&exchange->worker->ledger->pulses, plan->pulse, exchange->status,
+                          took_us, exchange->client_ip, exchange->is_client_ip6);
 }
 
 void exchange_account(struct exchange *exchange)

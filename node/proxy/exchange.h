@@ -126,7 +126,7 @@ struct exchange {
     uint32_t crowd_count;
     uint8_t client_ip[16]; /* network order; only where bans are asked (ban.c) */
     bool is_client_ip6;
-    bool is_watched;  /* its failure counts towards a ban */
+    bool is_watched;  /* it counts towards a ban, or its client's anomalies */
     bool is_fallback; /* the route's fallback has been used */
     /* See detour.h. */
     struct serving_service

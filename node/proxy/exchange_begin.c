@@ -328,6 +328,8 @@ static enum reason ask_all(struct exchange *exchange, struct route_query *query,
 
     if (!fits)
         return REASON_BODY_TOO_LARGE;
+    if (exchange->is_watched && ban_throttles(exchange))
+        return REASON_RATE_LIMITED;
     const struct plan_guard *guard = exchange->plan->guard;
     /* Where it matters who calls, that is found out first, also under load. */
     bool is_by_caller = guard != NULL && guard->auth != NULL &&

@@ -283,9 +283,9 @@ static enum result compile_policy(struct compile *compile, const struct resource
         result = compile_guard(compile, &set, plan, err);
     if (result == GW_OK)
         plan_policy(plan, &set);
-    if (result == GW_OK && set.warm_up_ms > 0) {
+    if (result == GW_OK && set.anomaly != NULL) {
         plan->pulse = hash_stable(plan->route) | 1;
-        plan->warm_up_ms = set.warm_up_ms;
+        plan->anomaly = set.anomaly;
         compile->snapshot->settings.watches_routes = true;
     }
     if (result == GW_OK && set.log_sample != GW_ABSENT_SHARE)

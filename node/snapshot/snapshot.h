@@ -158,8 +158,8 @@ struct plan {
     const struct addresses_plan *const *addresses; /* from where it may come */
     uint32_t addresses_count;
     uint64_t pulse; /* its number where it is watched for anomalies; 0: it is not */
-    uint64_t warm_up_ms;
-    const struct ban_plan *bans; /* who fails too often is shut out */
+    const struct anomaly_plan *anomaly; /* with a pulse */
+    const struct ban_plan *bans;        /* who fails too often is shut out */
     uint32_t ban_count;
     const struct plan_guard *guard;       /* NULL: all may pass */
     const struct hedge_plan *hedge;       /* NULL: none */

@@ -109,7 +109,7 @@ static const char *const whole[] = {
        "  addresses: {allow: [10.0.0.0/8], deny: [10.1.0.0/16], denyList: {inline: "
        "\"192.0.2.1\"}}\n"
        "  trace: {sample: \"1%\"}\n  accessLog: {sample: \"2%\"}\n"
-       "  anomaly: {warmUp: 1m}\n",
+       "  anomaly: {warmUp: 1m, action: ban, for: 1h, minRate: 5/1s}\n",
 
     GW "kind: Route\nmetadata: {name: r}\nspec:\n"
        "  match: {hosts: [Shop.Example, \"*.shop.example\"], path: {regex: \"^/v[12]/\"}, "

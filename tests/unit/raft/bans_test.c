@@ -233,6 +233,25 @@ static void before_format_5_there_are_none(void **state)
     m_deinit(&m);
 }
 
+static void a_throttle_gives_way_to_a_ban_and_not_the_other_way(void **state)
+{
+    struct ban_act harsh = seen_by("192.0.2.7", 1, 2), mild = harsh;
+    struct ban_record ban = {0};
+    struct machine m;
+
+    (void)state;
+    begin(&m);
+    mild.about.rules.is_throttle = true;
+    assert_int_equal(apply(&m, &mild, 1, 2000), GW_OK);
+    assert_true(has(&m, "_ban/192.0.2.7/32", &ban) && ban.is_throttle);
+    assert_int_equal(apply(&m, &harsh, 1, 2001), GW_OK);
+    assert_int_equal(apply(&m, &mild, 1, 2002), GW_CONFLICT);
+    harsh.about.rules.for_ms = 1000; /* nor to a shorter one */
+    assert_int_equal(apply(&m, &harsh, 1, 2003), GW_CONFLICT);
+    assert_true(has(&m, "_ban/192.0.2.7/32", &ban) && !ban.is_throttle);
+    m_deinit(&m);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -242,6 +261,7 @@ int main(void)
         cmocka_unit_test(a_ban_ends_with_the_tick_that_is_due),
         cmocka_unit_test(there_is_an_end_to_them),
         cmocka_unit_test(before_format_5_there_are_none),
+        cmocka_unit_test(a_throttle_gives_way_to_a_ban_and_not_the_other_way),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

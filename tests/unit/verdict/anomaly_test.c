@@ -170,11 +170,156 @@ static void what_is_planted_is_found_within_half_a_minute(void **state)
     }
 }
 
+/* ---- clients ---- */
+
+#define CLIENTS  60u
+#define REGULARS 40u /* the others are visitors, for a minute or so */
+#define LEAST    50u
+
+static struct town {
+    struct traffic traffic[CLIENTS];
+    struct anomaly_sample samples[CLIENTS];
+    struct anomaly_watch route, clients[CLIENTS];
+    bool is_away[CLIENTS];
+    unsigned found[CLIENTS]; /* signals, as bits */
+} town;
+
+static void town_begin(uint64_t seed)
+{
+    town = (struct town){0};
+    for (unsigned i = 0; i < CLIENTS; i++)
+        rng_init(&town.traffic[i].rng, seed * CLIENTS + i);
+}
+
+/* Rates by Zipf; some are far away, some fail often, and the lesser ones take breaks. */
+static void town_call(uint32_t step)
+{
+    for (unsigned i = 0; i < CLIENTS; i++) {
+        struct anomaly_sample *sample = &town.samples[i];
+        struct rng *rng = &town.traffic[i].rng;
+        *sample = sample_at(&town.traffic[i], i < REGULARS ? 200.0 / (i + 1) : 12, step);
+        sample->latency_us *= 1 + i % 5;
+        if (i % 7 == 6)
+            sample->errors = about(rng, 0.1 * (double)sample->requests);
+        town.is_away[i] ^= i >= 15 && rng_chance(rng, 80);
+        if (town.is_away[i])
+            *sample = (struct anomaly_sample){0};
+        if (town.is_away[i] && i >= REGULARS)
+            town.clients[i] = (struct anomaly_watch){0};
+    }
+}
+
+/* How much is found, of the route and of all clients. */
+static unsigned town_step(void)
+{
+    struct anomaly_finding findings[ANOMALY_SIGNAL_COUNT];
+    struct anomaly_sample sum = {0};
+
+    for (unsigned i = 0; i < CLIENTS; i++) {
+        const struct anomaly_sample *sample = &town.samples[i];
+        sum.requests += sample->requests;
+        sum.errors += sample->errors;
+        sum.denials += sample->denials;
+        sum.latency_us += sample->latency_us;
+        sum.client = sample->requests > sum.client ? sample->requests : sum.client;
+    }
+    unsigned all = anomaly_step(&town.route, &sum, WARM_UP, findings);
+    for (unsigned i = 0; i < CLIENTS; i++) {
+        unsigned count = anomaly_client_step(&town.clients[i], &town.route,
+                                             &town.samples[i], WARM_UP, LEAST, findings);
+        for (all += count; count > 0; count--)
+            town.found[i] |= 1u << findings[count - 1].signal;
+    }
+    anomaly_note_busiest(&town.route, sum.client, WARM_UP);
+    return all;
+}
+
+static uint32_t town_settle(uint64_t seed)
+{
+    town_begin(seed);
+    for (uint32_t step = 0; step < HOUR; step++) {
+        town_call(step);
+        town_step();
+    }
+    return HOUR;
+}
+
+static void a_calm_day_of_many_clients_has_less_than_one_an_hour(void **state)
+{
+    unsigned worst = 0, all = 0, in_hour = 0;
+
+    (void)state;
+    for (uint64_t seed = 1; seed <= 3; seed++) {
+        town_begin(seed);
+        for (uint32_t step = 0; step < DAY; step++) {
+            town_call(step);
+            unsigned found = town_step();
+            in_hour = (step % HOUR == 0 ? 0 : in_hour) + found;
+            all += found;
+            worst = in_hour > worst ? in_hour : worst;
+        }
+        for (unsigned i = 0; i < CLIENTS; i++)
+            assert_int_equal(town.found[i] & 1u << ANOMALY_RATE, 0); /* nobody is refused */
+    }
+    print_message("# %u clients: %u false in 3 calm days, at most %u an hour\n", CLIENTS,
+                  all, worst);
+    assert_true(worst <= 1);
+}
+
+static void what_one_client_does_is_found_within_half_a_minute(void **state)
+{
+    static const unsigned expected[CLIENTS] = {[7] = 1u << ANOMALY_RATE,
+                                               [8] = 1u << ANOMALY_ERRORS,
+                                               [9] = 1u << ANOMALY_DENIALS,
+                                               [10] = 1u << ANOMALY_LATENCY,
+                                               [REGULARS] = 1u << ANOMALY_RATE};
+
+    (void)state;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct anomaly_watch stranger = {0};
+        const uint32_t begins = town_settle(seed);
+        for (uint32_t step = begins; step < begins + 30 / STEP_S - 1; step++) {
+            town_call(step);
+            town.samples[7].requests *= 6; /* still less than the busiest */
+            town.samples[8].errors = town.samples[8].requests / 2;
+            town.samples[9].denials = town.samples[9].requests / 2;
+            town.samples[10].latency_us *= 8;
+            town.samples[REGULARS].requests = 3000; /* of whom nothing is known */
+            town.clients[REGULARS] = stranger;
+            town_step();
+            stranger = town.clients[REGULARS];
+        }
+        assert_memory_equal(town.found, expected, sizeof expected);
+        assert_true(anomaly_is_flooding(&stranger));
+        assert_false(anomaly_is_flooding(&town.clients[8]));
+    }
+}
+
+static void what_an_upstream_does_to_all_is_no_clients(void **state)
+{
+    const uint32_t begins = town_settle(1);
+    unsigned found = 0;
+
+    (void)state;
+    for (uint32_t step = begins; step < begins + HOUR; step++) {
+        town_call(step);
+        for (unsigned i = 0; i < CLIENTS; i++) {
+            town.samples[i].errors = town.samples[i].requests / 2;
+            town.samples[i].latency_us *= 8;
+        }
+        found += town_step();
+    }
+    assert_int_equal(found, 2); /* the route's */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_calm_day_has_less_than_one_an_hour),
         cmocka_unit_test(what_is_planted_is_found_within_half_a_minute),
+        cmocka_unit_test(a_calm_day_of_many_clients_has_less_than_one_an_hour),
+        cmocka_unit_test(what_one_client_does_is_found_within_half_a_minute),
+        cmocka_unit_test(what_an_upstream_does_to_all_is_no_clients),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,6 +2,7 @@
 #include "node/policy/pulses.h"
 
 #include "base/rng.h"
+#include "model/units.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -59,11 +60,43 @@ static void who_asks_most_is_found_among_many(void **state)
     assert_true(sample.client < 100);
 }
 
+static void a_million_strangers_push_out_no_client_who_goes_on(void **state)
+{
+    static const uint8_t regular[16] = {0x20, 0x01, 0x0d, 0xb8, [15] = 1},
+                         late[4] = {192, 0, 2, 7};
+    struct anomaly_sample of_regular = {0}, of_late = {0};
+    struct pulse_report report;
+    char text[UNIT_TEXT_SIZE];
+
+    (void)state;
+    for (uint32_t i = 0; i < 1000000; i++) {
+        const uint8_t stranger[4] = {10, (uint8_t)(i >> 16), (uint8_t)(i >> 8), (uint8_t)i};
+        if (i % 100 == 0)
+            pulses_add_client(&pulses, 7, 503, 2, regular, true);
+        if (i % 100 == 0 && i >= 500000)
+            pulses_add_client(&pulses, 7, 200, 1, late, false);
+        pulses_add_client(&pulses, 7, 200, 1, stranger, false);
+    }
+    for (uint32_t i = 0; i < PULSE_CLIENTS; i++) {
+        assert_true(pulses_take_client(&pulses, i, &report));
+        cidr_print(&report.client, text);
+        if (strcmp(text, "2001:db8::/64") == 0)
+            of_regular = report.sample;
+        if (strcmp(text, "192.0.2.7/32") == 0)
+            of_late = report.sample;
+    }
+    assert_int_equal(of_regular.errors, 10000);
+    assert_int_equal(of_regular.latency_us, 20000);
+    assert_in_range(of_late.requests, 4900, 5000);
+    assert_true(sizeof pulses < 1u << 20);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(what_came_is_taken_once, begin),
         cmocka_unit_test_setup(who_asks_most_is_found_among_many, begin),
+        cmocka_unit_test_setup(a_million_strangers_push_out_no_client_who_goes_on, begin),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
