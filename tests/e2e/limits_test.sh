@@ -38,7 +38,7 @@ spent() {
     tool spend "$2" "$2" 3 "127.0.0.1:${proxy[2]}=80" >us.json
     wait $!
     note "eu $(cat eu.json) us $(cat us.json)"
-    is_true -s 'all(.share >= 85 and .share <= 115)' eu.json us.json
+    is_true -s 'all(.share >= 85 and .peak <= .burst)' eu.json us.json
 }
 check "each region has the whole of a regional limit, and no more" wait_until 60 spent 40 40
 
