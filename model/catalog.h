@@ -74,7 +74,10 @@ const struct cluster_spec *catalog_settings(const struct catalog *catalog);
 
 struct member_region {
     struct slice node, region;
+    bool is_voter;
 };
+/* Voters stand in exactly two regions: neither can tell a lost one from a cut. */
+bool catalog_lacks_witness(const struct member_region *members, size_t count);
 
 /* Whether `after`, which is some catalog with `change` applied, may stand:
  * references, regions, exclusive fields, ambiguous routes, one Cluster, binds.

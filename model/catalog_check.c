@@ -371,6 +371,38 @@ static void check_quota_shares(struct check *check)
                      (double)sum / 100);
 }
 
+bool catalog_lacks_witness(const struct member_region *members, size_t count)
+{
+    size_t regions = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        bool is_new = members[i].is_voter && members[i].region.size > 0;
+        for (size_t k = 0; k < i && is_new; k++)
+            is_new =
+                !members[k].is_voter || !slice_equal(members[k].region, members[i].region);
+        regions += is_new;
+    }
+    return regions == 2;
+}
+
+static void refuse_auto_failover(struct check *check)
+{
+    const struct resource *resource;
+    char object[OBJECT_SIZE];
+
+    catalog_each(check->after, KIND_CLUSTER, resource)
+    {
+        if (resource->cluster->failover.mode != FAILOVER_AUTO)
+            continue;
+        struct problem place =
+            place_of(check, resource, "spec.failover.mode", object, sizeof object);
+        problems_add(check->problems, &place, "no_witness",
+                     "%s: failover.mode 'auto' with voters in two regions; join a witness "
+                     "at a third site first",
+                     object);
+    }
+}
+
 struct touched {
     bool kinds[KIND_COUNT];
     bool deleted;
@@ -446,6 +478,9 @@ bool catalog_check(const struct catalog *after, const struct change *change,
         check_quota_shares(&check);
     if (touched.kinds[KIND_CLUSTER])
         check_cluster(&check);
+    if (touched.kinds[KIND_CLUSTER] && members != NULL &&
+        catalog_lacks_witness(members, member_count))
+        refuse_auto_failover(&check);
     if (touched.kinds[KIND_LISTENER])
         check_binds(&check);
     if (touched.kinds[KIND_ROUTE])

@@ -148,10 +148,12 @@ static void look_at_regions(struct findings *findings)
     if (act == NULL)
         return;
     region_act_of(control, act);
-    if (act->sight_count == 2 && !act->rules.is_auto)
+    if (act->sight_count > 1 && region_lacks_witness(control))
         find(findings, SEVERITY_WARNING, "cluster",
              "gwctl cluster token create --role witness, and join a node at a third site",
-             "two regions and no witness: a lost region is not evacuated by itself");
+             "two regions and no witness: %s",
+             act->rules.is_auto ? "a cut between them is taken for a lost region"
+                                : "a lost region is not evacuated by itself");
     for (uint32_t i = 0; i < act->sight_count; i++) {
         const struct region_sight *sight = &act->sights[i];
         const struct region *region = regions_find(&control->regions.decided, sight->name);

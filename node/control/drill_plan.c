@@ -138,6 +138,8 @@ static bool check_region(struct planning *planning, struct slice region)
                    refuse(planning, GW_CONFLICT,
                           "that region takes no traffic now; next: gwctl region list");
     }
+    if (kind != DRILL_EVACUATE && nodes_count_in(&control->nodes, region, true) > 0)
+        return true; /* a witness's site has no traffic, but links to cut */
     return refuse(planning, GW_NOT_FOUND,
                   "there is no such region; next: gwctl region list");
 }

@@ -151,14 +151,33 @@ void nodes_tell(const struct nodes *nodes, struct member *member)
     member_nodes_set(member, told, nodes->count, nodes->state.applied, nodes->format);
 }
 
-size_t nodes_regions(const struct nodes *nodes, struct arena *arena,
+bool nodes_is_witness(const struct node_entry *node)
+{
+    return strcmp(node->role, "witness") == 0;
+}
+
+unsigned nodes_count_in(const struct nodes *nodes, struct slice region, bool are_witnesses)
+{
+    unsigned count = 0;
+
+    for (size_t i = 0; i < nodes->count; i++)
+        count += nodes_is_witness(&nodes->items[i]) == are_witnesses &&
+                 slice_equal(slice_from_string(nodes->items[i].region), region);
+    return count;
+}
+
+size_t nodes_regions(const struct nodes *nodes, const struct member_view *view,
                      struct member_region *out, size_t max)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < nodes->count && count < max; i++) {
-        out[count].node = arena_copy(arena, slice_from_string(nodes->items[i].name));
-        out[count].region = arena_copy(arena, slice_from_string(nodes->items[i].region));
+        const struct node_entry *node = &nodes->items[i];
+        out[count] = (struct member_region){.node = slice_from_string(node->name),
+                                            .region = slice_from_string(node->region)};
+        for (unsigned k = 0; view != NULL && k < view->replica.server_count; k++)
+            out[count].is_voter |= view->replica.servers[k].id == node->id &&
+                                   view->replica.servers[k].role == REPLICA_VOTER;
         count++;
     }
     return count;

@@ -27,12 +27,15 @@ struct nodes {
 enum result nodes_read(struct env *env, struct nodes *ret_nodes);
 const struct node_entry *nodes_by_id(const struct nodes *nodes, uint64_t id);
 const struct node_entry *nodes_by_name(const struct nodes *nodes, struct slice name);
+bool nodes_is_witness(const struct node_entry *node);
+/* Those of a region that are witnesses, or those that are not. */
+unsigned nodes_count_in(const struct nodes *nodes, struct slice region, bool are_witnesses);
 /* Those whom a recovery left behind. */
 size_t nodes_formers(struct env *env, struct member_former *out, size_t max);
 /* Tells the member: whom to dial, who wants which role. */
 void nodes_tell(const struct nodes *nodes, struct member *member);
-/* Name and region of each, copied into `arena`. */
-size_t nodes_regions(const struct nodes *nodes, struct arena *arena,
+/* Name, region and vote of each; texts are borrowed from `nodes`. `view` may be NULL. */
+size_t nodes_regions(const struct nodes *nodes, const struct member_view *view,
                      struct member_region *out, size_t max);
 
 #endif

@@ -1,5 +1,6 @@
 /* Without Region objects the regions are those of the nodes. With one region there is
- * nothing to decide.
+ * nothing to decide. A site of witnesses alone is none: it hears the others, and could take
+ * nobody's traffic.
  *
  * A region fails by its own nodes' votes where at least half of the services are out there
  * though another region that takes traffic still has them: what is out everywhere is no
@@ -18,26 +19,12 @@
 
 /* ---- rules ---- */
 
-static bool votes_stand_in_two_regions(const struct control *control)
+bool region_lacks_witness(const struct control *control)
 {
-    struct slice seen[2];
-    struct member_list list;
-    size_t count = 0;
+    struct member_region members[MEMBER_PEERS];
 
-    members_gather(control, &list);
-    for (size_t i = 0; i < list.count; i++) {
-        struct slice region =
-            slice_from_string(list.lines[i].node == NULL ? "" : list.lines[i].node->region);
-        bool is_known = !list.lines[i].is_voter || region.size == 0;
-        for (size_t j = 0; j < count && !is_known; j++)
-            is_known = slice_equal(seen[j], region);
-        if (is_known)
-            continue;
-        if (count == 2)
-            return false;
-        seen[count++] = region;
-    }
-    return count == 2;
+    return catalog_lacks_witness(
+        members, nodes_regions(&control->nodes, control->view, members, MEMBER_PEERS));
 }
 
 static const struct cluster_spec *cluster_of(const struct control *control)
@@ -51,7 +38,7 @@ static void rules_of(const struct control *control, struct region_rules *rules)
 
     *rules = (struct region_rules){
         .is_auto = failover->mode >= 0 ? failover->mode == FAILOVER_AUTO
-                                       : !votes_stand_in_two_regions(control),
+                                       : !region_lacks_witness(control),
         .evacuate_after_ms = failover->evacuate_after_ms,
         .clean_for_ms = failover->clean_for_ms,
         .step_ms = failover->step_time_ms,
@@ -78,8 +65,10 @@ static int by_name(const void *a, const void *b)
     return slice_compare(left->name, right->name);
 }
 
-static void add_sight(struct region_act *act, struct slice name)
+static void add_sight(struct region_act *act, const struct nodes *nodes, struct slice name)
 {
+    if (nodes_count_in(nodes, name, true) > 0 && nodes_count_in(nodes, name, false) == 0)
+        return;
     for (uint32_t i = 0; i < act->sight_count; i++) {
         if (slice_equal(act->sights[i].name, name))
             return;
@@ -107,11 +96,11 @@ static void name_regions(const struct control *control, struct region_act *act)
 
     if (control->visible != NULL) {
         catalog_each(&control->visible->catalog, KIND_REGION, resource)
-            add_sight(act, resource->name);
+            add_sight(act, &control->nodes, resource->name);
     }
     bool has_objects = act->sight_count > 0;
     for (size_t i = 0; i < control->nodes.count && !has_objects; i++)
-        add_sight(act, slice_from_string(control->nodes.items[i].region));
+        add_sight(act, &control->nodes, slice_from_string(control->nodes.items[i].region));
     qsort(act->sights, act->sight_count, sizeof act->sights[0], by_name);
     for (uint32_t i = 0; i < act->sight_count; i++) {
         const struct region_spec *region = region_spec_of(control, act->sights[i].name);
@@ -258,8 +247,10 @@ static void look(struct control *control, struct region_act *act, uint64_t now_m
     for (size_t i = 0; i < list.count && count < PRESENCE_SITES_MAX; i++) {
         const struct member_line *line = &list.lines[i];
         struct presence_site *site = &sites[count++];
+        /* A region of which only a witness is left is gone. */
+        bool is_gateway = line->node != NULL && !nodes_is_witness(line->node);
         *site = (struct presence_site){
-            .region = slice_from_string(line->node == NULL ? "" : line->node->region),
+            .region = slice_from_string(is_gateway ? line->node->region : ""),
             .is_heard = line->is_reachable};
         for (size_t j = 0; j < list.count && j < PRESENCE_SITES_MAX; j++) {
             for (unsigned k = 0; k < line->hears_count; k++) {

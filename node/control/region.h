@@ -26,6 +26,8 @@ void region_tick(struct control *control);
 void region_visible(struct control *control);
 /* Of all regions there are, in order. Borrowed until the loop's next turn. */
 uint32_t region_names(const struct control *control, struct slice names[REGIONS_MAX]);
+/* Voters stand in exactly two regions. */
+bool region_lacks_witness(const struct control *control);
 /* What an entry would say now. */
 void region_act_of(struct control *control, struct region_act *ret_act);
 /* The part of its entry traffic that a region gets now, in hundredths of a percent. */

@@ -12,8 +12,8 @@
 
 static bool is_gateway(const struct control *control, const struct node_entry *node)
 {
-    return node->id != control->options.identity.node_id &&
-           strcmp(node->role, "witness") != 0 && node->peer[0] != '\0';
+    return node->id != control->options.identity.node_id && !nodes_is_witness(node) &&
+           node->peer[0] != '\0';
 }
 
 /* Of what a compile takes of a node. */

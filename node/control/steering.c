@@ -133,7 +133,7 @@ static bool write_chart(struct control *control, uint64_t now_ms)
         const struct node_entry *entry = &control->nodes.items[i];
         bool is_self = entry->id == control->options.identity.node_id;
         struct steering_load load = {0};
-        if (strcmp(entry->role, "witness") == 0)
+        if (nodes_is_witness(entry))
             continue;
         struct chart_node *node = &chart->nodes[chart->count++];
         node->id = entry->id;

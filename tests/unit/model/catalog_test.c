@@ -350,8 +350,8 @@ static void there_is_one_cluster_and_its_name_sticks(void **state)
 static void regions_that_leave_a_member_out_name_the_node(void **state)
 {
     (void)state;
-    const struct member_region members[] = {{SLICE("eu-1"), SLICE("eu")},
-                                            {SLICE("ap-1"), SLICE("ap")}};
+    const struct member_region members[] = {{SLICE("eu-1"), SLICE("eu"), true},
+                                            {SLICE("ap-1"), SLICE("ap"), true}};
     size_t changed;
     add(REGIONS);
     assert_false(change_validate(&change, &before, members, 2, 1, SLICE("me"), &after,

@@ -1,0 +1,46 @@
+#!/usr/bin/env bash
+# Two regions and a witness at a third site, which judges them and takes nobody's traffic. What an evacuation means for the
+# one that is left, the way back, and a node that is left alone.
+# beside: it waits for verdicts.
+. "$GW_ROOT/tests/lib/tap.sh"
+. "$GW_ROOT/tests/lib/cluster.sh"
+cluster_open
+cd "$dir" || exit 1
+region=(- eu us us)
+upstream_start hello
+cluster_start 3 || exit 1
+object() { printf -- '---\napiVersion: gw/v1\nkind: %s\nmetadata: {name: %s}\nspec: %s\n' "$@"; }
+explained() { gw 1 -o json explain "$1" "$2" | is_true "$3"; }
+
+object Cluster story '{failover: {mode: auto, evacuateAfter: 1h}}' >auto.yaml
+expect 8 "voters in two regions may not fail over by themselves" gw 1 apply -f auto.yaml
+says "until there is a witness" 'join a witness at a third site'
+gw 1 doctor >out 2>err
+says "whom the doctor misses" 'two regions and no witness'
+
+node_kill 3
+sed -i -E 's/region: "?us"?/region: third/' "${data[3]}/gwd.yaml"
+node_start 3
+check "a node moves to a third site" wait_until 30 explained node ap-1 '.region == "third"'
+expect 0 "and becomes a witness" gw 1 cluster role ap-1 witness --timeout 30s
+expect 0 "now they may" gw 1 apply -f auto.yaml --wait all
+check "its site is no region" [ "$(gw 1 region list -o name | xargs)" = "eu us" ]
+{
+    basic
+    object Region eu '{capacity: 20/1s}' Region us '{}' Region third '{}'
+    object Route pay '{match: {path: {prefix: /pay}}, service: hello, importance: critical}'
+} | sed 's/name: hello-1,/& region: eu,/' >all.yaml
+expect 0 "the configuration is applied" gw 1 apply -f all.yaml --wait all
+check "nor is it with a Region of its name" [ "$(gw 1 region list -o name | xargs)" = "eu us" ]
+
+load_start 1 much 20000
+is_too_much() { gw 1 region evacuate us --dry-run 2>&1 | grep -q 'the other regions take 20 '; }
+check "it has no room for what is too much for the other" wait_until 20 is_too_much
+expect 0 "one region goes, by force" gw 1 region evacuate us --force
+expect 5 "the other is the last one" gw 1 region evacuate eu --force
+load_stop much >/dev/null
+
+node_kill 1
+is_rescued() { gw 2 -o json explain region us | is_true '.state == "active" and .reason == "rescued"'; }
+check "when the last one dies, the evacuated one takes over" wait_until 30 is_rescued
+tap_end
