@@ -8,6 +8,9 @@
 #include <stdio.h>
 #include <string.h>
 
+/* Nodes of two versions must make the same of an entry. */
+#define FORMAT_WELL_RECEIVERS 5
+
 bool region_act_encode(struct buffer *out, const struct command_header *header,
                        const struct region_act *act)
 {
@@ -95,6 +98,7 @@ enum result regions_apply(struct command_call *call)
         return result;
     before = regions;
     if (act.has_order) {
+        act.order.counts_the_unwell = call->format < FORMAT_WELL_RECEIVERS;
         result =
             regions_order(&regions, &act.order, act.sights, act.sight_count, now_ms, &err);
         if (result != GW_OK)

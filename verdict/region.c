@@ -260,16 +260,17 @@ bool regions_decide(struct regions *regions, const struct region_rules *rules,
     return has_changed;
 }
 
-/* What all regions have to bear must fit into those that stay. */
+/* What all regions have to bear must fit into those that stay and are well. */
 static enum result check_room(const struct regions *regions,
                               const struct region_sight *sights, uint32_t count,
-                              struct slice name, struct error *err)
+                              const struct region_order *order, struct error *err)
 {
     uint64_t load = 0, capacity = 0;
 
     for (uint32_t i = 0; i < count; i++) {
         load += sights[i].load;
-        if (slice_equal(sights[i].name, name) ||
+        if (slice_equal(sights[i].name, order->name) ||
+            (!sights[i].is_well && !order->counts_the_unwell) ||
             regions_phase(regions, sights[i].name) != REGION_ACTIVE)
             continue;
         if (sights[i].capacity == 0)
@@ -321,7 +322,7 @@ enum result regions_order(struct regions *regions, const struct region_order *or
                              "no other active region is well: traffic would have nowhere "
                              "to go");
         if (!order->is_forced) {
-            enum result result = check_room(regions, sights, count, order->name, err);
+            enum result result = check_room(regions, sights, count, order, err);
             if (result != GW_OK)
                 return result;
         }

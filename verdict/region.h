@@ -83,6 +83,7 @@ struct region_order {
     bool is_forced;   /* out: whatever the others can take, but never the last one; RESTORE:
                          at once, whatever it looks like */
     bool is_drill;
+    bool counts_the_unwell; /* as receivers: how entries before stored format 5 are read */
 };
 /* GW_NOT_FOUND, GW_CONFLICT: nothing was changed, and `err` says why. Doing again what is
  * done is GW_OK. */

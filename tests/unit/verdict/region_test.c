@@ -384,6 +384,21 @@ static void whatever_happens_somebody_who_is_well_serves(void **state)
     }
 }
 
+static void a_dead_region_has_no_room_for_anybody(void **state)
+{
+    struct world world;
+    struct error err = ERROR_NONE;
+
+    (void)state;
+    world_init(&world);
+    vanish(&world, 0);
+    assert_int_equal(order(&world, REGION_EVACUATE, 2, false, &err), GW_CONFLICT);
+    world.sights[0].capacity = 0; /* as its nodes tell none any more */
+    assert_int_equal(order(&world, REGION_EVACUATE, 2, false, &err), GW_CONFLICT);
+    heal(&world, 0);
+    assert_int_equal(order(&world, REGION_EVACUATE, 2, false, &err), GW_OK);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -400,6 +415,7 @@ int main(void)
         cmocka_unit_test(a_deleted_region_leaves_nobody_without_traffic),
         cmocka_unit_test(sights_that_make_no_sense_change_nothing),
         cmocka_unit_test(whatever_happens_somebody_who_is_well_serves),
+        cmocka_unit_test(a_dead_region_has_no_room_for_anybody),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
