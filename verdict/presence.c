@@ -24,8 +24,8 @@ static bool is_present(const struct presence_site *sites, uint32_t count,
     return false;
 }
 
-static const struct presence_item *item_of(const struct presence *presence,
-                                           struct slice name)
+const struct presence_item *presence_find(const struct presence *presence,
+                                          struct slice name)
 {
     for (uint32_t i = 0; i < presence->count; i++) {
         if (slice_equal(slice_from_string(presence->items[i].name), name))
@@ -51,7 +51,7 @@ void presence_look(struct presence *presence, const struct presence_site *sites,
     if (site_count > PRESENCE_SITES_MAX)
         site_count = PRESENCE_SITES_MAX;
     for (uint32_t i = 0; i < region_count && next.count < REGIONS_MAX; i++) {
-        const struct presence_item *known = item_of(presence, regions[i].name);
+        const struct presence_item *known = presence_find(presence, regions[i].name);
         struct presence_item *item = &next.items[next.count];
         if (regions[i].name.size == 0 || regions[i].name.size >= REGION_NAME_SIZE)
             continue;
@@ -60,10 +60,14 @@ void presence_look(struct presence *presence, const struct presence_site *sites,
             *item = *known;
         else
             memcpy(item->name, regions[i].name.data, regions[i].name.size);
+        item->out = regions[i].out;
+        if (known == NULL || !regions[i].is_recovering || item->out < item->out_before)
+            item->out_before = item->out;
+        bool is_failing = regions[i].is_failing || item->out > item->out_before;
         bool is_here = is_present(sites, site_count, regions[i].name);
         keep(&item->absent_ms, !is_here, now_ms);
-        keep(&item->failing_ms, is_here && regions[i].is_failing, now_ms);
-        keep(&item->clean_ms, is_here && !regions[i].is_failing, now_ms);
+        keep(&item->failing_ms, is_here && is_failing, now_ms);
+        keep(&item->clean_ms, is_here && !is_failing, now_ms);
     }
     *presence = next;
 }
@@ -77,7 +81,7 @@ static uint64_t age(uint64_t since_ms, uint64_t now_ms)
 void presence_tell(const struct presence *presence, struct region_sight *sight,
                    uint64_t now_ms)
 {
-    const struct presence_item *item = item_of(presence, sight->name);
+    const struct presence_item *item = presence_find(presence, sight->name);
 
     sight->absent_ms = item == NULL ? 0 : age(item->absent_ms, now_ms);
     sight->failing_ms = item == NULL ? 0 : age(item->failing_ms, now_ms);

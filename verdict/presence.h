@@ -21,6 +21,8 @@ struct presence_site {
 struct presence_region {
     struct slice name;
     bool is_failing; /* by its own nodes' votes */
+    bool is_recovering;
+    uint32_t out; /* services that are out there, and not in all that take traffic */
 };
 
 struct presence { /* all 0 at first */
@@ -28,6 +30,8 @@ struct presence { /* all 0 at first */
     struct presence_item {
         char name[REGION_NAME_SIZE];
         uint64_t absent_ms, failing_ms, clean_ms; /* since; 0: it is not so */
+        uint32_t out,
+            out_before; /* services: now, and the least since its way back began */
     } items[REGIONS_MAX];
 };
 
@@ -38,6 +42,9 @@ void presence_lead(struct presence *presence);
 void presence_look(struct presence *presence, const struct presence_site *sites,
                    uint32_t site_count, const struct presence_region *regions,
                    uint32_t region_count, uint64_t now_ms);
+/* NULL: it was not looked at. */
+const struct presence_item *presence_find(const struct presence *presence,
+                                          struct slice name);
 /* Fills the times and is_well of a sight that has its name. */
 void presence_tell(const struct presence *presence, struct region_sight *sight,
                    uint64_t now_ms);

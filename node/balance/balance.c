@@ -75,6 +75,7 @@ bool balance_set_build(struct arena *arena, const struct balance_input *inputs,
     struct balance_member *members = arena_alloc(arena, (count + 1) * sizeof *members);
     struct balance_tier *tiers = arena_alloc(arena, (count + 1) * sizeof *tiers);
     uint32_t member_count = 0, tier_count = 0;
+    uint64_t regions = 0;
 
     if (members == NULL || tiers == NULL)
         return false;
@@ -90,7 +91,9 @@ bool balance_set_build(struct arena *arena, const struct balance_input *inputs,
             if (inputs[i].rank == rank) {
                 tier.weight += inputs[i].weight;
                 members[member_count] = (struct balance_member){
-                    inputs[i].board, i, inputs[i].weight, tier.weight, inputs[i].id};
+                    inputs[i].board, i, inputs[i].weight, tier.weight, inputs[i].id,
+                    inputs[i].region};
+                regions |= inputs[i].region;
                 if (members[member_count].weight != members[tier.begin].weight)
                     tier.same_weights = false;
                 member_count++;
@@ -109,7 +112,8 @@ bool balance_set_build(struct arena *arena, const struct balance_input *inputs,
     *ret_set = (struct balance_set){.members = members,
                                     .tiers = tiers,
                                     .member_count = member_count,
-                                    .tier_count = tier_count};
+                                    .tier_count = tier_count,
+                                    .regions = regions};
     return build_ids(arena, ret_set);
 }
 
@@ -175,7 +179,8 @@ static bool is_eligible(const struct balance_call *call,
 {
     struct endpoint_live *live = live_of(call, member);
 
-    if (!is_up(call, member, live) || is_tried(member, call->tried, call->tried_count))
+    if (!is_up(call, member, live) || (member->region & call->shunned) != 0 ||
+        is_tried(member, call->tried, call->tried_count))
         return false;
     return live == NULL || !endpoint_live_is_full(live, call->in_flight_max);
 }
@@ -519,7 +524,7 @@ static uint32_t pick_by_tier(const struct balance_call *call, bool may_spill)
     return BALANCE_NONE;
 }
 
-uint32_t balance_pick(const struct balance_call *call)
+static uint32_t pick(const struct balance_call *call)
 {
     if (call->sticky > 0) {
         const struct balance_member *member = &call->set->members[call->sticky - 1];
@@ -528,6 +533,20 @@ uint32_t balance_pick(const struct balance_call *call)
     }
     uint32_t index = pick_by_tier(call, true);
     return index == BALANCE_NONE && call->spill != NULL ? pick_by_tier(call, false) : index;
+}
+
+uint32_t balance_pick(const struct balance_call *call)
+{
+    uint32_t index = pick(call);
+
+    if (index != BALANCE_NONE || (call->shunned & call->set->regions) == 0)
+        return index;
+    struct balance_call again = *call;
+    again.only_abroad = false;
+    if (call->only_abroad && (index = pick(&again)) != BALANCE_NONE)
+        return index;
+    again.shunned = 0;
+    return pick(&again);
 }
 
 static bool is_available(const struct balance_member *member)

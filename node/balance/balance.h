@@ -29,6 +29,7 @@ struct balance_member {
     uint32_t weight;                /* above 0 */
     uint64_t weight_upto;           /* of the members of this tier up to this one */
     uint64_t id;                    /* of the endpoint, the same everywhere */
+    uint64_t region;                /* its bit on the board; 0: none */
 };
 
 struct balance_tier {
@@ -48,14 +49,16 @@ struct balance_set {
     const struct balance_tier *tiers;
     const struct balance_id *ids; /* of members, in order */
     uint32_t member_count, tier_count;
+    uint64_t regions; /* bits of all members */
 };
 
 /* An endpoint as the set is built from it. */
 struct balance_input {
     const struct board_slot *board;
     uint32_t weight;
-    uint32_t rank; /* of locality: 0 is nearest; UINT32_MAX: never */
-    uint64_t id;   /* for hashes and cookies; 0: none */
+    uint32_t rank;   /* of locality: 0 is nearest; UINT32_MAX: never */
+    uint64_t id;     /* for hashes and cookies; 0: none */
+    uint64_t region; /* its bit on the board; 0: none */
 };
 
 /* Builds in the arena, which then owns the set; rings only if they are wanted. False:
@@ -82,6 +85,7 @@ struct balance_call {
     uint32_t bound;        /* of load, for hash, in 1/10,000 of the average; 0: none */
     struct spill *spill;   /* NULL: nothing is spilled */
     uint32_t spill_factor; /* of the healthy share that stays near, in 1/10,000 */
+    uint64_t shunned;      /* bits of regions that are called only when nobody else is up */
     bool only_abroad;
     bool takes_down; /* those that are down too, but never who is draining */
     struct rng *rng;

@@ -8,6 +8,7 @@
 #define PUSH_MAX   20.0
 #define SETTLE     0.005 /* the same, every SHEDDING_UPDATE_MS */
 #define SETTLE_MAX 2.0
+#define REMEMBERED 1024u /* requests, by which a ration knows how tiers are mixed */
 
 static double within(double value, double least, double most)
 {
@@ -41,4 +42,19 @@ bool shedding_admits(const struct shedding *shedding, unsigned tier, struct rng 
     if (shedding->level >= begin + SHEDDING_STEPS)
         return false;
     return rng_below(rng, SHEDDING_STEPS) >= shedding->level - begin;
+}
+
+bool shedding_ration_admits(struct shedding_ration *ration, unsigned tier, struct rng *rng)
+{
+    uint64_t all = 0, below = 0, own = ++ration->came[tier];
+
+    for (unsigned i = 0; i < SHEDDING_TIERS; i++) {
+        all += ration->came[i];
+        below += i < tier ? ration->came[i] : 0;
+    }
+    for (unsigned i = 0; i < SHEDDING_TIERS && all >= REMEMBERED; i++)
+        ration->came[i] /= 2;
+    /* All stand in a row by importance, this one anywhere among its like. */
+    return tier + 1 == SHEDDING_TIERS ||
+           below * 10000 + rng_below(rng, own * 10000) >= all * ration->excess;
 }

@@ -24,4 +24,13 @@ void shedding_update(struct shedding *shedding, uint32_t load, unsigned tiers,
 /* Whether a request of this tier, 0 being the least important, is served. */
 bool shedding_admits(const struct shedding *shedding, unsigned tier, struct rng *rng);
 
+/* The other way to shed: how much is too much is known, and only who goes is not. */
+#define SHEDDING_TIERS 6u
+struct shedding_ration {
+    uint32_t excess;               /* share of all requests, in 1/10,000; 0: none */
+    uint32_t came[SHEDDING_TIERS]; /* lately */
+};
+/* Counts the request, and says whether it is served. The highest tier always is. */
+bool shedding_ration_admits(struct shedding_ration *ration, unsigned tier, struct rng *rng);
+
 #endif

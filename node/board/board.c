@@ -172,6 +172,13 @@ unsigned board_region(struct board *board, struct slice name)
     return number;
 }
 
+uint64_t board_region_bit(struct board *board, struct slice name)
+{
+    unsigned number = board_region(board, name);
+
+    return number < BOARD_REGIONS ? UINT64_C(1) << number : 0;
+}
+
 /* --- what is said --------------------------------------------------------------- */
 
 static uint64_t load(const _Atomic uint64_t *from)
@@ -182,6 +189,22 @@ static uint64_t load(const _Atomic uint64_t *from)
 static void store(_Atomic uint64_t *to, uint64_t value)
 {
     atomic_store_explicit(to, value, memory_order_relaxed);
+}
+
+void board_say_regions(struct board *board, uint64_t shunned, uint32_t excess)
+{
+    store(&board->shunned, shunned);
+    store(&board->excess, excess);
+}
+
+uint64_t board_shunned(const struct board *board)
+{
+    return load(&board->shunned);
+}
+
+uint32_t board_excess(const struct board *board)
+{
+    return (uint32_t)load(&board->excess);
 }
 
 void board_slot_say(struct board_slot *slot, const struct board_word *word)

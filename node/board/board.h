@@ -44,6 +44,17 @@ size_t board_slot_count(struct board *board);
 #define BOARD_REGIONS 64u
 unsigned board_region(struct board *board, struct slice name);
 
+/* The same as a bit; none where there are too many. */
+uint64_t board_region_bit(struct board *board, struct slice name);
+
+/* --- what control says of regions, and any thread reads --------------------- */
+
+/* `shunned`: bits of other regions that take no traffic. `excess`: the share of this
+ * region's requests that is beyond its capacity for that, in 1/10,000. */
+void board_say_regions(struct board *board, uint64_t shunned, uint32_t excess);
+uint64_t board_shunned(const struct board *board);
+uint32_t board_excess(const struct board *board);
+
 /* --- what health says: one thread ------------------------------------------ */
 
 /* On what a word rests. */

@@ -47,6 +47,7 @@ struct board {
     int alarm_fd;                        /* alarm.c; -1: none */
     struct slice regions[BOARD_REGIONS]; /* names, owned */
     unsigned region_count;
+    _Atomic uint64_t shunned, excess;
     _Atomic bool is_alarm_armed;
 };
 

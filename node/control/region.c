@@ -206,8 +206,12 @@ static void look_for_outages(struct control *control, const struct region_act *a
         if ((outages.ways & 1u << i) != 0 && (active & ~outages.ways & ~(1u << i)) != 0 &&
             out[i] < outages.cut[i])
             out[i] = outages.cut[i];
-    for (uint32_t i = 0; i < act->sight_count; i++)
+    for (uint32_t i = 0; i < act->sight_count; i++) {
+        regions[i].out = out[i];
         regions[i].is_failing = out[i] > 0 && out[i] * 2 >= services;
+        regions[i].is_recovering =
+            regions_phase(&control->regions.decided, regions[i].name) == REGION_RECOVERING;
+    }
     table_deinit(&outages.services);
     arena_deinit(&outages.arena);
 }
@@ -263,9 +267,11 @@ static void look(struct control *control, struct region_act *act, uint64_t now_m
     for (uint32_t i = 0; i < act->sight_count; i++)
         regions[i].name = act->sights[i].name;
     look_for_outages(control, act, regions);
-    if (desk->term != control->view->replica.term)
+    if (desk->term != control->view->replica.term ||
+        desk->is_leader != control_is_leader(control))
         presence_lead(&desk->presence);
     desk->term = control->view->replica.term;
+    desk->is_leader = control_is_leader(control);
     presence_look(&desk->presence, sites, count, regions, act->sight_count, now_ms);
     for (uint32_t i = 0; i < act->sight_count; i++)
         presence_tell(&desk->presence, &act->sights[i], now_ms);
@@ -288,6 +294,37 @@ static void proposed(struct control_call *call)
     control_call_free(call);
 }
 
+bool region_is_shunned(const struct control *control, struct slice name)
+{
+    enum region_phase phase = regions_phase(&control->regions.decided, name);
+
+    return (phase == REGION_DRAINING || phase == REGION_EVACUATED) &&
+           !slice_equal(name, slice_from_string(control->region));
+}
+
+/* A declared capacity is a limit only while this region stands in for another. */
+static void tell_workers(struct control *control, const struct region_act *act)
+{
+    uint64_t shunned = 0, excess = 0;
+    bool stands_in = false;
+
+    for (uint32_t i = 0; i < act->sight_count; i++) {
+        const struct region_sight *sight = &act->sights[i];
+        if (slice_equal(sight->name, slice_from_string(control->region))) {
+            if (sight->capacity > 0 && sight->load > sight->capacity)
+                excess = (sight->load - sight->capacity) * BOARD_ALL / sight->load;
+            continue;
+        }
+        /* A Region of upstreams alone is absent for ever, and that says nothing of them. */
+        if (nodes_count_in(&control->nodes, sight->name, false) == 0)
+            continue;
+        stands_in |= regions_phase(&control->regions.decided, sight->name) != REGION_ACTIVE;
+        if (region_is_shunned(control, sight->name))
+            shunned |= board_region_bit(control->board, sight->name);
+    }
+    board_say_regions(control->board, shunned, stands_in ? (uint32_t)excess : 0);
+}
+
 void region_tick(struct control *control)
 {
     struct region_desk *desk = &control->regions;
@@ -295,10 +332,11 @@ void region_tick(struct control *control)
     struct regions next;
     struct buffer command;
 
+    region_act_of(control, &act);
+    tell_workers(control, &act);
     if (!control_is_leader(control) || !control->view->replica.is_ready || desk->is_out ||
         control->nodes.format < 3)
         return;
-    region_act_of(control, &act);
     if (act.sight_count < 2 && desk->decided.count == 0)
         return;
     next = desk->decided;

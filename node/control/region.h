@@ -2,8 +2,8 @@
  * has the rules, raft/regions.h the entries).
  *
  * Once a second the leader looks whether the rules would change anything by what it sees,
- * and only then proposes what it saw. Every node keeps a copy of what was decided, for
- * entry steering and for people. Loop's thread. */
+ * and only then proposes what it saw. Every node looks, too, and keeps a copy of what was
+ * decided: for its workers, entry steering and people. Loop's thread. */
 #ifndef GW_NODE_REGION_H
 #define GW_NODE_REGION_H
 
@@ -15,8 +15,9 @@ struct control;
 struct region_desk {
     struct regions decided; /* as of what is visible */
     struct presence presence;
-    uint64_t term; /* that `presence` is of */
-    bool is_out;   /* a proposal is under way */
+    uint64_t term;  /* that `presence` is of */
+    bool is_leader; /* likewise */
+    bool is_out;    /* a proposal is under way */
     uint64_t changes;
 };
 
@@ -26,6 +27,9 @@ void region_tick(struct control *control);
 void region_visible(struct control *control);
 /* Of all regions there are, in order. Borrowed until the loop's next turn. */
 uint32_t region_names(const struct control *control, struct slice names[REGIONS_MAX]);
+/* It is another one than this node's, and on its way out or gone: no calls are sent there.
+ */
+bool region_is_shunned(const struct control *control, struct slice name);
 /* Voters stand in exactly two regions. */
 bool region_lacks_witness(const struct control *control);
 /* What an entry would say now. */

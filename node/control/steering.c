@@ -149,7 +149,9 @@ static bool write_chart(struct control *control, uint64_t now_ms)
             describe_peer(control, entry, node, &load, now_ms);
         }
         relays_weigh(control, slice_from_string(node->name),
-                     node->is_heard && node->is_ready, load.busy);
+                     node->is_heard && node->is_ready &&
+                         !region_is_shunned(control, slice_from_string(node->region)),
+                     load.busy);
         if (!node->is_heard || !node->is_ready || node->share == 0)
             continue;
         has_company |= !is_self;

@@ -41,6 +41,7 @@ static struct balance_call call_of(struct worker *worker,
         .bound = target->hash_bound,
         .spill = &service->live->spill,
         .spill_factor = target->spill,
+        .shunned = target->balance_set.regions == 0 ? 0 : board_shunned(worker->board),
         .rng = &worker->rng,
     };
 }

@@ -6,9 +6,13 @@
 #include "node/proxy/detour.h"
 #include "node/proxy/exchange.h"
 
+#include <assert.h>
+
 /* Of the memory for buffers so much is fine, in percent: above it all calls would be
  * refused alike. */
 #define BUFFERS_FINE 80u
+
+static_assert(SHEDDING_TIERS == POLICY_TIERS, "a ration counts each tier");
 
 static const char *const names[POLICY_TIERS] = {"best-effort", "batch", "low",
                                                 "normal",      "high",  "critical"};
@@ -68,6 +72,7 @@ void overload_update(struct worker *worker, uint64_t now_ms)
         load = buffers;
     overload->update_ms = now_ms + SHEDDING_UPDATE_MS;
     overload->late_us = 0;
+    overload->ration.excess = board_excess(worker->board);
     shedding_update(&overload->shedding, load > 10000 ? 10000 : (uint32_t)load,
                     POLICY_TIERS, now_ms);
     metric_set(overload->level, overload->shedding.level);
@@ -92,7 +97,13 @@ void overload_sweep(struct worker *worker)
 bool overload_decide(struct exchange *exchange)
 {
     struct worker *worker = exchange->worker;
+    struct shedding_ration *ration = &worker->overload.ration;
 
+    if (ration->excess > 0 &&
+        !shedding_ration_admits(ration, exchange->tier, &worker->rng)) {
+        overload_shed(exchange);
+        return false;
+    }
     if (shedding_admits(&worker->overload.shedding, exchange->tier, &worker->rng))
         return true;
     exchange->is_surplus = detour_has_room(exchange);

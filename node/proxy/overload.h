@@ -18,9 +18,10 @@ struct worker;
 
 struct overload {
     struct shedding shedding;
-    uint64_t update_ms; /* when to look again */
-    uint64_t late_us;   /* the most since then */
-    uint64_t fine_us;   /* how late is fine; 0: before the first configuration */
+    struct shedding_ration ration; /* while the region bears more than its capacity */
+    uint64_t update_ms;            /* when to look again */
+    uint64_t late_us;              /* the most since then */
+    uint64_t fine_us;              /* how late is fine; 0: before the first configuration */
     uint64_t (*memory_used_bytes)(void); /* of the process; NULL: not known */
     bool keeps_no_connection;            /* memory is scarce */
     bool takes_nothing;                  /* it is nearly gone */
@@ -61,7 +62,8 @@ void overload_shed(struct exchange *exchange);
 static inline bool overload_admits(const struct overload *overload,
                                    struct exchange *exchange)
 {
-    return overload->shedding.level == 0 || overload_decide(exchange);
+    return (overload->shedding.level | overload->ration.excess) == 0 ||
+           overload_decide(exchange);
 }
 
 #endif

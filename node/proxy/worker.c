@@ -103,6 +103,7 @@ static void publish(struct worker *worker, struct command *command)
         acceptor_update_all(worker, command->sockets, command->socket_count);
     }
     budget_update(worker);
+    worker->board = snapshot_board(worker->serving->snapshot);
     overload_set(worker);
     say_serves(worker);
 }

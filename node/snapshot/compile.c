@@ -250,9 +250,13 @@ static enum result compile_service(struct compile *compile, const struct resourc
             compile_endpoint(compile, resource->name, endpoint, &endpoints[i], err);
         if (result != GW_OK)
             return result;
-        inputs[i] =
-            (struct balance_input){endpoints[i].board, endpoints[i].weight,
-                                   rank_of(compile, spec, &given[i]), endpoints[i].id};
+        uint64_t region =
+            endpoint->region.size == 0
+                ? 0
+                : board_region_bit(compile->snapshot->board, endpoint->region);
+        inputs[i] = (struct balance_input){endpoints[i].board, endpoints[i].weight,
+                                           rank_of(compile, spec, &given[i]),
+                                           endpoints[i].id, region};
     }
     if (!compile_watch(compile, spec, resource->mod_revision, ret_service) ||
         !balance_set_build(arena, inputs, (uint32_t)count, spec->balance == BALANCE_HASH,

@@ -36,9 +36,19 @@ check "nor is it with a Region of its name" [ "$(gw 1 region list -o name | xarg
 load_start 1 much 20000
 is_too_much() { gw 1 region evacuate us --dry-run 2>&1 | grep -q 'the other regions take 20 '; }
 check "it has no room for what is too much for the other" wait_until 20 is_too_much
+shed() { metric 1 'gw_requests_shed_total{importance="normal"}'; }
+check "nothing is shed for that while both are active" [ "$(shed)" = 0 ]
 expect 0 "one region goes, by force" gw 1 region evacuate us --force
 expect 5 "the other is the last one" gw 1 region evacuate eu --force
+check "it sheds what is beyond its capacity" wait_until 20 eval '[ "$(shed)" -gt 50 ]'
+check "but nothing critical" [ "$(for _ in $(seq 20); do status_of 1 /pay; echo; done | sort -u)" = 200 ]
 load_stop much >/dev/null
+
+# Of three Services one goes out in a region that is on its way back.
+for one in two three; do object Service $one "{endpoints: [{name: a, region: eu, address: '127.0.0.1:${upstream_port[hello]}'}]}"; done >more.yaml
+gw 1 -q apply -f more.yaml --wait all && gw 1 -q region restore us && gw 1 -q breakers trip two@us --reason test --for 1h || not_ok "it recovers"
+check "one Service that goes out ends a way back" wait_until 20 explained region us '.state == "evacuated" and .reason == "failing"'
+gw 1 -q delete -f more.yaml --yes || not_ok "one Service is left"
 
 node_kill 1
 is_rescued() { gw 2 -o json explain region us | is_true '.state == "active" and .reason == "rescued"'; }

@@ -24,7 +24,7 @@ static struct world world_init(void)
                                     {us, true, 31},
                                     {us, true, 31},
                                     {ap, true, 31}},
-                          .regions = {{ap, false}, {eu, false}, {us, false}},
+                          .regions = {{.name = ap}, {.name = eu}, {.name = us}},
                           .now_ms = 1000};
 }
 
@@ -100,6 +100,21 @@ static void who_fails_is_present_but_not_well(void **state)
     assert_int_equal(sight.clean_ms, 0);
 }
 
+static void on_the_way_back_one_more_service_that_is_out_is_too_many(void **state)
+{
+    struct world world = world_init();
+
+    (void)state;
+    look(&world, 0, SLICE("us"));
+    world.regions[2].out = 1;
+    assert_true(look(&world, 1000, SLICE("us")).is_well);
+    world.regions[2].is_recovering = true;
+    assert_true(look(&world, 1000, SLICE("us")).is_well);
+    world.regions[2].out = 2;
+    assert_false(look(&world, 1000, SLICE("us")).is_well);
+    assert_false(look(&world, 1000, SLICE("us")).is_well);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -107,6 +122,7 @@ int main(void)
         cmocka_unit_test(one_hop_is_enough),
         cmocka_unit_test(silence_counts_from_its_begin_and_ends_at_once),
         cmocka_unit_test(who_fails_is_present_but_not_well),
+        cmocka_unit_test(on_the_way_back_one_more_service_that_is_out_is_too_many),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -40,7 +40,7 @@ static void scene_start(struct scene *scene, enum balance method)
         snprintf(key, sizeof key, "s/%d", i);
         scene->slots[i] = board_slot_ref(scene->board, slice_from_string(key));
         scene->inputs[i] = (struct balance_input){scene->slots[i], 1, 0,
-                                                  hash_stable(slice_from_string(key))};
+                                                  hash_stable(slice_from_string(key)), 0};
         scene->live[i] = &scene->lives[i];
     }
     scene->call = (struct balance_call){.set = &scene->set,
@@ -856,6 +856,33 @@ static void backoff_has_full_jitter_and_a_top(void **state)
     assert_true(retry_backoff_ms(&rng, 200, 25, 250) <= 250);
 }
 
+static void an_evacuated_region_is_called_when_nobody_else_is_up(void **state)
+{
+    struct scene scene;
+    struct spill spill = {0};
+
+    (void)state;
+    scene_start(&scene, BALANCE_RANDOM);
+    scene.inputs[3].rank = BALANCE_ABROAD;
+    scene.inputs[3].region = 2;
+    build(&scene);
+    scene.call.spill = &spill;
+    scene.call.spill_factor = 15000;
+    board_slot_set(scene.slots[0], BOARD_DOWN);
+    board_slot_set(scene.slots[1], BOARD_DOWN);
+    draw_many(&scene);
+    assert_share(&scene, 3, 50);
+
+    scene.call.shunned = 2;
+    draw_many(&scene);
+    assert_int_equal(scene.hits[3], 0);
+    scene.call.only_abroad = true; /* a panic */
+    assert_int_equal(balance_pick(&scene.call), 2);
+    board_slot_set(scene.slots[2], BOARD_DOWN);
+    assert_int_equal(balance_pick(&scene.call), 3);
+    scene_end(&scene);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -891,6 +918,7 @@ int main(void)
         cmocka_unit_test(lines_of_several_workers_take_turns),
         cmocka_unit_test(retries_keep_to_their_budget),
         cmocka_unit_test(backoff_has_full_jitter_and_a_top),
+        cmocka_unit_test(an_evacuated_region_is_called_when_nobody_else_is_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

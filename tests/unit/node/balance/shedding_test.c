@@ -107,12 +107,30 @@ static void after_a_quiet_time_all_are_served_again(void **state)
     assert_true(shedding_admits(&shedding, 0, &rng));
 }
 
+static void a_known_excess_is_taken_from_the_least_important(void **state)
+{
+    struct shedding_ration ration = {.excess = 2500};
+    unsigned served[TIERS] = {0};
+    struct rng rng;
+    (void)state;
+    rng_init(&rng, 1);
+
+    for (unsigned i = 0; i < 10000 * TIERS; i++)
+        served[i % TIERS] += shedding_ration_admits(&ration, i % TIERS, &rng);
+    assert_in_range(served[0], 0, 10);
+    assert_in_range(served[1], 4700, 5300);
+    assert_int_equal(served[2], 10000);
+    ration.excess = 10000;
+    assert_true(shedding_ration_admits(&ration, TIERS - 1, &rng));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_least_important_go_first_and_no_more_than_must),
         cmocka_unit_test(a_moment_without_the_processor_costs_the_two_lowest_at_most),
         cmocka_unit_test(after_a_quiet_time_all_are_served_again),
+        cmocka_unit_test(a_known_excess_is_taken_from_the_least_important),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
