@@ -128,6 +128,7 @@ static bool write_chart(struct control *control, uint64_t now_ms)
     bool has_company = false;
 
     memset(chart, 0, sizeof *chart);
+    chart->is_stranded = steering->is_stranded;
     steering->in_flight = steering->shares = 0;
     for (size_t i = 0; i < control->nodes.count && !control->is_removed; i++) {
         const struct node_entry *entry = &control->nodes.items[i];
@@ -227,8 +228,11 @@ static unsigned weigh(struct control *control, uint64_t now_ms)
     const struct control_entry *entry = &control->options.entry;
     struct headroom_limits limits = limits_of(control);
 
-    if (!steering->is_ready || entry->weight == 0 || publish_is_witness(control))
+    if (!steering->is_ready || entry->weight == 0 || publish_is_witness(control) ||
+        steering->is_stranded)
         return 0;
+    if (steering->is_suspect)
+        return HEADROOM_LEAST;
     if (steering->shares > (double)entry->weight)
         limits.others = steering->in_flight / steering->shares * (double)entry->weight;
     return headroom_weight(&steering->headroom, &limits, now_ms);
@@ -402,6 +406,7 @@ void steering_look(struct control *control)
     follow_role(control, now_ms);
     find_own_addresses(control, now_ms);
     take_load(control, now_ms);
+    steering_doubt(control, now_ms);
     follow_readiness(control, write_chart(control, now_ms), now_ms);
     steering->weight = weigh(control, now_ms);
     for (size_t i = 0; i < steering->next.count; i++)

@@ -15,6 +15,11 @@ struct steering {
     uint64_t ready_ms;
     bool is_ready, has_started, is_seasoned, has_settled;
 
+    bool is_suspect;      /* it alone does not reach an upstream */
+    bool is_stranded;     /* it sees no quorum, and its upstreams fail */
+    uint64_t doubt_ms;    /* when to look at both again */
+    uint64_t clear_index; /* of the log: there nobody was suspected */
+
     struct chart told, next; /* what the responder has, and what is being written */
     struct chart_node own;   /* this node's addresses */
     char told_line[RESPONDER_LINE], line[RESPONDER_LINE];
@@ -30,6 +35,9 @@ struct steering {
     bool is_looking_up;
     uint64_t look_up_ms;
 };
+
+/* steering_doubt.c: sets is_suspect and is_stranded. */
+void steering_doubt(struct control *control, uint64_t now_ms);
 
 /* steering_status.c */
 /* "10.0.0.1", "fd00::1"; what is no address, or one too many, is passed over. */

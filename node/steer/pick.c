@@ -35,11 +35,12 @@ const struct chart_port *chart_port(const struct chart_node *node, struct slice 
     return NULL;
 }
 
-static enum standing standing_of(const struct atlas *atlas, const struct chart_node *node)
+static enum standing standing_of(const struct atlas *atlas, const struct chart *chart,
+                                 const struct chart_node *node)
 {
     uint32_t region = atlas_region(atlas, slice_from_string(node->region));
 
-    if (!node->is_heard || !node->is_ready)
+    if (node->is_heard ? !node->is_ready : !chart->is_stranded)
         return STANDING_POOR;
     return node->share == 0 || node->weight == 0 || node->open == 0 ||
                    atlas_weight(atlas, region) == 0
@@ -87,7 +88,7 @@ static void gather(struct field_of_choice *field, const struct atlas *atlas,
 
     for (size_t i = 0; i < chart->count; i++) {
         const struct chart_node *node = &chart->nodes[i];
-        standings[i] = standing_of(atlas, node);
+        standings[i] = standing_of(atlas, chart, node);
         bool counts = node->ip4_count + node->ip6_count > 0 &&
                       (what != PICK_PORT || chart_port(node, listener) != NULL);
         if (counts && standings[i] > best)

@@ -52,6 +52,8 @@ static inline bool chart_is_heard(bool is_connected, uint64_t seen_ms, uint64_t 
 
 /* All nodes but witnesses. */
 struct chart {
+    bool
+        is_stranded; /* its writer is cut off and of no use: the unheard may well be fine */
     size_t count;
     struct chart_node nodes[CHART_NODES];
 };

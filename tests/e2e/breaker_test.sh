@@ -102,6 +102,8 @@ is_explained() {
         ([.evidence[] | select(.vote == "bad") | .node] == ["ap-1"])'
 }
 check "that node explains it by its own bad word, and as its own trouble" wait_until 20 is_explained
+check "it loses entry weight" wait_until 10 eval '[ "$(metric 3 gw_entry_weight)" = 10 ]'
+check "and the others do not" wait_until 10 eval '[ "$(metric 1 gw_entry_weight)" -gt 10 ]'
 expect 0 "and its endpoint" gw 3 explain endpoint hello/hello-1
 says "which the cluster leaves alone, too" '^state  *closed'
 check "on the others nothing has changed" [ "$(turned 1 node) $(turned 2 node)" = "$others" ]

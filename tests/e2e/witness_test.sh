@@ -12,13 +12,17 @@ cluster_start 3 || exit 1
 object() { printf -- '---\napiVersion: gw/v1\nkind: %s\nmetadata: {name: %s}\nspec: %s\n' "$@"; }
 explained() { gw 1 -o json explain "$1" "$2" | is_true "$3"; }
 
-object Cluster story '{failover: {mode: auto, evacuateAfter: 1h}}' >auto.yaml
+object Cluster story '{failover: {mode: auto, evacuateAfter: 1h}, dns: {zone: gw.test}}' >auto.yaml
 expect 8 "voters in two regions may not fail over by themselves" gw 1 apply -f auto.yaml
 says "until there is a witness" 'join a witness at a third site'
 gw 1 doctor >out 2>err
 says "whom the doctor misses" 'two regions and no witness'
 
-node_kill 3
+dns=127.0.0.1:$(ports 1)
+nodes_kill 2 3
+printf 'dns: {listen: "%s"}\nentry: {addresses: [127.0.1.2]}\n' "$dns" >>"${data[2]}/gwd.yaml"
+echo 'fence: minority' >>"${data[3]}/gwd.yaml"
+node_start 2
 sed -i -E 's/region: "?us"?/region: third/' "${data[3]}/gwd.yaml"
 node_start 3
 check "a node moves to a third site" wait_until 30 explained node ap-1 '.region == "third"'
@@ -53,4 +57,22 @@ gw 1 -q delete -f more.yaml --yes || not_ok "one Service is left"
 node_kill 1
 is_rescued() { gw 2 -o json explain region us | is_true '.state == "active" and .reason == "rescued"'; }
 check "when the last one dies, the evacuated one takes over" wait_until 30 is_rescued
+
+readyz() { curl -s --max-time 2 "http://127.0.0.1:${health[$1]}/readyz?verbose" -w ' %{http_code}' | xargs | grep -q "$2"; }
+named() { tool ask "$dns" gw.test A | sed -n 's/.* A //p'; }
+check "a fenced node is ready while there is a quorum" wait_until 10 readyz 3 '200$'
+node_pause 2
+check "and not without one" wait_until 20 readyz 3 'fence is minority.* 503$'
+node_kill 3
+node_resume 2
+is_long_alone() { curl -s -D - -o /dev/null --unix-socket "${data[2]}/admin.sock" 'http://x/v1/resources/route?consistency=stale' | awk '/^gw-lag/ { lag = $2 + 0 } END { exit lag < 4500 }'; }
+check "another one is left alone" wait_until 20 is_long_alone
+check "and goes on naming itself while its upstream is well" [ "$(named)" = 127.0.1.2 ]
+kill -9 "${upstream_pid[hello]}"
+has_withdrawn() { ! serves 2 /hello && [ "$(metric 2 gw_entry_weight)" = 0 ]; }
+check "when that fails, too, it withdraws" wait_until 20 has_withdrawn
+check "names the one that it does not hear" wait_until 5 eval '[ "$(named)" = 127.0.0.1 ]'
+check "and stays ready" readyz 2 '200$'
+node_start 3
+check "with a quorum it is back" wait_until 30 eval '[ "$(metric 2 gw_entry_weight)" -gt 0 ]'
 tap_end
