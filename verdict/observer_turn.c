@@ -5,6 +5,8 @@
  * by the passing of time, and a turn without failures costs a few comparisons a key. */
 #include "verdict/observer_inner.h"
 
+#include "verdict/tally.h"
+
 #include <stdlib.h>
 
 #define FORGET_MS \
@@ -206,11 +208,9 @@ static void add_to_service(struct observed *endpoint)
 
 static bool is_panic(const struct observed *observed)
 {
-    uint64_t all = observed->config.rules->endpoints;
-    uint64_t out = observed->out_count < all ? observed->out_count : all;
-
     return !observed_is_endpoint(observed) &&
-           (all - out) * GW_SHARE_ALL < all * observed->config.panic_below;
+           tally_panic(observed->out_count, observed->config.rules->endpoints,
+                       observed->config.panic_below);
 }
 
 static uint64_t next_of(const struct breaker *record, const struct observer_time *time)

@@ -65,3 +65,8 @@ bool tally_everywhere(unsigned open_regions, unsigned observing_regions)
 {
     return open_regions >= 2 && open_regions * 2 > observing_regions;
 }
+
+bool tally_panic(uint64_t out, uint64_t endpoints, uint32_t below)
+{
+    return (out < endpoints ? endpoints - out : 0) * GW_SHARE_ALL < endpoints * below;
+}

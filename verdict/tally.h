@@ -41,4 +41,8 @@ struct tally tally_votes(const struct node_vote *votes, size_t count,
  * least two. */
 bool tally_everywhere(unsigned open_regions, unsigned observing_regions);
 
+/* With so many of its endpoints out, less than `below` (in 1/10,000) of a service is left.
+ */
+bool tally_panic(uint64_t out, uint64_t endpoints, uint32_t below);
+
 #endif

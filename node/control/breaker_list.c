@@ -10,6 +10,7 @@
 #include "node/control/edition.h"
 #include "raft/verdicts.h"
 #include "verdict/path.h"
+#include "verdict/tally.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -311,6 +312,69 @@ static void emit_outlook(struct listing *listing, const struct verdict_key *part
     emit_cstring(&listing->emit, text);
 }
 
+/* A panic follows from the verdicts on endpoints, which are its evidence. */
+static void emit_panic(struct listing *listing, const struct target_service *service,
+                       struct slice region)
+{
+    static const char *const modes[] = {
+        [PANIC_SPILL] = "spill", [PANIC_ALL] = "all", [PANIC_NONE] = "none"};
+    struct emit *emit = &listing->emit;
+    struct breaker breaker;
+    uint32_t out = 0;
+
+    emit_key(emit, "panic");
+    emit_object(emit);
+    emit_key(emit, "out");
+    emit_array(emit);
+    for (uint32_t i = 0; i < service->endpoint_count; i++) {
+        const struct target_endpoint *endpoint = &service->endpoints[i];
+        read_breaker(listing, service->name,
+                     slice_from(endpoint->key, service->name.size + 1), region, &breaker);
+        if (!breaker_is_out(&breaker))
+            continue;
+        out++;
+        emit_object(emit);
+        emit_key(emit, "endpoint");
+        emit_string(emit, endpoint->name);
+        emit_verdict(listing, &breaker, false);
+        emit_object_end(emit);
+    }
+    emit_array_end(emit);
+    emit_key(emit, "endpoints");
+    emit_u64(emit, service->watch->rules.endpoints);
+    emit_key(emit, "belowPercent");
+    emit_u64(emit, service->watch->panic_below / 100);
+    emit_key(emit, "mode");
+    emit_cstring(emit, modes[service->panic]);
+    emit_key(emit, "active");
+    emit_bool(emit, tally_panic(out, service->watch->rules.endpoints,
+                                service->watch->panic_below));
+    emit_object_end(emit);
+}
+
+/* Whether it is the upstream, or the way there from one region. */
+static void emit_everywhere(struct listing *listing, const struct verdict_key *parts)
+{
+    struct emit *emit = &listing->emit;
+    unsigned open = 0, observing = 0;
+    struct breaker breaker;
+
+    emit_key(emit, "openIn");
+    emit_array(emit);
+    for (uint32_t i = 0; i < listing->region_count; i++) {
+        observing += nodes_count_in(&listing->nodes, listing->regions[i], false) > 0;
+        read_breaker(listing, parts->service, parts->endpoint, listing->regions[i],
+                     &breaker);
+        if (!breaker_is_out(&breaker))
+            continue;
+        open++;
+        emit_string(emit, listing->regions[i]);
+    }
+    emit_array_end(emit);
+    emit_key(emit, "everywhere");
+    emit_bool(emit, tally_everywhere(open, observing));
+}
+
 static void tell_one(struct listing *listing)
 {
     struct emit *emit = &listing->emit;
@@ -360,6 +424,12 @@ static void tell_one(struct listing *listing)
         emit_object_end(emit);
     }
     emit_array_end(emit);
+    emit_everywhere(listing, &parts);
+    const struct target_service *service =
+        listing->snapshot == NULL ? NULL
+                                  : snapshot_service(listing->snapshot, parts.service);
+    if (service != NULL && parts.endpoint.size == 0)
+        emit_panic(listing, service, parts.region);
     emit_rules(listing, &breaker.rules);
     emit_outlook(listing, &parts, &breaker);
 }

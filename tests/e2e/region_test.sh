@@ -10,6 +10,7 @@ basic | apply 1 >/dev/null && wait_until 5 all_serve /hello || not_ok "the confi
 
 state_of() { gw "${2:-1}" region list -o json 2>/dev/null | jq -r ".regions[] | select(.name == \"$1\") | .state"; }
 state_is() { [ "$(state_of "$1" "${3:-1}")" = "$2" ]; }
+explained() { gw 1 -o json explain "$1" "$2" | is_true "$3"; }
 
 expect 0 "regions are listed" gw 1 region list
 says "all of them take traffic" '^ap  *active' '^eu  *active' '^us  *active'
@@ -43,7 +44,14 @@ says "in its region alone" '^hello  *us  *forced-open  *-  *maintenance' '^hello
 expect 0 "and explained" gw 1 explain breaker hello@us
 says "by whom, and until when" '^state  *forced-open' '^reason  *maintenance' '^outlook .*operator'
 expect 4 "of no service there is none" gw 1 breakers trip nothing --reason x --for 1m
-expect 0 "it is left to itself again" gw 1 breakers reset hello@us
+check "one region is not everywhere" explained breaker hello '.openIn == ["us"] and .everywhere == false and .panic.active == false'
+gw 1 -q breakers trip hello@ap --reason maintenance --for 1h
+check "two of three are" wait_until 5 explained breaker hello '.everywhere'
+check "its calls are refused" wait_until 5 eval '! serves 2 /hello'
+expect 0 "a breaker is held closed" gw 1 breakers close hello --reason "it is fine" --for 1h
+check "and says so" wait_until 5 explained breaker hello@us '.state == "forced-closed"'
+check "its calls are served" wait_until 5 all_serve /hello
+expect 0 "it is left to itself again" gw 1 breakers reset hello
 
 expect 0 "endpoints are listed" gw 1 health
 says "up" '^hello  *[^ ]+  *127.0.0.1:[0-9]+ .* up '
@@ -51,6 +59,11 @@ endpoint=$(gw 1 health -o json | jq -r '.items[0] | .service + "/" + .endpoint')
 expect 0 "an endpoint is held down" gw 1 health set "$endpoint" down --reason "new disk" --for 1h
 expect 0 "and listed so" gw 1 health -o json
 check "from every region" is_true '[.items[] | select(.health == "down" and .reason == "new disk")] | length == 3' "$dir/out"
+check "too few are left, and that is explained" explained breaker hello '.panic | .active and .mode == "spill" and .out[0].reason == "new disk" and .out[0].index != null'
+expect 0 "it is held up" gw 1 health set "$endpoint" up --reason "disk is in"
+check "which ends the panic" wait_until 5 explained breaker hello '.panic.active == false'
+expect 0 "it is drained" gw 1 health set "$endpoint" drain --reason "once more"
+check "and so kept away" wait_until 5 explained endpoint "$endpoint" '.state == "forced-open" and .reason == "once more"'
 expect 0 "and left to its checks again" gw 1 health set "$endpoint" auto
 
 # Without a quorum.
