@@ -27,13 +27,13 @@ static void print_tree(const struct value *value, int indent)
     }
 }
 
-static int explain_key(struct invocation *invocation)
+static int explain_key(struct invocation *invocation, struct slice path)
 {
     struct buffer target;
     struct answer answer;
 
     buffer_init(&target, 2048);
-    buffer_append_slice(&target, SLICE("/v1/breakers/"));
+    buffer_append_slice(&target, path);
     target_encode(&target, slice_from_string(invocation->arguments[0]));
     int exit_code = client_get(invocation, buffer_slice(&target), &answer);
     buffer_deinit(&target);
@@ -47,7 +47,7 @@ static int explain_key(struct invocation *invocation)
 
 int run_explain_breaker(struct invocation *invocation)
 {
-    return explain_key(invocation);
+    return explain_key(invocation, SLICE("/v1/breakers/"));
 }
 
 int run_explain_endpoint(struct invocation *invocation)
@@ -55,7 +55,7 @@ int run_explain_endpoint(struct invocation *invocation)
     if (slice_find_byte(slice_from_string(invocation->arguments[0]), '/') == SIZE_MAX)
         return fail_help(invocation->command, "'%s' is no SERVICE/NAME",
                          invocation->arguments[0]);
-    return explain_key(invocation);
+    return explain_key(invocation, SLICE("/v1/breakers/"));
 }
 
 /* One item of a list, by its name. */
@@ -84,8 +84,7 @@ static int explain_item(struct invocation *invocation, struct slice target,
 
 int run_explain_region(struct invocation *invocation)
 {
-    return explain_item(invocation, SLICE("/v1/regions"), "regions", "region",
-                        "gwctl region list");
+    return explain_key(invocation, SLICE("/v1/regions/"));
 }
 
 int run_explain_node(struct invocation *invocation)

@@ -10,6 +10,7 @@
 
 /* Nodes of two versions must make the same of an entry. */
 #define FORMAT_WELL_RECEIVERS 5
+#define FORMAT_REGION_INDEX   5
 
 bool region_act_encode(struct buffer *out, const struct command_header *header,
                        const struct region_act *act)
@@ -34,7 +35,7 @@ enum result regions_get(struct txn *txn, struct regions *ret_regions)
 }
 
 /* Writes only what is different: an entry from which nothing follows leaves no trace. */
-enum result regions_put(struct command_call *call, const struct regions *regions)
+enum result regions_put(struct command_call *call, struct regions *regions)
 {
     struct record record;
     struct buffer out;
@@ -46,6 +47,11 @@ enum result regions_put(struct command_call *call, const struct regions *regions
         return result;
     if (regions->count == 0)
         return record_delete(call->txn, REGIONS_KEY, call->index);
+    for (uint32_t i = 0; i < regions->count && call->format >= FORMAT_REGION_INDEX; i++) {
+        struct region *region = &regions->items[i];
+        if (region->index == 0 && region->since_ms == call->state->now_ms)
+            region->index = call->index;
+    }
     buffer_init(&out, 0);
     regions_pack(&out, regions);
     if (out.failed)

@@ -18,7 +18,7 @@ bool region_act_encode(struct buffer *out, const struct command_header *header,
 enum result regions_apply(struct command_call *call);
 /* GW_OK, with none where there is no record. */
 enum result regions_get(struct txn *txn, struct regions *ret_regions);
-/* For other commands, in their entry. */
-enum result regions_put(struct command_call *call, const struct regions *regions);
+/* For other commands, in their entry. Those that changed get its index. */
+enum result regions_put(struct command_call *call, struct regions *regions);
 
 #endif

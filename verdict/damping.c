@@ -40,3 +40,18 @@ bool damping_is_suppressed(const struct damping *damping, const struct damping_r
 {
     return damping->is_suppressed && damping_value(damping, rules, now_ms) >= rules->reuse;
 }
+
+uint64_t damping_reuse_ms(const struct damping *damping, const struct damping_rules *rules,
+                          uint64_t now_ms)
+{
+    uint64_t early_ms = now_ms, late_ms = now_ms + 32 * rules->half_life_ms;
+
+    while (early_ms < late_ms) {
+        uint64_t middle_ms = early_ms + (late_ms - early_ms) / 2;
+        if (damping_is_suppressed(damping, rules, middle_ms))
+            early_ms = middle_ms + 1;
+        else
+            late_ms = middle_ms;
+    }
+    return early_ms;
+}

@@ -26,5 +26,8 @@ uint32_t damping_value(const struct damping *damping, const struct damping_rules
                        uint64_t now_ms);
 bool damping_is_suppressed(const struct damping *damping, const struct damping_rules *rules,
                            uint64_t now_ms);
+/* From when on it is not suppressed, `now_ms` at the earliest. */
+uint64_t damping_reuse_ms(const struct damping *damping, const struct damping_rules *rules,
+                          uint64_t now_ms);
 
 #endif

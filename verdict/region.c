@@ -99,6 +99,7 @@ static void enter(struct regions *regions, struct slice name, enum region_phase 
     region->since_ms = now_ms;
     region->until_ms = 0;
     region->step = 0;
+    region->index = region->seen_ms = 0;
 }
 
 static const struct region_sight *sight_of(const struct region_sight *sights,
@@ -162,7 +163,9 @@ static void send_away(struct regions *regions, const struct region_rules *rules,
 {
     enter(regions, sight->name, REGION_EVACUATED,
           sight->absent_ms > 0 ? REGION_ABSENT : REGION_FAILING, now_ms);
-    damping_add(&item_of(regions, sight->name)->damping, &rules->damping, now_ms);
+    struct region *region = item_of(regions, sight->name);
+    region->seen_ms = sight->absent_ms > 0 ? sight->absent_ms : sight->failing_ms;
+    damping_add(&region->damping, &rules->damping, now_ms);
 }
 
 static bool leave(struct regions *regions, const struct region_rules *rules,
@@ -213,6 +216,11 @@ static bool rescue(struct regions *regions, const struct region_sight *sights,
     return true;
 }
 
+static bool is_held(const struct region *region)
+{
+    return region->cause == REGION_BY_OPERATOR || region->cause == REGION_BY_DRILL;
+}
+
 static bool come_back(struct regions *regions, const struct region_rules *rules,
                       const struct region_sight *sights, uint32_t count, uint64_t now_ms)
 {
@@ -224,12 +232,11 @@ static bool come_back(struct regions *regions, const struct region_rules *rules,
         if (phase == REGION_ACTIVE || !sight->is_well)
             continue;
         struct region *region = item_of(regions, sight->name);
-        bool is_held =
-            region->cause == REGION_BY_OPERATOR || region->cause == REGION_BY_DRILL;
-        if (phase == REGION_EVACUATED && !is_held && sight->may_fail_back &&
+        if (phase == REGION_EVACUATED && !is_held(region) && sight->may_fail_back &&
             sight->clean_ms >= rules->clean_for_ms &&
             !damping_is_suppressed(&region->damping, &rules->damping, now_ms)) {
             enter(regions, sight->name, REGION_RECOVERING, REGION_CLEAN, now_ms);
+            region->seen_ms = sight->clean_ms;
         } else if (phase == REGION_RECOVERING &&
                    now_ms >= region->since_ms + rules->step_ms) {
             region->since_ms = now_ms;
@@ -258,6 +265,31 @@ bool regions_decide(struct regions *regions, const struct region_rules *rules,
         has_changed = true;
     }
     return has_changed;
+}
+
+static uint64_t rest_of(uint64_t whole_ms, uint64_t passed_ms)
+{
+    return passed_ms < whole_ms ? whole_ms - passed_ms : 0;
+}
+
+uint64_t regions_next_ms(const struct regions *regions, const struct region_rules *rules,
+                         const struct region_sight *sight, uint64_t now_ms)
+{
+    const struct region *region = regions_find(regions, sight->name);
+
+    if (region == NULL || region->phase == REGION_ACTIVE)
+        return sight->is_well || !rules->is_auto
+                   ? 0
+                   : now_ms + rest_of(rules->evacuate_after_ms,
+                                      sight->absent_ms + sight->failing_ms);
+    if (region->phase == REGION_DRAINING)
+        return region->until_ms;
+    if (region->phase == REGION_RECOVERING)
+        return region->since_ms + rules->step_ms;
+    if (is_held(region) || !sight->may_fail_back || !sight->is_well)
+        return 0;
+    return damping_reuse_ms(&region->damping, &rules->damping,
+                            now_ms + rest_of(rules->clean_for_ms, sight->clean_ms));
 }
 
 /* What all regions have to bear must fit into those that stay and are well. */

@@ -62,6 +62,9 @@ struct region {
     uint64_t until_ms; /* of DRAINING */
     uint32_t step;     /* of RECOVERING */
     struct damping damping;
+    /* From stored format 5 on; else 0. */
+    uint64_t index;   /* of the entry that began the phase */
+    uint64_t seen_ms; /* for how long the leader had seen its cause by then */
 };
 
 /* By name. Who is not among them is ACTIVE and has not changed of late. */
@@ -103,6 +106,11 @@ enum region_phase regions_phase(const struct regions *regions, struct slice name
 /* The part of its entry traffic that a region gets now. */
 uint32_t regions_share(const struct regions *regions, const struct region_rules *rules,
                        struct slice name, uint64_t now_ms);
+
+/* When its phase or step changes at the earliest, if it goes on to look so; 0: not by time.
+ */
+uint64_t regions_next_ms(const struct regions *regions, const struct region_rules *rules,
+                         const struct region_sight *sight, uint64_t now_ms);
 
 void regions_pack(struct buffer *out, const struct regions *regions);
 bool regions_unpack(struct slice bytes, struct regions *ret_regions);

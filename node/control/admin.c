@@ -83,6 +83,7 @@ static const struct admin_route routes[] = {
     {"GET", "v1/drills/*", LEAST_VIEWER, drills_get},
     {"POST", "v1/drills/*/abort", LEAST_OPERATOR, drills_abort},
     {"GET", "v1/regions", LEAST_VIEWER, regions_list},
+    {"GET", "v1/regions/*", LEAST_VIEWER, regions_explain},
     {"POST", "v1/regions/*/drain", LEAST_OPERATOR, regions_drain},
     {"POST", "v1/regions/*/evacuate", LEAST_OPERATOR, regions_evacuate},
     {"POST", "v1/regions/*/restore", LEAST_OPERATOR, regions_restore},

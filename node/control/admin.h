@@ -74,6 +74,7 @@ void backup_get(struct request *request);
 
 /* region_requests.c */
 void regions_list(struct request *request);
+void regions_explain(struct request *request);
 void regions_drain(struct request *request);
 void regions_evacuate(struct request *request);
 void regions_restore(struct request *request);

@@ -28,10 +28,21 @@ says "and why" 'no other active region is well' 'next: '
 expect 4 "none of another name" gw 1 region drain mars
 expect 0 "why it takes none is explained" gw 1 explain region us
 says "with the reason" '^reason  *operator'
+says "its entry, the votes, the rules and what would change it" '^index  *[0-9]+' '^  *eu-1  *present' 'evacuateAfterMs  *15000' 'penalty  *0' \
+    '^nextAt  *-' '^outlook .*gwctl region restore'
+expect 4 "none of another name is" gw 1 explain region mars
+expect 0 "a node is explained" gw 1 explain node us-1
+says "with its place and part" '^region  *us' '^role  *voter'
 expect 3 "the doctor sees it" gw 1 doctor
 says "and says what to do" 'region/us: takes no traffic \(operator\)' 'next: gwctl explain region us'
 expect 0 "a region is restored" gw 1 region restore us --force
 check "at once, by force" state_is us active
+expect 0 "a region drains" gw 1 region drain us --over 1m
+check "its share falls, until a time that is told" wait_until 10 explained region us '.state == "draining" and .share < 99 and .share > 0 and .nextAt > .since'
+gw 1 -q region restore us --force
+expect 0 "a short drain is waited for" gw 1 region drain us --over 500ms --wait --timeout 20s
+says "to its end" '^us evacuated'
+gw 1 -q region restore us --force
 expect 0 "the other one step by step" gw 1 region restore ap
 says "it recovers" '^ap recovering'
 

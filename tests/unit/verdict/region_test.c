@@ -399,6 +399,27 @@ static void a_dead_region_has_no_room_for_anybody(void **state)
     assert_int_equal(order(&world, REGION_EVACUATE, 2, false, &err), GW_OK);
 }
 
+static void the_next_change_comes_when_it_was_foretold(void **state)
+{
+    struct world world;
+
+    (void)state;
+    world_init(&world);
+    for (unsigned i = 0; i < 3 * 6; i++) { /* out, back, four steps; damped at last */
+        if (phase(&world, 0) == REGION_ACTIVE)
+            vanish(&world, 0);
+        else if (phase(&world, 0) == REGION_EVACUATED)
+            heal(&world, 0);
+        uint64_t next_ms =
+            regions_next_ms(&world.regions, &rules, &world.sights[0], world.now_ms);
+        pass(&world, next_ms - world.now_ms - 1);
+        assert_false(decide(&world));
+        pass(&world, 1);
+        assert_true(decide(&world));
+    }
+    assert_true(world.regions.items[0].damping.is_suppressed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -416,6 +437,7 @@ int main(void)
         cmocka_unit_test(sights_that_make_no_sense_change_nothing),
         cmocka_unit_test(whatever_happens_somebody_who_is_well_serves),
         cmocka_unit_test(a_dead_region_has_no_room_for_anybody),
+        cmocka_unit_test(the_next_change_comes_when_it_was_foretold),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -270,6 +270,7 @@ static void each_address_takes_a_role(void **state)
         {"viewer", "GET", "v1/drills"},
         {"viewer", "GET", "v1/drills/*"},
         {"viewer", "GET", "v1/regions"},
+        {"viewer", "GET", "v1/regions/*"},
         {"viewer", "POST", "v1/explain"},
         {"viewer", "GET", "v1/explain/requests/*"},
         {"viewer", "GET", "v1/ready"},
