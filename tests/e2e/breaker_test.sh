@@ -112,13 +112,20 @@ curl -s --unix-socket "${data[1]}/admin.sock" -o /dev/null -X DELETE "http://x/v
 all_serve_again() { all_say "200 "; }
 check "it calls it again once it can" wait_until 40 all_serve_again
 
-# One client sends what always fails.
-opened="$(turned 1 cluster) $(turned 1 node)"
-for _ in $(seq 40); do
-    call 1 9 '/?status=503' >>poison
-    call 1 1 >>others
+# One client sends what always fails: nine of ten requests, at every node.
+all_turned() { local i; for i in 1 2 3; do turned "$i" cluster; turned "$i" node; done; }
+# What node 3 saw fail for others is out of its window first.
+well_ms=$(($(now_ms) + 3500))
+check "all is well for a window" wait_until 20 eval 'all_say "200 " && [ "$(now_ms)" -gt "$well_ms" ]'
+opened=$(all_turned)
+for _ in $(seq 20); do
+    for i in 1 2 3; do
+        call "$i" 1 >>others
+        fetch "$i" '/?status=503&n=[1-9]' --interface 127.0.9.1 -o /dev/null -w '%{http_code}\n' >>poison
+    done
 done
-check "a client's requests all fail" [ "$(sort -u poison)" = "503 " ]
+check "a client's requests all fail" [ "$(grep -cx 503 poison)" = 540 ]
 check "others are served meanwhile" [ "$(sort -u others)" = "200 " ]
-check "nothing is kept away for that" [ "$(turned 1 cluster) $(turned 1 node)" = "$opened" ]
+check "nothing is kept away for that" [ "$(all_turned)" = "$opened" ]
+check "the breaker is closed" all_are closed
 tap_end
