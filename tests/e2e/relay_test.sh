@@ -28,6 +28,8 @@ metadata: {name: hello}
 spec: {match: {hosts: [demo.example]}, service: hello, timeout: 500ms}
 YAML
 expect 0 "the configuration is applied" gw 1 apply -f all.yaml --wait all
+# With two more Services, one that is out does not make its region fail.
+for one in two three; do basic | sed -n "5,10{s/hello/$one/;p}"; done | apply 1 >/dev/null
 
 # call I CLIENT: a request at node I from network CLIENT; prints status and reason.
 call() {
@@ -58,8 +60,6 @@ check "the log names the way" grep -aqE '"service":"hello","endpoint":"us-1","en
 is_no_route() { curl -s --max-time 5 -H 'host: other' -H 'gw-relay: eu/hello' "http://127.0.0.1:${proxy[2]}/" | is_true '.reason == "no_route"'; }
 check "a client cannot say that it is a gateway" is_no_route
 
-# With two more Services, one that is out does not make its region fail.
-for one in two three; do basic | sed -n "5,10{s/hello/$one/;p}"; done | apply 1 >/dev/null
 check "the other region is evacuated" wait_until 10 gw 1 -q region evacuate us
 check "and nothing is relayed there" wait_until 10 all_say "503 region_path"
 gw 1 -q region restore us --force

@@ -52,7 +52,7 @@ load_stop much >/dev/null
 for one in two three; do object Service $one "{endpoints: [{name: a, region: eu, address: '127.0.0.1:${upstream_port[hello]}'}]}"; done >more.yaml
 gw 1 -q apply -f more.yaml --wait all && gw 1 -q region restore us && gw 1 -q breakers trip two@us --reason test --for 1h || not_ok "it recovers"
 check "one Service that goes out ends a way back" wait_until 20 explained region us '.state == "evacuated" and .reason == "failing"'
-gw 1 -q delete -f more.yaml --yes || not_ok "one Service is left"
+gw 1 -q delete service two && gw 1 -q delete service three || not_ok "one Service is left"
 
 node_kill 1
 is_rescued() { gw 2 -o json explain region us | is_true '.state == "active" and .reason == "rescued"'; }
