@@ -5,6 +5,14 @@
 cluster_open
 upstream_start hello
 upstream_start far
+# Node I is 127.0.1.I in the answers of the first.
+dns=127.0.0.1:$(ports 1)
+eval "plain_$(declare -f node_start)"
+node_start() {
+    echo "entry: {addresses: [127.0.1.$1]}" >>"${data[$1]}/gwd.yaml"
+    [ "$1" != 1 ] || echo "dns: {listen: '$dns'}" >>"${data[$1]}/gwd.yaml"
+    plain_node_start "$1"
+}
 cluster_start 3 || exit 1
 cat >"$dir/two.yaml" <<YAML
 apiVersion: gw/v1
@@ -39,10 +47,11 @@ seen_by_clients() {
         requests=$((requests + $(jq .requests <<<"$answer"))) failures=$((failures + $(jq .failures <<<"$answer")))
         rm -f "$dir/load-$kind_name$i.json"
     done
+    requests=$((requests + $(wc -l <"$dir/steered")))
     note "$kind: $(jq -c '[.end, .lastedMs, .report]' "$dir/out"); clients: $failures of $requests failed"
     check "$kind: no acknowledged write is missing" is_true '.report.rpo == 0 and .report.acknowledged > 0' "$dir/out"
     # Clients call for a little longer than the drill measures.
-    check "$kind: as many requests were lost as clients say" [ $(($(reported lost) - failures)) -le 2 ] && [ $((failures - $(reported lost))) -le 2 ]
+    check "$kind: as many requests were lost as clients say" is_true --argjson seen "$failures" '.report.lost - $seen | fabs <= 2' "$dir/out"
     check "$kind: of about as many" awk -v a="$(reported requests)" -v b="$requests" 'BEGIN { exit !(a > b * 0.7 && a <= b) }'
     begun=$(date -d "$(jq -r .at "$dir/out")" +%s%3N) # the injection
     outside=$(recovery_ms "$begun" "$dir"/times-*)
@@ -52,6 +61,22 @@ seen_by_clients() {
     check "$kind: all are well again" wait_until 20 all_well
 }
 kind_name=clients
+
+# One more client, who goes where DNS says: a line "MS NODE STATUS UPSTREAM" for each request.
+follow_dns() {
+    local i
+    while [ ! -e "$dir/enough" ]; do
+        i=$(tool ask "$dns" gw.test A | sed -n 's/.* A 127\.0\.1\.//p' | head -n 1)
+        [ -z "$i" ] || echo "$(now_ms) $i $(fetch "$i" /hello -o "$dir/body" -w '%{http_code}') $(grep -ow -m 1 far "$dir/body")"
+        sleep 0.1
+    done >>"$dir/steered"
+}
+steered() { awk -v from="$1" -v to="$2" '$1 >= from && $1 < to' "$dir/steered"; }
+comes_to_us() { steered "$1" 9e15 | grep -q ' 2 200 far'; }
+: >"$dir/steered"
+
+check "a stall of all clients is time in which they are not served" [ "$({ seq 0 100 500; seq 9500 100 30000; } | sed 's/$/ 9 0/' | recovery_ms 0)" = 9500 ]
+check "and so is one of some" [ "$({ echo 500 1 0 1 3000; seq 0 100 30000 | sed 's/$/ 9 0/'; } | recovery_ms 0)" = 3400 ]
 
 lead=$(leader)
 runner=$(follower)
@@ -68,11 +93,21 @@ apply 1 >/dev/null <<YAML
 apiVersion: gw/v1
 kind: Cluster
 metadata: {name: story}
-spec: {drills: {overdue: 1s}}
+spec: {drills: {overdue: 1s}, dns: {zone: gw.test}}
 YAML
 is_overdue() { gw 1 doctor 2>/dev/null | grep -q 'no failure was ever rehearsed'; }
 check "the doctor misses one, in time" wait_until 5 is_overdue
+follow_dns &
+follower=$!
+check "a client who follows DNS comes to the region" wait_until 20 comes_to_us 0
 seen_by_clients evacuate 0 --region us --for 12s
+begun=$(date -d "$(jq -r .at "$dir/out")" +%s%3N)
+steered $((begun + 3000)) $((begun + 11000)) >"$dir/meanwhile"
+check "meanwhile he was served by neither its gateway nor its endpoint" awk '$2 == 2 || $3 != 200 || $4 == "far" { wrong++ } END { exit wrong || NR < 5 }' "$dir/meanwhile"
+check "afterwards he is again" wait_until 20 comes_to_us $((begun + 11000))
+touch "$dir/enough"
+wait "$follower"
+: >"$dir/steered"
 check "the region takes traffic again" [ "$(region_state 1 us)" = active ]
 seen_by_clients kill-leader 0 --for 12s
 check "another one was elected, and the report says when" is_true '.report.agreementMs > 0 and .report.agreementMs < 10000' "$dir/out"

@@ -70,6 +70,26 @@ check "all five serve" wait_until 10 all_serve /hello
 
 declare -A roaming
 wall_ms() { date +%s%3N; }
+served_by() { local i; for i in "$@"; do at "$i" curl -s --max-time 2 "http://127.0.0.1:${health[i]}/metrics"; done | awk '/^gw_http_requests_total/ { n += $NF } END { print n + 0 }'; }
+has_served() { [ "$(served_by 1 2)" -ge "$1" ]; }
+eu_has_clients() { wait_until 20 has_served $(($(served_by 1 2) + 50)); }
+# Writes at node I all the while, and notes those that were acknowledged.
+write_on() { # NAME I
+    local n=0
+    while [ ! -e "over-$1" ]; do
+        n=$((n + 1))
+        gw "$2" apply -f <(route "$1-$2-$n" "/$1-$2-$n") --timeout 3s >/dev/null 2>&1 && echo "route/$1-$2-$n" >>"acknowledged-$1"
+        sleep 0.3
+    done
+}
+none_is_lost() { gw 3 get route -o name >there && [ -s "acknowledged-$1" ] && ! grep -vxFf there "acknowledged-$1"; }
+# What the clients of each region are told by node I: 198.18.R.x is of region R.
+names_two_regions() {
+    local r
+    for r in 1 2 3; do
+        [ "$(lab exec "c$r" "$GW_BIN/../tests/lib/ask" "${address[$1]}:5353" gw.test A | sed -n 's/.* A 198\.18\.//p' | cut -d. -f1 | sort -u | wc -l)" -ge 2 ] || return 1
+    done
+}
 # Each client asks the servers of its own region first.
 roam_start() { # NAME
     local r servers=(- "${address[1]},${address[2]},${address[3]},${address[5]}" "${address[3]},${address[4]},${address[5]},${address[1]}" "${address[5]},${address[3]},${address[1]}")
@@ -77,58 +97,70 @@ roam_start() { # NAME
         nsenter --net="/run/netns/$lab_name-c$r" -- "$GW_BIN/../tests/lib/roam" "${servers[r]//,/:5353,}:5353" gw.test 8080 /hello 8 50 >"$dir/roam-$1-$r" &
         roaming[$r]=$!
     done
+    for r in 1 3; do
+        write_on "$1" "$r" &
+        roaming[writer$r]=$!
+    done
+    check "$1: the region has clients" eu_has_clients
+    check "$1: and takes writes" wait_until 20 grep -qs "/$1-1-" "acknowledged-$1"
 }
 roam_stop() { # NAME
     local r
     for r in 1 2 3; do kill -TERM "${roaming[$r]}"; wait "${roaming[$r]}"; done
     for r in 1 2 3; do note "$1, clients in ${region[2 * r - 1]}: $(tail -n 1 "$dir/roam-$1-$r" | cut -c3-)"; done
+    touch "over-$1"
+    wait "${roaming[writer1]}" "${roaming[writer3]}"
+    note "$1: $(wc -l <"acknowledged-$1") writes were acknowledged"
+    check "$1: none of them is lost" none_is_lost "$1"
 }
 worst_ms() { local r; for r in 1 2 3; do recovery_ms "$2" "$dir/roam-$1-$r"; done | sort -n | tail -n 1; }
 failed_in() { grep -hv '^#' "$dir/roam-$1"-* | awk -v from="$2" -v to="${3:-9e15}" '$1 >= from && $1 < to { n += $3 } END { print n + 0 }'; }
 state_of() { gw "$1" region list -o json 2>/dev/null | jq -r ".regions[] | select(.name == \"$2\") | .state"; }
 is() { [ "$(state_of "$1" "$2")" = "$3" ]; }
-evacuations() { metric "$1" 'gw_region_changes_total' ; }
+changes() { metric 3 gw_region_changes_total; }
+explained() { gw 3 -o json explain region eu | is_true "$1"; }
+# hand_to I
+hand_to() { leads "$1" || { gw 3 -q cluster transfer "${name[$1]}" && leads "$1"; }; }
 
 # --- it dies ---
+check "answers name two regions" names_two_regions 1
+check "the leader is in the region" wait_until 20 hand_to 1
 roam_start dies
-in_eu() { case $(leader) in 1 | 2) ;; *) gw 3 cluster transfer --to eu-1 --yes >/dev/null 2>&1; return 1 ;; esac; }
-wait_until 20 in_eu || note "the leader is elsewhere"
-for i in 1 2 3 4 5; do gw 1 apply -f <(route "w$i" "/w$i") >/dev/null && echo "w$i" >>acknowledged; done
 killed=$(wall_ms)
 nodes_kill 1 2
 check "the dead region is evacuated" wait_until 40 is 3 eu evacuated
 within "time to that" 25000 $(($(wall_ms) - killed)) ms
+check "answers name both that are left" names_two_regions 3
 returned=$(wall_ms)
 node_start 1
 node_start 2
 check "it comes back by itself" wait_until 90 is 3 eu active
-wait_until 20 in_sync 1 2 3 4 5
+check "and so do its clients" eu_has_clients
 roam_stop dies
 within "time until its clients are served" 5000 "$(worst_ms dies "$killed")" ms
 note "requests that failed when it died: $(failed_in dies "$killed" "$returned")"
 check "none failed on the way back" [ "$(failed_in dies "$returned")" = 0 ]
-lost=0
-while read -r name; do gw 3 get route "$name" >/dev/null 2>&1 || lost=$((lost + 1)); done <acknowledged
-check "no acknowledged write is lost" [ "$lost" = 0 ]
 
 # --- it flaps ---
-before=$(evacuations 3)
+# How soon it is noticed by default was shown. Each cut is long enough to evacuate it.
+gw 3 -q set cluster story spec.failover.evacuateAfter=1s spec.failover.cleanFor=20s || not_ok "a region is evacuated sooner"
+before=$(changes)
 roam_start flaps
-for _ in 1 2 3 4; do
-    lab partition r1 rest
-    wait_until 3 false
+flapped=$(wall_ms)
+for i in 1 2 3; do
+    lab partition n1,n2 rest
+    check "cut $i: it is out" wait_until 30 explained '.state == "evacuated" and .reasonForMs >= 1000 and .evidence.absentMs >= 1000'
     lab heal
-    wait_until 2 false
+    check "cut $i: it is heard again" wait_until 30 explained '.evidence.cleanMs > 0'
 done
+gw 3 -q set cluster story spec.failover.cleanFor=5s || not_ok "it may come back sooner"
 check "a link that flaps moves nobody for long" wait_until 60 is 3 eu active
-changes=$(($(evacuations 3) - before))
 roam_stop flaps
-note "changes of regions: $changes; requests that failed meanwhile: $(failed_in flaps 0)"
-check "it is evacuated once at most" [ "$changes" -le 3 ] # out, recovering, active
+check "it is evacuated once" [ $(($(changes) - before)) = 3 ] # out, recovering, active
+within "time until its clients are served" 5000 "$(worst_ms flaps "$flapped")" ms
 
 # --- it stands still ---
-# How soon that is noticed by default was shown.
-gw 3 -q set cluster story spec.failover.evacuateAfter=8s || not_ok "a region is evacuated sooner from now on"
+gw 3 -q set cluster story spec.failover.evacuateAfter=8s || not_ok "clients have to help themselves first again"
 roam_start pauses
 paused=$(wall_ms)
 node_pause 1

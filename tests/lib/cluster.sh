@@ -10,7 +10,8 @@
 #   expect EXIT NAME COMMAND…    ok when the command exits so; what it said is in $dir/out and $dir/err
 #   says NAME PATTERN…           ok when $dir/out or $dir/err has a line for every pattern
 #   recovery_ms FROM FILE…       by what clients noted (roam, or load with LOAD_TIMES): milliseconds from FROM until 99 of 100
-#                                requests were served, all of them together, for ten seconds or to the end
+#                                requests were served, all of them together, for ten seconds or to the end, without a stall:
+#                                a request that takes a second, or a second without any
 #   within NAME LIMIT VALUE UNIT prints a figure, and checks it unless a sanitizer is at work
 # Node I: ${name[I]}, ${data[I]}, ${pid[I]}, ${proxy[I]}, ${admin[I]}, ${peer[I]}, ${health[I]}: ports.
 
@@ -134,12 +135,16 @@ recovery_ms() {
     sort -n "$@" | awk -v from="$from" '
         /^#/ || $1 < from - 100 { next }
         n == 0 || $1 >= t[n] + 100 { t[++n] = $1 }
-        { ok[n] += $2; failed[n] += $3 }
+        { ok[n] += $2; failed[n] += $3; if ($5 >= 1000 && $1 + $5 > stalled[n]) stalled[n] = $1 + $5 }
         END {
+            for (i = 1; i < n; i++) if (t[i + 1] - t[i] > 1000 && !stalled[i]) stalled[i] = t[i + 1]
             for (i = 1; i <= n; i++) {
-                good = bad = 0
-                for (j = i; j <= n && t[j] < t[i] + 10000; j++) { good += ok[j]; bad += failed[j] }
-                if (good >= 99 * bad && failed[i] == 0) { print (i == 1 ? 0 : t[i] - from); exit }
+                good = bad = stalls = 0
+                for (j = i; j <= n && t[j] < t[i] + 10000; j++) { good += ok[j]; bad += failed[j]; stalls += stalled[j] > 0 }
+                if (stalled[i] > over) over = stalled[i]
+                if (good < 99 * bad || failed[i] || stalls || t[i] + 100 < over) continue
+                print (i == 1 && t[i] - from < 1000 ? 0 : t[i] - from)
+                exit
             }
             print 999999
         }'

@@ -4,10 +4,10 @@
  *   roam SERVER[,SERVER…] ZONE PORT PATH [CLIENTS [PAUSE_MS]]
  *
  * SERVERs are name servers, ADDRESS:PORT, asked in turn. A client keeps its connection and
- * what it was told for the time that the answer says. A connect takes a second at most, and
- * so does an answer. SIGTERM ends it; then there is a line per tenth of a second in which a
- * request began, "MS OK FAILED RETRIED LONGEST_MS", MS since 1970, and last a line for
- * people. */
+ * what it was told for the time that the answer says, and beyond it until a new answer is
+ * there (RFC 8767). A connect takes a second at most, and so does an answer. SIGTERM ends
+ * it; then there is a line per tenth of a second in which a request began, "MS OK FAILED
+ * RETRIED LONGEST_MS", MS since 1970, and last a line for people. */
 #include "tests/lib/dns_reader.h"
 
 #include <errno.h>
@@ -36,6 +36,8 @@ struct client {
     uint64_t ask_ms;    /* when what it was told is too old */
     int fd;             /* -1: no connection */
     unsigned server;
+    int question_fd; /* -1: none is under way */
+    uint64_t asked_ms;
 };
 
 static struct sockaddr_in servers[SERVERS_MAX];
@@ -86,35 +88,51 @@ static void take_addresses(struct client *client, char *lines)
     client->ask_ms = wall_ms() + 1000 * least;
 }
 
-static bool ask(struct client *client, struct dns_reading *reading)
+static void ask(struct client *client)
 {
     const struct sockaddr_in *server = &servers[client->server];
     struct dns_asking asking = {.name = zone, .type = "A", .edns = 1232};
-    uint8_t question[600], got[4096];
-    int fd = socket(AF_INET, SOCK_DGRAM, 0);
+    uint8_t question[600];
+
+    if (client->question_fd >= 0)
+        close(client->question_fd);
+    client->question_fd = socket(AF_INET, SOCK_DGRAM, 0);
+    client->asked_ms = wall_ms();
+    asking.id = (uint16_t)client->asked_ms;
+    size_t size = dns_ask(&asking, question);
+    if (connect(client->question_fd, (const struct sockaddr *)server, sizeof *server) == 0)
+        send(client->question_fd, question, size, 0);
+}
+
+/* Ends the question. Without an answer the next one goes to another server. */
+static bool hear(struct client *client, int limit_ms)
+{
+    struct dns_reading *reading = malloc(sizeof *reading);
+    uint8_t got[4096];
     ssize_t count = 0;
 
-    asking.id = (uint16_t)wall_ms();
-    size_t size = dns_ask(&asking, question);
-    if (connect(fd, (const struct sockaddr *)server, sizeof *server) == 0 &&
-        send(fd, question, size, 0) > 0 && is_ready(fd, POLLIN, PATIENCE_MS))
-        count = recv(fd, got, sizeof got, 0);
-    close(fd);
-    return count > 0 && dns_read(got, (size_t)count, reading) && reading->id == asking.id;
+    if (is_ready(client->question_fd, POLLIN, limit_ms))
+        count = recv(client->question_fd, got, sizeof got, 0);
+    close(client->question_fd);
+    client->question_fd = -1;
+    bool is_answered = reading != NULL && count > 0 &&
+                       dns_read(got, (size_t)count, reading) &&
+                       reading->id == (uint16_t)client->asked_ms;
+    if (is_answered)
+        take_addresses(client, reading->sections[0]);
+    else
+        client->server = (client->server + 1) % server_count;
+    free(reading);
+    return is_answered;
 }
 
 static void resolve(struct client *client)
 {
-    struct dns_reading *reading = malloc(sizeof *reading);
-
-    for (unsigned tries = 0; reading != NULL && tries < server_count; tries++) {
-        if (ask(client, reading)) {
-            take_addresses(client, reading->sections[0]);
-            break;
-        }
-        client->server = (client->server + 1) % server_count;
+    for (unsigned tries = 0; tries < server_count; tries++) {
+        ask(client);
+        if (hear(client, PATIENCE_MS))
+            return;
     }
-    free(reading);
 }
 
 /* ---- going there ---- */
@@ -124,6 +142,19 @@ static void hang_up(struct client *client)
     if (client->fd >= 0)
         close(client->fd);
     client->fd = -1;
+}
+
+/* Goes where a new answer says, without waiting for it. */
+static void refresh(struct client *client)
+{
+    if (client->fd < 0 || wall_ms() < client->ask_ms)
+        return;
+    if (client->question_fd < 0)
+        ask(client);
+    else if ((is_ready(client->question_fd, POLLIN, 0) ||
+              wall_ms() >= client->asked_ms + PATIENCE_MS) &&
+             hear(client, 0))
+        hang_up(client);
 }
 
 static bool dial(struct client *client)
@@ -198,10 +229,11 @@ static bool exchange(struct client *client)
 
 static void *run(void *unused)
 {
-    struct client client = {.fd = -1};
+    struct client client = {.fd = -1, .question_fd = -1};
 
     (void)unused;
     while (!atomic_load(&is_over)) {
+        refresh(&client);
         uint64_t started_ms = wall_ms();
         bool is_retried = !exchange(&client), is_ok = !is_retried;
         if (is_retried) {
