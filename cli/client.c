@@ -172,6 +172,13 @@ void target_encode(struct buffer *target, struct slice text)
     }
 }
 
+void target_at_node(struct buffer *target, const char *path, const char *node)
+{
+    buffer_printf(target, "%s%s", path, node == NULL ? "" : "?node=");
+    if (node != NULL)
+        target_encode(target, slice_from_string(node));
+}
+
 void target_object(struct buffer *target, enum kind kind, const char *name)
 {
     buffer_printf(target, "/v1/resources/%s", kind_word(kind));

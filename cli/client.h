@@ -50,6 +50,8 @@ int client_post(struct invocation *invocation, struct slice target, struct slice
 int client_delete(struct invocation *invocation, const char *path, const char *name);
 /* Appends text to a target, percent-encoded. */
 void target_encode(struct buffer *target, struct slice text);
+/* Appends `path`, as asked of that node; NULL: of the one that is called. */
+void target_at_node(struct buffer *target, const char *path, const char *node);
 /* Appends where an object is, or where `name` is NULL all of that kind. */
 void target_object(struct buffer *target, enum kind kind, const char *name);
 

@@ -323,6 +323,28 @@ static bool is_ready_here(const struct value *root, const char *name, char why[2
     return false;
 }
 
+/* That is the node's own to know. */
+static bool is_drained(struct client *client, const char *name, char why[256])
+{
+    struct error err = ERROR_NONE;
+    struct answer answer;
+    struct buffer target;
+    bool is_so = false;
+
+    buffer_init(&target, 0);
+    target_at_node(&target, "/v1/drain", name);
+    const struct call call = {.method = "GET", .target = buffer_slice(&target)};
+    if (client_call(client, &call, &answer, &err) == GW_OK) {
+        is_so = answer.status == 200 &&
+                !slice_equal(value_text(answer.root, "state"), SLICE("active"));
+        answer_free(&answer);
+    }
+    buffer_deinit(&target);
+    if (is_so)
+        snprintf(why, 256, "not ready: %s is drained until gwctl undrain", name);
+    return is_so;
+}
+
 static bool is_ready_itself(const struct value *root, char why[256])
 {
     const struct value *reasons = value_get(root, "reasons");
@@ -355,7 +377,8 @@ int run_ready(struct invocation *invocation)
         struct error err = ERROR_NONE;
         struct answer answer;
         if (client_call(client, &call, &answer, &err) == GW_OK) {
-            bool is_ready = node != NULL ? is_ready_here(answer.root, node, why)
+            bool is_ready = node != NULL ? is_ready_here(answer.root, node, why) &&
+                                               !is_drained(client, node, why)
                                          : is_ready_itself(answer.root, why);
             if ((is_ready || !waits) && !output_tree(invocation, answer.root) && is_ready &&
                 !invocation->quiet)

@@ -145,6 +145,8 @@ int run_region_restore(struct invocation *invocation);
 int run_snapshot_save(struct invocation *invocation);
 int run_snapshot_inspect(struct invocation *invocation);
 int run_snapshot_restore(struct invocation *invocation);
+int run_drain(struct invocation *invocation);
+int run_undrain(struct invocation *invocation);
 int run_context_import(struct invocation *invocation);
 int run_context_list(struct invocation *invocation);
 int run_context_use(struct invocation *invocation);

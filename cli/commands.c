@@ -200,6 +200,8 @@ static const struct option certificates_set_options[] = {
     {"--key", 0, "FILE", "Its private key, PEM: sealed before it is sent."},
     CHANGES,
     {0}};
+static const struct option drain_options[] = {
+    {"--wait", 0, NULL, "Until clients have gone elsewhere; 2m at most."}, {0}};
 static const struct option remove_options[] = {
     {"--force", 0, NULL, "Though too few voters for a quorum may be left."}, {0}};
 static const struct option context_import_options[] = {
@@ -394,6 +396,11 @@ const struct command commands[] = {
     {"snapshot restore", "FILE", 1, 1,
      "Make the first node of a new cluster from a snapshot file.", restore_options,
      run_snapshot_restore},
+    {"drain", "[NODE]", 0, 1,
+     "Send no more clients to this node, or another; it serves who comes.", drain_options,
+     run_drain},
+    {"undrain", "[NODE]", 0, 1, "Let a drained node be ready again.", ready_options,
+     run_undrain},
     {"context import", "FILE", 1, 1,
      "Add the context of an admin.yaml, with the endpoints of -e if given.",
      context_import_options, run_context_import},

@@ -1,6 +1,7 @@
 /* gwctl: runs a Quorumgate cluster from a terminal or a script. */
 #include "cli/client.h"
 #include "cli/output.h"
+#include "cli/progress.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -43,6 +44,7 @@ int main(int argc, char **argv)
     int exit_code = command_parse(argc, argv, &invocation, &help);
     if (exit_code != EXIT_OK || help || invocation.command == NULL)
         return exit_code;
+    progress_init(&invocation);
     exit_code = invocation.command->run(&invocation);
     if (fflush(stdout) != 0 && exit_code == EXIT_OK)
         exit_code = EXIT_ERROR;

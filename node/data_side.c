@@ -44,6 +44,13 @@ static void workers_drain(void *owner, uint32_t delay_ms, uint32_t wait_ms)
     crew_drain(&node->crew, delay_ms, wait_ms, false);
 }
 
+static void workers_leave(void *owner, unsigned place, bool is_on)
+{
+    struct node *node = owner;
+
+    worker_leave(node->crew.workers[place], is_on);
+}
+
 static bool workers_recall(void *owner, struct slice request_id, struct buffer *out)
 {
     struct node *node = owner;
@@ -133,6 +140,7 @@ enum result node_side_open(struct node *node, struct error *err)
     struct control_side side = {.owner = node,
                                 .publish = workers_publish,
                                 .drain = workers_drain,
+                                .leave = workers_leave,
                                 .turned_ms = workers_turned_ms,
                                 .load = workers_load,
                                 .relay = workers_relay,

@@ -11,7 +11,6 @@
 #define KEY_SIZE      32
 #define DROPPED_MAX   64 /* by one entry */
 #define FORMAT_EVENTS 3
-#define FORMAT_AUDIT  5
 
 struct events_mark {
     uint64_t first, next; /* ids; the same: there are none */

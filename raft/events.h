@@ -14,6 +14,7 @@
 #define EVENT_PREFIX     SLICE("_event/")
 #define EVENTS_KEY       SLICE("_events")
 #define EVENT_TEXT_LIMIT 512 /* bytes of each text; what is longer is cut */
+#define FORMAT_AUDIT     5
 
 /* Numbers are stored: never reused. Names are those of Webhook.events. */
 enum event_type {

@@ -5,8 +5,8 @@
 #
 # Every GW_EVERY seconds (10) it reads desiredNodes of `gwctl region list` and compares it with the region's members.
 # More: containers of the service REGION-more, each by its own name, which join by themselves. Fewer: the youngest of
-# those is removed from the cluster, has GW_LINGER seconds (25: a TTL of DNS and more) for clients to go elsewhere, and is
-# stopped, which drains it. Named nodes (eu-1 …) are never taken away, so `nodes.min` below their number does nothing.
+# those is drained, which waits at most GW_LINGER seconds (60) for clients to go elsewhere, then demoted, removed and
+# stopped. Named nodes (eu-1 …) are never taken away, so `nodes.min` below their number does nothing.
 #
 # Instead of asking, a Webhook for `desired-nodes` may tell; asking again is what makes up for a lost word.
 # COMPOSE, PROJECT: how compose is called ("docker compose"), and with which -p. Needs jq.
@@ -35,8 +35,9 @@ fewer() { # REGION: one at a time
     [ -n "$youngest" ] || return 0
     id=$(echo "$youngest" | cut -d' ' -f2) name=$(echo "$youngest" | cut -d' ' -f3)
     say "$1: without $name"
+    docker exec "$node" gwctl -q drain "$name" --wait --timeout "${GW_LINGER:-60}s" || say "$name is not drained, and goes all the same"
+    docker exec "$node" gwctl --yes -q cluster demote "$name"
     docker exec "$node" gwctl --yes -q cluster remove "$name"
-    sleep "${GW_LINGER:-25}"
     docker stop -t 45 "$id" >/dev/null
     docker rm -v "$id" >/dev/null
 }

@@ -29,7 +29,7 @@ struct admin_route {
     const char *path; /* parts; "*" takes any */
     enum least least;
     request_fn run;
-    bool is_safe; /* changes nothing, or moves leadership: also in quarantine */
+    bool is_safe; /* changes nothing that is replicated: also in quarantine */
 };
 
 static const struct admin_route routes[] = {
@@ -91,6 +91,9 @@ static const struct admin_route routes[] = {
     {"POST", "v1/explain", LEAST_VIEWER, explain_post, true},
     {"GET", "v1/explain/requests/*", LEAST_VIEWER, explain_request},
     {"GET", "v1/ready", LEAST_VIEWER, cluster_ready},
+    {"GET", "v1/drain", LEAST_VIEWER, leave_get},
+    {"POST", "v1/drain", LEAST_OPERATOR, leave_begin, true},
+    {"POST", "v1/undrain", LEAST_OPERATOR, leave_end, true},
     {"GET", "v1/version", LEAST_VIEWER, cluster_version},
     {"GET", "v1/traffic", LEAST_VIEWER, traffic_get},
 };

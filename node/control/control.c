@@ -157,6 +157,7 @@ static void on_tick(uv_timer_t *timer)
     expire_waits(control);
     laggards_check(control);
     faults_tick(control);
+    leave_tick(control);
     steering_look(control);
     drills_tick(control, now_ms);
     resolver_tick(control);
@@ -256,6 +257,7 @@ static enum result read_state(struct control *control, struct error *err)
     control->visible_revision = control->nodes.state.revision;
     control_place(control);
     faults_follow(control, true);
+    leave_recall(control);
     return edition_read(control->env, NULL, false, &control->visible, err);
 }
 

@@ -56,6 +56,8 @@ struct control_side {
     void (*publish)(void *owner, unsigned worker, struct snapshot *snapshot,
                     const struct control_socket *sockets, size_t count);
     void (*drain)(void *owner, uint32_t delay_ms, uint32_t wait_ms);
+    /* See worker_leave. */
+    void (*leave)(void *owner, unsigned worker, bool is_on);
     uint64_t (*turned_ms)(void *owner, unsigned worker);
     void (*load)(void *owner, unsigned worker, struct control_load *ret_load);
     /* Takes the descriptor: a connection by which another gateway relays calls. */

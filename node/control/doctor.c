@@ -90,11 +90,15 @@ static void look_at_members(struct findings *findings)
 {
     for (size_t i = 0; i < findings->members.count; i++) {
         const struct member_line *line = &findings->members.lines[i];
-        char object[80];
+        char object[80], undrain[80];
 
         if (line->node == NULL)
             continue;
         snprintf(object, sizeof object, "node/%s", line->node->name);
+        snprintf(undrain, sizeof undrain, "gwctl undrain %s", line->node->name);
+        if (line->is_reachable && leave_is_on(findings->control, line->id))
+            find(findings, SEVERITY_NOTICE, object, undrain,
+                 "drained by an operator: no client is sent to it");
         if (!line->is_reachable)
             find(findings, SEVERITY_WARNING, object,
                  "look at its gwd; if it is gone for good: gwctl cluster remove NODE",

@@ -38,6 +38,31 @@ bool events_tell(struct control *control, const struct event *event)
     return is_sent;
 }
 
+void events_tell_audit(struct control *control, struct slice audit)
+{
+    struct buffer payload;
+
+    if (control->nodes.format < FORMAT_AUDIT ||
+        events_tell(control, &(struct event){.type = EVENT_AUDIT,
+                                             .object = command_actor(audit).what,
+                                             .actor = audit}))
+        return;
+    buffer_init(&payload, 0);
+    if (buffer_append_byte(&payload, 'U') && buffer_append_slice(&payload, audit))
+        control_call(control, MEMBER_FORWARD, buffer_slice(&payload), 0, 0,
+                     control_call_free, NULL);
+    buffer_deinit(&payload);
+}
+
+void events_tell_request(struct request *request)
+{
+    const struct slice audit = request_audit(request);
+
+    events_tell_audit(request->control,
+                      arena_printf(&request->arena, "%.*s?node=%s", SLICE_ARG(audit),
+                                   request->control->options.identity.name));
+}
+
 bool events_leader(struct control *control)
 {
     const struct node_entry *self = control_self(control);

@@ -8,6 +8,11 @@
 /* At the leader only, else it does nothing and says so. Proposes the event and forgets
  * about it: each is an entry, so only where something has changed. */
 bool events_tell(struct control *control, const struct event *event);
+/* The audit event of a write that is no entry of the log; `audit` as request_audit gives
+ * it. At any node. Without a leader there is none, and the node's log alone tells. */
+void events_tell_audit(struct control *control, struct slice audit);
+/* The same of a request that changed this node alone, which the event names. */
+void events_tell_request(struct request *request);
 /* This node leads, in a term that was not told of yet. False: not now, its own record is
  * still to come. */
 bool events_leader(struct control *control);

@@ -3,11 +3,12 @@
  * 'H' a request to the admin API, 'B' the index of a linearizable read, 'N' a
  * node's own record, 'V' verdicts and 'Q' shared rates (the health thread's), 'D' an act of
  * a drill, 'S' what names of Services stand for, 'A' addresses that failed too often, 'E'
- * anomalies, 'J' a joiner (join.c). Answers never go further: a node that does not lead
- * says so, and the asker looks for the leader again. */
+ * anomalies, 'U' a write for the audit, 'J' a joiner (join.c). Answers never go further: a
+ * node that does not lead says so, and the asker looks for the leader again. */
 #include "base/instant.h"
 #include "model/wire.h"
 #include "node/control/admin.h"
+#include "node/control/events.h"
 #include "node/control/upkeep.h"
 
 static void answer_index(struct control *control, struct member_forwarded *forwarded,
@@ -105,6 +106,11 @@ void forward_arrived(struct control *control, struct member_forwarded *forwarded
             control->health.forwarded(control->health.owner, forwarded);
         else
             control_answer(control, forwarded, (struct slice){NULL, 0});
+        return;
+    case 'U':
+        if (control_is_leader(control))
+            events_tell_audit(control, slice_from(payload, 1));
+        answer_index(control, forwarded, GW_OK, 0);
         return;
     case 'C':
         upkeep_sign(control, forwarded);

@@ -117,6 +117,8 @@ void request_linearize(struct request *request, request_fn next);
 /* Runs `next` if this node leads; else the request goes to the leader, whole, and its
  * answer is this one's. */
 void request_at_leader(struct request *request, request_fn next);
+/* The same with the node that `?node=` names; without one, this. It takes no quorum. */
+void request_at_node(struct request *request, request_fn next);
 /* Starts over after a short while: leadership moved. */
 void request_try_again(struct request *request, request_fn next);
 

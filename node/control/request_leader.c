@@ -138,6 +138,54 @@ void request_at_leader(struct request *request, request_fn next)
     buffer_deinit(&payload);
 }
 
+static void fail_unreached(struct request *request)
+{
+    struct slice name = {0};
+
+    request_query(request, "node", &name);
+    request_fail(request, GW_UNREACHABLE,
+                 "node '%.*s' does not answer. next: gwctl cluster members; or the same at "
+                 "that node itself",
+                 SLICE_ARG(name));
+}
+
+static void node_answered(struct control_call *call)
+{
+    if (call->member.result == GW_OK)
+        take_answer(call->owner, buffer_slice(&call->member.reply));
+    else
+        fail_unreached(call->owner);
+    control_call_free(call);
+}
+
+void request_at_node(struct request *request, request_fn next)
+{
+    struct control *control = request->control;
+    struct buffer payload;
+    struct slice name;
+
+    if (request->forwarded != NULL || !request_query(request, "node", &name) ||
+        slice_equal(name, slice_from_string(control->options.identity.name))) {
+        next(request);
+        return;
+    }
+    const struct node_entry *node = nodes_by_name(&control->nodes, name);
+    if (node == NULL) {
+        request_fail(request, GW_NOT_FOUND,
+                     "there is no node '%.*s'. next: gwctl cluster members",
+                     SLICE_ARG(name));
+        return;
+    }
+    request->next = fail_unreached; /* what is meant for one node is done by no other */
+    buffer_init(&payload, 0);
+    request_encode(request, &payload);
+    if (payload.failed ||
+        !control_call(control, MEMBER_FORWARD, buffer_slice(&payload), node->id,
+                      request_left_ms(request), node_answered, request))
+        fail_unreached(request);
+    buffer_deinit(&payload);
+}
+
 static bool has_index(const struct control *control, uint64_t index)
 {
     return control->visible != NULL && control->visible_index >= index &&

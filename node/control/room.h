@@ -14,6 +14,7 @@
 #include "node/control/fleet.h"
 #include "node/control/guesses.h"
 #include "node/control/issuers.h"
+#include "node/control/leave.h"
 #include "node/control/live.h"
 #include "node/control/lookout.h"
 #include "node/control/moment.h"
@@ -138,6 +139,7 @@ struct control {
     bool is_reading, read_again, read_index;
 
     struct disk disk;
+    struct leave leave;
     uint64_t expiry_due_ms; /* of the next word about certificates */
     struct expiring expiring;
     struct lookout lookout;

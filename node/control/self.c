@@ -59,6 +59,10 @@ bool control_is_ready(const struct control *control, struct buffer *why)
         reason(why, "draining", 0);
         ready = false;
     }
+    if (control->leave.is_on) {
+        reason(why, "drained until gwctl undrain", 0);
+        ready = false;
+    }
     if (control->nodes.state.applied == 0 || !control->publish.is_served) {
         reason(why, "no configuration loaded", 0);
         ready = false;
@@ -130,7 +134,7 @@ void control_status_send(struct control *control)
     snprintf(digest, sizeof digest, "%016llx",
              (unsigned long long)control->nodes.state.digest);
     buffer_init(&blob, 16384);
-    pack_map(&blob, 22 + STEERING_KEYS + RESOLVER_KEYS);
+    pack_map(&blob, 22 + STEERING_KEYS + RESOLVER_KEYS + LEAVE_KEYS);
     self_count(control, &answered, &failed, &probes);
     pack_text(&blob, SLICE("answered"));
     pack_u64(&blob, answered);
@@ -175,6 +179,7 @@ void control_status_send(struct control *control)
         pack_u64(&blob, hears[i]);
     steering_pack(control, &blob);
     fleet_pack(control, &blob);
+    leave_pack(control, &blob);
     resolver_pack(control, &blob);
     expiry_pack(control, &blob);
     webhooks_pack(control->webhooks, &blob);

@@ -278,7 +278,7 @@ static void write_line(struct control *control)
     struct steering *steering = control->steering;
     struct buffer why;
 
-    if (control->is_draining) {
+    if (control->is_draining || control->leave.is_on) {
         snprintf(steering->line, sizeof steering->line, "drain");
     } else if (steering->is_ready) {
         snprintf(steering->line, sizeof steering->line, "ready up %u%%",

@@ -153,7 +153,8 @@ struct worker {
     struct wheel_timer sweep;
 
     enum drain_phase drain;
-    bool is_handed_over; /* of drain: others accept from its sockets */
+    _Atomic bool is_on_leave; /* control writes it */
+    bool is_handed_over;      /* of drain: others accept from its sockets */
     uint32_t drain_wait_ms;
     struct wheel_timer drain_timer;
     uint64_t drain_until_ms;

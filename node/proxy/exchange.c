@@ -151,7 +151,8 @@ bool exchange_closes(const struct exchange *exchange)
 {
     const struct caller *caller = exchange->caller;
     return caller->wants_close || !exchange->client_keep_alive ||
-           exchange->worker->drain != DRAIN_NONE || caller->peer->acceptor->is_closing ||
+           exchange->worker->drain != DRAIN_NONE || exchange->worker->is_on_leave ||
+           caller->peer->acceptor->is_closing ||
            exchange->worker->overload.keeps_no_connection;
 }
 

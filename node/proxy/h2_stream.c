@@ -530,7 +530,8 @@ static void done(struct caller *caller)
     caller->is_blocked = false;
     drop_carry(stream);
     stream->session->client->served++;
-    if (worker->drain != DRAIN_NONE || caller->peer->acceptor->is_closing)
+    if (worker->drain != DRAIN_NONE || worker->is_on_leave ||
+        caller->peer->acceptor->is_closing)
         h2_session_drain(stream->session);
 }
 

@@ -452,6 +452,11 @@ static void drain(struct worker *worker, uint32_t delay_ms, uint32_t wait_ms,
     post(worker, command);
 }
 
+void worker_leave(struct worker *worker, bool is_on)
+{
+    worker->is_on_leave = is_on;
+}
+
 void worker_drain(struct worker *worker, uint32_t delay_ms, uint32_t wait_ms)
 {
     drain(worker, delay_ms, wait_ms, false);

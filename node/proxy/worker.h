@@ -61,6 +61,8 @@ void worker_publish(struct worker *worker, struct snapshot *snapshot,
 /* Thread-safe, takes the descriptor: another gateway's connection, which speaks TLS first.
  */
 void worker_relay(struct worker *worker, int fd);
+/* While it is on, each answer ends its connection (`Connection: close`, GOAWAY). */
+void worker_leave(struct worker *worker, bool is_on);
 /* Thread-safe: stop keep-alive (Connection: close), finish what is in flight, close
  * listeners after `delay_ms`, say WORKER_DRAINED when idle or after `wait_ms`. */
 void worker_drain(struct worker *worker, uint32_t delay_ms, uint32_t wait_ms);

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # How many nodes a region wants follows its load: more within half a minute, fewer after the cool-down; every node says
 # so, a Webhook is called, and another leader goes on from it. A node that comes serves within seconds and takes load by
-# and by; one that goes is removed while it serves, and then stopped, and no call is lost.
+# and by; one that goes is drained, demoted, removed and stopped, and no call is lost.
 # release only: it is about how much is served in a second.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
@@ -69,6 +69,7 @@ weight() { curl -s --max-time 2 "http://127.0.0.1:${health[$1]}/readyz?weight"; 
 weighs() { [ "$(weight 4)" -ge "$1" ]; } 2>/dev/null
 begun=$(now_ms)
 node_join 4 || exit 1
+echo 'drain: {delay: 1s}' >>"${data[4]}/gwd.yaml"
 node_start 4
 check "a new node serves" wait_until 15 serves 4 /hello
 within "from its join until it serves" 10000 $(($(now_ms) - begun)) ms
@@ -90,14 +91,21 @@ check "it is quiet again: fewer are wanted" wait_until 60 everybody_wants 1
 note "after $(($(now_ms) - begun)) ms"
 check "and told" wait_until 5 grep -aq '"region":"eu","value":"1"' "$dir/heard"
 
-# One less: removed, which takes it out of DNS and balancers, and stopped once clients have gone elsewhere.
+# One less: drained, which takes it out of DNS and balancers; the rest once clients have gone elsewhere.
 load_start 4 leaving
 is_out() { [ "$(curl -s -o /dev/null -w '%{http_code}' "http://127.0.0.1:${health[4]}/readyz")" = 503 ]; }
-expect 0 "a node is removed" gw 1 --yes cluster remove "${name[4]}"
+expect 0 "a node is drained" gw 1 drain "${name[4]}"
 check "it says that it wants no more" wait_until 10 is_out
 check "and does what comes all the same" serves 4 /hello
+expect 9 "which is not over while clients come" gw 1 drain "${name[4]}" --wait --timeout 2s
 answer=$(load_stop leaving)
 check "no call was lost" is_true '.failures == 0 and .requests > 10' <<<"$answer"
+expect 0 "now it is" gw 1 drain "${name[4]}" --wait
+expect 0 "it is demoted" gw 1 --yes cluster demote "${name[4]}"
+expect 0 "and removed" gw 1 --yes cluster remove "${name[4]}"
+expect 0 "which no undrain takes back" gw 4 undrain
+check "it wants no calls" wait_until 10 is_out
+check "and still does what comes" serves 4 /hello
 node_stop 4
 check "stopped, it ends well" [ $? = 0 ]
 nodes=3

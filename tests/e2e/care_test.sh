@@ -1,0 +1,56 @@
+#!/usr/bin/env bash
+# Looking after two nodes in two regions: what is ordered of one node alone, with a quorum and without; what the doctor finds.
+# beside: it waits for clients to stay away.
+. "$GW_ROOT/tests/lib/tap.sh"
+. "$GW_ROOT/tests/lib/cluster.sh"
+cluster_open
+cd "$dir" || exit 1
+upstream_start hello
+cluster_start 2 || exit 1
+basic | sed 's|\[http/1.1\]|[http/1.1, h2]|' | apply 1 >/dev/null && wait_until 10 all_serve /hello || not_ok "the configuration is served"
+finds() { gw 1 doctor >out 2>err; grep -qE "$1" out; }
+not() { ! "$@"; }
+
+# Drained.
+readyz_is() { [ "$(curl -s -o /dev/null -w '%{http_code}' "http://127.0.0.1:${health[$1]}/readyz")" = "$2" ]; }
+closes() { fetch "$1" /hello -D - -o /dev/null | grep -qi '^connection: close'; }
+audited() { gw 1 events -o json | is_true --arg what "$1" 'any(.events[]; .type == "audit" and .object == $what)'; }
+expect 4 "no node of another name is drained" gw 1 drain mars-1
+expect 2 "nor whichever answers" "$GW_BIN/gwctl" -e "unix:${data[1]}/admin.sock,unix:${data[2]}/admin.sock" drain
+expect 0 "a node is drained from another" gw 1 drain us-1
+says "which takes its time" '^us-1 draining$'
+check "it is not ready" readyz_is 2 503
+check "the one that was asked is" readyz_is 1 200
+expect 3 "and knows" gw 1 ready us-1
+check "it serves who comes" serves 2 /hello
+check "and keeps no connection" closes 2
+if command -v nghttp >/dev/null; then
+    expect 0 "nor one of HTTP/2" nghttp -nv -m 300 -H ':authority: demo.example' "http://127.0.0.1:${proxy[2]}/hello"
+    says "which is told to go" 'recv GOAWAY'
+else
+    skip "nor one of HTTP/2" "nghttp is not installed"
+fi
+check "an event says who did it" wait_until 10 audited "POST /v1/drain?node=us-1"
+check "the doctor reminds of it" wait_until 10 finds 'next: gwctl undrain us-1'
+node_kill 2
+node_start 2
+check "after a restart it serves" wait_until 30 serves 2 /hello
+expect 0 "and is heard" gw 1 cluster wait --healthy --timeout 30s
+check "but is drained still" readyz_is 2 503
+expect 0 "one can wait until clients stay away" gw 2 drain --wait
+says "and is told" '^us-1 drained$'
+check "and of nothing else, off a terminal" [ ! -s err ]
+expect 0 "it is undrained" gw 1 undrain us-1 --wait
+check "and ready" readyz_is 2 200
+check "and keeps connections" not closes 2
+
+# Without a quorum.
+expect 0 "both vote" gw 1 cluster promote us-1
+node_kill 2
+check "one is lost" wait_until 20 finds 'no quorum'
+wait_until 20 not has_leader
+expect 6 "who is gone is not drained" gw 1 drain us-1 --timeout 5s
+check "nor anybody in its place" readyz_is 1 200
+expect 0 "who is left is" gw 1 drain
+says "and says that it is alone" '^stale: revision ' '^eu-1 draining$'
+tap_end
