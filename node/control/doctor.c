@@ -10,6 +10,7 @@
 #include "raft/drills.h"
 #include "raft/system.h"
 #include "raft/verdicts.h"
+#include "verdict/path.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -17,6 +18,7 @@
 
 #define FINDINGS_MAX 64
 #define LAG_MAX      1000 /* entries that a node may be behind for a moment */
+#define UNPROBED_MS  10000
 
 enum severity { SEVERITY_CRITICAL, SEVERITY_WARNING, SEVERITY_NOTICE };
 
@@ -123,6 +125,53 @@ static void look_at_members(struct findings *findings)
 
 /* ---- regions ---- */
 
+/* Not the place of a witness alone, nor one whose nodes are all away. */
+static bool has_gateways(const struct findings *findings, struct slice region)
+{
+    for (size_t i = 0; i < findings->members.count; i++) {
+        const struct member_line *line = &findings->members.lines[i];
+        if (line->node != NULL && line->is_reachable && line->load.is_ready &&
+            slice_equal(slice_from_string(line->node->region), region))
+            return true;
+    }
+    return false;
+}
+
+/* Whether the other regions would do if this one went. */
+static void look_at_capacity(struct findings *findings, const struct region_act *act,
+                             const struct region_sight *sight, const char *object)
+{
+    uint64_t load = 0, capacity = 0;
+    bool is_known = true, has_others = false;
+    char next[200];
+
+    for (uint32_t i = 0; i < act->sight_count; i++) {
+        const struct region_sight *other = &act->sights[i];
+        load += other->load;
+        if (other == sight || !has_gateways(findings, other->name))
+            continue;
+        has_others = true;
+        capacity += other->capacity;
+        is_known &= other->capacity > 0;
+    }
+    if (!has_others)
+        return;
+    if (is_known && load > capacity)
+        find(findings, SEVERITY_WARNING, object,
+             "add nodes to the others, or raise Region.capacity if they take more",
+             "without it %llu requests a second come to regions that take %llu",
+             (unsigned long long)load, (unsigned long long)capacity);
+    if (sight->capacity > 0 || !has_gateways(findings, sight->name))
+        return;
+    snprintf(next, sizeof next,
+             "gwctl set region %.*s capacity=N/1s, or entry.capacity in gwd.yaml of each "
+             "of its nodes",
+             SLICE_ARG(sight->name));
+    find(findings, SEVERITY_NOTICE, object, next,
+         "its capacity is unknown: nothing checks whether it can bear the loss of another "
+         "region");
+}
+
 /* Whether a region's nodes would do if one of them went. Known at the leader. */
 static void look_at_spare(struct findings *findings, struct slice region,
                           const char *object)
@@ -161,8 +210,6 @@ static void look_at_regions(struct findings *findings)
     for (uint32_t i = 0; i < act->sight_count; i++) {
         const struct region_sight *sight = &act->sights[i];
         const struct region *region = regions_find(&control->regions.decided, sight->name);
-        uint64_t load = 0, capacity = 0;
-        bool is_known = true;
         char object[80], next[160];
 
         snprintf(object, sizeof object, "region/%.*s", SLICE_ARG(sight->name));
@@ -174,22 +221,25 @@ static void look_at_regions(struct findings *findings)
                  region_cause_name(region->cause));
         }
         look_at_spare(findings, sight->name, object);
-        for (uint32_t k = 0; k < act->sight_count; k++) {
-            load += act->sights[k].load;
-            if (k != i)
-                capacity += act->sights[k].capacity;
-            is_known &= k == i || act->sights[k].capacity > 0;
-        }
-        if (is_known && act->sight_count > 1 && load > capacity)
-            find(findings, SEVERITY_WARNING, object,
-                 "add nodes to the others, or raise Region.capacity if they take more",
-                 "without it %llu requests a second come to regions that take %llu",
-                 (unsigned long long)load, (unsigned long long)capacity);
+        look_at_capacity(findings, act, sight, object);
     }
     free(act);
 }
 
 /* ---- verdicts ---- */
+
+/* For how long a probe could have been sent and none was. Only a call or a check makes one:
+ * without them a breaker stays as it is, whatever has become of the upstream. */
+static uint64_t unprobed_ms(const struct breaker *breaker, uint64_t now_ms)
+{
+    uint64_t due_ms = breaker->state == BREAKER_OPEN ? breaker->next_ms : breaker->since_ms;
+
+    if (breaker->state != BREAKER_OPEN && breaker->state != BREAKER_HALF_OPEN)
+        return 0;
+    if (breaker->lease.until_ms > due_ms)
+        due_ms = breaker->lease.until_ms;
+    return now_ms > due_ms ? now_ms - due_ms : 0;
+}
 
 static bool take_breaker(void *owner, struct slice key, const struct record *record)
 {
@@ -206,6 +256,16 @@ static bool take_breaker(void *owner, struct slice key, const struct record *rec
         breaker.state == BREAKER_FORCED_OPEN || breaker.state == BREAKER_FORCED_CLOSED;
     snprintf(object, sizeof object, "%s/%.*s",
              parts.endpoint.size > 0 ? "endpoint" : "service", SLICE_ARG(name));
+    uint64_t idle_ms = unprobed_ms(&breaker, moment_now_ms(findings->control));
+    if (idle_ms > UNPROBED_MS && !path_is_key(parts.service)) {
+        snprintf(next, sizeof next,
+                 "gwctl set service %.*s health.type=auto health.interval=2s",
+                 SLICE_ARG(parts.service));
+        find(findings, parts.endpoint.size > 0 ? SEVERITY_NOTICE : SEVERITY_WARNING, object,
+             next, "%s without evidence: no call and no check has tried it for %llu s",
+             breaker_state_name(breaker.state), (unsigned long long)idle_ms / 1000);
+        return findings->count < FINDINGS_MAX;
+    }
     snprintf(next, sizeof next, "gwctl explain breaker %.*s", SLICE_ARG(name));
     if (is_held)
         find(findings, SEVERITY_NOTICE, object, next, "%s by an operator: %s",

@@ -11,6 +11,19 @@ basic | sed 's|\[http/1.1\]|[http/1.1, h2]|' | apply 1 >/dev/null && wait_until 
 finds() { gw 1 doctor >out 2>err; grep -qE "$1" out; }
 not() { ! "$@"; }
 
+# For the doctor, later: a breaker opens, and then nobody calls.
+gone=$(ports 1)
+apply 1 --wait all >/dev/null <<YAML || not_ok "a service without checks is applied"
+apiVersion: gw/v1
+kind: Service
+metadata: {name: gone}
+spec: {endpoints: [{name: gone-1, address: "127.0.0.1:$gone"}], health: {type: none}, breaker: {open: {base: 1s}}}
+---
+$(route gone /gone | sed 's/service: hello/service: gone/')
+YAML
+opens() { serves 1 /gone; finds 'service/gone@eu: open, by 1 votes'; }
+check "a breaker opens on evidence" wait_until 30 opens
+
 # Drained.
 readyz_is() { [ "$(curl -s -o /dev/null -w '%{http_code}' "http://127.0.0.1:${health[$1]}/readyz")" = "$2" ]; }
 closes() { fetch "$1" /hello -D - -o /dev/null | grep -qi '^connection: close'; }
@@ -44,8 +57,31 @@ expect 0 "it is undrained" gw 1 undrain us-1 --wait
 check "and ready" readyz_is 2 200
 check "and keeps connections" not closes 2
 
+# The doctor.
+check "a breaker that nothing tries is found" wait_until 40 finds '^warning +service/gone@eu: (half-)?open without evidence'
+read -ra mend < <(sed -n 's/.*next: gwctl \(set service gone.*\)/\1/p' out)
+expect 0 "with a command" gw 1 "${mend[@]}"
+check "that mends it" wait_until 30 not finds 'service/gone@eu: .*without evidence'
+gw 1 -q --yes delete route gone && gw 1 -q --yes delete service gone
+node_join 3 && node_start 3
+expect 0 "a third region joins" gw 1 cluster wait --healthy --voters 3 --timeout 60s
+check "three voters in three regions are fine" not finds 'voters tolerate|no witness'
+expect 0 "it is removed" gw 1 --yes cluster remove ap-1 --timeout 30s
+node_kill 3
+check "two voters are found" wait_until 10 finds '^notice +cluster: 2 voters tolerate no more failures than 1 would'
+says "two regions lack a witness" '^warning +cluster: two regions and no witness' 'next: gwctl cluster token create --role witness'
+says "what they can bear is not known" '^notice +region/eu: its capacity is unknown' 'next: gwctl set region us capacity='
+{
+    printf 'apiVersion: gw/v1\nkind: Region\nmetadata: {name: %s}\nspec: {capacity: %s/1s}\n---\n' eu 100000 us 5
+    basic | sed 's/name: hello-1,/name: hello-1, region: eu,/'
+} | apply 1 --wait all >/dev/null || not_ok "capacities are declared"
+check "until it is declared" not finds 'capacity is unknown'
+load_start 1 clients 50000
+check "a region that the other could not stand in for" wait_until 30 finds '^warning +region/eu: without it [0-9]+ requests a second come to regions that take 5$'
+check "and not the reverse" not finds 'region/us: without it'
+load_stop clients >/dev/null
+
 # Without a quorum.
-expect 0 "both vote" gw 1 cluster promote us-1
 node_kill 2
 check "one is lost" wait_until 20 finds 'no quorum'
 wait_until 20 not has_leader
