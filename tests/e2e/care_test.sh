@@ -81,6 +81,24 @@ check "a region that the other could not stand in for" wait_until 30 finds '^war
 check "and not the reverse" not finds 'region/us: without it'
 load_stop clients >/dev/null
 
+# Workers beyond a share of time: one that this node alone sees, in a namespace of mounts.
+group=$(findmnt -nt cgroup -O cpu -o TARGET | head -n 1)
+[ -n "$group" ] || group=$(findmnt -nt cgroup2 -o TARGET | head -n 1)
+mkdir share && echo '150000 100000' >share/cpu.max && echo 150000 >share/cpu.cfs_quota_us && echo 100000 >share/cpu.cfs_period_us
+warned() { grep -aq "more workers than the control group has CPUs.*$1" "${data[2]}.log"; }
+if unshare -m mount --bind share "$group" 2>/dev/null; then
+    node_kill 2
+    unshare -m sh -c 'mount --bind share "$0" && exec "$@"' "$group" "$GW_BIN/gwd" --data-dir "${data[2]}" >>"${data[2]}.log" 2>&1 &
+    pid[2]=$!
+    wait_until 30 readyz_is 2 200
+    check "as many workers as the share has CPUs are fine" not warned ''
+    echo 'workers: 3' >>"${data[2]}/gwd.yaml"
+    kill -HUP "${pid[2]}"
+    check "more are warned of" wait_until 10 warned '"workers":3,"cpus":2'
+else
+    skip "more workers than CPUs are warned of" "nothing may be mounted here"
+fi
+
 # Without a quorum.
 node_kill 2
 check "one is lost" wait_until 20 finds 'no quorum'
