@@ -96,8 +96,12 @@ static enum result apply(void *owner, struct txn *txn, uint64_t index, struct sl
                          struct store_answer *answer)
 {
     struct member *member = owner;
+    const uint64_t begun_us = instant_monotonic_us();
+    enum result result = fsm_apply(&member->fsm, txn, index, entry, answer);
 
-    return fsm_apply(&member->fsm, txn, index, entry, answer);
+    if (member->applying.took != NULL)
+        member->applying.took(member->applying.owner, instant_monotonic_us() - begun_us);
+    return result;
 }
 
 /* Store thread. */
@@ -411,6 +415,7 @@ enum result member_open(const struct member_options *options, struct member **re
     member->told_election_ms = member->pace.election_ms;
     member->is_disk_low = options->is_disk_low;
     member->life = options->life;
+    member->applying = options->applying;
     member_formers_take(member, options);
     err->code = GW_OK;
     member->data_dir = strdup(options->data_dir);

@@ -129,6 +129,12 @@ struct member_former {
     char address[MEMBER_ADDRESS];
 };
 
+/* Is told how long each entry took to apply, on the store's thread. `took` may be NULL. */
+struct member_stopwatch {
+    void (*took)(void *owner, uint64_t us);
+    void *owner;
+};
+
 struct member_options {
     uint64_t id;
     const char *cluster_id, *name;            /* copied */
@@ -147,6 +153,7 @@ struct member_options {
     bool is_disk_low;
     uint64_t life;           /* the owner's: views and forwarded requests carry it */
     struct mailbox *control; /* news, and forwarded requests */
+    struct member_stopwatch applying;
 };
 
 /* Opens the store, loads the replica, binds the peer port: errors name what to do. */

@@ -20,6 +20,7 @@ struct member {
     struct mailbox *control; /* borrowed */
     struct env *env;         /* borrowed */
     struct fsm fsm;
+    struct member_stopwatch applying;
     struct store *store;
     struct replica *replica;
     struct peers peers;

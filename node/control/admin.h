@@ -154,5 +154,7 @@ bool members_leader_says(const struct control *control, struct slice key,
 void members_emit(struct emit *emit, const struct member_list *list);
 /* Metrics about the members, brought up to date. */
 void members_gauges(struct control *control);
+/* What fills gw_raft_apply_duration_seconds. */
+struct member_stopwatch members_stopwatch(struct control *control);
 
 #endif

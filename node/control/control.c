@@ -350,6 +350,7 @@ enum result control_start_member(struct control *control, struct error *err)
                                      .life = control->disk.life,
                                      .control = &control->mailbox};
     options.shape = control->shape = shape_wanted(control);
+    options.applying = members_stopwatch(control);
     member_open(&options, &control->member, err);
     tls_context_unref(server);
     tls_context_unref(client);

@@ -383,6 +383,26 @@ static void update_traces(struct control *control)
     buffer_deinit(&labels);
 }
 
+static void add_reading(void *owner, const struct metric_reading *reading)
+{
+    *(uint64_t *)owner += reading->value;
+}
+
+static void update_dropped(struct control *control)
+{
+    static const char name[] = "gw_telemetry_dropped_total",
+                      help[] = "Lines, spans and events that never reached their sink.";
+    const struct traces_counts *spans = traces_counts(control->traces);
+    uint64_t lines = 0;
+
+    metrics_each(control->options.metrics, "gw_access_log_lost_lines_total", add_reading,
+                 &lines);
+    total(control, name, help, SLICE("sink=\"access_log\""), lines);
+    total(control, name, help, SLICE("sink=\"traces\""), spans->dropped + spans->refused);
+    total(control, name, help, SLICE("sink=\"webhooks\""),
+          webhooks_counts(control->webhooks)->dropped);
+}
+
 static void update_bans(struct control *control)
 {
     static const char name[] = "gw_bans",
@@ -576,4 +596,5 @@ void gauges_update(struct control *control)
     update_anomalies(control);
     update_webhooks(control);
     update_traces(control);
+    update_dropped(control);
 }

@@ -73,3 +73,18 @@ void members_gauges(struct control *control)
                                (struct slice){0}, CONTROL_SHARD),
                control->leader_changes);
 }
+
+static void observe(void *owner, uint64_t us)
+{
+    metric_observe_us(owner, us);
+}
+
+struct member_stopwatch members_stopwatch(struct control *control)
+{
+    struct metric_histogram *histogram = metrics_histogram(
+        control->options.metrics, "gw_raft_apply_duration_seconds",
+        "Applying one committed entry to the state, without the disk's sync.",
+        (struct slice){0}, CONTROL_SHARD);
+
+    return (struct member_stopwatch){observe, histogram};
+}
