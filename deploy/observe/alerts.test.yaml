@@ -16,6 +16,8 @@ tests:
       - {series: 'gw_desired_nodes{instance="a",region="eu"}', values: 1x80}
       - {series: 'gw_ready{instance="a"}', values: 1x80}
       - {series: 'gw_tls_certificate_expiry_timestamp_seconds{instance="a",certificate="own"}', values: 7776000x80}
+      - {series: 'gw_config_visible_revision{instance="a"}', values: 11+100x80}
+      - {series: 'gw_config_revision{instance="a"}', values: 10+100x80}
     promql_expr_test:
       - {expr: 'ALERTS', eval_time: 20m, exp_samples: []}
   - name: a leader is missed after half a minute
@@ -78,3 +80,152 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, certificate: own}
             exp_annotations: {summary: "own ends in 10d 0h 0m 0s", runbook: docs/runbooks/expired-certificate.md}
+  - name: a node is missed after a minute
+    interval: 15s
+    input_series:
+      - {series: 'up{job="quorumgate",instance="a"}', values: 1x3 0x20}
+      - {series: 'up{job="other",instance="b"}', values: 0x24}
+    alert_rule_test:
+      - {eval_time: 1m45s, alertname: NodeUnreachable, exp_alerts: []}
+      - eval_time: 2m
+        alertname: NodeUnreachable
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, job: quorumgate}
+            exp_annotations: {summary: "a does not answer", runbook: docs/runbooks/region-lost.md}
+  - name: a member stays far behind
+    interval: 15s
+    input_series:
+      - {series: 'gw_raft_peer_lag_entries{instance="a",peer="b"}', values: 10000x3 10001x20}
+    alert_rule_test:
+      - {eval_time: 2m45s, alertname: MemberBehind, exp_alerts: []}
+      - eval_time: 3m
+        alertname: MemberBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, peer: b}
+            exp_annotations: {summary: "b is 10001 log entries behind", runbook: docs/runbooks/no-leader.md}
+  - name: a member halts
+    interval: 15s
+    input_series:
+      - {series: 'gw_member_halted{instance="a"}', values: 0x3 1x4}
+    alert_rule_test:
+      - {eval_time: 45s, alertname: MemberHalted, exp_alerts: []}
+      - eval_time: 1m
+        alertname: MemberHalted
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations: {summary: "a cannot write its log; it serves what it has", runbook: docs/runbooks/disk-full.md}
+  - name: a disk stays low
+    interval: 15s
+    input_series:
+      - {series: 'gw_disk_low{instance="a"}', values: 0x3 1x8}
+    alert_rule_test:
+      - {eval_time: 1m45s, alertname: DiskLow, exp_alerts: []}
+      - eval_time: 2m
+        alertname: DiskLow
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations: {summary: "a has little room left, and does not lead", runbook: docs/runbooks/disk-full.md}
+  - name: a node is quarantined
+    interval: 15s
+    input_series:
+      - {series: 'gw_member_quarantined{instance="a"}', values: 0x3 1x4}
+    alert_rule_test:
+      - {eval_time: 45s, alertname: StatesDiffer, exp_alerts: []}
+      - eval_time: 1m
+        alertname: StatesDiffer
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations: {summary: "a has another state than the majority", runbook: docs/runbooks/restore.md}
+  - name: no state has a majority
+    interval: 15s
+    input_series:
+      - {series: 'gw_member_quarantined{instance="a"}', values: 0x8}
+      - {series: 'gw_state_split{instance="a"}', values: 0x3 1x4}
+    alert_rule_test:
+      - {eval_time: 45s, alertname: StatesDiffer, exp_alerts: []}
+      - eval_time: 1m
+        alertname: StatesDiffer
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations: {summary: "a has another state than the majority", runbook: docs/runbooks/restore.md}
+  - name: requests are shed for a minute
+    interval: 15s
+    input_series:
+      - {series: 'gw_requests_shed_total{instance="a",importance="low"}', values: 0x3 5+5x20}
+    alert_rule_test:
+      - {eval_time: 1m45s, alertname: RequestsShed, exp_alerts: []}
+      - eval_time: 2m
+        alertname: RequestsShed
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations: {summary: "a refuses requests since it is busy", runbook: docs/runbooks/scale-out.md}
+  - name: a node that is wanted does not come
+    interval: 15s
+    input_series:
+      - {series: 'gw_desired_nodes{instance="a",region="eu"}', values: 1x3 2x60}
+      - {series: 'gw_ready{instance="a"}', values: 1x64}
+    alert_rule_test:
+      - {eval_time: 10m45s, alertname: MoreNodesWanted, exp_alerts: []}
+      - eval_time: 11m
+        alertname: MoreNodesWanted
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations: {summary: "2 nodes are wanted by the load", runbook: docs/runbooks/scale-out.md}
+  - name: a node's own certificate has five days left
+    interval: 15s
+    input_series:
+      - {series: 'gw_node_certificate_expiry_timestamp_seconds{instance="a"}', values: 432300x30}
+    alert_rule_test:
+      - {eval_time: 4m45s, alertname: NodeCertificateEnds, exp_alerts: []}
+      - eval_time: 5m
+        alertname: NodeCertificateEnds
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations: {summary: "a will be refused by its peers in 5d 0h 0m 0s", runbook: docs/runbooks/expired-certificate.md}
+  - name: a revision is known and not served
+    interval: 15s
+    input_series:
+      - {series: 'gw_config_visible_revision{instance="a"}', values: 7x3 8x20}
+      - {series: 'gw_config_revision{instance="a"}', values: 7x24}
+    alert_rule_test:
+      - {eval_time: 2m30s, alertname: RevisionNotServed, exp_alerts: []}
+      - eval_time: 3m
+        alertname: RevisionNotServed
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations: {summary: "a serves an older configuration than it knows; see its log", runbook: docs/runbooks/README.md}
+  - name: lines of the access log are lost
+    interval: 15s
+    input_series:
+      - {series: 'gw_access_log_lost_lines_total{instance="a"}', values: 0x3 8x4}
+    alert_rule_test:
+      - {eval_time: 45s, alertname: AccessLogLost, exp_alerts: []}
+      - eval_time: 1m
+        alertname: AccessLogLost
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations: {summary: "a lost 8 lines of its access log", runbook: docs/ACCESS_LOG.md}
+  - name: spans are lost
+    interval: 15s
+    input_series:
+      - {series: 'gw_telemetry_dropped_total{instance="a",sink="traces"}', values: 0x3 8x4}
+      - {series: 'gw_telemetry_dropped_total{instance="a",sink="access_log"}', values: 0+1x8}
+    alert_rule_test:
+      - {eval_time: 45s, alertname: SpansLost, exp_alerts: []}
+      - eval_time: 1m
+        alertname: SpansLost
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, sink: traces}
+            exp_annotations: {summary: "a lost 8 spans of its traces", runbook: docs/TRACES.md}
+  - name: a backup fails
+    interval: 15s
+    input_series:
+      - {series: 'gw_backups_total{instance="a",result="failed"}', values: 0x3 1x4}
+      - {series: 'gw_backups_total{instance="a",result="ok"}', values: 0+1x8}
+    alert_rule_test:
+      - {eval_time: 45s, alertname: BackupFailed, exp_alerts: []}
+      - eval_time: 1m
+        alertname: BackupFailed
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, result: failed}
+            exp_annotations: {summary: "a could not back up", runbook: docs/BACKUP.md}

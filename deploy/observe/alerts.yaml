@@ -1,4 +1,4 @@
-# What somebody should be told of. Each alert names the page that says what to do; tests/e2e/prometheus_test.sh runs them,
+# What somebody should be told of. Each alert names the page that says what to do; tests/e2e/alerts_test.sh makes each fire,
 # deploy/observe/alerts.test.yaml says when they fire.
 groups:
   - name: quorumgate
@@ -72,14 +72,19 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} will be refused by its peers in {{ $value | humanizeDuration }}", runbook: docs/runbooks/expired-certificate.md}
       - alert: RevisionNotServed
-        expr: gw_config_visible_revision > gw_config_revision
-        for: 2m
+        # Of what it knew a minute ago: under a stream of changes it is always a moment behind.
+        expr: min_over_time(gw_config_visible_revision[1m]) > gw_config_revision
+        for: 1m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} serves an older configuration than it knows; see its log", runbook: docs/runbooks/README.md}
       - alert: AccessLogLost
         expr: increase(gw_access_log_lost_lines_total[5m]) > 0
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} lost {{ $value }} lines of its access log", runbook: docs/ACCESS_LOG.md}
+      - alert: SpansLost
+        expr: increase(gw_telemetry_dropped_total{sink="traces"}[5m]) > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} lost {{ $value }} spans of its traces", runbook: docs/TRACES.md}
       - alert: BackupFailed
         expr: increase(gw_backups_total{result="failed"}[1d]) > 0
         labels: {severity: warning}

@@ -7,6 +7,8 @@ observe=$GW_ROOT/deploy/observe
 command -v prometheus >/dev/null || { skip "Prometheus reads a cluster" "prometheus is not installed"; tap_end; exit; }
 expect 0 "the alerts are well written" promtool check rules "$observe/alerts.yaml"
 expect 0 "and fire when they should" promtool test rules "$observe/alerts.test.yaml"
+untested() { sed -n 's/.*- alert: //p' "$observe/alerts.yaml" | while read -r each; do grep -q "alertname: $each$" "$observe/alerts.test.yaml" || echo "$each"; done; }
+check "each of them" [ -z "$(untested)" ]
 pages_missing() { sed -n 's/.*runbook: \([^},]*\).*/\1/p' "$observe/alerts.yaml" | sort -u | while read -r page; do [ -f "$GW_ROOT/$page" ] || echo "$page"; done; }
 check "each names a page that there is" [ -z "$(pages_missing)" ]
 
