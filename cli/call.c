@@ -4,6 +4,7 @@
 #include "cli/call.h"
 
 #include "base/instant.h"
+#include "cli/progress.h"
 #include "http/chunked.h"
 #include "http/h1_parse.h"
 #include "net/blocking.h"
@@ -234,5 +235,6 @@ enum result call_run(const struct call *call, struct slice endpoint,
     buffer_deinit(&head);
     buffer_deinit(&reading.in);
     blocking_close(reading.connection);
+    progress_clear(); /* a taker's */
     return result;
 }

@@ -6,6 +6,7 @@
 #include "cli/confirm.h"
 #include "cli/context.h"
 #include "cli/output.h"
+#include "cli/progress.h"
 #include "pki/certificate.h"
 
 #include <stdio.h>
@@ -137,7 +138,7 @@ static int rotate_certificates(struct invocation *invocation, uint64_t wait_ms)
         answer_free(&answer);
         if (left == 0)
             break;
-        usleep(PAUSE_US);
+        progress_pause(PAUSE_US, "waiting for %s", names);
     }
     return exit_code;
 }
@@ -283,7 +284,7 @@ static int await_authority(struct invocation *invocation, uint64_t wait_ms)
             return fail(GW_TIMEOUT, "gwctl cluster certs list",
                         "the rotation goes on, but not yet done within %llu ms: %s",
                         (unsigned long long)wait_ms, err.text);
-        usleep(PAUSE_US);
+        progress_pause(PAUSE_US, "%s", err.text);
     }
 }
 

@@ -4,6 +4,7 @@
 #include "base/instant.h"
 #include "cli/context.h"
 #include "cli/output.h"
+#include "cli/progress.h"
 #include "model/problems.h"
 #include "pki/keyfile.h"
 #include "pki/random.h"
@@ -266,7 +267,7 @@ enum result client_call(struct client *client, const struct call *asked,
          * request id is asked again until there is one. */
         if (!may_have_run || instant_monotonic_ms() + 100 >= deadline_ms)
             break;
-        usleep(100 * 1000);
+        progress_pause(100 * 1000, "no answer yet: asking again");
     }
     if (may_have_run)
         return error_set(

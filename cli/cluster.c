@@ -2,6 +2,7 @@
 #include "base/instant.h"
 #include "cli/client.h"
 #include "cli/output.h"
+#include "cli/progress.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -226,7 +227,7 @@ int run_cluster_wait(struct invocation *invocation)
                 exit_code = EXIT_DEGRADED;
             break;
         }
-        usleep(50 * 1000);
+        progress_pause(50 * 1000, "%s", why);
     }
     client_close(client);
     return exit_code;
@@ -393,7 +394,7 @@ int run_ready(struct invocation *invocation)
             break;
         if (instant_monotonic_ms() >= deadline_ms)
             break;
-        usleep(50 * 1000);
+        progress_pause(50 * 1000, "%s", why);
     }
     if (exit_code != EXIT_OK)
         fail(exit_code == EXIT_UNREACHABLE ? GW_UNREACHABLE : GW_FAILED,

@@ -3,6 +3,7 @@
 #include "base/instant.h"
 #include "cli/client.h"
 #include "cli/output.h"
+#include "cli/progress.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -167,7 +168,7 @@ static int wait_for(struct invocation *invocation, const char *id)
         } else if (now_ms - heard_ms > LOST_MS) {
             return exit_code;
         }
-        usleep(PAUSE_US);
+        progress_pause(PAUSE_US, "drill %s runs", id);
     }
 }
 

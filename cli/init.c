@@ -3,6 +3,7 @@
 #include "cli/command.h"
 #include "cli/node_options.h"
 
+#include "cli/progress.h"
 #include "model/units.h"
 #include "pki/keyfile.h"
 
@@ -135,7 +136,7 @@ static void await_token_file(const struct invocation *invocation, uint64_t wait_
 
     for (uint64_t waited_ms = 0;
          file != NULL && access(file, R_OK) != 0 && waited_ms < wait_ms; waited_ms += 100)
-        usleep(100 * 1000);
+        progress_pause(100 * 1000, "waiting for %s", file);
 }
 
 static const char *next_of_join(enum result code)

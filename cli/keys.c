@@ -5,6 +5,7 @@
 #include "cli/client.h"
 #include "cli/output.h"
 #include "cli/passphrase.h"
+#include "cli/progress.h"
 #include "pki/base64.h"
 #include "pki/identity.h"
 #include "pki/key.h"
@@ -206,7 +207,7 @@ int run_keys_rotate(struct invocation *invocation)
         answer_free(&answer);
         if (is_done)
             break;
-        usleep(PAUSE_US);
+        progress_pause(PAUSE_US, "waiting for every member to have the new key");
     }
     return exit_code;
 }

@@ -4,6 +4,7 @@
 #include "cli/client.h"
 #include "cli/confirm.h"
 #include "cli/output.h"
+#include "cli/progress.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -43,7 +44,7 @@ static int insist(struct invocation *invocation, const struct call *call, uint64
         if (is_true(ret_answer->root, "done") || instant_monotonic_ms() >= deadline_ms)
             break;
         answer_free(ret_answer);
-        usleep(PAUSE_US);
+        progress_pause(PAUSE_US, "waiting for the members to follow");
     }
     client_close(client);
     return exit_code;

@@ -3,6 +3,7 @@
 #include "base/instant.h"
 #include "cli/client.h"
 #include "cli/output.h"
+#include "cli/progress.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -138,7 +139,7 @@ static int wait_for(struct invocation *invocation, const char *name, const char 
                         "region '%s' is still %.*s; the order stands", name,
                         SLICE_ARG(value_text(region_in(answer, name), "state")));
         answer_free(answer);
-        usleep(PAUSE_US);
+        progress_pause(PAUSE_US, "waiting for %s to be %s", name, state);
         int exit_code = client_get(invocation, SLICE("/v1/regions"), answer);
         if (exit_code != EXIT_OK) {
             answer_init(answer);

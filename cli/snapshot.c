@@ -6,6 +6,7 @@
 #include "cli/node_options.h"
 #include "cli/output.h"
 #include "cli/passphrase.h"
+#include "cli/progress.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -45,6 +46,7 @@ static bool save_piece(void *owner, struct slice piece, struct error *err)
         }
         piece = slice_from(piece, (size_t)n);
     }
+    progress_show("%lld KiB saved", (long long)lseek(saving->fd, 0, SEEK_CUR) >> 10);
     return true;
 }
 

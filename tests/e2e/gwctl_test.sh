@@ -124,6 +124,9 @@ complete_words() { # WORDS…: what bash would offer
         $(complete -p gwctl | sed "s/.*-F \([^ ]*\).*/\1/"); printf "%s " "${COMPREPLY[@]}"' - "$@"
 }
 check "and completes commands" [ "$(complete_words gwctl cluster st | tr -d ' ')" = status ]
+on_terminal() { TERM=xterm script -qec "$GW_BIN/gwctl -e unix:${data[1]}/admin.sock $*" /dev/null </dev/null; }
+expect 3 "a long wait on a terminal" on_terminal cluster wait --voters 3 --timeout 2s
+says "says what for, and takes the line away" $'\e\\[K[0-9]+s  [^\r]*voter' $'\e\\[Kgwctl: still not there'
 expect 6 "no gwd there" "$GW_BIN/gwctl" -e "unix:$dir/none.sock" cluster status
 says "says what to check" 'next: '
 # Whoever failed, -o json tells it in one shape.
