@@ -106,9 +106,7 @@ void command_help(const struct command *command)
     }
     printf("\nEverywhere:\n");
     print_options(global_options);
-    printf(
-        "\nExit codes: 0 ok, 1 error, 2 usage, 3 degraded, 4 not found, 5 conflict,\n"
-        "6 no leader, no quorum or unreachable, 7 unauthorised, 8 invalid, 9 timeout.\n");
+    printf("\nExit codes: " EXIT_CODES_TEXT);
 }
 
 /* Whether the words typed begin with `words`, whole. */

@@ -147,6 +147,7 @@ int run_snapshot_inspect(struct invocation *invocation);
 int run_snapshot_restore(struct invocation *invocation);
 int run_drain(struct invocation *invocation);
 int run_undrain(struct invocation *invocation);
+int run_man(struct invocation *invocation);
 int run_context_import(struct invocation *invocation);
 int run_context_list(struct invocation *invocation);
 int run_context_use(struct invocation *invocation);

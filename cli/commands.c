@@ -401,6 +401,8 @@ const struct command commands[] = {
      run_drain},
     {"undrain", "[NODE]", 0, 1, "Let a drained node be ready again.", ready_options,
      run_undrain},
+    {"man", "DIR", 1, 1, "Write manual pages, as into /usr/local/share/man/man1.", NULL,
+     run_man},
     {"context import", "FILE", 1, 1,
      "Add the context of an admin.yaml, with the endpoints of -e if given.",
      context_import_options, run_context_import},

@@ -18,6 +18,9 @@ enum exit_code {
     EXIT_INVALID = 8,
     EXIT_TIMEOUT = 9
 };
+#define EXIT_CODES_TEXT                                              \
+    "0 ok, 1 error, 2 usage, 3 degraded, 4 not found, 5 conflict,\n" \
+    "6 no leader, no quorum or unreachable, 7 unauthorised, 8 invalid, 9 timeout.\n"
 
 enum output_format { OUTPUT_TABLE, OUTPUT_WIDE, OUTPUT_JSON, OUTPUT_YAML, OUTPUT_NAME };
 

@@ -124,6 +124,16 @@ complete_words() { # WORDS…: what bash would offer
         $(complete -p gwctl | sed "s/.*-F \([^ ]*\).*/\1/"); printf "%s " "${COMPREPLY[@]}"' - "$@"
 }
 check "and completes commands" [ "$(complete_words gwctl cluster st | tr -d ' ')" = status ]
+expect 0 "manual pages are written" "$GW_BIN/gwctl" man man1
+unwritten() { "$GW_BIN/gwctl" --help | sed -n 's/^  \([a-z]\+\).*/\1/p' | while read -r word; do [ -s "man1/gwctl-$word.1" ] || echo "$word"; done; }
+check "for every command" [ -z "$(unwritten)" ]
+if command -v groff >/dev/null; then
+    expect 0 "and can be read" groff -man -ww -Tascii -P-cbou man1/*.1
+    says "with options and exit codes" 'gwctl drain \[NODE\]' '-f, --file PATH' '^EXIT STATUS'
+    check "without a warning" [ ! -s err ]
+else
+    skip "manual pages can be read" "groff is not installed"
+fi
 on_terminal() { TERM=xterm script -qec "$GW_BIN/gwctl -e unix:${data[1]}/admin.sock $*" /dev/null </dev/null; }
 expect 3 "a long wait on a terminal" on_terminal cluster wait --voters 3 --timeout 2s
 says "says what for, and takes the line away" $'\e\\[K[0-9]+s  [^\r]*voter' $'\e\\[Kgwctl: still not there'
