@@ -5,6 +5,7 @@
 #include "node/observe/recall.h"
 #include "node/observe/spans.h"
 #include "node/policy/ledger.h"
+#include "node/proxy/foresee.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -145,6 +146,7 @@ enum result node_side_open(struct node *node, struct error *err)
                                 .load = workers_load,
                                 .relay = workers_relay,
                                 .ban = workers_ban,
+                                .foresee = foresee,
                                 .recall = workers_recall,
                                 .spans = workers_spans};
 

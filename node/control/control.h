@@ -19,6 +19,7 @@
 
 struct banned;
 struct env;
+struct foresight;
 struct member;
 struct member_forwarded;
 struct member_view;
@@ -67,6 +68,7 @@ struct control_side {
     struct pulses *pulses;            /* likewise */
     struct strikes *strikes;          /* of all workers; they outlive control */
     const struct quota_table *quotas; /* likewise */
+    void (*foresee)(struct foresight *sight);
     /* See recall_find. */
     bool (*recall)(void *owner, struct slice request_id, struct buffer *out);
     /* See spans_take. */

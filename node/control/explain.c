@@ -1,10 +1,12 @@
 /* What would become of a call: the search that serves traffic, told step by
  * step. Answers from what this node serves, also without a quorum. */
+#include "base/instant.h"
 #include "http/fields.h"
 #include "http/uri.h"
 #include "model/effective.h"
 #include "model/kind_listener.h"
 #include "node/control/admin.h"
+#include "node/snapshot/foresight.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -16,6 +18,7 @@ struct question {
     struct http_message message;
     struct http_header headers[EXPLAIN_HEADERS];
     struct slice host, path, query;
+    struct slice from;     /* the client's address; empty: not said */
     struct slice name;     /* asked for by TLS: the URL's host, unless it is an address */
     struct slice listener; /* by name; empty: the first for HTTP, else the first there is */
 };
@@ -117,6 +120,16 @@ static bool read_question(struct request *request, struct question *question)
                          EXPLAIN_HEADERS);
             return false;
         }
+    }
+    struct cidr client;
+    question->from = value_text(body, "from");
+    if (question->from.size == 0) {
+        question->from = SLICE("");
+    } else if (!cidr_parse(question->from, &client) ||
+               slice_find_byte(question->from, '/') != SIZE_MAX) {
+        request_fail(request, GW_MALFORMED, "'%.*s' is no address, as 203.0.113.7",
+                     SLICE_ARG(question->from));
+        return false;
     }
     question->listener = value_text(body, "listener");
     return read_url(request, value_text(body, "url"), question);
@@ -255,36 +268,41 @@ static void emit_policies(struct emit *emit, struct request *request,
     emit_array_end(emit);
 }
 
-static void emit_result(struct emit *emit, const struct snapshot_listener *listener,
-                        const struct plan *plan, uint32_t allowed)
+static struct slice action_of(const struct foresight *sight)
 {
-    char text[64];
+    const struct plan *plan = sight->plan;
 
-    if (listener->failure.size > 0) {
-        emit_cstring(emit, "closed: the listener cannot be served");
-        return;
+    if (sight->query->listener->mode != LISTENER_HTTP)
+        return SLICE("relay of bytes");
+    if (sight->is_preflight)
+        return SLICE("answer to a preflight");
+    if (plan->action == PLAN_PROXY)
+        return SLICE("proxy");
+    return arena_printf(sight->arena, "%s %u",
+                        plan->action == PLAN_RESPOND ? "respond" : "redirect",
+                        plan->status);
+}
+
+static struct slice result_of(const struct foresight *sight, uint32_t allowed)
+{
+    const bool is_http = sight->query->listener->mode == LISTENER_HTTP;
+    char how[16] = "closed:";
+
+    if (sight->query->listener->failure.size > 0)
+        return SLICE("closed: the listener cannot be served");
+    if (sight->reason.size > 0) {
+        if (is_http)
+            snprintf(how, sizeof how, "%u", sight->status);
+        return arena_printf(sight->arena, "%s %.*s%s%.*s", how, SLICE_ARG(sight->reason),
+                            sight->by.size > 0 ? " by " : "", SLICE_ARG(sight->by));
     }
-    if (listener->mode != LISTENER_HTTP) {
-        emit_cstring(emit, plan == NULL                ? "no_route: alert unrecognized_name"
-                           : plan->maintenance != NULL ? "closed: maintenance"
-                                                       : "relay of bytes");
-        return;
-    }
-    if (plan == NULL) {
-        emit_cstring(emit, allowed != 0 ? "405 method_not_allowed" : "404 no_route");
-        return;
-    }
-    switch (plan->action) {
-    case PLAN_RESPOND:
-        snprintf(text, sizeof text, "respond %u", plan->status);
-        break;
-    case PLAN_REDIRECT:
-        snprintf(text, sizeof text, "redirect %u", plan->status);
-        break;
-    default:
-        snprintf(text, sizeof text, "proxy");
-    }
-    emit_cstring(emit, text);
+    if (sight->plan == NULL && !is_http)
+        return SLICE("no_route: alert unrecognized_name");
+    if (sight->plan == NULL)
+        return allowed != 0 ? SLICE("405 method_not_allowed") : SLICE("404 no_route");
+    const struct slice action = action_of(sight);
+    return arena_printf(sight->arena, "%.*s%.*s", SLICE_ARG(action),
+                        SLICE_ARG(sight->doubts));
 }
 
 static const struct snapshot_listener *pick_listener(const struct snapshot *snapshot,
@@ -348,6 +366,19 @@ void explain_post(struct request *request)
         return;
     }
 
+    struct foresight sight = {.snapshot = snapshot,
+                              .query = &query,
+                              .plan = plan,
+                              .banned = request->control->bans.current,
+                              .client_ip = question->from,
+                              .wall_ms = instant_wall_ms(),
+                              .arena = &request->arena,
+                              .by = SLICE(""),
+                              .doubts = SLICE("")};
+    if (request->control->has_side)
+        request->control->side.foresee(&sight);
+    plan = sight.plan;
+
     const struct target_service *service =
         plan != NULL && plan->action == PLAN_PROXY
             ? likely_service(plan, is_http ? &question->message : NULL)
@@ -385,7 +416,7 @@ void explain_post(struct request *request)
     emit_endpoint(&emit, request, service);
     emit_found(&emit, service);
     emit_key(&emit, "result");
-    emit_result(&emit, listener, plan, allowed);
+    emit_string(&emit, result_of(&sight, allowed));
     emit_object_end(&emit);
     request->revision = snapshot_revision(snapshot);
     request_reply(request, 200, buffer_slice(&request->out));

@@ -4,7 +4,7 @@
 
 #include "node/proxy/reply.h"
 
-const struct plan *cors_preflight_plan(const struct exchange *exchange,
+const struct plan *cors_preflight_plan(const struct snapshot *snapshot,
                                        const struct route_query *query)
 {
     const struct http_message *message = query->message;
@@ -22,8 +22,7 @@ const struct plan *cors_preflight_plan(const struct exchange *exchange,
     asked.method_name = method->value;
     struct route_query asked_query = *query;
     asked_query.message = &asked;
-    const struct plan *plan =
-        snapshot_plan(exchange->serving->snapshot, &asked_query, &allowed);
+    const struct plan *plan = snapshot_plan(snapshot, &asked_query, &allowed);
     return plan != NULL && plan->cors != NULL ? plan : NULL;
 }
 

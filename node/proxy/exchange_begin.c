@@ -497,7 +497,7 @@ void exchange_begin(struct caller *caller, const struct http_message *message,
     uint32_t allowed = 0;
     const struct snapshot *snapshot = exchange->serving->snapshot;
     const struct plan *preflight =
-        exchange->is_guest ? NULL : cors_preflight_plan(exchange, &query);
+        exchange->is_guest ? NULL : cors_preflight_plan(snapshot, &query);
     const struct plan *plan = exchange->is_guest ? &snapshot_relay(snapshot)->plan
                               : preflight != NULL
                                   ? preflight

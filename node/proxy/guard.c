@@ -11,17 +11,23 @@
 
 #include <stdlib.h>
 
-struct guard_desk *guard_desk_of(struct worker *worker)
+static struct guard_desk *desk_new(void)
 {
-    if (worker->guard != NULL)
-        return worker->guard;
     struct guard_desk *desk = calloc(1, sizeof *desk);
     if (desk != NULL && !sha256_init(&desk->sha256)) {
         guard_desk_free(desk);
         desk = NULL;
     }
-    worker->allocated += desk != NULL;
-    return worker->guard = desk;
+    return desk;
+}
+
+struct guard_desk *guard_desk_of(struct worker *worker)
+{
+    if (worker->guard == NULL) {
+        worker->guard = desk_new();
+        worker->allocated += worker->guard != NULL;
+    }
+    return worker->guard;
 }
 
 void guard_desk_free(struct guard_desk *desk)
@@ -117,11 +123,8 @@ static enum reason authenticate(struct hearing *hearing)
         counts[proof_by_service(hearing)]++;
     if (hearing->is_overloaded)
         return REASON_OVERLOADED;
-    if (counts[PROOF_ASKED] > 0) {
-        hearing->exchange->phase = PHASE_ASKED;
-        return REASON_NONE;
-    }
-    return weigh(hearing, counts);
+    hearing->is_asked = counts[PROOF_ASKED] > 0;
+    return hearing->is_asked ? REASON_NONE : weigh(hearing, counts);
 }
 
 /* What the token says, for the upstream. A claim that no header can carry is not there. */
@@ -212,6 +215,9 @@ enum reason guard_admit(struct exchange *exchange, struct route_query *query,
 {
     const struct plan_guard *guard = exchange->plan->guard;
     struct hearing hearing = {.exchange = exchange,
+                              .arena = &exchange->arena,
+                              .badge = exchange->caller->peer->badge,
+                              .detail = &exchange->reason_detail,
                               .auth = guard->auth,
                               .query = query,
                               .vars = vars,
@@ -220,7 +226,10 @@ enum reason guard_admit(struct exchange *exchange, struct route_query *query,
     hearing.principal.consumer = vars->consumer;
     if (guard->auth != NULL) {
         hearing.principal.consumer = (struct slice){NULL, 0};
+        hearing.desk = guard_desk_of(exchange->worker);
         enum reason reason = authenticate(&hearing);
+        if (hearing.is_asked)
+            exchange->phase = PHASE_ASKED;
         if (reason == REASON_NONE && exchange->phase == PHASE_ASKED)
             return REASON_NONE; /* it will be asked anew */
         if (reason == REASON_NONE && !introduce(&hearing))
@@ -239,4 +248,60 @@ enum reason guard_admit(struct exchange *exchange, struct route_query *query,
             hearing.principal.known == NULL ? NULL : hearing.principal.known->rate;
     }
     return authorize(exchange, query, &hearing.principal, vars->client_ip);
+}
+
+/* ---- a call that is only thought of ---- */
+
+static bool goes_by_source(const struct authorize_plan *plan)
+{
+    for (uint32_t i = 0; i < plan->rule_count; i++)
+        if (plan->rules[i].source_count > 0)
+            return true;
+    return false;
+}
+
+enum reason guard_foresee(const struct plan_guard *guard, struct foresight *sight)
+{
+    struct route_query query = *sight->query;
+    struct slice detail = SLICE("");
+    struct hearing hearing = {.arena = sight->arena,
+                              .detail = &detail,
+                              .auth = guard->auth,
+                              .query = &query,
+                              .wall_ms = sight->wall_ms};
+    const struct authorize_call call = {.method = query.message->method_name,
+                                        .path = query.path,
+                                        .client_ip = sight->client_ip,
+                                        .principal = &hearing.principal,
+                                        .arena = sight->arena};
+
+    if (guard->auth != NULL) {
+        hearing.desk = desk_new();
+        enum reason reason = authenticate(&hearing);
+        guard_desk_free(hearing.desk);
+        if (reason == REASON_AUTH_MISSING && guard->auth->cert != NULL)
+            detail = SLICE("as it is without a client certificate");
+        if (reason != REASON_NONE) {
+            sight->by =
+                arena_printf(sight->arena, "%.*s%s%.*s", SLICE_ARG(guard->auth->name),
+                             detail.size > 0 ? ", " : "", SLICE_ARG(detail));
+            return reason;
+        }
+        if (hearing.is_asked) {
+            foresight_doubt(sight, guard->auth->name, "lets him in, and he may (--send)");
+            return REASON_NONE;
+        }
+    }
+    for (uint32_t i = 0; i < guard->authorize_count; i++) {
+        const struct authorize_plan *plan = &guard->authorize[i];
+        if (plan->is_dry_run)
+            continue;
+        if (sight->client_ip.size == 0 && goes_by_source(plan)) {
+            foresight_doubt(sight, plan->name, "allows it from his address (--from)");
+        } else if (!authorize_allows(plan, &call)) {
+            sight->by = plan->name;
+            return REASON_FORBIDDEN;
+        }
+    }
+    return REASON_NONE;
 }

@@ -4,6 +4,7 @@
 #define GW_NODE_PROXY_GUARD_H
 
 #include "node/proxy/exchange.h"
+#include "node/snapshot/foresight.h"
 
 struct guard_desk; /* what a worker needs for it, made at the first such call; owned */
 
@@ -12,6 +13,8 @@ struct guard_desk; /* what a worker needs for it, made at the first such call; o
  * for a plan with a guard. */
 enum reason guard_admit(struct exchange *exchange, struct route_query *query,
                         struct template_vars *vars);
+/* What guard_admit would say; see foresee.h. Any thread. */
+enum reason guard_foresee(const struct plan_guard *guard, struct foresight *sight);
 /* What inquiry.c keeps here: answers, by a hash of what was asked. */
 #define GUARD_HASH 32u
 struct inquiry_answer;

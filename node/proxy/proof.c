@@ -76,7 +76,7 @@ static struct slice decode(struct arena *arena, struct slice text)
 static bool take_parameter(struct hearing *hearing, struct slice wanted, bool stays,
                            struct slice *ret_value, unsigned *ret_count)
 {
-    struct arena *arena = &hearing->exchange->arena;
+    struct arena *arena = hearing->arena;
     struct slice rest = hearing->query->query, part;
     char *kept = arena_alloc(arena, rest.size + 1);
     size_t size = 0;
@@ -109,7 +109,7 @@ static bool take_parameter(struct hearing *hearing, struct slice wanted, bool st
 
 static enum proof check_key(struct hearing *hearing, struct slice key)
 {
-    const struct guard_desk *desk = guard_desk_of(hearing->exchange->worker);
+    const struct guard_desk *desk = hearing->desk;
     uint8_t hash[SHA256_SIZE];
 
     if (desk == NULL || key.size == 0 ||
@@ -194,7 +194,7 @@ static unsigned find_token(struct hearing *hearing, const struct jwt_plan *plan,
 static enum jwt_result verify(struct hearing *hearing, const struct jwt *jwt,
                               const struct key_set *keys)
 {
-    struct guard_desk *desk = guard_desk_of(hearing->exchange->worker);
+    struct guard_desk *desk = hearing->desk;
     uint8_t hash[SHA256_SIZE];
     uint32_t place;
 
@@ -219,7 +219,7 @@ static enum jwt_result verify(struct hearing *hearing, const struct jwt *jwt,
 static enum jwt_result judge(struct hearing *hearing, const struct jwt_plan *plan,
                              struct slice token, struct jwt *jwt)
 {
-    struct arena *arena = &hearing->exchange->arena;
+    struct arena *arena = hearing->arena;
     enum jwt_result result = jwt_read(token, arena, jwt);
 
     if (result == JWT_OK && plan->keys->jwks == NULL)
@@ -235,7 +235,7 @@ static enum jwt_result judge(struct hearing *hearing, const struct jwt_plan *pla
 static enum proof name_bearer(struct hearing *hearing, const struct jwt *jwt)
 {
     const struct scan_value *claim = jwt_claim(jwt, SLICE("sub"));
-    struct arena *arena = &hearing->exchange->arena;
+    struct arena *arena = hearing->arena;
     struct principal *principal = &hearing->principal;
 
     if (claim == NULL || claim->type != SCAN_STRING)
@@ -259,8 +259,7 @@ static enum proof name_bearer(struct hearing *hearing, const struct jwt *jwt)
 enum proof proof_by_token(struct hearing *hearing)
 {
     const struct jwt_plan *plan = hearing->auth->jwt;
-    struct exchange *exchange = hearing->exchange;
-    struct jwt *jwt = arena_alloc(&exchange->arena, sizeof *jwt);
+    struct jwt *jwt = arena_alloc(hearing->arena, sizeof *jwt);
     struct slice token = {NULL, 0};
     unsigned count = find_token(hearing, plan, &token);
 
@@ -270,7 +269,7 @@ enum proof proof_by_token(struct hearing *hearing)
         return goes_on_unproven(hearing, plan->forward);
     enum jwt_result result = judge(hearing, plan, token, jwt);
     if (result != JWT_OK) {
-        exchange->reason_detail = jwt_result_text(result);
+        *hearing->detail = jwt_result_text(result);
         return goes_on_unproven(hearing, plan->forward);
     }
     enum proof proof = name_bearer(hearing, jwt);
@@ -278,8 +277,8 @@ enum proof proof_by_token(struct hearing *hearing)
         return goes_on_unproven(hearing, plan->forward);
     hearing->principal.jwt = jwt;
     for (uint32_t i = 0; i < plan->scopes.count && proof == PROOF_GOOD; i++)
-        hearing->lacks_scope |= !principal_has_scope(
-            &hearing->principal, plan->scopes.items[i], &exchange->arena);
+        hearing->lacks_scope |= !principal_has_scope(&hearing->principal,
+                                                     plan->scopes.items[i], hearing->arena);
     return proof;
 }
 
@@ -299,7 +298,7 @@ static enum proof look_up(struct hearing *hearing, enum credential_kind kind,
 /* The handshake has seen to it that an authority of the Listener signed it. */
 enum proof proof_by_certificate(struct hearing *hearing)
 {
-    const struct badge *badge = hearing->exchange->caller->peer->badge;
+    const struct badge *badge = hearing->badge;
     const uint8_t names = hearing->auth->cert->names;
     struct principal *principal = &hearing->principal;
     enum proof proof = PROOF_NONE;
@@ -341,8 +340,8 @@ static bool take_basic(struct hearing *hearing, struct slice *ret_pair)
         !slice_equal_nocase(slice_sub(header->value, 0, 6), SLICE("Basic ")))
         return false;
     if (message_find(hearing->query->message, header->name, header) == NULL)
-        *ret_pair = base64_decode_in(&hearing->exchange->arena,
-                                     slice_trim(slice_from(header->value, 6)));
+        *ret_pair =
+            base64_decode_in(hearing->arena, slice_trim(slice_from(header->value, 6)));
     remove_header(hearing, SLICE("authorization"));
     return true;
 }
@@ -352,8 +351,8 @@ static struct seen_token *seen_password(struct hearing *hearing, struct slice pa
                                         const struct credential *credential,
                                         uint8_t hash[SHA256_SIZE])
 {
-    struct guard_desk *desk = guard_desk_of(hearing->exchange->worker);
-    struct slice all = arena_printf(&hearing->exchange->arena, "%.*s %.*s",
+    struct guard_desk *desk = hearing->desk;
+    struct slice all = arena_printf(hearing->arena, "%.*s %.*s",
                                     SLICE_ARG(credential->scrypt), SLICE_ARG(pair));
     uint32_t place;
 
@@ -375,6 +374,8 @@ enum proof proof_by_password(struct hearing *hearing)
     if (pair.data == NULL || colon == SIZE_MAX ||
         memchr(pair.data, '\0', pair.size) != NULL)
         return PROOF_BAD;
+    if (exchange == NULL)
+        return PROOF_ASKED;
     const struct credential *credential =
         consumers_find(hearing->auth->consumers, CREDENTIAL_USER, slice_sub(pair, 0, colon),
                        hearing->wall_ms);
@@ -409,6 +410,9 @@ enum proof proof_by_service(struct hearing *hearing)
     const struct forward_plan *plan = hearing->auth->forward;
     struct exchange *exchange = hearing->exchange;
     const struct http_message *message = hearing->query->message;
+
+    if (exchange == NULL)
+        return PROOF_ASKED;
     const struct inquiry_answer answer =
         inquiry_ask(exchange, plan, hearing->query, hearing->vars);
     bool shows_any = message_header(message, HTTP_HEADER_AUTHORIZATION) != NULL ||
@@ -427,7 +431,7 @@ enum proof proof_by_service(struct hearing *hearing)
     case INQUIRY_FAILED:
         if (plan->allows_failure)
             return PROOF_GOOD;
-        exchange->reason_detail = SLICE("who was asked about it did not answer");
+        *hearing->detail = SLICE("who was asked about it did not answer");
         break;
     default:
         break;

@@ -1,5 +1,5 @@
 /* The ways to say who one is, each asked of one call: for guard.c, which weighs what comes
- * of them. The worker's thread only. */
+ * of them. The thread that owns the desk. */
 #ifndef GW_NODE_PROXY_PROOF_H
 #define GW_NODE_PROXY_PROOF_H
 
@@ -36,7 +36,11 @@ enum proof { PROOF_NONE, PROOF_GOOD, PROOF_BAD, PROOF_ASKED /* not known yet */,
 
 /* One call being asked. */
 struct hearing {
-    struct exchange *exchange;
+    struct exchange *exchange; /* NULL: one that is only thought of; nobody else is asked */
+    struct arena *arena;
+    struct guard_desk *desk;   /* NULL: out of memory */
+    const struct badge *badge; /* NULL: he shows no certificate */
+    struct slice *detail;      /* for why he is refused */
     const struct auth_plan *auth;
     struct route_query *query;
     const struct template_vars *vars;
@@ -45,6 +49,7 @@ struct hearing {
     struct slice gone[GONE_MAX]; /* names of headers */
     unsigned gone_count;
     uint64_t wall_ms;
+    bool is_asked; /* it is not known yet */
     bool has_conflict;
     bool lacks_scope;
     bool is_overloaded;

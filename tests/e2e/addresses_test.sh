@@ -40,6 +40,13 @@ check "nor does who is on the list" [ "$(from 127.0.0.3)" = 403 ]
 check "and is told so" is_true '.reason == "address_denied"' answer
 counted() { curl -s "http://127.0.0.1:${health[1]}/metrics" | grep -q '^gw_http_errors_total{route="hello",reason="address_denied"} [1-9]'; }
 check "it is counted" wait_until 5 counted
+foreseen() { gw 1 explain GET http://demo.example/hello "${@:2}" | grep -qx "result  *$1"; }
+check "explain foresees it" foreseen '403 address_denied by Policy/listed' --from 127.0.0.3
+check "and who passes" foreseen proxy --from 127.0.0.20
+check "and says what it was not told" foreseen 'proxy, if Policy/neighbours takes his address (--from), if Policy/listed .*'
+expect 8 "from nowhere it explains nothing" gw 1 explain GET http://demo.example/hello --from nowhere
+gw 1 -q bans add 127.0.0.20 --reason story --for 1h
+check "it foresees a ban" wait_until 10 foreseen '403 banned' --from 127.0.0.20
 echo "198.51.100.300" >>listed.txt
 expect 8 "a line that is no prefix is refused" gw 1 apply -f policy.yaml
 check "with its number" grep -q "line $(wc -l <listed.txt) is neither an address nor a prefix" err

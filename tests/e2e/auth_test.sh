@@ -60,6 +60,12 @@ check "who is in another group may not" gives 403 /partners -H 'x-api-key: guest
 check "a route that asks nobody believes nobody" gives 200 /hello -H 'x-consumer: root'
 check "whatever he says" [ -z "$(seen x-consumer)" ]
 
+foreseen() { [ "$(gw 1 explain GET "http://demo.example$2" "${@:3}" -o json | jq -r .result)" = "$1" ]; } # RESULT PATH [options]
+check "explain foresees who is asked" foreseen '401 auth_missing by Policy/partners' /partners
+check "who is refused" foreseen '401 auth_invalid by Policy/partners' /partners -H 'x-api-key: wrong'
+check "who may not" foreseen '403 forbidden by Policy/partners' /partners -H 'x-api-key: guest-of-all'
+check "and who passes" foreseen proxy '/partners?key=k1-of-a-long-secret'
+
 mobile k1-of-a-long-secret k2-of-a-long-secret >both.yaml
 mobile k2-of-a-long-secret >second.yaml
 expect 0 "he gets a second key" gw 1 apply -f both.yaml --wait all
@@ -72,6 +78,7 @@ check "the second stays" gives 200 /partners -H 'x-api-key: k2-of-a-long-secret'
 guarded dry /dry 'authorize: {mode: dry-run, rules: [{methods: [POST]}]}' >dry.yaml
 expect 0 "a rule is tried out" gw 1 apply -f dry.yaml --wait all
 check "it refuses nobody" gives 200 /dry
+check "as explain knows" foreseen proxy /dry
 check "but is counted" [ "$(metric 1 'gw_auth_failures_total{policy="Route/dry",result="would_forbid"}')" = 1 ]
 
 # Name and password, also by HTTP/2, where the body comes while they are checked.
@@ -92,6 +99,7 @@ YAML
 expect 0 "a route for people" gw 1 apply -f basic.yaml --wait all
 check "a password lets in" gives 200 /people -u 'carl:open sesame'
 check "another one does not" gives 401 /people -u 'carl:open sesamo'
+check "explain tries none" foreseen 'proxy, if Route/people lets him in, and he may (--send)' /people -H "authorization: Basic $(printf carl:x | base64)"
 head -c 200000 /dev/zero >large
 url=http://127.0.0.1:$h2
 check "by HTTP/2 with a large body too" gives 200 /people --http2-prior-knowledge -u 'carl:open sesame' --data-binary @large

@@ -1,0 +1,67 @@
+/* In the order of exchange_begin. Passwords are not tried: whoever may look could guess
+ * them here, unseen by any ban. Rates and load are left out, being others a moment later.
+ */
+#include "node/proxy/foresee.h"
+
+#include "model/kind_listener.h"
+#include "node/proxy/cors.h"
+#include "node/proxy/guard.h"
+
+static bool is_banned(const struct foresight *sight)
+{
+    const struct plan *plan = sight->plan;
+    const struct slice ip = sight->client_ip;
+
+    return sight->banned != NULL && cidr_set_has_text(sight->banned->set, ip) &&
+           !cidr_set_has_text(snapshot_settings(sight->snapshot)->never_ban, ip) &&
+           (plan == NULL || !addresses_allow(plan->addresses, plan->addresses_count, ip));
+}
+
+static bool is_denied(struct foresight *sight)
+{
+    const struct plan *plan = sight->plan;
+
+    if (sight->client_ip.size == 0) {
+        for (uint32_t i = 0; i < plan->addresses_count; i++)
+            foresight_doubt(sight, plan->addresses[i]->name, "takes his address (--from)");
+        return false;
+    }
+    const struct addresses_plan *refuses =
+        addresses_refuse(plan->addresses, plan->addresses_count, sight->client_ip);
+    if (refuses != NULL)
+        sight->by = refuses->name;
+    return refuses != NULL;
+}
+
+static enum reason refusal_of(struct foresight *sight, bool is_http)
+{
+    const struct plan *plan = sight->plan;
+    enum reason reason = REASON_NONE;
+
+    if (is_banned(sight))
+        return REASON_BANNED;
+    if (plan != NULL && is_denied(sight))
+        return REASON_ADDRESS_DENIED;
+    if (plan == NULL || sight->is_preflight)
+        return REASON_NONE;
+    if (plan->guard != NULL)
+        reason = is_http ? guard_foresee(plan->guard, sight) : REASON_FORBIDDEN;
+    if (reason == REASON_NONE && plan->maintenance != NULL &&
+        !cidr_set_has_text(plan->maintenance->allow, sight->client_ip))
+        return REASON_MAINTENANCE;
+    return reason;
+}
+
+void foresee(struct foresight *sight)
+{
+    const bool is_http = sight->query->listener->mode == LISTENER_HTTP;
+    const struct plan *asked =
+        is_http ? cors_preflight_plan(sight->snapshot, sight->query) : NULL;
+
+    sight->is_preflight = asked != NULL;
+    if (asked != NULL)
+        sight->plan = asked;
+    const struct reason_text *text = reason_text(refusal_of(sight, is_http));
+    sight->status = text->status;
+    sight->reason = text->word;
+}
