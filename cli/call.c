@@ -158,6 +158,8 @@ static enum result read_answer(struct reading *reading, enum http_method method,
     /* Whoever has begun to answer is the one that does. */
     reading->deadline_ms = reading->whole_ms;
     answer->status = (int)head.status;
+    copy_header(&head, "gw-reason", answer->reason, sizeof answer->reason);
+    copy_header(&head, "x-request-id", answer->request_id, sizeof answer->request_id);
     copy_header(&head, "etag", answer->etag, sizeof answer->etag);
     copy_header(&head, "gw-revision", answer->revision, sizeof answer->revision);
     copy_header(&head, "gw-lag", answer->lag, sizeof answer->lag);
@@ -165,6 +167,17 @@ static enum result read_answer(struct reading *reading, enum http_method method,
     copy_header(&head, "gw-laggards", answer->laggards, sizeof answer->laggards);
     return read_body(reading, head.head_size, head.framing, head.content_length, answer,
                      err);
+}
+
+enum result answer_read_head(struct answer *answer, struct blocking *connection,
+                             uint64_t deadline_ms, struct error *err)
+{
+    struct reading reading = {.connection = connection, .deadline_ms = deadline_ms};
+
+    buffer_init(&reading.in, ANSWER_MAX);
+    enum result result = read_answer(&reading, HTTP_METHOD_HEAD, answer, err);
+    buffer_deinit(&reading.in);
+    return result;
 }
 
 static void write_head(struct buffer *out, const struct call *call, const char *request_id)

@@ -5,7 +5,7 @@
 
 #include "base/buffer.h"
 #include "model/value.h"
-#include "net/tls.h"
+#include "net/blocking.h"
 
 #define ANSWER_MAX (256u << 20)
 
@@ -21,9 +21,10 @@ struct answer {
     const struct body_taker *taker; /* borrowed; NULL: none */
     bool is_refused;                /* by the taker */
     char etag[32], revision[24], lag[32];
-    char quarantined[1024]; /* nodes whose state is wrong */
-    char laggards[1024];    /* nodes that do not serve the change yet */
-    uint64_t elapsed_ms;    /* from question to answer, by send_ask */
+    char reason[32], request_id[160]; /* of a gateway's listener */
+    char quarantined[1024];           /* nodes whose state is wrong */
+    char laggards[1024];              /* nodes that do not serve the change yet */
+    uint64_t elapsed_ms;              /* from question to answer, by send_ask */
     struct buffer body;
     struct arena arena;
     struct value *root; /* the body as a tree; NULL when it is no JSON */
@@ -53,6 +54,9 @@ struct call_deadlines {
 /* Before each call_run. */
 void answer_init(struct answer *answer);
 void answer_free(struct answer *answer);
+/* Of a request that the caller wrote himself; the body is left unread. */
+enum result answer_read_head(struct answer *answer, struct blocking *connection,
+                             uint64_t deadline_ms, struct error *err);
 
 /* Fills `answer`, up to the tree. `tls` may be NULL where the endpoint is a socket;
  * `request_id` NULL: none. *ret_was_sent: it may have been carried out, whatever comes

@@ -99,6 +99,7 @@ static const struct option export_options[] = {
     SELECTOR, {"--dir", 0, "DIR", "One file per object instead of standard output."}, {0}};
 static const struct option explain_options[] = {
     {"--header", 'H', "NAME: VALUE", "A header of the request. May be repeated."},
+    {"--send", 0, NULL, "Also send it to the URL, without a body, and say what came back."},
     {"--from", 0, "IP", "The client's address."},
     {"--region", 0, "REGION", "As seen by a node of this region."},
     {"--listener", 0, "NAME",

@@ -1,5 +1,6 @@
 /* explain METHOD URL: what would happen to a request, and why. */
 #include "cli/client.h"
+#include "cli/explain_send.h"
 #include "cli/output.h"
 
 #include <stdio.h>
@@ -119,6 +120,15 @@ static void print_explained(const struct value *root)
                    skipped->count >= SKIPPED_TOLD ? "at least " : "",
                    skipped->count - shown);
     }
+    const struct value *sent = value_get(root, "sent");
+    if (sent != NULL) {
+        const struct slice reason = value_text(sent, "reason");
+        printf("%-9s %.*s%s%.*s in %.*s ms, request ", "sent",
+               SLICE_ARG(value_text(sent, "status")), reason.size > 0 ? " " : "",
+               SLICE_ARG(reason), SLICE_ARG(value_text(sent, "durationMs")));
+        print_inline(value_get(sent, "requestId"));
+        printf("\n");
+    }
     printf("at revision %.*s\n", SLICE_ARG(value_text(root, "revision")));
 }
 
@@ -128,7 +138,11 @@ int run_explain(struct invocation *invocation)
     struct buffer body;
     struct answer answer;
     struct error err = ERROR_NONE;
+    const bool sends = option_value(invocation, "--send") != NULL;
 
+    if (sends && option_value(invocation, "--from") != NULL)
+        return fail_help(invocation->command,
+                         "--send sends from here, not --from elsewhere");
     buffer_init(&body, 1u << 20);
     int exit_code = write_body(&body, invocation);
     if (exit_code == EXIT_OK)
@@ -145,6 +159,10 @@ int run_explain(struct invocation *invocation)
     } else {
         if (answer.status >= 300)
             exit_code = answer_fail(invocation, &answer);
+        else if (sends && explain_send(invocation, &answer, &err) != GW_OK)
+            exit_code = fail_error(
+                &err,
+                "gwctl explain METHOD http://GATEWAY:PORT/PATH -H 'host: NAME' --send");
         else if (!output_tree(invocation, answer.root))
             print_explained(answer.root);
         answer_free(&answer);

@@ -65,6 +65,14 @@ check "explain foresees who is asked" foreseen '401 auth_missing by Policy/partn
 check "who is refused" foreseen '401 auth_invalid by Policy/partners' /partners -H 'x-api-key: wrong'
 check "who may not" foreseen '403 forbidden by Policy/partners' /partners -H 'x-api-key: guest-of-all'
 check "and who passes" foreseen proxy '/partners?key=k1-of-a-long-secret'
+expect 0 "it sends a call, if asked to" gw 1 explain GET "$url/partners" -H 'host: demo.example' --send
+says "and tells both" '^result +401 auth_missing' '^sent +401 auth_missing in [0-9]+ ms, request eu-1-'
+expect 0 "with its query" gw 1 explain GET "$url/partners?key=k1-of-a-long-secret" -H 'host: demo.example' --send -o json
+check "which lets it pass" is_true '.result == "proxy" and .sent.status == 200 and .sent.reason == null' out
+expect 6 "not where nobody listens" gw 1 explain GET "http://127.0.0.1:$(ports 1)/" --send
+expect 7 "nor to whom the machine does not believe" gw 1 explain GET "https://localhost:${admin[1]}/v1/version" --send
+SSL_CERT_FILE=${data[1]}/ca.pem expect 0 "else by TLS too" gw 1 explain GET "https://localhost:${admin[1]}/v1/version" --send
+says "as a stranger" '^sent +401 '
 
 mobile k1-of-a-long-secret k2-of-a-long-secret >both.yaml
 mobile k2-of-a-long-secret >second.yaml

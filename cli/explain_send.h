@@ -1,0 +1,14 @@
+/* explain --send: the request that was explained is made, from here, as any client would.
+ */
+#ifndef GW_CLI_EXPLAIN_SEND_H
+#define GW_CLI_EXPLAIN_SEND_H
+
+#include "cli/call.h"
+#include "cli/command.h"
+
+/* Adds "sent": {"status", "reason", "requestId", "durationMs"} to the tree of `explained`.
+ */
+enum result explain_send(const struct invocation *invocation, struct answer *explained,
+                         struct error *err);
+
+#endif
