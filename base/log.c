@@ -16,6 +16,7 @@
 #define LINE_RESERVE 32u /* for the mark of truncation and the end */
 
 static _Atomic int level_now = LOG_INFO;
+static const struct log_module *_Atomic modules_now;
 static enum log_format format_now = LOG_TEXT;
 static char node_now[64];
 
@@ -139,9 +140,22 @@ void log_level_set(enum log_level level)
     atomic_store_explicit(&level_now, (int)level, memory_order_relaxed);
 }
 
-bool log_enabled(enum log_level level)
+const char *log_level_word(enum log_level level)
 {
-    return (int)level >= atomic_load_explicit(&level_now, memory_order_relaxed);
+    return level_words[level];
+}
+
+void log_modules_set(const struct log_module *modules)
+{
+    modules_now = modules;
+}
+
+enum log_level log_level_of(const char *module)
+{
+    for (const struct log_module *at = modules_now; at != NULL && at->name != NULL; at++)
+        if (strcmp(at->name, module) == 0 && instant_monotonic_ms() < at->until_ms)
+            return (enum log_level)at->level;
+    return (enum log_level)atomic_load_explicit(&level_now, memory_order_relaxed);
 }
 
 void log_write(enum log_level level, const char *module, const char *event,

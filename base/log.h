@@ -31,12 +31,22 @@ struct log_pair {
 /* Process-wide; set before threads start, level may change at any time. */
 void log_configure(enum log_level level, enum log_format format, const char *node_name);
 void log_level_set(enum log_level level);
-bool log_enabled(enum log_level level);
+const char *log_level_word(enum log_level level);
+
+/* A module whose level may be another than the process's, for a while. */
+struct log_module {
+    const char *name;
+    _Atomic int level;
+    _Atomic uint64_t until_ms; /* instant_monotonic_ms; 0: never was */
+};
+/* Borrows them for good; they end with a NULL name. At any time. */
+void log_modules_set(const struct log_module *modules);
+enum log_level log_level_of(const char *module);
 
 /* log_event(LOG_INFO, "member", "leader elected", LOG_U64("term", t)); */
 #define log_event(level, module, event, ...)              \
     do {                                                  \
-        if (log_enabled(level)) {                         \
+        if ((level) >= log_level_of(module)) {            \
             const struct log_pair log_pairs_[] = {        \
                 __VA_ARGS__ __VA_OPT__(, ){.key = NULL}}; \
             log_write(level, module, event, log_pairs_);  \

@@ -148,6 +148,7 @@ int run_snapshot_restore(struct invocation *invocation);
 int run_drain(struct invocation *invocation);
 int run_undrain(struct invocation *invocation);
 int run_man(struct invocation *invocation);
+int run_log_level(struct invocation *invocation);
 int run_context_import(struct invocation *invocation);
 int run_context_list(struct invocation *invocation);
 int run_context_use(struct invocation *invocation);

@@ -203,6 +203,10 @@ static const struct option certificates_set_options[] = {
     {0}};
 static const struct option drain_options[] = {
     {"--wait", 0, NULL, "Until clients have gone elsewhere; 2m at most."}, {0}};
+static const struct option log_options[] = {
+    {"--node", 0, "NODE", "Another node, or all."},
+    {"--for", 0, "DURATION", "How long; then as gwd.yaml says; 10m."},
+    {0}};
 static const struct option remove_options[] = {
     {"--force", 0, NULL, "Though too few voters for a quorum may be left."}, {0}};
 static const struct option context_import_options[] = {
@@ -404,6 +408,8 @@ const struct command commands[] = {
      run_undrain},
     {"man", "DIR", 1, 1, "Write manual pages, as into /usr/local/share/man/man1.", NULL,
      run_man},
+    {"log level", "[MODULE=LEVEL]", 0, 1,
+     "Show how much a node logs, or change it for a while.", log_options, run_log_level},
     {"context import", "FILE", 1, 1,
      "Add the context of an admin.yaml, with the endpoints of -e if given.",
      context_import_options, run_context_import},

@@ -94,6 +94,8 @@ static const struct admin_route routes[] = {
     {"GET", "v1/drain", LEAST_VIEWER, leave_get},
     {"POST", "v1/drain", LEAST_OPERATOR, leave_begin, true},
     {"POST", "v1/undrain", LEAST_OPERATOR, leave_end, true},
+    {"GET", "v1/log", LEAST_VIEWER, log_levels_get},
+    {"POST", "v1/log", LEAST_OPERATOR, log_levels_set, true},
     {"GET", "v1/version", LEAST_VIEWER, cluster_version},
     {"GET", "v1/traffic", LEAST_VIEWER, traffic_get},
 };

@@ -111,6 +111,10 @@ void drills_get(struct request *request);
 void drills_run(struct request *request);
 void drills_abort(struct request *request);
 
+/* log_levels.c */
+void log_levels_get(struct request *request);
+void log_levels_set(struct request *request);
+
 /* explain.c */
 void explain_post(struct request *request);
 void explain_request(struct request *request);

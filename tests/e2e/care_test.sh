@@ -57,6 +57,23 @@ expect 0 "it is undrained" gw 1 undrain us-1 --wait
 check "and ready" readyz_is 2 200
 check "and keeps connections" not closes 2
 
+# Levels of the log.
+publishes() { grep -aq '"level":"debug".*"event":"publishing"' "${data[$1]}.log"; }
+levels_are() { [ "$(gw 1 log level --node all -o json | jq -r '[.items[] | select(.module == "control") | .level] | join(" ")')" = "$1" ]; }
+expect 0 "a module of another node is to say more" gw 1 log level control=debug --node us-1
+says "for a while" '^us-1 +control +debug +(9|10)m'
+gw 1 -q set route hello priority=1 --wait all
+check "and does" publishes 2
+check "there alone" not publishes 1
+check "as is listed" levels_are "info debug"
+expect 0 "all nodes, for a moment" gw 1 log level control=warn --node all --for 1s
+says "each is named" '^eu-1 +control +warn' '^us-1 +control +warn'
+check "which ends by itself" wait_until 10 levels_are "info info"
+expect 8 "no level of another name" gw 1 log level control=loud
+expect 4 "the audit is not silenced" gw 1 log level audit=error
+modules() { grep -rhzoE --include='*.c' 'log_event\([^";]*"[a-z_]+"' "$GW_ROOT"/{net,node,raft,store} | tr -d '\n' | tr '\0' '\n' | cut -d'"' -f2; }
+check "every other module is known" diff <(modules | sort -u | grep -vx audit) <(gw 1 log level -o json | jq -r '.items[].module' | sort)
+
 # The doctor.
 check "a breaker that nothing tries is found" wait_until 40 finds '^warning +service/gone@eu: (half-)?open without evidence'
 read -ra mend < <(sed -n 's/.*next: gwctl \(set service gone.*\)/\1/p' out)
@@ -107,4 +124,6 @@ expect 6 "who is gone is not drained" gw 1 drain us-1 --timeout 5s
 check "nor anybody in its place" readyz_is 1 200
 expect 0 "who is left is" gw 1 drain
 says "and says that it is alone" '^stale: revision ' '^eu-1 draining$'
+expect 6 "a level is set where it can be" gw 1 log level peers=debug --node all --timeout 5s
+says "and who is missing named" '^eu-1 +peers +debug' "node 'us-1' does not answer"
 tap_end
