@@ -149,6 +149,7 @@ int run_drain(struct invocation *invocation);
 int run_undrain(struct invocation *invocation);
 int run_man(struct invocation *invocation);
 int run_log_level(struct invocation *invocation);
+int run_debug_bundle(struct invocation *invocation);
 int run_context_import(struct invocation *invocation);
 int run_context_list(struct invocation *invocation);
 int run_context_use(struct invocation *invocation);

@@ -207,6 +207,8 @@ static const struct option log_options[] = {
     {"--node", 0, "NODE", "Another node, or all."},
     {"--for", 0, "DURATION", "How long; then as gwd.yaml says; 10m."},
     {0}};
+static const struct option bundle_options[] = {
+    {"--out", 0, "FILE", "Where it goes, as JSON."}, {0}};
 static const struct option remove_options[] = {
     {"--force", 0, NULL, "Though too few voters for a quorum may be left."}, {0}};
 static const struct option context_import_options[] = {
@@ -410,6 +412,9 @@ const struct command commands[] = {
      run_man},
     {"log level", "[MODULE=LEVEL]", 0, 1,
      "Show how much a node logs, or change it for a while.", log_options, run_log_level},
+    {"debug bundle", "", 0, 0,
+     "Save what a node knows, without secrets, for who is to help.", bundle_options,
+     run_debug_bundle},
     {"context import", "FILE", 1, 1,
      "Add the context of an admin.yaml, with the endpoints of -e if given.",
      context_import_options, run_context_import},

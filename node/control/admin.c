@@ -96,6 +96,7 @@ static const struct admin_route routes[] = {
     {"POST", "v1/undrain", LEAST_OPERATOR, leave_end, true},
     {"GET", "v1/log", LEAST_VIEWER, log_levels_get},
     {"POST", "v1/log", LEAST_OPERATOR, log_levels_set, true},
+    {"GET", "v1/metrics", LEAST_VIEWER, traffic_metrics},
     {"GET", "v1/version", LEAST_VIEWER, cluster_version},
     {"GET", "v1/traffic", LEAST_VIEWER, traffic_get},
 };

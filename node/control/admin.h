@@ -104,6 +104,7 @@ void jwks_refresh(struct request *request);
 /* doctor.c */
 void doctor_get(struct request *request);
 void traffic_get(struct request *request);
+void traffic_metrics(struct request *request);
 
 /* drill_requests.c */
 void drills_list(struct request *request);

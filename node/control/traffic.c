@@ -6,6 +6,7 @@
 #include "base/instant.h"
 #include "base/table.h"
 #include "node/control/admin.h"
+#include "node/control/request_inner.h"
 #include "node/control/traffic_read.h"
 
 struct row {
@@ -120,4 +121,13 @@ void traffic_get(struct request *request)
     emit_text(&listing->emit, "node", slice_from_string(control->options.identity.name));
     emit_text(&listing->emit, "region", slice_from_string(control->region));
     job_start(&listing->job, control->loop, run, done, listing);
+}
+
+/* The page of the health port, which an administrator elsewhere does not reach. */
+void traffic_metrics(struct request *request)
+{
+    gauges_update(request->control);
+    metrics_render(request->control->options.metrics, &request->out);
+    request_reply_typed(request, 200, "text/plain; version=0.0.4",
+                        buffer_slice(&request->out));
 }

@@ -98,6 +98,20 @@ check "a region that the other could not stand in for" wait_until 30 finds '^war
 check "and not the reverse" not finds 'region/us: without it'
 load_stop clients >/dev/null
 
+# For a bundle, later: secrets, in their places and out of them.
+echo hush-signing >secret
+hash=$(printf hush | sha256sum | cut -c1-64)
+printf -- '---\napiVersion: gw/v1\nkind: %s\nmetadata: {name: delicate}\nspec: %s\n' \
+    Webhook "{url: 'http://127.0.0.1:$gone/hush-path', secret: {file: secret}}" \
+    Consumer "{apiKeys: [{id: k1, sha256: $hash}]}" \
+    Route '{match: {headers: [{name: x-door, exact: hush-door}]}, service: hello, headers: {request: {set: {x-key: hush-key}}}}' >delicate.yaml
+gw 1 -q apply -f delicate.yaml || not_ok "secrets are applied"
+{
+    echo hush
+    gw 1 -q admins create ann --role viewer
+    gw 1 get all -o json | jq -r '.. | objects | .sealed, .sha256 | values'
+} >secrets
+
 # Workers beyond a share of time: one that this node alone sees, in a namespace of mounts.
 group=$(findmnt -nt cgroup -O cpu -o TARGET | head -n 1)
 [ -n "$group" ] || group=$(findmnt -nt cgroup2 -o TARGET | head -n 1)
@@ -126,4 +140,8 @@ expect 0 "who is left is" gw 1 drain
 says "and says that it is alone" '^stale: revision ' '^eu-1 draining$'
 expect 6 "a level is set where it can be" gw 1 log level peers=debug --node all --timeout 5s
 says "and who is missing named" '^eu-1 +peers +debug' "node 'us-1' does not answer"
+expect 0 "a bundle is made" gw 1 debug bundle --out bundle.json
+check "with all its parts" is_true '(del(.at, .metrics) | all(.[], .resources[]; type == "object" and .code == null)) and
+    .status.health == "no-quorum" and (.metrics | contains("gw_raft_term")) and .resources.webhook.items[0].spec.secret.sealed == "(hidden)"' bundle.json
+check "and no secret, sealed, hashed or misplaced" not grep -Ff secrets bundle.json
 tap_end
