@@ -97,6 +97,7 @@ static const struct admin_route routes[] = {
     {"GET", "v1/log", LEAST_VIEWER, log_levels_get},
     {"POST", "v1/log", LEAST_OPERATOR, log_levels_set, true},
     {"GET", "v1/metrics", LEAST_VIEWER, traffic_metrics},
+    {"GET", "openapi.json", LEAST_VIEWER, openapi_get},
     {"GET", "v1/version", LEAST_VIEWER, cluster_version},
     {"GET", "v1/traffic", LEAST_VIEWER, traffic_get},
 };

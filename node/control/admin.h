@@ -12,7 +12,7 @@ struct wire;
 /* Finds the address's handler and runs it where it belongs. */
 void admin_route(struct request *request);
 
-/* For tests: the role that the address at this place takes, "" where nobody may; NULL:
+/* The role that the address at this place takes, "" where nobody may; NULL:
  * there are no more. */
 const char *admin_least_role(size_t place, const char **ret_method, const char **ret_path);
 
@@ -115,6 +115,9 @@ void drills_abort(struct request *request);
 /* log_levels.c */
 void log_levels_get(struct request *request);
 void log_levels_set(struct request *request);
+
+/* openapi.c */
+void openapi_get(struct request *request);
 
 /* explain.c */
 void explain_post(struct request *request);

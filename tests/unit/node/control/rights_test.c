@@ -280,6 +280,7 @@ static void each_address_takes_a_role(void **state)
         {"viewer", "GET", "v1/log"},
         {"operator", "POST", "v1/log"},
         {"viewer", "GET", "v1/metrics"},
+        {"viewer", "GET", "openapi.json"},
         {"viewer", "GET", "v1/version"},
         {"viewer", "GET", "v1/traffic"},
         {"operator", "POST", "v1/apply"},
