@@ -10,11 +10,6 @@
 #include <strings.h>
 #include <unistd.h>
 
-/* Named in the contract, built later: said so rather than "unknown". */
-static const char *const unbuilt[] = {
-    "drill", "drain", "undrain", "top", "events", "log", "debug", NULL,
-};
-
 /* What people type who come from elsewhere. */
 static const struct {
     const char *typed, *meant;
@@ -117,15 +112,6 @@ static bool begins_with(const char *typed, const char *words)
     return strncmp(typed, words, size) == 0 && (typed[size] == '\0' || typed[size] == ' ');
 }
 
-static const char *unbuilt_name(const char *typed)
-{
-    for (size_t i = 0; unbuilt[i] != NULL; i++) {
-        if (begins_with(typed, unbuilt[i]))
-            return unbuilt[i];
-    }
-    return NULL;
-}
-
 /* "cluster keys": the beginning of commands, none by itself. */
 static bool is_group(const char *typed)
 {
@@ -173,15 +159,10 @@ static int unknown_command(const char *typed)
                         (own != typed && begins_with(own, habits[i].typed) &&
                          begins_with(habits[i].meant, "cluster"));
         if (is_habit) {
-            snprintf(next, sizeof next, "gwctl %s%s", habits[i].meant,
-                     unbuilt_name(habits[i].meant) != NULL ? " (not in this version yet)"
-                                                           : "");
+            snprintf(next, sizeof next, "gwctl %s", habits[i].meant);
             return fail(GW_USAGE, next, "there is no command '%s' here", habits[i].typed);
         }
     }
-    if (unbuilt_name(typed) != NULL)
-        return fail(GW_USAGE, "gwctl --help", "'%s' is not available in this version",
-                    unbuilt_name(typed));
     for (const struct command *command = commands; command->words != NULL; command++) {
         size_t distance = slice_distance(slice_from_string(typed),
                                          slice_from_string(command->words), best_distance);

@@ -1,5 +1,4 @@
-/* The table itself, and nothing else. A command that is named in the contract
- * but not built yet is not here: see `unbuilt` in command.c. */
+/* The table itself, and nothing else. */
 #include "cli/command.h"
 
 const struct option global_options[] = {
