@@ -209,12 +209,75 @@ struct slice uri_path_open(struct slice path, char *out)
         const bool has_slash = before > part.size;
         if (size > 0 && out[size - 1] == '/' && slice_starts_with(part, SLICE("/")))
             part = slice_from(part, 1);
-        memcpy(out + size, part.data, part.size);
+        memmove(out + size, part.data, part.size);
         size += part.size;
         if (has_slash && out[size - 1] != '/')
             out[size++] = '/';
     }
     return slice_of(out, size);
+}
+
+/* What is encoded at `at` though a segment may have it as it is (RFC 3986 §3.3); 0: no
+ * such. */
+static char delimiter_at(struct slice path, size_t at)
+{
+    if (path.data[at] != '%' || path.size - at < 3)
+        return 0;
+    char c = (char)(hex_value(path.data[at + 1]) << 4 | hex_value(path.data[at + 2]));
+    if (strchr("!$&'()*+,;=:@", c) == NULL)
+        return 0;
+    return c;
+}
+
+static struct slice decode_delimiters(struct slice path, char *out)
+{
+    size_t size = 0;
+
+    for (size_t i = 0; i < path.size; i++) {
+        char delimiter = delimiter_at(path, i);
+        if (delimiter == 0) {
+            out[size++] = path.data[i];
+        } else {
+            out[size++] = delimiter;
+            i += 2;
+        }
+    }
+    return slice_of(out, size);
+}
+
+static struct slice cut_parameters(struct slice path, char *out)
+{
+    size_t size = 0;
+    bool is_cut = false;
+
+    for (size_t i = 0; i < path.size; i++) {
+        is_cut = path.data[i] == ';' || (is_cut && path.data[i] != '/');
+        if (!is_cut)
+            out[size++] = path.data[i];
+    }
+    return slice_of(out, size);
+}
+
+bool uri_path_has_readings(struct slice path)
+{
+    for (size_t i = slice_find_byte(path, '%'); i < path.size; i++)
+        if (delimiter_at(path, i) != 0 ||
+            slice_starts_with(slice_from(path, i), SLICE("%2F")))
+            return true;
+    return slice_find_byte(path, ';') != SIZE_MAX;
+}
+
+struct slice uri_path_read(struct slice path, unsigned reading, char *out)
+{
+    /* Cut, decode, open. */
+    static const char *const steps[URI_READINGS] = {
+        "", "c", "d", "o", "cd", "dc", "co", "oc", "do", "cdo", "dco", "doc", "cdoc"};
+
+    for (const char *step = steps[reading]; *step != '\0'; step++)
+        path = *step == 'c'   ? cut_parameters(path, out)
+               : *step == 'd' ? decode_delimiters(path, out)
+                              : uri_path_open(path, out);
+    return path;
 }
 
 bool uri_path_normalise(struct slice path, char *out, struct slice *ret_path)

@@ -39,8 +39,16 @@ bool uri_path_normalise(struct slice path, char *out, struct slice *ret_path);
 /* Whether a path in normal form has an encoded slash. */
 bool uri_path_has_slash(struct slice path);
 /* A path in normal form as those read it who take "%2F" for a slash; `out` holds at least
- * path.size bytes. */
+ * path.size bytes, and may be path.data. */
 struct slice uri_path_open(struct slice path, char *out);
+
+/* Upstreams differ in what they make of a path in normal form: they cut parameters off,
+ * decode "%3A" and its like, take "%2F" for a slash, in one order or another. */
+#define URI_READINGS 13u
+/* False: all read it as it stands. */
+bool uri_path_has_readings(struct slice path);
+/* Reading 0 is the path as it stands. `out` holds at least path.size bytes. */
+struct slice uri_path_read(struct slice path, unsigned reading, char *out);
 
 struct uri_host {
     struct slice host; /* without port; IPv6 with its brackets; without a final dot */

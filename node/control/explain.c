@@ -360,7 +360,8 @@ void explain_post(struct request *request)
     if (plan != NULL && is_http &&
         !snapshot_reads_alike(snapshot, &query, plan, &request->arena)) {
         request_fail(request, GW_MALFORMED,
-                     "would be refused with 400 bad_request: with '/' for '%%2F' the path "
+                     "would be refused with 400 bad_request: with '/' for '%%2F', or read "
+                     "as other upstreams do, the path "
                      "leads to another route than '%.*s'",
                      SLICE_ARG(plan->route));
         return;

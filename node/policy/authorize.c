@@ -3,10 +3,38 @@
  * They stack: each has to let a call pass. Of one section the first rule that fits decides.
  * A rule fits where everything that it names does; of a list one has to, of claims all.
  * What cannot be known (an address that a trusted proxy garbled) fits a rule that denies,
- * never one that allows. Lists are short, so they are walked. */
+ * never one that allows. Lists are short, so they are walked.
+ *
+ * Nobody here knows how the upstream reads a path, so it has to be allowed in every
+ * reading, with the rules' paths read the same way. */
 #include "node/policy/policy.h"
 
 #define COPY(list) texts_copy(arena, rule->list.items, rule->list.count, &ret_plan->list)
+
+static bool compile_paths(struct arena *arena, const struct authorize_rule *rule,
+                          struct texts paths[URI_READINGS], bool *has_readings)
+{
+    if (!texts_copy(arena, rule->paths.items, rule->paths.count, &paths[0]))
+        return false;
+    for (uint32_t i = 0; i < paths[0].count; i++)
+        *has_readings |= uri_path_has_readings(paths[0].items[i]);
+    for (unsigned reading = 1; reading < URI_READINGS; reading++) {
+        paths[reading] = paths[0];
+        if (!*has_readings)
+            continue;
+        struct slice *items = arena_alloc(arena, (paths[0].count + 1) * sizeof *items);
+        if (items == NULL)
+            return false;
+        for (uint32_t i = 0; i < paths[0].count; i++) {
+            char *out = arena_alloc(arena, paths[0].items[i].size);
+            if (out == NULL)
+                return false;
+            items[i] = uri_path_read(paths[0].items[i], reading, out);
+        }
+        paths[reading].items = items;
+    }
+    return true;
+}
 
 static bool compile_rule(struct arena *arena, const struct authorize_rule *rule,
                          struct authorize_rule_plan *ret_plan)
@@ -15,8 +43,8 @@ static bool compile_rule(struct arena *arena, const struct authorize_rule *rule,
     struct pair *claims = arena_alloc(arena, (rule->claims.count + 1) * sizeof *claims);
 
     ret_plan->allows = rule->effect == EFFECT_ALLOW;
-    if (sources == NULL || !COPY(methods) || !COPY(paths) || !COPY(consumers) ||
-        !COPY(groups) || !COPY(scopes) || claims == NULL)
+    if (sources == NULL || !COPY(methods) || !COPY(consumers) || !COPY(groups) ||
+        !COPY(scopes) || claims == NULL)
         return false;
     for (size_t i = 0; i < rule->claims.count; i++) {
         claims[i].name = arena_copy(arena, rule->claims.items[i].name);
@@ -48,7 +76,9 @@ static bool compile_section(struct arena *arena, const struct effective_section 
     if (rules == NULL || ret_plan->name.data == NULL)
         return false;
     for (size_t i = 0; i < count; i++)
-        if (!compile_rule(arena, &policy->rules.items[i], &rules[i]))
+        if (!compile_rule(arena, &policy->rules.items[i], &rules[i]) ||
+            !compile_paths(arena, &policy->rules.items[i], rules[i].paths,
+                           &ret_plan->has_readings))
             return false;
     return true;
 }
@@ -166,18 +196,31 @@ static bool is_from(const struct authorize_rule_plan *rule, const struct cidr *a
     return false;
 }
 
+/* In all but its paths. */
 static bool fits(const struct authorize_rule_plan *rule, const struct authorize_call *call,
                  const struct cidr *address)
 {
     const struct consumer *known = call->principal->known;
 
     return (rule->methods.count == 0 || has(&rule->methods, call->method)) &&
-           (rule->paths.count == 0 || is_below(&rule->paths, call->path)) &&
            (rule->consumers.count == 0 ||
             (known != NULL && has(&rule->consumers, known->name))) &&
            (rule->groups.count == 0 || has_group(&rule->groups, known)) &&
            (rule->scopes.count == 0 || has_scope(rule, call)) && has_claims(rule, call) &&
            (rule->source_count == 0 || is_from(rule, address));
+}
+
+static bool allows_reading(const struct authorize_plan *plan,
+                           const struct authorize_call *call, const struct cidr *address,
+                           unsigned reading, struct slice path)
+{
+    for (uint32_t i = 0; i < plan->rule_count; i++) {
+        const struct texts *paths = &plan->rules[i].paths[reading];
+        if ((paths->count == 0 || is_below(paths, path)) &&
+            fits(&plan->rules[i], call, address))
+            return plan->rules[i].allows;
+    }
+    return plan->allows;
 }
 
 bool authorize_allows(const struct authorize_plan *plan, const struct authorize_call *call)
@@ -186,8 +229,12 @@ bool authorize_allows(const struct authorize_plan *plan, const struct authorize_
 
     if (!cidr_parse(call->client_ip, &address))
         address.bits = 0;
-    for (uint32_t i = 0; i < plan->rule_count; i++)
-        if (fits(&plan->rules[i], call, &address))
-            return plan->rules[i].allows;
-    return plan->allows;
+    if (!plan->has_readings && !uri_path_has_readings(call->path))
+        return allows_reading(plan, call, &address, 0, call->path);
+    char *out = arena_alloc(call->arena, call->path.size);
+    for (unsigned i = 0; i < URI_READINGS; i++)
+        if (out == NULL ||
+            !allows_reading(plan, call, &address, i, uri_path_read(call->path, i, out)))
+            return false;
+    return true;
 }

@@ -10,6 +10,7 @@
 
 #include "base/table.h"
 #include "http/message.h"
+#include "http/uri.h"
 #include "model/effective.h"
 #include "model/units.h"
 #include "node/policy/cidr_set.h"
@@ -171,8 +172,9 @@ struct auth_plan {
 /* Fits where everything does that is given. */
 struct authorize_rule_plan {
     bool allows;
-    struct texts methods, paths, consumers, groups, scopes;
-    const struct pair *claims; /* all have to say so */
+    struct texts methods, consumers, groups, scopes;
+    struct texts paths[URI_READINGS]; /* as each reading has them */
+    const struct pair *claims;        /* all have to say so */
     uint32_t claim_count;
     const struct cidr *sources;
     uint32_t source_count;
@@ -182,6 +184,7 @@ struct authorize_plan {
     struct slice name; /* "Policy/partners" */
     bool allows;       /* where no rule fits */
     bool is_dry_run;
+    bool has_readings; /* one of its own paths has */
     const struct authorize_rule_plan *rules;
     uint32_t rule_count;
 };

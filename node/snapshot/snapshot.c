@@ -200,13 +200,24 @@ bool snapshot_reads_alike(const struct snapshot *snapshot, const struct route_qu
     struct route_query opened = *query;
     uint32_t allowed;
 
-    if (!uri_path_has_slash(query->path))
+    if (!uri_path_has_readings(query->path))
         return true;
     char *out = arena_alloc(arena, query->path.size);
     if (out == NULL)
         return false;
     opened.path = uri_path_open(query->path, out);
-    return snapshot_plan(snapshot, &opened, &allowed) == plan;
+    if (snapshot_plan(snapshot, &opened, &allowed) != plan)
+        return false;
+    for (unsigned i = 1; i < URI_READINGS; i++) {
+        opened.path = uri_path_read(query->path, i, out);
+        if (slice_equal(opened.path, query->path))
+            continue;
+        const struct plan *other = snapshot_plan(snapshot, &opened, &allowed);
+        if (other != NULL && other != plan &&
+            (other->guard != NULL || other->addresses_count > 0))
+            return false;
+    }
+    return true;
 }
 
 const struct plan *snapshot_plan_of_name(const struct snapshot *snapshot,

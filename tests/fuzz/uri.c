@@ -30,6 +30,11 @@ static void fuzz_open(struct slice normal)
     check_segments(opened);
     char *scratch = exact_copy(opened.data, opened.size);
     CHECK(uri_path_normalise(opened, scratch, &again) && slice_equal(again, opened));
+    for (unsigned i = 0; i < URI_READINGS; i++) {
+        struct slice read = uri_path_read(normal, i, out);
+        CHECK(uri_path_has_readings(normal) || slice_equal(read, normal));
+        check_segments(read);
+    }
     free(scratch);
     free(out);
 }

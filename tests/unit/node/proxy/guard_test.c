@@ -383,6 +383,54 @@ static void who_waits_for_his_rate_is_still_known(void **state)
     gateway_ledger = NULL;
 }
 
+static void every_reading_of_a_path_has_to_be_allowed(void **state)
+{
+    static const char *const paths[] = {"/head/private%2Fa",
+                                        "/head%2fprivate",
+                                        "/head/private;x",
+                                        "/head;x/private/a",
+                                        "/head/private%3bx",
+                                        "/head;x%2Fprivate",
+                                        "/head;x%2Fy/private",
+                                        "/head%3Bx%2Fy/private",
+                                        "/head/all%3Adelete",
+                                        "/head/@root",
+                                        NULL};
+    char request[200];
+    (void)state;
+    gateway_start(
+        &gateway,
+        yaml_of("  authorize: {default: allow, rules: [{effect: deny, "
+                "paths: [/head/private, '/head/all:delete', /head/%40root]}]}\n"));
+    for (int i = 0; paths[i] != NULL; i++) {
+        snprintf(request, sizeof request, WITH("%s", ""), paths[i]);
+        assert_refused(request, 403, "forbidden");
+    }
+    assert_upstream(WITH("/head/a%2Fprivate;x", ""), "GET /head/a%2Fprivate;x HTTP", NULL);
+    gateway_publish(
+        &gateway, yaml_of("  authorize: {rules: [{paths: [/head/public, /head/a%2Fb]}]}\n"),
+        2);
+    assert_upstream(WITH("/head/public/a%2Fb;c", ""), NULL, NULL);
+    assert_upstream(WITH("/head/a%2Fb/c", ""), NULL, NULL);
+    assert_refused(WITH("/head/a/b", ""), 403, "forbidden");
+    assert_refused(WITH("/head/public;x", ""), 403, "forbidden");
+    assert_refused(WITH("/head/public%2Fa", ""), 403, "forbidden");
+    gateway_stop(&gateway);
+}
+
+static void no_parameter_leads_around_a_guarded_route(void **state)
+{
+    (void)state;
+    gateway_start(&gateway,
+                  yaml_of("---\napiVersion: gw/v1\nkind: Route\nmetadata: {name: staff}\n"
+                          "spec: {match: {path: {prefix: /head/staff}}, service: one, "
+                          "auth: {apiKey: {}}}\n"));
+    assert_refused(WITH("/head/staff;x/a", ""), 400, "bad_request");
+    assert_refused(WITH("/head/staff/a;x", ""), 401, "auth_missing");
+    assert_upstream(WITH("/head/open;x", ""), NULL, NULL);
+    gateway_stop(&gateway);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -402,6 +450,8 @@ int main(void)
         cmocka_unit_test(a_path_is_one_however_it_is_spelt),
         cmocka_unit_test(a_dry_run_only_tells),
         cmocka_unit_test(addresses_are_those_a_trusted_proxy_tells),
+        cmocka_unit_test(every_reading_of_a_path_has_to_be_allowed),
+        cmocka_unit_test(no_parameter_leads_around_a_guarded_route),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
