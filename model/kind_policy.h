@@ -117,7 +117,7 @@ struct auth_policy {
 struct authorize_rule {
     uint64_t set;
     int effect;
-    ARRAY(struct slice) methods, paths, consumers, groups, scopes;
+    ARRAY(struct slice) methods, paths, consumers, groups, scopes, certificates;
     ARRAY(struct pair) claims;
     ARRAY(struct cidr) sources;
 };

@@ -147,6 +147,8 @@ static const struct field rule_fields[] = {
     MAP(STRING, 7, struct authorize_rule, claims, "claims", HONOURED, .help = "Of tokens."),
     LIST(CIDR, 8, struct authorize_rule, sources, "sources", HONOURED,
          .help = "Client addresses."),
+    LIST(STRING, 9, struct authorize_rule, certificates, "certificates", HONOURED,
+         .help = "Subjects of client certificates, as `CN=ann,O=Shop`."),
     END,
 };
 SCHEMA(rule_schema, struct authorize_rule, "rule", .fields = rule_fields);

@@ -267,6 +267,14 @@ static void check_cluster_name(struct write *write)
     }
 }
 
+static uint64_t policy_format(const struct policy_spec *policy)
+{
+    for (size_t i = 0; policy->authorize != NULL && i < policy->authorize->rules.count; i++)
+        if (policy->authorize->rules.items[i].certificates.count > 0)
+            return 5;
+    return policy->auth != NULL || policy->authorize != NULL ? 4 : 1;
+}
+
 /* The stored format that it takes. A program of before stops at a record of a kind that it
  * does not know, and lets everybody pass where it is to ask who calls. */
 static uint64_t format_needed(const struct resource *resource)
@@ -276,7 +284,7 @@ static uint64_t format_needed(const struct resource *resource)
                                            ? &resource->route->policy
                                            : NULL;
     if (policy != NULL)
-        return policy->auth != NULL || policy->authorize != NULL ? 4 : 1;
+        return policy_format(policy);
     return resource->kind == KIND_ADMIN                                     ? 5
            : resource->kind == KIND_CONSUMER || resource->kind == KIND_JWKS ? 4
            : resource->kind == KIND_WEBHOOK                                 ? 3

@@ -44,7 +44,7 @@ static bool compile_rule(struct arena *arena, const struct authorize_rule *rule,
 
     ret_plan->allows = rule->effect == EFFECT_ALLOW;
     if (sources == NULL || !COPY(methods) || !COPY(consumers) || !COPY(groups) ||
-        !COPY(scopes) || claims == NULL)
+        !COPY(scopes) || !COPY(certificates) || claims == NULL)
         return false;
     for (size_t i = 0; i < rule->claims.count; i++) {
         claims[i].name = arena_copy(arena, rule->claims.items[i].name);
@@ -205,6 +205,8 @@ static bool fits(const struct authorize_rule_plan *rule, const struct authorize_
     return (rule->methods.count == 0 || has(&rule->methods, call->method)) &&
            (rule->consumers.count == 0 ||
             (known != NULL && has(&rule->consumers, known->name))) &&
+           (rule->certificates.count == 0 ||
+            (call->subject.size > 0 && has(&rule->certificates, call->subject))) &&
            (rule->groups.count == 0 || has_group(&rule->groups, known)) &&
            (rule->scopes.count == 0 || has_scope(rule, call)) && has_claims(rule, call) &&
            (rule->source_count == 0 || is_from(rule, address));

@@ -172,7 +172,7 @@ struct auth_plan {
 /* Fits where everything does that is given. */
 struct authorize_rule_plan {
     bool allows;
-    struct texts methods, consumers, groups, scopes;
+    struct texts methods, consumers, groups, scopes, certificates;
     struct texts paths[URI_READINGS]; /* as each reading has them */
     const struct pair *claims;        /* all have to say so */
     uint32_t claim_count;
@@ -191,6 +191,7 @@ struct authorize_plan {
 struct authorize_call {
     struct slice method, path; /* path normalised */
     struct slice client_ip;
+    struct slice subject; /* of his certificate; empty: none */
     const struct principal *principal;
     struct arena *arena; /* for what has to be put together */
 };

@@ -186,12 +186,14 @@ static bool introduce(struct hearing *hearing)
 /* ---- who may ---- */
 
 static enum reason authorize(struct exchange *exchange, const struct route_query *query,
-                             const struct principal *principal, struct slice client_ip)
+                             const struct principal *principal,
+                             const struct template_vars *vars)
 {
     const struct plan_guard *guard = exchange->plan->guard;
     const struct authorize_call call = {.method = query->message->method_name,
                                         .path = query->path,
-                                        .client_ip = client_ip,
+                                        .client_ip = vars->client_ip,
+                                        .subject = vars->cert_subject,
                                         .principal = principal,
                                         .arena = &exchange->arena};
 
@@ -247,7 +249,7 @@ enum reason guard_admit(struct exchange *exchange, struct route_query *query,
         exchange->own_rate =
             hearing.principal.known == NULL ? NULL : hearing.principal.known->rate;
     }
-    return authorize(exchange, query, &hearing.principal, vars->client_ip);
+    return authorize(exchange, query, &hearing.principal, vars);
 }
 
 /* ---- a call that is only thought of ---- */

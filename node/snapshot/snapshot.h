@@ -383,8 +383,9 @@ struct slice snapshot_warning_at(const struct snapshot *snapshot, uint32_t numbe
 const struct plan *snapshot_plan(const struct snapshot *snapshot,
                                  const struct route_query *query, uint32_t *ret_allowed);
 
-/* Whether who takes an encoded slash of the path for a slash is led to that plan too. If
- * not, the call would pass by the rules for what it reaches. False also without memory. */
+/* Whether who takes an encoded slash of the path for a slash is led to that plan too, and
+ * no other reading to another that is guarded. If not, the call would pass by the rules for
+ * what it reaches. False also without memory. */
 bool snapshot_reads_alike(const struct snapshot *snapshot, const struct route_query *query,
                           const struct plan *plan, struct arena *arena);
 

@@ -736,6 +736,23 @@ static void what_cannot_be_dialled_is_told(void **state)
     fails_by_tls();
 }
 
+static void a_rule_may_name_a_certificate_that_is_no_consumer_s(void **state)
+{
+    SSL_CTX *clients[] = {known, client_named("bob"), anybody};
+
+    (void)state;
+    gateway_publish(&gateway,
+                    route_yaml(", service: one, authorize: {rules: "
+                               "[{certificates: [\"CN=admin 'ann'\"]}]}"),
+                    2);
+    for (size_t i = 0; i < 3; i++) {
+        char *answer = ask_tls(clients[i], "a.example", ASK("a.example", "/head", ""));
+        assert_true(says(answer, i == 0 ? "HTTP/1.1 200" : "HTTP/1.1 403"));
+        free(answer);
+    }
+    SSL_CTX_free(clients[1]);
+}
+
 int main(void)
 {
 #define FRONT(name) cmocka_unit_test_setup_teardown(name, set_up_front, tear_down_front)
@@ -753,6 +770,7 @@ int main(void)
         STORY(plain_text_is_not_answered),
         STORY(an_address_begins_no_more_handshakes_than_it_may),
         STORY(a_client_that_cuts_its_request_is_not_served),
+        STORY(a_rule_may_name_a_certificate_that_is_no_consumer_s),
         FRONT(an_upstream_is_called_by_tls_on_kept_connections),
         FRONT(bodies_go_through_whole),
         FRONT(the_next_connection_resumes_the_session),
