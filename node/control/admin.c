@@ -193,11 +193,11 @@ static void refuse(struct http_call *call, enum result code, const char *sentenc
     buffer_deinit(&body);
 }
 
-/* Who it is, and what he may. Somebody who tries tokens is told nothing more after the
- * first ones, whatever he sends. `is_whole`: the request is there, and asked about for the
- * last time. */
-static enum result let_in(struct control *control, const struct http_call *call,
-                          bool is_whole, struct rights *ret_rights, struct error *err)
+/* Who it is, and what he may. With `guesses`, somebody who tries tokens is told nothing
+ * more after the first ones, whatever he sends. */
+static enum result let_in(const struct control *control, const struct http_call *call,
+                          struct guesses *guesses, struct rights *ret_rights,
+                          struct error *err)
 {
     struct visitor visitor = {.is_local = call->transport == STREAM_UNIX,
                               .identity = call->identity,
@@ -211,28 +211,40 @@ static enum result let_in(struct control *control, const struct http_call *call,
     if (!visitor.is_local && header.data != NULL &&
         !rights_read_bearer(header, &visitor.token))
         return error_set(err, GW_UNAUTHORISED, "authorization takes Bearer and a token");
-    if (visitor.token.data != NULL &&
-        !guesses_may_try(&control->guesses, visitor.address, now_ms))
+    if (guesses != NULL && visitor.token.data != NULL &&
+        !guesses_may_try(guesses, visitor.address, now_ms))
         return error_set(err, GW_LIMIT,
                          "too many wrong tokens came from this address: wait a little");
     buffer_init(&subject, SUBJECT_MAX);
     if (http_call_subject(call, &subject))
         visitor.subject = buffer_slice(&subject);
     enum result result = rights_find(catalog, &visitor, instant_wall_ms(), ret_rights, err);
-    if (is_whole && result == GW_UNAUTHORISED && visitor.token.data != NULL)
-        guesses_note(&control->guesses, visitor.address, now_ms);
+    if (guesses != NULL && result == GW_UNAUTHORISED && visitor.token.data != NULL)
+        guesses_note(guesses, visitor.address, now_ms);
     buffer_deinit(&subject);
     return result;
 }
 
-/* Who is unknown sends a login at most: STRANGER_BODY_MAX, for which nobody is asked. */
-static size_t body_limit_of(const struct http_call *call, void *owner)
+bool admin_still_admits(const struct control *control, const struct http_call *call)
 {
     struct error err = ERROR_NONE;
     struct rights rights;
 
-    return let_in(owner, call, false, &rights, &err) == GW_OK ? CONTROL_BODY_MAX
-                                                              : STRANGER_BODY_MAX;
+    return !call->is_gone && (let_in(control, call, NULL, &rights, &err) == GW_OK ||
+                              dashboard_rights(control, call, &rights));
+}
+
+/* Who is unknown sends a login at most: STRANGER_BODY_MAX, for which nobody is asked.
+ * The limit tells whether a token is good, so this is a guess like any. */
+static size_t body_limit_of(const struct http_call *call, void *owner)
+{
+    struct control *control = owner;
+    struct error err = ERROR_NONE;
+    struct rights rights;
+
+    return let_in(control, call, &control->guesses, &rights, &err) == GW_OK
+               ? CONTROL_BODY_MAX
+               : STRANGER_BODY_MAX;
 }
 
 static void handle(struct http_call *call, void *owner)
@@ -241,7 +253,7 @@ static void handle(struct http_call *call, void *owner)
     struct error err = ERROR_NONE;
     struct rights rights;
 
-    enum result result = let_in(control, call, true, &rights, &err);
+    enum result result = let_in(control, call, &control->guesses, &rights, &err);
     if (dashboard_serve(control, call, result == GW_OK))
         return;
     if (result == GW_UNAUTHORISED && dashboard_rights(control, call, &rights))

@@ -49,28 +49,37 @@ static struct slice cookie_of(const struct control *control, const struct http_c
     return SLICE("");
 }
 
-/* The revision of the Admin who is meant by "admin:NAME"; 0: there is none. */
-static uint64_t edition_of(const struct control *control, struct slice actor)
+/* Who is meant by "admin:NAME"; NULL: there is none. */
+static const struct resource *admin_of(const struct control *control, struct slice actor)
 {
     const struct slice prefix = SLICE("admin:");
-    const struct resource *admin =
-        control->visible == NULL || !slice_starts_with(actor, prefix)
-            ? NULL
-            : catalog_get(&control->visible->catalog, KIND_ADMIN,
-                          slice_from(actor, prefix.size));
 
-    return admin == NULL ? 0 : admin->mod_revision;
+    return control->visible == NULL || !slice_starts_with(actor, prefix)
+               ? NULL
+               : catalog_get(&control->visible->catalog, KIND_ADMIN,
+                             slice_from(actor, prefix.size));
+}
+
+static bool still_hold(struct dashboard_grounds grounds, const struct resource *admin,
+                       const struct http_call *call)
+{
+    if (admin == NULL)
+        return grounds.revision == 0;
+    return grounds.revision == admin->mod_revision &&
+           (grounds.expires_ms == 0 || instant_wall_ms() < grounds.expires_ms) &&
+           rights_may_come_from(admin->admin, call->peer.size == 0 ? NULL : &call->peer);
 }
 
 bool dashboard_rights(const struct control *control, const struct http_call *call,
                       struct rights *ret_rights)
 {
-    uint64_t edition;
+    struct dashboard_grounds grounds;
     const char *actor =
         dashboard_session_find(&control->dashboard_sessions, cookie_of(control, call),
-                               control_now_ms(control), &edition);
+                               control_now_ms(control), &grounds);
 
-    if (actor == NULL || edition_of(control, slice_from_string(actor)) != edition)
+    if (actor == NULL ||
+        !still_hold(grounds, admin_of(control, slice_from_string(actor)), call))
         return false;
     *ret_rights = (struct rights){.role = ADMIN_VIEWER};
     snprintf(ret_rights->actor, sizeof ret_rights->actor, "%s", actor);
@@ -177,18 +186,18 @@ static void log_in(struct control *control, struct http_call *call)
     struct dashboard_sessions *sessions = &control->dashboard_sessions;
     uint64_t now_ms = control_now_ms(control);
     char code[SENT_MAX], secret[DASHBOARD_SECRET_SIZE], name[64], cookie[256];
-    uint64_t edition = 0;
+    struct dashboard_grounds grounds = {0};
 
     const char *actor =
         !is_from_elsewhere(call) && read_code(call, code)
             ? dashboard_code_take(sessions, slice_trim(slice_from_string(code)), now_ms,
-                                  &edition)
+                                  &grounds)
             : NULL;
     if (actor == NULL) {
         send_file(call, 403, file_named("refused.html"));
         return;
     }
-    dashboard_session_begin(sessions, slice_from_string(actor), edition, now_ms, secret);
+    dashboard_session_begin(sessions, slice_from_string(actor), grounds, now_ms, secret);
     cookie_name(control, name);
     snprintf(cookie, sizeof cookie,
              "%s=%s; Path=/; Secure; HttpOnly; SameSite=Strict; Max-Age=%llu", name, secret,
@@ -265,8 +274,11 @@ void dashboard_invite(struct request *request)
                      "gwd.yaml, or ask another node");
         return;
     }
-    dashboard_code_make(&control->dashboard_sessions, request->actor,
-                        edition_of(control, request->actor), control_now_ms(control), code);
+    const struct resource *admin = admin_of(control, request->actor);
+    const struct dashboard_grounds grounds = {admin == NULL ? 0 : admin->mod_revision,
+                                              request->rights.expires_ms};
+    dashboard_code_make(&control->dashboard_sessions, request->actor, grounds,
+                        control_now_ms(control), code);
     instant_format(instant_wall_ms() + DASHBOARD_CODE_MS, expires);
     buffer_init(&url, 1024);
     buffer_printf(&url, "https://%s/ui/#%s",

@@ -19,7 +19,7 @@ extern const size_t dashboard_file_count;
 /* True: it was for the dashboard, and is answered. `is_known`: by more than a session. */
 bool dashboard_serve(struct control *control, struct http_call *call, bool is_known);
 /* What a browser with a session may: look, in the name of who let it in, until his Admin
- * changes. False: it has none. */
+ * changes or his token expires, and from his sources. False: it has none. */
 bool dashboard_rights(const struct control *control, const struct http_call *call,
                       struct rights *ret_rights);
 /* Whether it comes from a browser that asks more than the dashboard does. */

@@ -8,8 +8,9 @@
 #include <openssl/sha.h>
 #include <stdio.h>
 
-static void make(struct dashboard_pass *passes, struct slice actor, uint64_t edition,
-                 uint64_t now_ms, uint64_t life_ms, char secret[DASHBOARD_SECRET_SIZE])
+static void make(struct dashboard_pass *passes, struct slice actor,
+                 struct dashboard_grounds grounds, uint64_t now_ms, uint64_t life_ms,
+                 char secret[DASHBOARD_SECRET_SIZE])
 {
     struct dashboard_pass *place = &passes[0];
 
@@ -19,7 +20,7 @@ static void make(struct dashboard_pass *passes, struct slice actor, uint64_t edi
     random_hex(secret, (DASHBOARD_SECRET_SIZE - 1) / 2);
     SHA256((const unsigned char *)secret, DASHBOARD_SECRET_SIZE - 1, place->hash);
     snprintf(place->actor, sizeof place->actor, "%.*s", SLICE_ARG(actor));
-    place->edition = edition;
+    place->grounds = grounds;
     place->until_ms = now_ms + life_ms;
 }
 
@@ -41,14 +42,14 @@ static size_t find(const struct dashboard_pass *passes, struct slice secret,
 }
 
 void dashboard_code_make(struct dashboard_sessions *sessions, struct slice actor,
-                         uint64_t edition, uint64_t now_ms,
+                         struct dashboard_grounds grounds, uint64_t now_ms,
                          char code[DASHBOARD_SECRET_SIZE])
 {
-    make(sessions->codes, actor, edition, now_ms, DASHBOARD_CODE_MS, code);
+    make(sessions->codes, actor, grounds, now_ms, DASHBOARD_CODE_MS, code);
 }
 
 const char *dashboard_code_take(struct dashboard_sessions *sessions, struct slice code,
-                                uint64_t now_ms, uint64_t *ret_edition)
+                                uint64_t now_ms, struct dashboard_grounds *ret_grounds)
 {
     size_t i = find(sessions->codes, code, now_ms);
 
@@ -57,27 +58,27 @@ const char *dashboard_code_take(struct dashboard_sessions *sessions, struct slic
         return NULL;
     }
     sessions->codes[i].until_ms = 0;
-    *ret_edition = sessions->codes[i].edition;
+    *ret_grounds = sessions->codes[i].grounds;
     return sessions->codes[i].actor;
 }
 
 void dashboard_session_begin(struct dashboard_sessions *sessions, struct slice actor,
-                             uint64_t edition, uint64_t now_ms,
+                             struct dashboard_grounds grounds, uint64_t now_ms,
                              char cookie[DASHBOARD_SECRET_SIZE])
 {
-    make(sessions->sessions, actor, edition, now_ms, DASHBOARD_SESSION_MS, cookie);
+    make(sessions->sessions, actor, grounds, now_ms, DASHBOARD_SESSION_MS, cookie);
     sessions->begun++;
 }
 
 const char *dashboard_session_find(const struct dashboard_sessions *sessions,
                                    struct slice cookie, uint64_t now_ms,
-                                   uint64_t *ret_edition)
+                                   struct dashboard_grounds *ret_grounds)
 {
     size_t i = find(sessions->sessions, cookie, now_ms);
 
     if (i == DASHBOARD_SESSIONS_MAX)
         return NULL;
-    *ret_edition = sessions->sessions[i].edition;
+    *ret_grounds = sessions->sessions[i].grounds;
     return sessions->sessions[i].actor;
 }
 

@@ -16,10 +16,16 @@
 #define DASHBOARD_CODE_MS      (2u * 60 * 1000)
 #define DASHBOARD_SESSION_MS   (8ull * 3600 * 1000) /* a shift */
 
+/* What let him in: a pass does not outlast it. */
+struct dashboard_grounds {
+    uint64_t revision;   /* of his Admin; 0: there is none */
+    uint64_t expires_ms; /* of his token, by the wall clock; 0: never */
+};
+
 struct dashboard_pass {
     uint8_t hash[DASHBOARD_HASH_SIZE];
     char actor[DASHBOARD_ACTOR_SIZE];
-    uint64_t edition;  /* of what lets him in: another ends it */
+    struct dashboard_grounds grounds;
     uint64_t until_ms; /* 0: free */
 };
 
@@ -31,19 +37,19 @@ struct dashboard_sessions { /* embedded in struct control */
 
 /* A code for `actor`, once, within DASHBOARD_CODE_MS. */
 void dashboard_code_make(struct dashboard_sessions *sessions, struct slice actor,
-                         uint64_t edition, uint64_t now_ms,
+                         struct dashboard_grounds grounds, uint64_t now_ms,
                          char code[DASHBOARD_SECRET_SIZE]);
 /* Whose code it is, which is good no more after it; NULL: nobody's. Valid until the next
  * dashboard_code_make. */
 const char *dashboard_code_take(struct dashboard_sessions *sessions, struct slice code,
-                                uint64_t now_ms, uint64_t *ret_edition);
+                                uint64_t now_ms, struct dashboard_grounds *ret_grounds);
 void dashboard_session_begin(struct dashboard_sessions *sessions, struct slice actor,
-                             uint64_t edition, uint64_t now_ms,
+                             struct dashboard_grounds grounds, uint64_t now_ms,
                              char cookie[DASHBOARD_SECRET_SIZE]);
 /* Whose session it is; NULL: nobody's, or it is over. */
 const char *dashboard_session_find(const struct dashboard_sessions *sessions,
                                    struct slice cookie, uint64_t now_ms,
-                                   uint64_t *ret_edition);
+                                   struct dashboard_grounds *ret_grounds);
 void dashboard_session_end(struct dashboard_sessions *sessions, struct slice cookie,
                            uint64_t now_ms);
 

@@ -125,8 +125,9 @@ static void tell(struct live *live, struct slice text, uint64_t now_ms)
         live->control->lives.cut++;
         log_event(LOG_WARN, "live", "stream cut", LOG_STR("why", "its client is too slow"));
         end(live);
-    } else if (queued < QUEUED_MAX &&
-               http_server_reply_write(live->call, text) == GW_CLOSED) {
+    } else if (!admin_still_admits(live->control, live->call) ||
+               (queued < QUEUED_MAX &&
+                http_server_reply_write(live->call, text) == GW_CLOSED)) {
         end(live);
     }
 }

@@ -73,9 +73,12 @@ bool request_decode(struct request *request, struct slice payload)
             (i < 8 && fields[i]->size > HEAD_FIELD_MAX))
             return false;
     }
-    /* A node of before stored format 5 knows administrators of one kind only. */
-    request->rights = (struct rights){ADMIN_ADMIN, RIGHTS_ALL_KINDS, ""};
-    if (count >= 12 && !read_rights(&wire, request))
+    /* A node of before stored format 5 knows administrators of one kind only. From
+     * then on no such node is a member, and who names no rights has none. */
+    const uint64_t format = request->control->nodes.format;
+    if (count == 9 && format != 0 && format < 5)
+        request->rights = (struct rights){ADMIN_ADMIN, RIGHTS_ALL_KINDS, ""};
+    else if (count < 12 || !read_rights(&wire, request))
         return false;
     return request->body.size <= CONTROL_BODY_MAX;
 }

@@ -2,13 +2,15 @@
  * how many there are, and nothing of any of them. Administrators are few. */
 #include "node/control/rights.h"
 
+#include "base/instant.h"
 #include "node/policy/cidr_set.h"
 
 #include <openssl/crypto.h>
 #include <openssl/sha.h>
 #include <stdio.h>
 
-static bool has_token(const struct admin_spec *spec, const uint8_t *hash, uint64_t wall_ms)
+static bool has_token(const struct admin_spec *spec, const uint8_t *hash, uint64_t wall_ms,
+                      uint64_t *ret_expires_ms)
 {
     bool has = false;
 
@@ -17,13 +19,17 @@ static bool has_token(const struct admin_spec *spec, const uint8_t *hash, uint64
         bool is_same =
             slice_from_hex(spec->tokens.items[i].sha256, stored, sizeof stored) &&
             CRYPTO_memcmp(stored, hash, sizeof stored) == 0;
-        has |= is_same && admin_token_is_good(&spec->tokens.items[i], wall_ms);
+        if (!is_same || !admin_token_is_good(&spec->tokens.items[i], wall_ms))
+            continue;
+        has = true;
+        if (spec->tokens.items[i].expires.size > 0)
+            instant_parse(spec->tokens.items[i].expires, ret_expires_ms);
     }
     return has;
 }
 
 static const struct resource *find_token(const struct catalog *catalog, struct slice token,
-                                         uint64_t wall_ms)
+                                         uint64_t wall_ms, uint64_t *ret_expires_ms)
 {
     const struct resource *resource, *found = NULL;
     uint8_t hash[SHA256_DIGEST_LENGTH];
@@ -33,7 +39,7 @@ static const struct resource *find_token(const struct catalog *catalog, struct s
     SHA256((const unsigned char *)token.data, token.size, hash);
     catalog_each(catalog, KIND_ADMIN, resource)
     {
-        if (has_token(resource->admin, hash, wall_ms))
+        if (has_token(resource->admin, hash, wall_ms, ret_expires_ms))
             found = resource;
     }
     return found;
@@ -68,7 +74,7 @@ static const struct resource *find_certificate(const struct catalog *catalog,
     return NULL;
 }
 
-static bool is_from(const struct admin_spec *spec, const struct address *address)
+bool rights_may_come_from(const struct admin_spec *spec, const struct address *address)
 {
     struct arena arena;
 
@@ -95,14 +101,15 @@ static uint32_t kinds_of(const struct admin_spec *spec)
 }
 
 static enum result grant(const struct resource *resource, const struct visitor *visitor,
-                         struct rights *ret_rights, struct error *err)
+                         uint64_t expires_ms, struct rights *ret_rights, struct error *err)
 {
-    if (!is_from(resource->admin, visitor->address))
+    if (!rights_may_come_from(resource->admin, visitor->address))
         return error_set(err, GW_FORBIDDEN,
                          "Admin/%.*s may not come from this address: see its sources",
                          SLICE_ARG(resource->name));
     *ret_rights = (struct rights){.role = (enum admin_role)resource->admin->role,
-                                  .kinds = kinds_of(resource->admin)};
+                                  .kinds = kinds_of(resource->admin),
+                                  .expires_ms = expires_ms};
     snprintf(ret_rights->actor, sizeof ret_rights->actor, "admin:%.*s",
              SLICE_ARG(resource->name));
     return GW_OK;
@@ -118,21 +125,24 @@ enum result rights_find(const struct catalog *catalog, const struct visitor *vis
         return GW_OK;
     }
     if (visitor->token.data != NULL) {
-        const struct resource *owner = find_token(catalog, visitor->token, wall_ms);
+        uint64_t expires_ms = 0;
+        const struct resource *owner =
+            find_token(catalog, visitor->token, wall_ms, &expires_ms);
         if (owner != NULL)
-            return grant(owner, visitor, ret_rights, err);
+            return grant(owner, visitor, expires_ms, ret_rights, err);
         return error_set(
             err, GW_UNAUTHORISED,
             "the token is no Admin's, or has expired: gwctl admins rotate NAME");
     }
     const struct resource *owner = find_certificate(catalog, visitor);
     if (owner != NULL)
-        return grant(owner, visitor, ret_rights, err);
+        return grant(owner, visitor, 0, ret_rights, err);
     if (name.size == 0)
         return error_set(err, GW_UNAUTHORISED,
                          "a token or a client certificate of an admin of this cluster is "
                          "needed: gwctl context import D/admin.yaml");
-    if (catalog != NULL && catalog_get(catalog, KIND_ADMIN, name) != NULL)
+    if (!slice_equal(name, SLICE(IDENTITY_FOUNDER)) ||
+        (catalog != NULL && catalog_get(catalog, KIND_ADMIN, name) != NULL))
         return error_set(err, GW_UNAUTHORISED,
                          "Admin/%.*s does not list this certificate: it is good no more",
                          SLICE_ARG(name));
@@ -188,6 +198,12 @@ enum result rights_check_last(const struct catalog *before, const struct catalog
     bool is_founder_shut_out = catalog_get(before, KIND_ADMIN, founder) == NULL &&
                                catalog_get(after, KIND_ADMIN, founder) != NULL;
 
+    if (catalog_get(before, KIND_ADMIN, founder) != NULL &&
+        catalog_get(after, KIND_ADMIN, founder) == NULL)
+        return error_set(err, GW_CONFLICT,
+                         "without Admin/%s the founder's certificate would be admin again: "
+                         "leave it, without credentials (gwctl admins revoke %s)",
+                         IDENTITY_FOUNDER, IDENTITY_FOUNDER);
     if (count_usable(after, wall_ms) > 0 ||
         (count_usable(before, wall_ms) == 0 && !is_founder_shut_out))
         return GW_OK;

@@ -1,7 +1,7 @@
 /* Who asks the admin API, and what he may do there.
  *
- * Whoever opens the UNIX socket is admin. So is who has a certificate that the cluster's
- * authority signed for an administrator (admin.yaml), until there is an Admin of that name.
+ * Whoever opens the UNIX socket is admin. So is who has the founder's certificate
+ * (admin.yaml), until there is an Admin of its name.
  * All others are as their Admin says. Asked of each request anew, so that a revocation
  * holds from the next one on. Functions of the catalog alone; any thread. */
 #ifndef GW_NODE_RIGHTS_H
@@ -27,6 +27,7 @@ struct rights {
     enum admin_role role;
     uint32_t kinds;                /* that he may write, a bit each */
     char actor[RIGHTS_ACTOR_SIZE]; /* "admin:ann", "socket" */
+    uint64_t expires_ms;           /* of his token, by the wall clock; 0: never */
 };
 
 #define RIGHTS_ALL_KINDS ((1u << KIND_COUNT) - 1)
@@ -36,13 +37,15 @@ struct rights {
  * wants to be its owner. */
 enum result rights_find(const struct catalog *catalog, const struct visitor *visitor,
                         uint64_t wall_ms, struct rights *ret_rights, struct error *err);
+/* Whether his `sources` have it. */
+bool rights_may_come_from(const struct admin_spec *spec, const struct address *address);
 /* "Bearer TOKEN" of an authorization header. False: something else. */
 bool rights_read_bearer(struct slice header, struct slice *ret_token);
 
 /* Whether he may write such a resource; false: why is in `err`. */
 bool rights_may_write(const struct rights *rights, enum kind kind, struct error *err);
 /* Whether a change of Admins from `before` leaves somebody who is admin by more than the
- * socket. GW_CONFLICT. */
+ * socket, and the Admin that holds the founder's certificate back. GW_CONFLICT. */
 enum result rights_check_last(const struct catalog *before, const struct catalog *after,
                               uint64_t wall_ms, struct error *err);
 

@@ -183,6 +183,10 @@ static void block_done(struct job *job)
             fail(watch, &block->err);
             continue;
         }
+        if (!admin_still_admits(control, watch->call)) {
+            end(watch);
+            continue;
+        }
         watch->block = block;
         block->references++;
         pump(watch);
@@ -253,7 +257,7 @@ static void tick_one(struct watch *watch, uint64_t now_ms)
         log_event(LOG_WARN, "watch", "watch cut",
                   LOG_STR("why", "its client takes nothing"), LOG_U64("told", watch->told));
         end(watch);
-    } else if (is_blind(watch)) {
+    } else if (is_blind(watch) || !admin_still_admits(watch->control, watch->call)) {
         end(watch);
     } else if (watch->block == NULL && now_ms - watch->spoke_ms >= WATCH_ALIVE_MS) {
         say_id(watch, "alive");

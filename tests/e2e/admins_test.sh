@@ -51,6 +51,34 @@ check "kinds say what he may write" gives 403 "$operator" DELETE /v1/resources/r
 gw 1 patch admin otto -p '{"spec": {"kinds": null, "sources": ["192.0.2.0/24"]}}' >/dev/null
 wait_until 10 gives 403 "$operator" GET /v1/version && ok "sources say from where" || not_ok "sources say from where"
 
+# ---- what was let in once ----
+there=https://127.0.0.1:${admin[$far]}
+log_in() { # TOKEN: a cookie in the jar
+    wait_until 10 gives 201 "$1" POST /v1/dashboard &&
+        curl -sk --max-time 5 -c jar -o /dev/null -d "code=$(jq -r .url body | sed 's/.*#//')" "$there/ui/login"
+}
+cookie_gives() { [ "$(curl -sk --max-time 5 -b jar -o /dev/null -w '%{http_code}' "${@:2}" "$there/v1/version")" = "$1" ]; }
+follow() { # NAME PATH [curl options]: what is told in NAME; NAME.over once the node ends it
+    { curl -skNf --max-time 100 -o "$1" "${@:3}" "$there$2" && touch "$1.over"; } &
+    wait_until 10 test -s "$1"
+}
+wanda=$(gw 1 -q admins create wanda --role viewer)
+gw 1 patch admin wanda -p '{"spec": {"sources": ["127.0.0.1"]}}' >/dev/null
+wait_until 10 gives 403 "$wanda" GET /v1/version --interface 127.0.0.2
+log_in "$wanda"
+check "a browser is let in" cookie_gives 200
+check "from its Admin's sources alone" cookie_gives 401 --interface 127.0.0.2
+check "she watches" follow watched /v1/watch -H "authorization: Bearer $wanda"
+check "and so does her browser" follow lived /v1/live -b jar
+route early /early | apply 1 >/dev/null
+check "she is told of changes" wait_until 10 grep -q '"early"' watched
+gw 1 admins revoke wanda >/dev/null
+route late /late | apply 1 >/dev/null
+check "both end when she is revoked" wait_until 10 test -e watched.over -a -e lived.over
+check "and nothing more was told" [ "$(grep -c '"late"' watched)" = 0 ]
+log_in "$(gw 1 -q admins create brief --role viewer --ttl 8s)"
+check "a token that ends soon lets a browser in" cookie_gives 200
+
 says_hello() { gw 1 get route hello -o name | grep -q hello; }
 # ---- around it ----
 for path in /v1/cluster/../cluster/tokens /v1//cluster/tokens /v1/cluster%2Ftokens /V1/cluster/tokens /v1/cluster/tokens/ \
@@ -66,6 +94,10 @@ for token in '' x "$viewer"x "$(printf %s "$viewer" | sha256sum | cut -d' ' -f1)
     [ "$(ask "$token" GET /v1/version)" = 401 ] || wrong="${wrong:-} $token"
 done
 check "what is no token is refused" [ -z "${wrong:-}" ] || note "$wrong"
+head -c 20000 /dev/zero >large
+guess_large() { gives 413 "$1" POST /v1/explain --data-binary @large --interface 127.0.0.3; }
+learns_nothing() { guess_large a && guess_large b && guess_large c && guess_large "$viewer" >/dev/null; }
+check "who guesses with large bodies soon cannot tell a good token" wait_until 20 learns_nothing
 guess() { [ "$(ask guess GET /v1/version)" = 429 ]; }
 check "who goes on guessing has to wait" wait_until 20 guess
 check "and is told how long" grep -qi '^retry-after: 1' head
@@ -94,12 +126,14 @@ boss=$(gw 1 -q admins create boss --role admin)
 expect 0 "not any more" gw 1 admins revoke init
 founder_refused() { "$GW_BIN/gwctl" --context founder cluster leader >/dev/null 2>&1; [ $? = 7 ]; }
 check "so it is good no more" wait_until 20 founder_refused
+expect 5 "what ended it cannot be deleted" gw 1 delete admin init --yes
+check "so it stays that way" founder_refused
 expect 5 "the last Admin stays" gw 1 delete admin boss --yes
 says "and it is said how to go on" 'role admin' 'gwctl admins create'
 expect 5 "as an admin" gw 1 set admin boss role=viewer
 # Who was refused until now has used up what wrong tokens there may be.
 check "he may what the socket may" wait_until 40 gives 200 "$boss" GET /v1/snapshot
-
+check "a session ends with the token that began it" wait_until 15 cookie_gives 401
 
 # ---- who did what ----
 check "a join token is made" gives 201 "$boss" POST /v1/cluster/tokens -d '{}'

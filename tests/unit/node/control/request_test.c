@@ -130,6 +130,26 @@ static void too_many_path_parts_match_nothing(void **state)
     buffer_deinit(&payload);
 }
 
+static void who_names_no_rights_has_none_once_there_are_roles(void **state)
+{
+    const struct request sent = {.method = SLICE("GET"), .path = SLICE("/v1/snapshot")};
+    struct request got = {.control = &control};
+    struct buffer payload;
+
+    (void)state;
+    buffer_init(&payload, 0);
+    request_encode(&sent, &payload);
+    for (unsigned count = 9; count <= 12; count++) {
+        payload.data[1] = (char)(0x90 | count); /* the head of the array */
+        control.nodes.format = 5;
+        assert_int_equal(request_decode(&got, buffer_slice(&payload)), count == 12);
+        control.nodes.format = 4;
+        assert_int_equal(request_decode(&got, buffer_slice(&payload)),
+                         count == 9 || count == 12);
+    }
+    buffer_deinit(&payload);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -137,6 +157,7 @@ int main(void)
         cmocka_unit_test_setup(every_cut_of_a_request_is_refused, begin),
         cmocka_unit_test_setup(random_bytes_never_get_through_half, begin),
         cmocka_unit_test_setup(too_many_path_parts_match_nothing, begin),
+        cmocka_unit_test_setup(who_names_no_rights_has_none_once_there_are_roles, begin),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
