@@ -1,6 +1,7 @@
 /* What a node is told by its own files, and what of it control is to know. */
 #include "base/instant.h"
 #include "base/log.h"
+#include "base/off_limits.h"
 #include "model/kind_cluster.h"
 #include "model/units.h"
 #include "node/cpus.h"
@@ -128,6 +129,10 @@ enum result node_settings_load(struct node *node, struct error *err)
     copy(node->agent_listen, sizeof node->agent_listen, document->agent_check.listen);
     place_socket(node);
     place_backups(node);
+    node->off_limits[0] = node->data_dir;
+    node->off_limits[1] = node->config;
+    node->off_limits[2] = node->backup_dir;
+    off_limits_set(node->off_limits);
     host_port_outside(slice_from_string(node->admin_listen),
                       slice_from_string(node->peer_advertise), node->admin_advertise,
                       sizeof node->admin_advertise);

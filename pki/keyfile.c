@@ -2,6 +2,7 @@
  * directory. The price is two syncs a file; they are written once. */
 #include "pki/keyfile.h"
 
+#include "base/off_limits.h"
 #include "pki/random.h"
 
 #include <errno.h>
@@ -93,16 +94,13 @@ enum result keyfile_rename(const char *from, const char *to, struct error *err)
     return GW_OK;
 }
 
-enum result keyfile_read(const char *path, size_t limit, struct buffer *out,
-                         struct error *err)
+/* Takes `fd`. */
+static enum result read_all(int fd, const char *path, size_t limit, struct buffer *out,
+                            struct error *err)
 {
     enum result result = GW_OK;
     size_t total = 0;
 
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return error_set(err, errno == ENOENT ? GW_NOT_FOUND : GW_IO, "read '%s': %s", path,
-                         strerror(errno));
     for (;;) {
         size_t room = limit - total < 4096 ? limit - total + 1 : 4096;
         char *to = buffer_reserve(out, room);
@@ -127,4 +125,29 @@ enum result keyfile_read(const char *path, size_t limit, struct buffer *out,
     }
     close(fd);
     return result;
+}
+
+enum result keyfile_read(const char *path, size_t limit, struct buffer *out,
+                         struct error *err)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return error_set(err, errno == ENOENT ? GW_NOT_FOUND : GW_IO, "read '%s': %s", path,
+                         strerror(errno));
+    return read_all(fd, path, limit, out, err);
+}
+
+enum result keyfile_read_named(const char *path, size_t limit, struct buffer *out,
+                               struct error *err)
+{
+    struct stat info;
+    int fd = -1;
+
+    /* A pipe would keep this thread for ever. */
+    if (off_limits_open(path, O_RDONLY | O_NONBLOCK, 0, &fd, err) != GW_OK)
+        return err->code;
+    if (fstat(fd, &info) == 0 && S_ISREG(info.st_mode))
+        return read_all(fd, path, limit, out, err);
+    close(fd);
+    return error_set(err, GW_IO, "read '%s': it is no regular file", path);
 }

@@ -47,7 +47,7 @@ static void read_page(struct page *page)
     buffer_init(&fresh, 0);
     page->err = ERROR_NONE;
     if (check_open(page->path, &page->err) == GW_OK &&
-        keyfile_read(page->path, PAGES_FILE_MAX, &fresh, &page->err) == GW_OK) {
+        keyfile_read_named(page->path, PAGES_FILE_MAX, &fresh, &page->err) == GW_OK) {
         buffer_deinit(&page->content);
         page->content = fresh;
         page->has_content = true;

@@ -3,6 +3,7 @@
 #include "node/control/rights.h"
 
 #include "base/instant.h"
+#include "node/control/secrets.h"
 #include "node/policy/cidr_set.h"
 
 #include <openssl/crypto.h>
@@ -177,6 +178,29 @@ bool rights_may_write(const struct rights *rights, enum kind kind, struct error 
     else
         return true;
     return false;
+}
+
+static struct slice log_file_of(const struct resource *resource)
+{
+    return resource != NULL && resource->kind == KIND_CLUSTER
+               ? resource->cluster->telemetry.access_log.file
+               : SLICE("");
+}
+
+bool rights_may_name_files(const struct rights *rights, const struct resource *old,
+                           const struct resource *resource, struct error *err)
+{
+    if (rights->role == ADMIN_ADMIN || resource == NULL)
+        return true;
+    struct slice file = log_file_of(resource);
+    if (file.size == 0 || slice_equal(file, log_file_of(old)))
+        file = secrets_newly_sent_file(old, resource);
+    if (file.size > 0)
+        error_set(err, GW_FORBIDDEN,
+                  "an operator may not have nodes write or send '%.*s': that takes the "
+                  "role admin",
+                  SLICE_ARG(file));
+    return file.size == 0;
 }
 
 static size_t count_usable(const struct catalog *catalog, uint64_t wall_ms)

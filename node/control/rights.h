@@ -44,6 +44,10 @@ bool rights_read_bearer(struct slice header, struct slice *ret_token);
 
 /* Whether he may write such a resource; false: why is in `err`. */
 bool rights_may_write(const struct rights *rights, enum kind kind, struct error *err);
+/* Whether he may make `resource` of `old` (either may be NULL): only an admin names a file
+ * that nodes write to, or whose content they send away. */
+bool rights_may_name_files(const struct rights *rights, const struct resource *old,
+                           const struct resource *resource, struct error *err);
 /* Whether a change of Admins from `before` leaves somebody who is admin by more than the
  * socket, and the Admin that holds the founder's certificate back. GW_CONFLICT. */
 enum result rights_check_last(const struct catalog *before, const struct catalog *after,

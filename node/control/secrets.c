@@ -42,14 +42,43 @@ static void *spec_of(const struct resource *resource)
     return spec.out;
 }
 
-static const struct blob *blob_before(const struct resource *old, const char *path)
+static const struct blob *blob_before(const struct resource *old, const char *path,
+                                      int form)
 {
     struct finding finding = {.path = path};
 
     if (old != NULL)
         schema_blobs(kind_schema(old->kind), spec_of(old), "spec", find, &finding);
-    return finding.found != NULL && finding.found->form == BLOB_SEALED ? finding.found
-                                                                       : NULL;
+    return finding.found != NULL && finding.found->form == form ? finding.found : NULL;
+}
+
+struct naming {
+    const struct resource *old;
+    struct slice file;
+};
+
+static void find_new_file(void *context, const char *path, const struct field *field,
+                          struct blob *blob)
+{
+    struct naming *naming = context;
+
+    if (field->type != FIELD_SECRET || blob->form != BLOB_NODE_FILE ||
+        blob->value.size == 0)
+        return;
+    const struct blob *old = blob_before(naming->old, path, BLOB_NODE_FILE);
+    if (old == NULL || !slice_equal(old->value, blob->value))
+        naming->file = blob->value;
+}
+
+struct slice secrets_newly_sent_file(const struct resource *old,
+                                     const struct resource *resource)
+{
+    struct naming naming = {.old = old};
+
+    if (resource->kind != KIND_CERTIFICATE) /* its key stays in the node */
+        schema_blobs(kind_schema(resource->kind), spec_of(resource), "spec", find_new_file,
+                     &naming);
+    return naming.file;
 }
 
 /* --- settling ------------------------------------------------------------- */
@@ -80,7 +109,7 @@ static void complain(const struct settling *settling, const char *path, const ch
 static void keep_same(const struct settling *settling, const char *path, struct slice plain,
                       struct blob *blob, bool *ret_is_kept)
 {
-    const struct blob *old = blob_before(settling->old, path);
+    const struct blob *old = blob_before(settling->old, path, BLOB_SEALED);
     struct buffer before;
     char place[256];
     struct error err;
@@ -186,7 +215,7 @@ static void settle(void *context, const char *path, const struct field *field,
     }
     if (err.code != GW_OK) {
         /* What nobody opens any more, and nobody changes, is not in the way of the rest. */
-        const struct blob *old = blob_before(settling->old, path);
+        const struct blob *old = blob_before(settling->old, path, BLOB_SEALED);
         if (old == NULL || !slice_equal(old->value, blob->value))
             complain(settling, path, err.text);
     } else if (check_content(settling, path, field, buffer_slice(&plain))) {

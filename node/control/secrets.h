@@ -17,6 +17,10 @@ void secrets_settle(const struct secret_keys *keys, struct change *change,
 /* Whether anything in the catalog is sealed by the other key. */
 bool secrets_are_old(const struct secret_keys *keys, const struct catalog *catalog);
 bool secrets_of_are_old(const struct secret_keys *keys, const struct resource *resource);
+/* A {nodeFile} of a secret that is sent to others, which `old` (may be NULL) does not have
+ * in that field; empty: none. */
+struct slice secrets_newly_sent_file(const struct resource *old,
+                                     const struct resource *resource);
 /* "certificate/shop/spec.key". */
 struct slice secret_place(const struct resource *resource, const char *path, char out[256]);
 

@@ -149,7 +149,7 @@ static enum result read_blob(struct making *making, const struct resource *resou
     case BLOB_NODE_FILE:
         snprintf(file, sizeof file, "%.*s", SLICE_ARG(blob->value));
         file_marks_note(&making->files, file);
-        return keyfile_read(file, TLS_MAKE_FILE_MAX, out, err);
+        return keyfile_read_named(file, TLS_MAKE_FILE_MAX, out, err);
     default:
         return error_set(err, GW_INVALID, "there is no content");
     }

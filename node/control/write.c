@@ -309,12 +309,15 @@ static void check_formats(struct write *write)
 }
 
 /* What stands there already anybody may send along. */
-static enum result check_rights(struct write *write)
+static enum result check_rights(struct write *write, const struct catalog *before)
 {
     for (size_t i = 0; write->rights != NULL && i < write->change.count; i++) {
         const struct change_item *item = &write->change.items[i];
         if (item->action != CHANGE_UNCHANGED &&
-            !rights_may_write(write->rights, item->kind, &write->err))
+            (!rights_may_write(write->rights, item->kind, &write->err) ||
+             !rights_may_name_files(write->rights,
+                                    catalog_get(before, item->kind, item->name),
+                                    item->resource, &write->err)))
             return fail(write, write->err.code);
     }
     return GW_OK;
@@ -476,7 +479,7 @@ void write_check(struct write *write, struct edition *base)
         fail_problems(write);
         return;
     }
-    if (check_rights(write) != GW_OK)
+    if (check_rights(write, &base->catalog) != GW_OK)
         return;
     if (write->changed_count == 0 && write->name.size != 0 && !write->dry_run) {
         /* The answer has an ETag, which what is in flight has not yet. */

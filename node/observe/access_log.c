@@ -9,6 +9,7 @@
 
 #include "base/instant.h"
 #include "base/log.h"
+#include "base/off_limits.h"
 #include "node/observe/spool.h"
 
 #include <errno.h>
@@ -60,7 +61,7 @@ struct access_log {
 
 /* ---- where to ---- */
 
-static void complain(struct access_log *log, const char *what, int error)
+static void complain(struct access_log *log, const char *what, const char *why)
 {
     uint64_t now_ms = instant_monotonic_ms();
     if (log->complained_ms != 0 && now_ms - log->complained_ms < COMPLAIN_MS)
@@ -68,7 +69,7 @@ static void complain(struct access_log *log, const char *what, int error)
     log->complained_ms = now_ms;
     log_event(LOG_ERROR, "access_log", what,
               LOG_STR("to", log->path[0] == '\0' ? "stdout" : log->path),
-              LOG_STR("why", strerror(error)));
+              LOG_STR("why", why));
 }
 
 static void leave_target(struct access_log *log)
@@ -82,12 +83,12 @@ static void leave_target(struct access_log *log)
 static void open_target(struct access_log *log)
 {
     struct stat stat;
-    log->fd =
-        log->path[0] == '\0'
-            ? STDOUT_FILENO
-            : open(log->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY, 0640);
-    if (log->fd < 0) {
-        complain(log, "access log not opened", errno);
+    struct error err;
+    if (log->path[0] == '\0') {
+        log->fd = STDOUT_FILENO;
+    } else if (off_limits_open(log->path, O_WRONLY | O_APPEND | O_CREAT, 0640, &log->fd,
+                               &err) != GW_OK) {
+        complain(log, "access log not opened", err.text);
         return;
     }
     log->takes_all = fstat(log->fd, &stat) == 0 && S_ISREG(stat.st_mode);
@@ -169,7 +170,7 @@ static uint64_t write_out(struct access_log *log, struct slice bytes)
         if (written < 0 && (errno == EINTR || errno == EAGAIN))
             continue;
         if (written <= 0) {
-            complain(log, "access log not written", errno);
+            complain(log, "access log not written", strerror(errno));
             log->is_torn = is_within;
             break;
         }

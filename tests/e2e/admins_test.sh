@@ -46,6 +46,12 @@ check "what he did bears his name" [ "$(gw 1 get route otto -o json | jq -r .met
 check "he makes no Admin" gives 403 "$operator" PUT /v1/resources/admin/otto -d "$(admin_json otto)"
 check "not by an apply either" gives 403 "$operator" POST /v1/apply -d "{\"objects\":[$(admin_json otto)]}"
 check "and no join token" gives 403 "$operator" POST /v1/cluster/tokens -d '{}'
+logs_to() { printf '{"apiVersion":"gw/v1","kind":"Cluster","metadata":{"name":"story"},"spec":{"telemetry":{"accessLog":{"to":"file","file":"%s","format":"%s"}}}}' "$dir/$1" "$2"; }
+check "he names no file for nodes to write" gives 403 "$operator" PUT /v1/resources/cluster/story -d "$(logs_to access json)"
+logs_to access json | apply 1 >/dev/null
+check "but may leave the one that an admin named" gives 200 "$operator" PUT /v1/resources/cluster/story -d "$(logs_to access text)"
+check "he names none for them to send away" gives 403 "$operator" PUT /v1/resources/webhook/otto \
+    -d '{"apiVersion":"gw/v1","kind":"Webhook","metadata":{"name":"otto"},"spec":{"url":"http://127.0.0.1:1/","headers":{"a":{"nodeFile":"'"$dir"'/token"}}}}'
 gw 1 patch admin otto -p '{"spec": {"kinds": ["Service"]}}' >/dev/null
 check "kinds say what he may write" gives 403 "$operator" DELETE /v1/resources/route/otto
 gw 1 patch admin otto -p '{"spec": {"kinds": null, "sources": ["192.0.2.0/24"]}}' >/dev/null

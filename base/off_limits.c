@@ -1,0 +1,109 @@
+/* Files are told by their numbers, so that a link or a second mount is no way around. All
+ * is looked at before anything is opened: to close the store's lock file once would let go
+ * of its locks. */
+#include "base/off_limits.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+
+static const char *const *places;
+
+/* Without links; of a file that is not there yet, by its directory. False: see errno. */
+static bool resolve(const char *path, char out[PATH_MAX])
+{
+    const char *slash = strrchr(path, '/'), *name = slash == NULL ? path : slash + 1;
+    char directory[PATH_MAX];
+
+    if (realpath(path, out) != NULL)
+        return true;
+    if (errno != ENOENT)
+        return false;
+    snprintf(directory, sizeof directory, "%.*s.", (int)(name - path), path);
+    if (realpath(directory, out) == NULL)
+        return false;
+    size_t size = strlen(out);
+    errno = ENAMETOOLONG;
+    return (size_t)snprintf(out + size, PATH_MAX - size, "/%s", name) < PATH_MAX - size;
+}
+
+static bool is_same(int directory_fd, const char *path, const struct stat *file)
+{
+    struct stat other;
+
+    return fstatat(directory_fd, path, &other, 0) == 0 && other.st_dev == file->st_dev &&
+           other.st_ino == file->st_ino;
+}
+
+static bool is_below(const char *real, const char *place)
+{
+    char above[PATH_MAX], *slash;
+    struct stat info;
+
+    if (stat(place, &info) != 0)
+        return false;
+    snprintf(above, sizeof above, "%s", real);
+    for (; (slash = strrchr(above, '/')) != NULL; *slash = '\0')
+        if (is_same(AT_FDCWD, above, &info))
+            return true;
+    return false;
+}
+
+/* A key may lie elsewhere, with a link to it in its place. */
+static bool is_linked_from(const char *real, const char *place)
+{
+    const struct dirent *entry;
+    struct stat info;
+    bool is_linked = false;
+
+    DIR *directory = stat(real, &info) == 0 ? opendir(place) : NULL;
+    if (directory == NULL)
+        return false;
+    while (!is_linked && (entry = readdir(directory)) != NULL)
+        is_linked = is_same(dirfd(directory), entry->d_name, &info);
+    closedir(directory);
+    return is_linked;
+}
+
+static bool is_off_limits(const char *real)
+{
+    struct statfs mounted;
+
+    for (size_t i = 0; places != NULL && places[i] != NULL; i++)
+        if (is_below(real, places[i]) || is_linked_from(real, places[i]))
+            return true;
+    return statfs(real, &mounted) == 0 && mounted.f_type == PROC_SUPER_MAGIC;
+}
+
+void off_limits_set(const char *const *paths)
+{
+    places = paths;
+}
+
+enum result off_limits_open(const char *path, int flags, mode_t mode, int *ret_fd,
+                            struct error *err)
+{
+    char real[PATH_MAX];
+    int fd = -1;
+
+    if (resolve(path, real)) {
+        if (is_off_limits(real))
+            return error_set(err, GW_FORBIDDEN,
+                             "'%s' is the node's own: name a file outside of its data "
+                             "directory, settings and backups",
+                             path);
+        fd = open(real, flags | O_NOFOLLOW | O_CLOEXEC | O_NOCTTY, mode);
+    }
+    if (fd < 0)
+        return error_set(err, errno == ENOENT ? GW_NOT_FOUND : GW_IO, "open '%s': %s", path,
+                         strerror(errno));
+    *ret_fd = fd;
+    return GW_OK;
+}
