@@ -71,17 +71,30 @@ static const char *prune_selector(const struct invocation *invocation, int *ret_
 
 static void write_body(struct buffer *body, const struct files *files, const char *message);
 
+static void note_sealed(void *context, const char *path, const struct field *field,
+                        struct blob *blob)
+{
+    bool *has_sealed = context;
+
+    (void)path;
+    (void)field;
+    *has_sealed |= blob->form == BLOB_SEALED;
+}
+
 /* Sealing is by chance, and only the cluster can open what it has: so it is asked which of
- * the objects that may hold secrets an apply would leave as they are. */
+ * the objects that hold secrets an apply would leave as they are. */
 static int ask_unchanged(struct invocation *invocation, const struct files *files,
                          struct answer *ret_answer)
 {
     struct buffer body;
     bool is_needed = false;
 
-    for (size_t i = 0; i < files->change.count; i++)
-        is_needed |= files->change.items[i].resource != NULL &&
-                     kind_has_secrets(files->change.items[i].kind);
+    for (size_t i = 0; i < files->change.count; i++) {
+        const struct resource *resource = files->change.items[i].resource;
+        if (resource != NULL)
+            schema_blobs(kind_schema(resource->kind), (void *)(uintptr_t)resource->spec,
+                         "spec", note_sealed, &is_needed);
+    }
     *ret_answer = (struct answer){.root = NULL};
     if (!is_needed)
         return EXIT_OK;

@@ -60,7 +60,8 @@ bool kind_has_secrets(enum kind kind)
 {
     return kind == KIND_CERTIFICATE || kind == KIND_CLUSTER || kind == KIND_WEBHOOK ||
            kind == KIND_LISTENER || kind == KIND_SERVICE ||
-           kind == KIND_JWKS; /* whose authorities may be */
+           kind == KIND_JWKS ||                       /* whose authorities may be */
+           kind == KIND_POLICY || kind == KIND_ROUTE; /* whose denyList */
 }
 
 const struct schema *kind_schema(enum kind kind)

@@ -27,7 +27,7 @@ static const struct field tls_fields[] = {
                "modern: AEAD with ECDHE; compatible: nothing weaker than AES-CBC-SHA2."),
     CHOICE(5, struct listener_tls, client_auth, "clientAuth", .values = client_auths,
            .initial = "none", HONOURED, .help = "Client certificates."),
-    BLOB(6, struct listener_tls, client_ca, "clientCa", HONOURED, .reads_node_file = true,
+    BLOB(6, struct listener_tls, client_ca, "clientCa", HONOURED,
          .check = certificate_is_pem, .expected = "certificates in PEM",
          .help = "CAs of client certificates."),
     BOOL(7, struct listener_tls, tickets, "tickets", .initial = "true", HONOURED,

@@ -74,7 +74,6 @@ struct field {
     bool required;
     bool honoured;             /* something acts on it; else using it is a warning */
     const char *honoured_only; /* the values something acts on, space between; NULL: all */
-    bool reads_node_file;      /* of content: nodes act on {nodeFile} */
     bool is_binary;            /* of content: a file that is DER becomes base64 */
     const char *reserved;      /* values that are reserved, space between */
     bool (*check)(struct slice text);      /* of a string beyond its type, or of content */

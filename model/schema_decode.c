@@ -43,8 +43,6 @@ static bool decode_blob(struct decode *decode, const struct field *field,
             return decode_report(decode, entry, true, "content_not_read", NULL,
                                  "{%s} is read by gwctl; send the content as {inline}",
                                  forms[i].name);
-        if (forms[i].form == BLOB_NODE_FILE && !field->reads_node_file)
-            decode_warn(decode, entry, true, SLICE("nodeFile"));
         slot->form = forms[i].form;
         slot->value = decode_unescape(decode->arena, entry->text);
         if (slot->value.data == NULL)

@@ -204,7 +204,9 @@ enum result jwks_from_json(struct slice text, struct jwks **ret_jwks, struct err
     json_t *root = json_loadb(text.data == NULL ? "" : text.data, text.size,
                               JSON_REJECT_DUPLICATES, &where);
     if (root == NULL)
-        return error_set(err, GW_INVALID, "no JSON: %s, line %d", where.text, where.line);
+        /* Not in the parser's words, which quote what may be a secret. */
+        return error_set(err, GW_INVALID, "no JSON: line %d, column %d", where.line,
+                         where.column);
     struct jwks *jwks = calloc(1, sizeof *jwks);
     enum result result = GW_NO_MEMORY;
     if (jwks != NULL) {

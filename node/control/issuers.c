@@ -11,9 +11,7 @@
 #include "base/list.h"
 #include "base/log.h"
 #include "node/control/fetch.h"
-#include "node/control/secrets.h"
 #include "pki/certificate.h"
-#include "pki/key.h"
 
 #include <jansson.h>
 #include <openssl/x509.h>
@@ -23,6 +21,7 @@
 #define TICK_MS  250
 #define RETRY_MS 2000
 #define URL_MAX  2048u
+#define CA_MAX   (1u << 20)
 
 struct issuer {
     struct list_link link;
@@ -38,7 +37,7 @@ struct issuer {
     uint64_t text_hash;
     uint64_t fetched_ms, begun_ms, due_ms;
     struct fetch *fetch;
-    bool is_discovering, was_asked;
+    bool has_authority, is_discovering, was_asked;
     unsigned failures;
     char why[160]; /* of the last one */
 };
@@ -54,13 +53,13 @@ struct issuers {
     uv_loop_t *loop;
     uv_timer_t timer;
     issuers_fn changed;
+    issuers_authority_fn authority;
     void *owner;
     struct list_link all;
     uint64_t version;
     uint64_t held_until_ms;  /* a configuration waits for first keys; 0: none does */
     struct tls_context *tls; /* believes the system's authorities; made when needed */
     struct compile_keys hooks;
-    struct secret_keys keys;
     struct lent *lent; /* owned, with references */
     size_t lent_count;
     bool is_closed;
@@ -96,7 +95,7 @@ static void fail(struct issuer *issuer, const char *why)
     uint64_t wait_ms = RETRY_MS << (issuer->failures < 10 ? issuer->failures : 10);
 
     issuer->was_asked = true;
-    snprintf(issuer->why, sizeof issuer->why, "%s", why);
+    snprintf(issuer->why, sizeof issuer->why, "%.159s", why);
     issuer->due_ms = instant_monotonic_ms() +
                      (wait_ms < issuer->refresh_ms ? wait_ms : issuer->refresh_ms);
     if (issuer->failures++ == 0)
@@ -205,13 +204,39 @@ static void begin(struct issuer *issuer, struct slice url, bool is_discovering)
         fail(issuer, err.text);
 }
 
+/* For each fetch anew, as it may be a file. The system's never stand in for it. */
+static bool read_authority(struct issuer *issuer, struct error *err)
+{
+    const struct issuers *issuers = issuer->issuers;
+    struct tls_config config = {.allow_1_2 = true, .protocols = {{.name = TLS_HTTP1}}};
+    struct buffer pem;
+
+    tls_context_unref(issuer->tls);
+    issuer->tls = NULL;
+    if (!issuer->has_authority)
+        return true;
+    buffer_init(&pem, CA_MAX);
+    if (!issuers->authority(issuers->owner, slice_from_string(issuer->name), &pem, err) ||
+        certificate_from_pem(buffer_slice(&pem), &config.ca, err) != GW_OK ||
+        tls_context_client(&config, &issuer->tls, err) != GW_OK)
+        error_wrap(err, "its ca cannot be read");
+    X509_free(config.ca);
+    buffer_deinit(&pem);
+    return issuer->tls != NULL;
+}
+
 static void ask(struct issuer *issuer, uint64_t now_ms)
 {
     char url[URL_MAX];
     struct slice from = issuer->issuer;
+    struct error err = ERROR_NONE;
 
     __atomic_store_n(&issuer->wanted, 0, __ATOMIC_RELAXED);
     issuer->begun_ms = now_ms;
+    if (!read_authority(issuer, &err)) {
+        fail(issuer, err.text);
+        return;
+    }
     if (issuer->url.size > 0) {
         begin(issuer, issuer->url, false);
         return;
@@ -275,22 +300,6 @@ static struct issuer *issuer_of(struct issuers *issuers, struct slice name)
     return issuer;
 }
 
-static void read_authority(struct issuer *issuer, const struct blob *ca)
-{
-    struct tls_config config = {.allow_1_2 = true, .protocols = {{.name = TLS_HTTP1}}};
-    struct error err;
-
-    tls_context_unref(issuer->tls);
-    issuer->tls = NULL;
-    if (ca->form != BLOB_INLINE)
-        return;
-    if (certificate_from_pem(ca->value, &config.ca, &err) != GW_OK ||
-        tls_context_client(&config, &issuer->tls, &err) != GW_OK)
-        log_event(LOG_ERROR, "control", "the authority of an issuer cannot be read",
-                  LOG_STR("jwks", issuer->name), LOG_STR("why", err.text));
-    X509_free(config.ca);
-}
-
 static void follow(struct issuer *issuer, const struct resource *resource)
 {
     const struct jwks_spec *spec = resource->jwks;
@@ -306,7 +315,7 @@ static void follow(struct issuer *issuer, const struct resource *resource)
     issuer->refetch_every_ms = spec->refetch_every_ms;
     issuer->stale_for_ms = spec->stale_for_ms;
     issuer->timeout_ms = spec->timeout_ms;
-    read_authority(issuer, &spec->ca);
+    issuer->has_authority = spec->ca.form != BLOB_NONE;
     if (!is_same || !issuer->is_followed) { /* keys of somebody else are no use */
         drop_text(&issuer->issuer);
         drop_text(&issuer->url);
@@ -423,28 +432,6 @@ void issuers_emit(const struct issuers *issuers, const struct resource *resource
 
 /* ---- for a compile ---- */
 
-static enum result read_own(const struct issuers *issuers, const struct resource *resource,
-                            struct jwks **ret_jwks, struct error *err)
-{
-    const struct blob *keys = &resource->jwks->keys;
-    struct buffer plain;
-    char place[256];
-    bool is_old;
-
-    if (keys->form == BLOB_INLINE)
-        return jwks_from_json(keys->value, ret_jwks, err);
-    if (keys->form != BLOB_SEALED)
-        return error_set(err, GW_INVALID, "they are neither here nor sealed");
-    buffer_init(&plain, SECRET_MAX);
-    enum result result =
-        secret_open(&issuers->keys, secret_place(resource, "spec.keys", place), keys->value,
-                    &plain, &is_old, err);
-    if (result == GW_OK)
-        result = jwks_from_json(buffer_slice(&plain), ret_jwks, err);
-    key_buffer_wipe(&plain);
-    return result;
-}
-
 /* Pool. */
 static enum result get(void *owner, const struct resource *resource, struct jwks **ret_jwks,
                        unsigned **ret_wanted, struct error *err)
@@ -452,8 +439,6 @@ static enum result get(void *owner, const struct resource *resource, struct jwks
     const struct issuers *issuers = owner;
 
     *ret_wanted = NULL;
-    if (resource->jwks->keys.form != BLOB_NONE)
-        return read_own(issuers, resource, ret_jwks, err);
     for (size_t i = 0; i < issuers->lent_count; i++) {
         if (!slice_equal(slice_from_string(issuers->lent[i].name), resource->name))
             continue;
@@ -472,16 +457,13 @@ static void take_back(struct issuers *issuers)
     free(issuers->lent);
     issuers->lent = NULL;
     issuers->lent_count = 0;
-    secret_keys_wipe(&issuers->keys);
 }
 
-const struct compile_keys *issuers_lend(struct issuers *issuers,
-                                        const struct secret_keys *keys)
+const struct compile_keys *issuers_lend(struct issuers *issuers)
 {
     size_t count = 0;
 
     take_back(issuers);
-    issuers->keys = *keys;
     list_each (&issuers->all, link)
         count++;
     issuers->lent = calloc(count + 1, sizeof *issuers->lent);
@@ -499,7 +481,8 @@ const struct compile_keys *issuers_lend(struct issuers *issuers,
 
 /* ---- beginning and end ---- */
 
-struct issuers *issuers_open(uv_loop_t *loop, issuers_fn changed, void *owner)
+struct issuers *issuers_open(uv_loop_t *loop, issuers_fn changed,
+                             issuers_authority_fn authority, void *owner)
 {
     struct issuers *issuers = calloc(1, sizeof *issuers);
 
@@ -507,6 +490,7 @@ struct issuers *issuers_open(uv_loop_t *loop, issuers_fn changed, void *owner)
         return NULL;
     issuers->loop = loop;
     issuers->changed = changed;
+    issuers->authority = authority;
     issuers->owner = owner;
     issuers->hooks = (struct compile_keys){.owner = issuers, .get = get};
     list_init(&issuers->all);

@@ -1,5 +1,4 @@
-/* The keys of issuers: those that stand in a Jwks, and those that are fetched, again and
- * again.
+/* The keys of issuers that are fetched, again and again.
  *
  * Every node fetches for itself. What was fetched goes on being used while nothing newer
  * can be had, for as long as the Jwks says; a token with a key that nobody knows makes it
@@ -9,8 +8,8 @@
 #ifndef GW_NODE_ISSUERS_H
 #define GW_NODE_ISSUERS_H
 
+#include "base/buffer.h"
 #include "node/snapshot/snapshot.h"
-#include "pki/secret.h"
 
 #include <uv.h>
 
@@ -21,9 +20,13 @@ struct issuers;
 
 /* There are other keys than at the last compile. */
 typedef void (*issuers_fn)(void *owner);
+/* What `ca` of that Jwks holds by now. False: `err` says why not. */
+typedef bool (*issuers_authority_fn)(void *owner, struct slice name, struct buffer *out,
+                                     struct error *err);
 
 /* NULL: out of memory. */
-struct issuers *issuers_open(uv_loop_t *loop, issuers_fn changed, void *owner);
+struct issuers *issuers_open(uv_loop_t *loop, issuers_fn changed,
+                             issuers_authority_fn authority, void *owner);
 /* The Jwks of this catalog are wanted, no others; NULL: none. */
 void issuers_follow(struct issuers *issuers, const struct catalog *catalog);
 struct emit;
@@ -36,8 +39,7 @@ bool issuers_refresh(struct issuers *issuers, struct slice name);
 bool issuers_are_settled(const struct issuers *issuers);
 uint64_t issuers_version(const struct issuers *issuers);
 /* For the next compile, until the one after it. */
-const struct compile_keys *issuers_lend(struct issuers *issuers,
-                                        const struct secret_keys *keys);
+const struct compile_keys *issuers_lend(struct issuers *issuers);
 /* Nothing is fetched any more; the loop must turn once more. NULL is fine. */
 void issuers_close(struct issuers *issuers);
 /* Once no snapshot is left. NULL is fine. */

@@ -1,4 +1,5 @@
-/* Secrets are opened for each request anew, and wiped: none waits in memory. */
+/* Secrets are opened for each request anew, and wiped: none waits in memory. The price:
+ * one that is a file of the node is read on the loop. */
 #include "node/control/outgoing.h"
 
 #include "node/control/room.h"
@@ -12,12 +13,9 @@ bool outgoing_secret(const struct control *control, const struct resource *resou
                      struct error *err)
 {
     struct secret_keys keys = {control->key, control->other_key, control->has_other_key};
-    char place[256];
-    bool is_old;
 
     buffer_reset(plain);
-    enum result result = secret_open(&keys, secret_place(resource, path, place),
-                                     blob->value, plain, &is_old, err);
+    enum result result = secrets_read(&keys, resource, path, blob, NULL, plain, err);
     secret_keys_wipe(&keys);
     while (plain->size > 0 &&
            (plain->data[plain->size - 1] == '\n' || plain->data[plain->size - 1] == '\r'))

@@ -3,6 +3,8 @@
 
 #include "base/log.h"
 #include "node/control/file_marks.h"
+#include "node/control/secrets.h"
+#include "pki/key.h"
 #include "pki/keyfile.h"
 
 #include <stdlib.h>
@@ -11,6 +13,7 @@
 struct page {
     char *path; /* owned */
     struct buffer marks, content;
+    bool is_sent; /* to clients */
     bool has_content;
     struct error err;    /* of the last reading */
     uint64_t round;      /* last used */
@@ -21,7 +24,7 @@ static void page_deinit(struct page *page)
 {
     free(page->path);
     buffer_deinit(&page->marks);
-    buffer_deinit(&page->content);
+    key_buffer_wipe(&page->content);
 }
 
 /* Who may write Routes would else read any file of the node's through them, its keys too.
@@ -46,23 +49,27 @@ static void read_page(struct page *page)
     file_marks_note(&page->marks, page->path);
     buffer_init(&fresh, 0);
     page->err = ERROR_NONE;
-    if (check_open(page->path, &page->err) == GW_OK &&
-        keyfile_read_named(page->path, PAGES_FILE_MAX, &fresh, &page->err) == GW_OK) {
-        buffer_deinit(&page->content);
+    if ((!page->is_sent || check_open(page->path, &page->err) == GW_OK) &&
+        keyfile_read_named(page->path, page->is_sent ? PAGES_FILE_MAX : PAGES_LIST_MAX,
+                           &fresh, &page->err) == GW_OK) {
+        key_buffer_wipe(&page->content);
         page->content = fresh;
         page->has_content = true;
         return;
     }
-    buffer_deinit(&fresh);
+    key_buffer_wipe(&fresh);
     if (page->has_content)
-        log_event(LOG_ERROR, "http", "an answer's body stays as it was",
+        log_event(LOG_ERROR, "http",
+                  page->is_sent ? "an answer's body stays as it was"
+                                : "a file's content stays as it was",
                   LOG_STR("why", page->err.text));
 }
 
-static struct page *page_of(struct pages *pages, struct slice path)
+static struct page *page_of(struct pages *pages, struct slice path, bool is_sent)
 {
     for (size_t i = 0; i < pages->count; i++)
-        if (slice_equal(slice_from_string(pages->items[i].path), path))
+        if (pages->items[i].is_sent == is_sent &&
+            slice_equal(slice_from_string(pages->items[i].path), path))
             return &pages->items[i];
     if (pages->count == pages->capacity) {
         size_t capacity = pages->capacity == 0 ? 8 : 2 * pages->capacity;
@@ -76,20 +83,22 @@ static struct page *page_of(struct pages *pages, struct slice path)
     if (copy == NULL)
         return NULL;
     struct page *page = &pages->items[pages->count++];
-    *page = (struct page){.path = copy};
+    *page = (struct page){.path = copy, .is_sent = is_sent};
     buffer_init(&page->marks, 0);
     buffer_init(&page->content, 0);
     return page;
 }
 
-static enum result read_file(void *owner, struct slice path, struct arena *arena,
-                             struct slice *ret_content, struct error *err)
+/* With its content as of this compile. NULL: `err` says why not. */
+static struct page *current_page(struct pages *pages, struct slice path, bool is_sent,
+                                 struct error *err)
 {
-    struct pages *pages = owner;
-    struct page *page = page_of(pages, path);
+    struct page *page = page_of(pages, path, is_sent);
 
-    if (page == NULL)
-        return error_set(err, GW_NO_MEMORY, "out of memory");
+    if (page == NULL) {
+        error_set(err, GW_NO_MEMORY, "out of memory");
+        return NULL;
+    }
     if (page->round != pages->round) {
         page->round = pages->round;
         page->copied = (struct slice){NULL, 0};
@@ -98,8 +107,18 @@ static enum result read_file(void *owner, struct slice path, struct arena *arena
     }
     if (!page->has_content) {
         *err = page->err;
-        return err->code;
+        return NULL;
     }
+    return page;
+}
+
+static enum result read_file(void *owner, struct slice path, struct arena *arena,
+                             struct slice *ret_content, struct error *err)
+{
+    struct page *page = current_page(owner, path, true, err);
+
+    if (page == NULL)
+        return err->code;
     if (page->copied.data == NULL)
         page->copied = arena_copy(arena, buffer_slice(&page->content));
     if (page->copied.data == NULL)
@@ -108,9 +127,32 @@ static enum result read_file(void *owner, struct slice path, struct arena *arena
     return GW_OK;
 }
 
+static enum result open_content(void *owner, const struct resource *resource,
+                                const char *path, const struct blob *blob,
+                                struct slice *ret_content, struct error *err)
+{
+    struct pages *pages = owner;
+
+    if (blob->form == BLOB_NODE_FILE) {
+        const struct page *page = current_page(pages, blob->value, false, err);
+        if (page == NULL)
+            return err->code;
+        *ret_content = buffer_slice(&page->content);
+        return GW_OK;
+    }
+    key_buffer_wipe(&pages->unsealed);
+    buffer_init(&pages->unsealed, SECRET_MAX);
+    if (secrets_read(&pages->keys, resource, path, blob, NULL, &pages->unsealed, err) !=
+        GW_OK)
+        return err->code;
+    *ret_content = buffer_slice(&pages->unsealed);
+    return GW_OK;
+}
+
 void pages_init(struct pages *pages)
 {
-    *pages = (struct pages){.hooks = {.owner = pages, .read = read_file}};
+    *pages =
+        (struct pages){.hooks = {.owner = pages, .read = read_file, .open = open_content}};
 }
 
 void pages_deinit(struct pages *pages)
@@ -120,10 +162,14 @@ void pages_deinit(struct pages *pages)
     free(pages->items);
     pages->items = NULL;
     pages->count = pages->capacity = 0;
+    key_buffer_wipe(&pages->unsealed);
+    secret_keys_wipe(&pages->keys);
 }
 
-void pages_begin(struct pages *pages)
+void pages_begin(struct pages *pages, const struct secret_keys *keys)
 {
+    pages->keys = *keys;
+    key_buffer_wipe(&pages->unsealed);
     for (size_t i = 0; i < pages->count;) {
         if (pages->items[i].round == pages->round) {
             i++;

@@ -5,6 +5,7 @@
  * so that writers get the cores, and what takes no time is served in no time. */
 #include "base/instant.h"
 #include "base/log.h"
+#include "node/control/outgoing.h"
 #include "node/control/room.h"
 
 #include <stdio.h>
@@ -84,6 +85,20 @@ static void names_changed(void *owner)
     publish_start(control);
 }
 
+static bool authority_of(void *owner, struct slice name, struct buffer *out,
+                         struct error *err)
+{
+    const struct control *control = owner;
+    const struct resource *resource =
+        control->visible == NULL ? NULL
+                                 : catalog_get(&control->visible->catalog, KIND_JWKS, name);
+
+    if (resource != NULL)
+        return outgoing_secret(control, resource, "spec.ca", &resource->jwks->ca, out, err);
+    error_set(err, GW_NOT_FOUND, "the Jwks is gone");
+    return false;
+}
+
 enum result publish_open(struct control *control, struct error *err)
 {
     if (mailbox_open(&control->publish.bin, control->loop, bin_delivers, control, err) !=
@@ -96,7 +111,7 @@ enum result publish_open(struct control *control, struct error *err)
     if (discover_open(control->loop, getenv("GW_RESOLVERS"), names_changed, control,
                       &control->discover, err) != GW_OK)
         return err->code;
-    control->issuers = issuers_open(control->loop, names_changed, control);
+    control->issuers = issuers_open(control->loop, names_changed, authority_of, control);
     if (control->issuers == NULL)
         return error_set(err, GW_NO_MEMORY, "out of memory");
     tls_maker_init(&control->publish.maker);
@@ -129,7 +144,7 @@ static struct compile_options options_for(struct control *control, uint64_t revi
                                      control->has_other_key};
 
     tls_maker_begin(&publish->maker, &keys);
-    pages_begin(&publish->pages);
+    pages_begin(&publish->pages, &keys);
     publish->issuers_version = issuers_version(control->issuers);
     memcpy(publish->region, control->region, sizeof publish->region);
     memcpy(publish->zone, control->zone, sizeof publish->zone);
@@ -149,7 +164,7 @@ static struct compile_options options_for(struct control *control, uint64_t revi
                                     .gateway_count = publish->relays.count,
                                     .tls = &publish->maker.hooks,
                                     .files = &publish->pages.hooks,
-                                    .keys = issuers_lend(control->issuers, &keys),
+                                    .keys = issuers_lend(control->issuers),
                                     .on_unused = unused,
                                     .context = publish};
 }
@@ -217,9 +232,12 @@ static void adopt(struct control *control, struct snapshot *snapshot)
 {
     struct publish *publish = &control->publish;
 
-    /* A compile for the sake of DNS says nothing new of the configuration. */
-    bool is_other = publish->current == NULL ||
-                    snapshot_revision(publish->current) != snapshot_revision(snapshot);
+    /* A compile for the sake of DNS says nothing new of the configuration; one for the
+     * sake of a file may. */
+    bool is_other =
+        publish->current == NULL ||
+        snapshot_warning_count(snapshot) > snapshot_warning_count(publish->current) ||
+        snapshot_revision(publish->current) != snapshot_revision(snapshot);
     snapshot_unref(publish->current);
     publish->current = snapshot; /* takes the reference */
     publish->failure[0] = '\0';

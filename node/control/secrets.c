@@ -1,9 +1,12 @@
 /* A resource is not shared before it is applied, so its content is changed in place. */
 #include "node/control/secrets.h"
 
+#include "model/units.h"
+#include "node/control/file_marks.h"
 #include "pki/certificate.h"
 #include "pki/chain.h"
 #include "pki/key.h"
+#include "pki/keyfile.h"
 #include "pki/random.h"
 
 #include <stdio.h>
@@ -13,6 +16,31 @@ struct slice secret_place(const struct resource *resource, const char *path, cha
     int size = snprintf(out, 256, "%.*s/%s", SLICE_ARG(resource->key), path);
 
     return slice_of(out, size < 256 ? (size_t)size : 255);
+}
+
+enum result secrets_read(const struct secret_keys *keys, const struct resource *resource,
+                         const char *path, const struct blob *blob, struct buffer *marks,
+                         struct buffer *out, struct error *err)
+{
+    char place[256], file[4200];
+    bool is_old;
+
+    switch (blob->form) {
+    case BLOB_INLINE:
+        return buffer_append_slice(out, blob->value)
+                   ? GW_OK
+                   : error_set(err, GW_NO_MEMORY, "out of memory");
+    case BLOB_SEALED:
+        return secret_open(keys, secret_place(resource, path, place), blob->value, out,
+                           &is_old, err);
+    case BLOB_NODE_FILE:
+        snprintf(file, sizeof file, "%.*s", SLICE_ARG(blob->value));
+        if (marks != NULL)
+            file_marks_note(marks, file);
+        return keyfile_read_named(file, out->limit - 1, out, err);
+    default:
+        return error_set(err, GW_INVALID, "there is no content");
+    }
 }
 
 /* --- the one before ------------------------------------------------------- */
@@ -175,13 +203,18 @@ static bool check_content(const struct settling *settling, const char *path,
                           const struct field *field, struct slice plain)
 {
     char text[96];
+    size_t count, wrong;
 
     if (field->type == FIELD_SECRET)
         return settling->resource->kind != KIND_CERTIFICATE ||
                check_key(settling, path, plain);
-    if (field->check == NULL || field->check(plain))
+    if (strcmp(field->name, "denyList") == 0 &&
+        (wrong = cidr_lines(plain, NULL, &count)) != 0)
+        snprintf(text, sizeof text, "line %zu is neither an address nor a prefix", wrong);
+    else if (field->check != NULL && !field->check(plain))
+        snprintf(text, sizeof text, "it is not %s", field->expected);
+    else
         return true;
-    snprintf(text, sizeof text, "it is not %s", field->expected);
     complain(settling, path, text);
     return false;
 }

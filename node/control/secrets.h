@@ -21,6 +21,11 @@ bool secrets_of_are_old(const struct secret_keys *keys, const struct resource *r
  * in that field; empty: none. */
 struct slice secrets_newly_sent_file(const struct resource *old,
                                      const struct resource *resource);
+/* Appends the content of the field at `path`, whatever its form; a file below the limit
+ * of `out`, noted in `marks` (file_marks.h) unless that is NULL. */
+enum result secrets_read(const struct secret_keys *keys, const struct resource *resource,
+                         const char *path, const struct blob *blob, struct buffer *marks,
+                         struct buffer *out, struct error *err);
 /* "certificate/shop/spec.key". */
 struct slice secret_place(const struct resource *resource, const char *path, char out[256]);
 

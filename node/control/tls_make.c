@@ -12,7 +12,6 @@
 #include "pki/certificate.h"
 #include "pki/chain.h"
 #include "pki/key.h"
-#include "pki/keyfile.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -135,24 +134,8 @@ static enum result read_blob(struct making *making, const struct resource *resou
                              const char *path, const struct blob *blob, struct buffer *out,
                              struct error *err)
 {
-    char place[256], file[4200];
-    bool is_old;
-
-    switch (blob->form) {
-    case BLOB_INLINE:
-        return buffer_append_slice(out, blob->value)
-                   ? GW_OK
-                   : error_set(err, GW_NO_MEMORY, "out of memory");
-    case BLOB_SEALED:
-        return secret_open(&making->maker->keys, secret_place(resource, path, place),
-                           blob->value, out, &is_old, err);
-    case BLOB_NODE_FILE:
-        snprintf(file, sizeof file, "%.*s", SLICE_ARG(blob->value));
-        file_marks_note(&making->files, file);
-        return keyfile_read_named(file, TLS_MAKE_FILE_MAX, out, err);
-    default:
-        return error_set(err, GW_INVALID, "there is no content");
-    }
+    return secrets_read(&making->maker->keys, resource, path, blob, &making->files, out,
+                        err);
 }
 
 struct loaded {

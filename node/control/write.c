@@ -269,6 +269,11 @@ static void check_cluster_name(struct write *write)
 
 static uint64_t policy_format(const struct policy_spec *policy)
 {
+    const int list =
+        policy->addresses == NULL ? BLOB_NONE : policy->addresses->deny_list.form;
+
+    if (list == BLOB_SEALED || list == BLOB_NODE_FILE)
+        return 5;
     for (size_t i = 0; policy->authorize != NULL && i < policy->authorize->rules.count; i++)
         if (policy->authorize->rules.items[i].certificates.count > 0)
             return 5;
@@ -303,8 +308,8 @@ static void check_formats(struct write *write)
                                       .path = is_policy ? SLICE("spec") : SLICE("kind")};
         problems_add(&write->problems, &place, "format",
                      "%s %s needs stored format %llu: gwctl cluster upgrade finalize",
-                     is_policy ? "auth or authorize in a" : "a", kind_name(item->kind),
-                     (unsigned long long)needed);
+                     is_policy ? "such a denyList, auth or authorize in a" : "a",
+                     kind_name(item->kind), (unsigned long long)needed);
     }
 }
 

@@ -5,20 +5,42 @@
 
 #include <stdlib.h>
 
+/* Its denyList, and how many that names. False: not to be had, which is told. */
+static bool read_list(struct policy_compile *compile,
+                      const struct effective_section *section, struct slice *ret_list,
+                      size_t *ret_count)
+{
+    const struct addresses_policy *policy = section->section;
+    const struct blob *blob = &policy->deny_list;
+    struct error err = {.text = "this node reads no files"};
+    struct slice list = blob->form == BLOB_INLINE ? blob->value : SLICE("");
+
+    if (blob->form == BLOB_NONE || blob->form == BLOB_INLINE ||
+        (compile->open != NULL &&
+         compile->open(compile->context, section->origin.resource,
+                       "spec.addresses.denyList", blob, &list, &err) == GW_OK)) {
+        size_t wrong = cidr_lines(list, NULL, ret_count);
+        if (wrong == 0) {
+            *ret_list = list;
+            return true;
+        }
+        error_set(&err, GW_INVALID, "line %zu is neither an address nor a prefix", wrong);
+    }
+    error_wrap(&err, "addresses.denyList cannot be read, so it denies all");
+    if (compile->warn != NULL)
+        compile->warn(compile->context, err.text);
+    return false;
+}
+
 /* Both lists as one set. */
 static const struct cidr_set *denied_set(struct arena *arena,
-                                         const struct addresses_policy *policy)
+                                         const struct addresses_policy *policy,
+                                         struct slice list, size_t count)
 {
-    const bool has_list = policy->deny_list.form == BLOB_INLINE;
-    size_t count = 0;
-
-    if (has_list && cidr_lines(policy->deny_list.value, NULL, &count) != 0)
-        return NULL; /* cannot be: it was checked */
     struct cidr *all = calloc(count + policy->deny.count + 1, sizeof *all);
     if (all == NULL)
         return NULL;
-    if (has_list)
-        cidr_lines(policy->deny_list.value, all, &count);
+    cidr_lines(list, all, &count);
     if (policy->deny.count > 0)
         memcpy(all + count, policy->deny.items, policy->deny.count * sizeof *all);
     const struct cidr_set *set = cidr_set_build(arena, all, count + policy->deny.count);
@@ -37,9 +59,12 @@ static struct addresses_plan *compile_section(struct policy_compile *compile,
 
     if (plan != NULL || (plan = arena_zalloc(arena, sizeof *plan)) == NULL)
         return plan;
+    struct slice list = SLICE("");
+    size_t count = 0;
+    const bool denies_all = !read_list(compile, section, &list, &count);
     *plan = (struct addresses_plan){
         name, cidr_set_build(arena, policy->allow.items, policy->allow.count),
-        denied_set(arena, policy)};
+        denied_set(arena, policy, list, count), denies_all};
     if (name.data == NULL || plan->allow == NULL || plan->deny == NULL ||
         (compile->addresses != NULL && !table_put(compile->addresses, name, plan)))
         return NULL;
@@ -78,7 +103,8 @@ const struct addresses_plan *addresses_refuse(const struct addresses_plan *const
 {
     for (uint32_t i = 0; i < count; i++)
         if (!cidr_set_has_text(plans[i]->allow, client_ip) &&
-            (plans[i]->allow->count > 0 || cidr_set_has_text(plans[i]->deny, client_ip)))
+            (plans[i]->allow->count > 0 || plans[i]->denies_all ||
+             cidr_set_has_text(plans[i]->deny, client_ip)))
             return plans[i];
     return NULL;
 }

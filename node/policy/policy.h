@@ -202,6 +202,7 @@ bool authorize_allows(const struct authorize_plan *plan, const struct authorize_
 struct addresses_plan {
     struct slice name; /* "Policy/partners" */
     const struct cidr_set *allow, *deny;
+    bool denies_all; /* its denyList cannot be read: anybody might be on it */
 };
 /* One of them says that who is there may call. */
 bool addresses_allow(const struct addresses_plan *const *plans, uint32_t count,
@@ -266,6 +267,10 @@ struct policy_compile {
     uint32_t key_set_count;
     /* addresses sections that other routes have too, by name: they may be long. Or NULL. */
     struct table *addresses;
+    /* Content that is sealed or a file, valid until the next call. May be NULL. */
+    enum result (*open)(void *context, const struct resource *resource, const char *path,
+                        const struct blob *blob, struct slice *ret_content,
+                        struct error *err);
 };
 
 static inline bool policy_note(struct policy_compile *compile, enum policy_note note,

@@ -18,20 +18,38 @@ enum result compile_consumers(struct compile *compile, struct error *err)
                                       : error_set(err, GW_NO_MEMORY, "compile consumers");
 }
 
+enum result compile_open(void *context, const struct resource *resource, const char *path,
+                         const struct blob *blob, struct slice *ret_content,
+                         struct error *err)
+{
+    const struct compile *compile = context;
+    const struct compile_files *files = compile->options->files;
+
+    if (blob->form == BLOB_INLINE) {
+        *ret_content = blob->value;
+        return GW_OK;
+    }
+    return files == NULL
+               ? error_set(err, GW_NOT_FOUND, "this node reads no files")
+               : files->open(files->owner, resource, path, blob, ret_content, err);
+}
+
 static void find_keys(struct compile *compile, const struct resource *resource,
                       struct key_set *set)
 {
     const struct compile_keys *keys = compile->options->keys;
     const struct blob *own = &resource->jwks->keys;
-    struct error err;
+    struct slice text = SLICE("");
+    struct error err = ERROR_NONE;
     enum result result;
 
-    if (keys != NULL)
+    if (own->form == BLOB_NONE && keys != NULL)
         result = keys->get(keys->owner, resource, &set->jwks, &set->wanted, &err);
-    else if (own->form == BLOB_INLINE)
-        result = jwks_from_json(own->value, &set->jwks, &err);
-    else
+    else if (own->form == BLOB_NONE)
         result = error_set(&err, GW_NOT_FOUND, "there is nobody to fetch them");
+    else if ((result = compile_open(compile, resource, "spec.keys", own, &text, &err)) ==
+             GW_OK)
+        result = jwks_from_json(text, &set->jwks, &err);
     if (result == GW_OK)
         return;
     set->jwks = NULL;

@@ -261,6 +261,7 @@ static struct policy_compile policy_compile_of(struct compile *compile)
     return (struct policy_compile){.arena = &compile->snapshot->arena,
                                    .warn = warn_policy,
                                    .note = compile_note,
+                                   .open = compile_open,
                                    .context = compile,
                                    .consumers = compile->consumers,
                                    .key_sets = compile->snapshot->key_sets,

@@ -256,7 +256,7 @@ struct compile_tls {
     void (*undial)(struct tls_dial *dial);
 };
 
-/* The keys of a Jwks. Whoever passes none gets those that stand in the object alone. */
+/* The keys of a Jwks that are fetched. Whoever passes none has none. */
 struct compile_keys {
     void *owner;
     /* A reference for the caller, and who is told where a token's key is not known (NULL:
@@ -265,12 +265,16 @@ struct compile_keys {
                        unsigned **ret_wanted, struct error *err);
 };
 
-/* The node's own files that answers are made of. Whoever passes none has none. */
+/* The node's own files and what is sealed. Whoever passes none has none. */
 struct compile_files {
     void *owner;
     /* The content, in the arena or one that was given for the same snapshot before. */
     enum result (*read)(void *owner, struct slice path, struct arena *arena,
                         struct slice *ret_content, struct error *err);
+    /* What the field at `path` holds, for no client's eyes. Valid until the next call. */
+    enum result (*open)(void *owner, const struct resource *resource, const char *path,
+                        const struct blob *blob, struct slice *ret_content,
+                        struct error *err);
 };
 
 struct compile_options {

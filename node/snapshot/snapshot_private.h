@@ -93,6 +93,10 @@ bool compile_quotas(struct compile *compile);
 enum result compile_spared(struct compile *compile, struct error *err);
 enum result compile_consumers(struct compile *compile, struct error *err);
 enum result compile_key_sets(struct compile *compile, struct error *err);
+/* As `open` of compile_files; `context` is the compile. */
+enum result compile_open(void *context, const struct resource *resource, const char *path,
+                         const struct blob *blob, struct slice *ret_content,
+                         struct error *err);
 bool compile_note(void *context, enum policy_note note, struct slice name);
 enum result compile_guard(struct compile *compile, const struct policy_set *set,
                           struct plan *plan, struct error *err);
