@@ -101,8 +101,11 @@ for token in '' x "$viewer"x "$(printf %s "$viewer" | sha256sum | cut -d' ' -f1)
 done
 check "what is no token is refused" [ -z "${wrong:-}" ] || note "$wrong"
 head -c 20000 /dev/zero >large
-guess_large() { gives 413 "$1" POST /v1/explain --data-binary @large --interface 127.0.0.3; }
-learns_nothing() { guess_large a && guess_large b && guess_large c && guess_large "$viewer" >/dev/null; }
+learns_nothing() { # by one curl, which is faster than tries come back
+    local how=(-sk --max-time 5 -o /dev/null -w '%{http_code}\n' --data-binary @large --interface 127.0.0.3)
+    [ "$(curl "${how[@]}" --oauth2-bearer guess "$there/v1/explain?[1-30]" \
+        --next "${how[@]}" --oauth2-bearer "$viewer" "$there/v1/explain" | tail -n 1)" = 413 ]
+}
 check "who guesses with large bodies soon cannot tell a good token" wait_until 20 learns_nothing
 guess() { [ "$(ask guess GET /v1/version)" = 429 ]; }
 check "who goes on guessing has to wait" wait_until 20 guess
@@ -148,5 +151,14 @@ check "events say who changed what, and from where" tells '.type == "config-appl
 check "and who had what else done" tells '.type == "audit" and .by == "admin:boss" and .object == "POST /v1/cluster/tokens"'
 check "the log says who was refused" grep -q 'refused to an administrator.*admin:vera' "${data[$far]}.log"
 
+apply 1 >/dev/null <<'YAML'
+apiVersion: gw/v1
+kind: Route
+metadata: {name: forged}
+spec: {match: {path: {exact: /forged}}, respond: {body: {nodeFile: "/%s%n\e[2J\r\n{\"level\":\"forged\"}"}}}
+YAML
+ask "$boss" DELETE '/v1/resources/route/%25s%25n%1B%0D%0A%7B%22level%22:%22forged%22%7D' >/dev/null
+check "what an administrator says is logged as it is" wait_until 10 grep -qF '%s%n' "${data[1]}.log" "${data[2]}.log"
+check "and makes no line of its own, nor moves a terminal" eval '! grep -aP "^.\"level\":\"forged|[\x00-\x1f]" "${data[1]}.log" "${data[2]}.log"'
 check "no token stands in what the nodes keep or say" bash -c "! grep -rqaF -e '$viewer' -e '$operator' -e '$boss' ${data[1]} ${data[2]} ${data[1]}.log ${data[2]}.log"
 tap_end

@@ -319,6 +319,54 @@ static void lines_are_counted(void **state)
     assert_true(gateway_metric(&gateway, "gw_access_log_lost_lines_total") == 0);
 }
 
+#define FORGED "%s%n%999999d ${jndi:x} \"},\t{\"status\":1 status=1 \\"
+
+static void assert_harmless(const char *lines, unsigned count)
+{
+    for (const char *at = lines; *at != '\0'; at++) {
+        if (at == lines || at[-1] == '\n')
+            assert_true(strncmp(at, "{\"ts\":\"20", 9) == 0 ||
+                        strncmp(at, "ts=20", 5) == 0);
+        count -= *at == '\n';
+        assert_true(*at == '\n' || (*at >= ' ' && *at < 0x7f));
+    }
+    assert_int_equal(count, 0);
+}
+
+static void a_client_writes_no_line_and_no_field_of_his_own(void **state)
+{
+    char request[128];
+    (void)state;
+    for (unsigned is_text = 0; is_text < 2; is_text++) {
+        gateway_publish(&gateway, yaml_with(is_text ? "{format: text}" : "{}"),
+                        200 + is_text);
+        forget_lines();
+        for (int byte = 1; byte < 256; byte++) {
+            snprintf(request, sizeof request, "GET /?a%cb HTTP/1.1\r\nHost: a\r\n\r\n",
+                     byte);
+            ask_status(gateway.port, request);
+            snprintf(request, sizeof request,
+                     "GET / HTTP/1.1\r\nHost: a\r\nUser-Agent: a%c[2Jb\r\n\r\n", byte);
+            ask_status(gateway.port, request);
+        }
+        ask_status(gateway.port, "GET /forged%0D%0A%1B?%n HTTP/1.1\r\nHost: a\r\n"
+                                 "User-Agent: " FORGED "\r\n\r\n");
+        assert_non_null(strstr(line_with("/forged"), "/forged%0D%0A%1B?%n"));
+        assert_harmless(all_lines(), 2 * 255 + 1);
+        if (is_text) {
+            assert_non_null(strstr(line_with("/forged"),
+                                   " user_agent=\"%s%n%999999d ${jndi:x} \\\"},"));
+            assert_non_null(
+                strstr(line_with("/forged"), "\\\":1 status=1 \\\\\" status=200 "));
+            continue;
+        }
+        json_t *json = json_with("/forged");
+        assert_string_equal(member(json, "user_agent"), FORGED);
+        assert_int_equal(json_integer_value(json_object_get(json, "status")), 200);
+        json_decref(json);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -332,6 +380,7 @@ int main(void)
         cmocka_unit_test(text_has_the_same_fields),
         cmocka_unit_test(lines_are_counted),
         cmocka_unit_test(it_says_why_a_call_took_several_attempts_and_waited),
+        cmocka_unit_test(a_client_writes_no_line_and_no_field_of_his_own),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
