@@ -15,3 +15,14 @@ uint64_t interval_next_ms(struct rng *rng, uint64_t interval_ms, uint64_t took_m
 
     return next_ms > took_ms + rest_ms ? next_ms - took_ms : rest_ms;
 }
+
+void interval_streak_add(struct interval_streak *streak, bool is_well, uint32_t fall,
+                         uint32_t rise)
+{
+    streak->passed = is_well ? streak->passed + 1 : 0;
+    streak->failed = is_well ? 0 : streak->failed + 1;
+    if (streak->has_fallen && streak->passed >= rise)
+        streak->has_fallen = false;
+    else if (!streak->has_fallen && streak->failed >= fall)
+        streak->has_fallen = true;
+}

@@ -1,4 +1,4 @@
-/* When an endpoint is checked again. Pure. */
+/* When an endpoint is checked again, and what its checks add up to. Pure. */
 #ifndef GW_HEALTH_INTERVAL_H
 #define GW_HEALTH_INTERVAL_H
 
@@ -10,5 +10,13 @@
  * so it is anything up to six times as long. */
 uint64_t interval_next_ms(struct rng *rng, uint64_t interval_ms, uint64_t took_ms,
                           bool is_alone);
+
+struct interval_streak {
+    uint32_t passed, failed; /* in a row */
+    bool has_fallen;
+};
+
+void interval_streak_add(struct interval_streak *streak, bool is_well, uint32_t fall,
+                         uint32_t rise);
 
 #endif

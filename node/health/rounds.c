@@ -28,9 +28,9 @@ struct round {
     struct wheel_timer timer;
     struct list_link waiting; /* for its turn */
     struct check *check;
-    uint64_t begun_ms;       /* the last one */
-    uint32_t passed, failed; /* in a row */
-    bool has_fallen, is_kept;
+    uint64_t begun_ms; /* the last one */
+    struct interval_streak streak;
+    bool is_kept;
 };
 
 struct rounds {
@@ -78,30 +78,25 @@ static void judge(struct round *round, bool is_well)
     const struct target_watch *watch = round->service->watch;
     struct observer_time time = health_time(health);
 
-    round->passed = is_well ? round->passed + 1 : 0;
-    round->failed = is_well ? 0 : round->failed + 1;
-    if (round->has_fallen && round->passed >= watch->rise)
-        round->has_fallen = false;
-    else if (!round->has_fallen && round->failed >= watch->fall)
-        round->has_fallen = true;
+    interval_streak_add(&round->streak, is_well, watch->fall, watch->rise);
     /* The first success after a fall is told late, and failures before it not at all. */
-    if (health->observer != NULL && (round->has_fallen ? !is_well : is_well))
+    if (health->observer != NULL && (round->streak.has_fallen ? !is_well : is_well))
         observer_checked(health->observer, round->endpoint->key,
-                         round->has_fallen ? CHECK_FAILS : CHECK_WELL, &time);
+                         round->streak.has_fallen ? CHECK_FAILS : CHECK_WELL, &time);
 }
 
 static void on_checked(void *owner, bool is_well, const char *why)
 {
     struct round *round = owner;
     struct rounds *rounds = round->rounds;
-    bool had_fallen = round->has_fallen;
+    bool had_fallen = round->streak.has_fallen;
 
     round->check = NULL;
     rounds->under_way--;
     rounds->health->checks++;
     rounds->health->checks_failed += !is_well;
     judge(round, is_well);
-    if (had_fallen != round->has_fallen)
+    if (had_fallen != round->streak.has_fallen)
         log_event(LOG_INFO, "health", had_fallen ? "endpoint is back" : "endpoint is down",
                   LOG_SLICE("endpoint", round->endpoint->key), LOG_STR("why", why));
     wait(round, next_in_ms(round, instant_monotonic_ms() - round->begun_ms));
@@ -151,8 +146,7 @@ static void on_time(struct wheel_timer *timer, uint64_t now_ms)
     if (health->observer == NULL || !observer_may_check(health->observer, key) ||
         (health->leader != 0 &&
          !scene_is_prober(health, key, round->service->watch->probers))) {
-        round->passed = round->failed = 0;
-        round->has_fallen = false;
+        round->streak = (struct interval_streak){0};
         wait(round, next_in_ms(round, 0));
         return;
     }

@@ -43,12 +43,25 @@ static void alone_it_is_three_times_as_long_in_the_mean(void **state)
     assert_in_range(sum_ms / 10000, 5800, 6200);
 }
 
+static void it_falls_and_rises_by_so_many_checks_in_a_row(void **state)
+{
+    static const char checks[] = "--+---+-++-", is_up[] = "+++++----++";
+    struct interval_streak streak = {0};
+
+    (void)state;
+    for (size_t i = 0; checks[i] != '\0'; i++) {
+        interval_streak_add(&streak, checks[i] == '+', 3, 2);
+        assert_int_equal(streak.has_fallen, is_up[i] == '-');
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_silent_endpoint_is_checked_as_often_as_any),
         cmocka_unit_test(a_slow_one_is_left_in_peace_for_a_moment),
         cmocka_unit_test(alone_it_is_three_times_as_long_in_the_mean),
+        cmocka_unit_test(it_falls_and_rises_by_so_many_checks_in_a_row),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
