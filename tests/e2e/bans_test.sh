@@ -68,4 +68,25 @@ check "and it is over, at who kept him out alone, too" wait_until 10 eval 'gets 
 expect 4 "what is not there cannot be lifted" gw 1 bans rm 127.0.0.5
 expect 0 "a ban ends by itself" gw 1 bans add 127.0.0.8 --for 1s --reason "short"
 check "by a tick" wait_until 15 eval '! is_banned 2 127.0.0.8/32 operator'
+
+# By other numbers, and of clients behind a proxy.
+gw 1 patch listener http -p '{"spec": {"trustedProxies": ["127.0.0.1"]}}' >/dev/null
+teapot() { route "$1" "/$1" | sed "s|service: hello}|respond: {status: 418}, ban: {status: [418], $2}}|"; echo ---; }
+{
+    teapot brief 'after: 2, local: 4s, ipv6Prefix: 48'
+    teapot wide 'after: 2, for: 5s, local: 0s'
+    teapot seldom 'after: 2, window: 1s'
+} >teapots.yaml
+expect 0 "other answers count" gw 1 apply -f teapots.yaml --wait all
+behind() { gets "$1" "$2" 127.0.0.1 "$4" -H "x-forwarded-for: $3"; } # STATUS I CLIENT PATH
+behind 418 1 192.0.2.1 /seldom
+for n in 1 2; do behind 418 1 "2001:db8:1:$n::1" /brief; done
+check "a network is one client" wait_until 10 behind 403 1 2001:db8:1:3::1 /hello
+check "and the next another" behind 200 1 2001:db8:2::1 /hello
+check "a node keeps him out as long as it is told" wait_until 15 behind 200 1 2001:db8:1:3::1 /hello
+behind 418 1 192.0.2.1 /seldom
+for i in 1 1 2 2; do behind 418 "$i" 192.0.2.2 /wide; done
+check "the cluster bans" wait_until 10 behind 403 3 192.0.2.2 /hello
+check "as long as it is told, too" wait_until 20 behind 200 3 192.0.2.2 /hello
+check "what is further apart than the window does not add up" behind 200 1 192.0.2.1 /hello
 tap_end

@@ -36,9 +36,17 @@ check "who follows is told" wait_until 5 has_followed
 check "each once, in order" sort -nuc "$dir/followed"
 kill "$follower"
 
+cluster_is() { printf 'apiVersion: gw/v1\nkind: Cluster\nmetadata: {name: story}\nspec: {%s}\n' "$1" | apply 1 >/dev/null; }
+cluster_is 'events: {keep: 100}, fence: minority'
+for n in {1..100}; do route more "/more-$n" | gw 1 -q apply -f -; done
+check "no more are kept than the Cluster says" eval 'gw 1 events --since 1h -o json | is_true "(.events | length) == 100 and .more == false"'
+is_ready() { curl -sf -o /dev/null --max-time 5 "http://127.0.0.1:${health[1]}/readyz"; }
+check "with a quorum a fence keeps nobody away" wait_until 10 is_ready
+
 nodes_kill 2 3
 is_alone() { gw 1 cluster status -o json 2>/dev/null | is_true '.stale == true' >/dev/null; }
 wait_until 10 is_alone
 expect 0 "without a quorum this node tells what it knows" gw 1 events
 says "and says how old that is" '^stale: revision'
+check "behind its fence it is not ready" wait_until 10 eval '! is_ready && node_is_up 1'
 tap_end

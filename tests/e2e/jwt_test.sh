@@ -50,6 +50,10 @@ jwks 'leeway: 5s, keys: {file: keys.json}' >strict.yaml
 expect 0 "clocks are to be right" gw 1 apply -f strict.yaml --wait all
 check "now it does not" gives 401 /shop "$(issuer_token first "$(claims ann "$just")")"
 
+jwks 'algorithms: [ES256], keys: {file: keys.json}' >curves.yaml
+expect 0 "its algorithm is allowed no more" gw 1 apply -f curves.yaml --wait all
+check "then no token of it is good" gives 401 /shop "$(issuer_token first "$(claims ann)")"
+
 issuer_jwks second >keys.json
 gives 200 /shop "$(issuer_token first "$(claims ann)")"
 expect 0 "the issuer has another key" gw 1 apply -f shop.yaml --wait all
@@ -94,5 +98,11 @@ expect 0 "an issuer says where its keys are" gw 1 apply -f discovered.yaml --wai
 printf 'apiVersion: gw/v1\nkind: Jwks\nmetadata: {name: id}\nspec: {issuer: "%s/id"}\n' "$url" >found.yaml
 expect 0 "nobody else has to" gw 1 apply -f found.yaml --wait all
 check "they are found" becomes 200 /shop "$(issuer_token first "$(claims ann | sed "s|https://id.example|$url/id|")")"
+slow=$(ports 1)
+echo 200 >slow.status
+tool_start count "$slow" 2000 slow.status >/dev/null
+jwks "url: \"http://127.0.0.1:$slow/\", timeout: 200ms" >slow.yaml
+expect 0 "an issuer that takes two seconds" gw 1 apply -f slow.yaml
+check "is not waited for" wait_until 20 eval 'gw 1 jwks list -o json | grep -q "does not answer in time"'
 check "no token is in the log" [ "$(grep -c 'eyJ' "${data[1]}.log")" = 0 ]
 tap_end

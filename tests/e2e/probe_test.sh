@@ -54,4 +54,16 @@ check "to one at a time until three have passed" test "$(probes | grep ' 200 ' |
 is_back() { [ "$(probes | awk '{ print $3 }' | sort -n | tail -n 1)" -gt 1 ]; }
 check "and then others come back, too" wait_until 30 is_back
 for i in 1 2 3; do load_stop "l$i" >/dev/null; done
+
+upstream_start hello
+checked_by() { # PROBERS
+    printf 'apiVersion: gw/v1\nkind: Service\nmetadata: {name: slow}\nspec: {%s, %s}\n' \
+        "endpoints: [{name: well, address: '127.0.0.1:${upstream_port[hello]}'}]" \
+        "health: {interval: 100ms, probers: $1}" | apply 1 >/dev/null && wait_until 30 are_checking "$1"
+}
+checks() { for i in 1 2 3; do metric "$i" gw_health_checks_total; done; }
+since() { checks | paste - before | awk "$1"; }
+has_checked_on() { since '$1 - $2 >= 15 { is = 1 } END { exit !is }'; }
+are_checking() { checks >before && wait_until 10 has_checked_on && [ "$(since '$1 > $2' | wc -l)" = "$1" ]; }
+check "as many nodes check an endpoint as the Service says" checked_by 2
 tap_end

@@ -77,6 +77,22 @@ expect 0 "it is drained" gw 1 health set "$endpoint" drain --reason "once more"
 check "and so kept away" wait_until 5 explained endpoint "$endpoint" '.state == "forced-open" and .reason == "once more"'
 expect 0 "and left to its checks again" gw 1 health set "$endpoint" auto
 
+# Who brings traffic back.
+failback() { # OF THE CLUSTER, FIELDS OF US
+    printf -- '---\napiVersion: gw/v1\nkind: %s\nmetadata: {name: %s}\nspec: {%s}\n' \
+        Cluster story "failover: {failback: $1, evacuateAfter: 1s, cleanFor: 0s, damping: {penalty: 0}}" \
+        Service hello "endpoints: [{name: hello-1, address: '127.0.0.1:${upstream_port[hello]}', region: eu}]" \
+        Region eu '' Region ap '' Region us "$2" | apply 1 >/dev/null
+}
+check "a person is to bring regions back" failback manual ''
+node_kill 2
+check "one that is lost is evacuated" wait_until 40 state_is us evacuated
+node_start 2
+gw 1 -q cluster wait --healthy --timeout 30s
+check "and stays so when it is there again" eval '! wait_until 4 state_is us recovering && state_is us evacuated'
+failback manual 'failback: auto'
+check "unless it has a rule of its own" wait_until 30 state_is us recovering
+
 # Without a quorum.
 nodes_kill 2 3
 is_alone() { gw 1 cluster status -o json 2>/dev/null | is_true '.stale == true' >/dev/null; }

@@ -159,6 +159,24 @@ static void it_stays_within_its_bounds(void **state)
     assert_int_equal(concurrency_limit(&concurrency, &usual), 200);
 }
 
+/* After a minute of 10 ms a call, and one of 100 ms. */
+static double limit_with_window(uint32_t window)
+{
+    const struct concurrency_limits limits = {.most = 200, .least = 20, .window = window};
+    struct concurrency concurrency = {0};
+
+    for (uint64_t ms = 1; ms < 120000; ms++)
+        concurrency_sample(&concurrency, &limits, ms < 60000 ? 10000 : 100000, 200,
+                           ms * 1000);
+    return concurrency.limit;
+}
+
+static void with_a_short_window_slowness_is_soon_usual(void **state)
+{
+    (void)state;
+    assert_true(limit_with_window(10) > 2 * limit_with_window(100000));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -167,6 +185,7 @@ int main(void)
         cmocka_unit_test(half_the_capacity_gone_is_noticed_within_seconds),
         cmocka_unit_test(a_fixed_limit_stays_and_none_is_none),
         cmocka_unit_test(it_stays_within_its_bounds),
+        cmocka_unit_test(with_a_short_window_slowness_is_soon_usual),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

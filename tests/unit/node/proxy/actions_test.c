@@ -569,6 +569,62 @@ static void a_warm_worker_makes_nothing_new(void **state)
     gateway_stop(&gateway);
 }
 
+static size_t size_sent(const char *route)
+{
+    struct answer answer;
+    gateway_start(&gateway, yaml_of(route));
+    ask_gzip("GET", "/text/500000", &answer);
+    size_t size = answer.body_size;
+    answer_free(&answer);
+    gateway_stop(&gateway);
+    return size;
+}
+
+#define COMPRESS(fields) "  service: first\n  compress: {" fields "}\n"
+
+static void the_policy_says_what_is_compressed_and_how(void **state)
+{
+    (void)state;
+    assert_int_equal(size_sent(COMPRESS("algorithms: []")), 500000);
+    assert_int_equal(size_sent(COMPRESS("types: [text/css]")), 500000);
+    assert_true(size_sent(COMPRESS("algorithms: [gzip], types: [text/html]")) < 10000);
+    assert_true(size_sent(COMPRESS("level: 9")) < size_sent(COMPRESS("level: 1")));
+}
+
+static void a_route_may_go_by_a_pattern_in_the_query(void **state)
+{
+    (void)state;
+    gateway_start(
+        &gateway,
+        yaml_of("  service: first\n---\napiVersion: gw/v1\nkind: Route\nmetadata: {name: "
+                "by-id}\n"
+                "spec: {priority: 1, match: {query: [{name: id, regex: '^[0-9]+$'}]}, "
+                "respond: {status: 202}}\n"));
+    assert_int_equal(ask_status(gateway.port, GET("/?a=b&id=12")), 202);
+    assert_int_equal(ask_status(gateway.port, GET("/?id=12x")), 200);
+    gateway_stop(&gateway);
+}
+
+static void the_cluster_says_how_long_calls_take_and_what_is_told_of_them(void **state)
+{
+    struct answer answer;
+    (void)state;
+    gateway_start(&gateway,
+                  yaml_of("  service: first\n---\napiVersion: gw/v1\nkind: "
+                          "Cluster\nmetadata: {name: test}\n"
+                          "spec: {defaults: {timeout: 300ms}, reasonHeader: false, "
+                          "telemetry: {metrics: {endpointLabel: false}}}\n"));
+    uint64_t begun_ms = instant_monotonic_ms();
+    ask(gateway.port, GET("/hang"), &answer);
+    assert_int_equal(answer.status, 504);
+    assert_in_range(instant_monotonic_ms() - begun_ms, 250, 10000); /* else 15 s */
+    assert_header(&answer, "gw-reason", NULL);
+    answer_free(&answer);
+    eventually(gateway_metric(&gateway, "gw_upstream_requests_total{service=\"first\","
+                                        "region=\"\",outcome=\"timeout\"}") == 1);
+    gateway_stop(&gateway);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -588,6 +644,9 @@ int main(void)
         cmocka_unit_test(a_problem_is_plain_text),
         cmocka_unit_test(an_event_does_not_wait_for_the_next),
         cmocka_unit_test(a_warm_worker_makes_nothing_new),
+        cmocka_unit_test(the_policy_says_what_is_compressed_and_how),
+        cmocka_unit_test(a_route_may_go_by_a_pattern_in_the_query),
+        cmocka_unit_test(the_cluster_says_how_long_calls_take_and_what_is_told_of_them),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -175,6 +175,22 @@ static void scopes_and_claims_say_who_may(void **state)
     gateway_stop(&gateway);
 }
 
+static void a_token_is_looked_for_where_the_policy_says(void **state)
+{
+    char token[2048], text[2100];
+    (void)state;
+    gateway_start(&gateway, yaml_of(&issuer, "  auth: {jwt: {jwks: id, audience: [shop], "
+                                             "from: [header.x-token, query.t]}}\n"));
+    const char *usual = bearer(&issuer, "\"sub\":\"bob\"");
+    assert_refused(usual, 401);
+    assert_int_equal(sscanf(usual, "Authorization: Bearer %2047s", token), 1);
+    snprintf(text, sizeof text, "X-Token: %s\r\n", token);
+    assert_upstream("/head", text, "x-consumer: jwt:bob", NULL);
+    snprintf(text, sizeof text, "/head?t=%s", token);
+    assert_upstream(text, "", "x-consumer: jwt:bob", NULL);
+    gateway_stop(&gateway);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -182,6 +198,7 @@ int main(void)
         cmocka_unit_test(other_keys_make_old_tokens_bad),
         cmocka_unit_test(claims_become_headers_that_nobody_else_sends),
         cmocka_unit_test(scopes_and_claims_say_who_may),
+        cmocka_unit_test(a_token_is_looked_for_where_the_policy_says),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -431,6 +431,66 @@ static void no_parameter_leads_around_a_guarded_route(void **state)
     gateway_stop(&gateway);
 }
 
+static void all_ways_may_be_required_and_a_key_stand_in_any_header(void **state)
+{
+    (void)state;
+    gateway_start(&gateway,
+                  yaml_of("  auth: {require: all, apiKey: {header: x-token}, "
+                          "forward: {service: one, path: /badge, send: [x-badge]}}\n"));
+    assert_upstream(WITH("/head", "X-Token: first-key\r\nX-Badge: 1\r\n"),
+                    "x-consumer: ann", "first-key");
+    assert_refused(WITH("/head", "X-Token: wrong\r\nX-Badge: 1\r\n"), 401, "auth_invalid");
+    assert_int_equal(ask_status(gateway.port, WITH("/head", "X-Token: first-key\r\n")),
+                     401);
+    assert_int_equal(
+        ask_status(gateway.port, WITH("/head", "X-Api-Key: first-key\r\nX-Badge: 1\r\n")),
+        401);
+    /* What `send` does not name, the Service does not see. */
+    gateway_publish(&gateway, yaml_of(FORWARD("/badge", "")), 2);
+    assert_int_equal(ask_status(gateway.port, WITH("/head", "X-Badge: 1\r\n")), 401);
+    gateway_stop(&gateway);
+}
+
+#define FROM(address) WITH("/head", "X-Forwarded-For: " address "\r\n")
+
+static void where_some_addresses_are_allowed_no_other_is(void **state)
+{
+    (void)state;
+    gateway_start(&gateway,
+                  yaml_of("  addresses: {allow: [10.1.0.0/16], deny: [10.0.0.0/8]}\n"));
+    assert_upstream(FROM("10.1.0.1"), NULL, NULL);
+    assert_refused(FROM("192.0.2.1"), 403, "address_denied");
+    gateway_stop(&gateway);
+}
+
+static void a_call_costs_its_whole_network_what_the_limit_says(void **state)
+{
+    (void)state;
+    gateway_start(
+        &gateway,
+        yaml_of("  rateLimit: {rate: 10/1h, scope: node, cost: 4, ipv6Prefix: 48}\n"));
+    assert_upstream(FROM("2001:db8:1:1::1"), NULL, NULL);
+    assert_upstream(FROM("2001:db8:1:2::1"), NULL, NULL);
+    assert_refused(FROM("2001:db8:1:3::1"), 429, "rate_limited");
+    assert_upstream(FROM("2001:db8:2:1::1"), NULL, NULL);
+    gateway_stop(&gateway);
+}
+
+static void a_consumer_has_his_own_burst(void **state)
+{
+    (void)state;
+    gateway_start(
+        &gateway,
+        yaml_of(
+            "  auth: {apiKey: {}}\n  rateLimit: {rate: 9/1h, key: consumer, scope: node}\n"
+            "---\napiVersion: gw/v1\nkind: Consumer\nmetadata: {name: dora}\n"
+            "spec: {rateLimit: {rate: 5/1h, burst: 2}, apiKeys: [{id: a, sha256: "
+            "3df50265d17675f77124db6543e67b8e7452beaf8741119581f8dc216367904a}]}\n"));
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(ask_status(gateway.port, KEY("dora-key")), i < 2 ? 200 : 429);
+    gateway_stop(&gateway);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -452,6 +512,10 @@ int main(void)
         cmocka_unit_test(addresses_are_those_a_trusted_proxy_tells),
         cmocka_unit_test(every_reading_of_a_path_has_to_be_allowed),
         cmocka_unit_test(no_parameter_leads_around_a_guarded_route),
+        cmocka_unit_test(all_ways_may_be_required_and_a_key_stand_in_any_header),
+        cmocka_unit_test(where_some_addresses_are_allowed_no_other_is),
+        cmocka_unit_test(a_call_costs_its_whole_network_what_the_limit_says),
+        cmocka_unit_test(a_consumer_has_his_own_burst),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -168,6 +168,10 @@ static bool origin_answer(struct origin *origin, int fd, const char *head, const
     } else if (strcmp(path, "/no-room") == 0) { /* as a gateway says so */
         write_text(fd, "HTTP/1.1 503 Busy\r\nGw-Relay: region_path\r\n"
                        "Gw-Reason: region_path\r\nContent-Length: 0\r\n\r\n");
+    } else if (strcmp(path, "/badge") == 0) {
+        write_text(fd, strcasestr(head, "\r\nx-badge: ") != NULL
+                           ? "HTTP/1.1 204 Known\r\n\r\n"
+                           : "HTTP/1.1 401 Who\r\nContent-Length: 0\r\n\r\n");
     } else if (strcmp(path, "/later") == 0) {
         write_text(fd,
                    "HTTP/1.1 503 Busy\r\nRetry-After: 100\r\nContent-Length: 0\r\n\r\n");

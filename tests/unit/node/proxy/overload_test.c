@@ -1,5 +1,6 @@
 /* A worker with too much to do, or with no memory left. */
 #include "cast.h"
+#include "node/proxy/core.h"
 
 static struct origin origin;
 static struct gateway gateway;
@@ -74,6 +75,11 @@ static void as_memory_goes_connections_are_not_kept_then_nothing_is_taken(void *
     used_bytes = MEMORY / 2;
     eventually(!is_closed_after(GET("/")));
     assert_int_equal(ask_status(gateway.port, GET("/")), 200);
+    gateway_publish(&gateway, yaml_of("{keepAliveOff: '40%', reject: '60%'}"), 2);
+    eventually(is_closed_after(GET("/")));
+    assert_int_equal(ask_status(gateway.port, GET("/")), 200);
+    used_bytes = MEMORY / 100 * 61;
+    eventually(ask_status(gateway.port, GET("/")) == 503);
     gateway_stop(&gateway);
     gateway_memory_used = NULL;
 }
@@ -121,11 +127,34 @@ static void who_matters_least_is_refused_first(void **state)
     gateway_stop(&gateway);
 }
 
+static struct worker *_Atomic dawdler;
+
+/* On the worker's thread: a request was 150 ms late, which is fine by default. */
+static uint64_t dawdle(void)
+{
+    if (dawdler != NULL)
+        overload_note(&dawdler->overload, 150000, 0);
+    return 0;
+}
+
+static void a_worker_that_is_later_than_it_may_be_sheds(void **state)
+{
+    bool has_shed = false;
+    (void)state;
+    gateway_memory_used = dawdle;
+    gateway_start(&gateway, yaml_of("{loopLag: 10ms}"));
+    dawdler = gateway.worker;
+    eventually(has_shed || (has_shed = is_shed(GET("/best-effort"))));
+    gateway_stop(&gateway);
+    gateway_memory_used = NULL;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(as_memory_goes_connections_are_not_kept_then_nothing_is_taken),
         cmocka_unit_test(who_matters_least_is_refused_first),
+        cmocka_unit_test(a_worker_that_is_later_than_it_may_be_sheds),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -429,6 +429,20 @@ static void a_split_goes_by_header_and_by_weight(void **state)
     gateway_stop(&gateway);
 }
 
+/* Either wait would end behind the deadline, and then nobody is tried again. */
+static void a_wait_has_a_top_and_need_not_be_the_upstream_s(void **state)
+{
+    (void)state;
+    gateway_start(&gateway, yaml_of(one.port, two.port,
+                                    "  timeout: 3s\n  retry: {when: [503], backoff: 1m, "
+                                    "backoffMax: 1ms, retryAfter: false}\n"));
+    unsigned before = one.requests + two.requests;
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(ask_status(gateway.port, GET("/later")), 503);
+    assert_int_equal(one.requests + two.requests, before + 4);
+    gateway_stop(&gateway);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -447,6 +461,7 @@ int main(void)
         cmocka_unit_test(a_client_that_goes_away_frees_the_upstream),
         cmocka_unit_test(a_name_is_resolved_and_its_address_kept),
         cmocka_unit_test(a_split_goes_by_header_and_by_weight),
+        cmocka_unit_test(a_wait_has_a_top_and_need_not_be_the_upstream_s),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
