@@ -4,6 +4,7 @@
 #include "model/kind_jwks.h"
 
 #include "model/rows.h"
+#include "model/units.h"
 #include "pki/jwks.h"
 
 static bool is_algorithm(struct slice text)
@@ -43,14 +44,7 @@ static const struct field fields[] = {
 /* Who can change what comes can let himself in. */
 static bool is_safe(struct slice url)
 {
-    static const char *const safe[] = {"https://",          "http://127.",
-                                       "http://localhost:", "http://localhost/",
-                                       "http://[::1]",      NULL};
-
-    for (int i = 0; safe[i] != NULL; i++)
-        if (slice_starts_with(url, slice_from_string(safe[i])))
-            return true;
-    return url.size == 0;
+    return url.size == 0 || url_is_trustworthy(url);
 }
 
 static void check(struct decode *decode, const void *object, const struct value *value)

@@ -334,6 +334,14 @@ bool host_is_valid(struct slice text, bool wildcard)
     return true;
 }
 
+static struct slice authority_of(struct slice behind_scheme)
+{
+    size_t end = 0;
+    while (end < behind_scheme.size && strchr("/?#", behind_scheme.data[end]) == NULL)
+        end++;
+    return slice_sub(behind_scheme, 0, end);
+}
+
 bool url_is_valid(struct slice text)
 {
     if (slice_starts_with(text, SLICE("http://")))
@@ -345,13 +353,26 @@ bool url_is_valid(struct slice text)
     for (size_t i = 0; i < text.size; i++)
         if ((unsigned char)text.data[i] <= ' ' || (unsigned char)text.data[i] >= 0x7f)
             return false;
-    size_t end = 0;
-    while (end < text.size && strchr("/?#", text.data[end]) == NULL)
-        end++;
-    struct slice authority = slice_sub(text, 0, end), host;
+    struct slice authority = authority_of(text), host;
     uint16_t port;
     return host_port_parse(authority, false, &host, &port) ||
            host_is_valid(authority, false);
+}
+
+bool url_is_trustworthy(struct slice text)
+{
+    struct slice host;
+    struct cidr address;
+    uint16_t port;
+
+    if (!slice_starts_with(text, SLICE("http://")))
+        return slice_starts_with(text, SLICE("https://"));
+    const struct slice authority = authority_of(slice_from(text, 7));
+    if (!host_port_parse(authority, false, &host, &port))
+        host = authority;
+    return slice_equal(host, SLICE("localhost")) || slice_equal(host, SLICE("::1")) ||
+           slice_equal(host, SLICE("[::1]")) ||
+           (slice_starts_with(host, SLICE("127.")) && cidr_parse(host, &address));
 }
 
 bool token_is_valid(struct slice text)

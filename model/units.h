@@ -45,6 +45,8 @@ bool host_is_valid(struct slice text, bool wildcard);
 bool url_is_valid(struct slice text);          /* http or https, a host */
 bool token_is_valid(struct slice text);        /* RFC 9110 token: header names, methods */
 bool header_value_is_valid(struct slice text); /* no control characters but tab */
+/* https, or http to this machine (W3C Secure Contexts §3.1). */
+bool url_is_trustworthy(struct slice text);
 /* Header fields that frame a message or end at a hop (RFC 9110 section 7.6.1): no
  * configuration may touch them, or it could smuggle requests. */
 bool header_is_free(struct slice lower_case_name);

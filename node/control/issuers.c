@@ -10,6 +10,7 @@
 #include "base/instant.h"
 #include "base/list.h"
 #include "base/log.h"
+#include "model/units.h"
 #include "node/control/fetch.h"
 #include "pki/certificate.h"
 
@@ -134,17 +135,6 @@ static void succeed(struct issuer *issuer, struct slice body)
         set_keys(issuer, jwks);
 }
 
-static bool is_near(struct slice url)
-{
-    static const char *const near[] = {
-        "http://127.", "http://localhost:", "http://localhost/", "http://[::1]", NULL};
-
-    for (int i = 0; near[i] != NULL; i++)
-        if (slice_starts_with(url, slice_from_string(near[i])))
-            return true;
-    return false;
-}
-
 /* The document has to be of this issuer, to the letter (§4.3 there). */
 static void discovered_place(struct issuer *issuer, struct slice body)
 {
@@ -156,8 +146,7 @@ static void discovered_place(struct issuer *issuer, struct slice body)
     if (!slice_equal(slice_of(json_string_value(from), json_string_length(from)),
                      issuer->issuer))
         fail(issuer, "its openid-configuration is of another issuer");
-    else if (url.size == 0 || url.size > URL_MAX ||
-             (!slice_starts_with(url, SLICE("https://")) && !is_near(url)))
+    else if (url.size == 0 || url.size > URL_MAX || !url_is_trustworthy(url))
         fail(issuer, "its openid-configuration has no jwks_uri with https");
     else
         begin(issuer, url, false);

@@ -106,6 +106,12 @@ static void addresses_need_a_port(void **state)
     assert_false(host_is_valid(SLICE("-a"), false));
     assert_true(url_is_valid(SLICE("https://id.shop.example/jwks?x")));
     assert_false(url_is_valid(SLICE("ftp://x")));
+    assert_true(url_is_trustworthy(SLICE("https://id.example")));
+    assert_true(url_is_trustworthy(SLICE("http://127.0.0.1:81/keys")));
+    assert_true(url_is_trustworthy(SLICE("http://[::1]:81")));
+    assert_true(url_is_trustworthy(SLICE("http://localhost/keys")));
+    assert_false(url_is_trustworthy(SLICE("http://127.evil.example/keys")));
+    assert_false(url_is_trustworthy(SLICE("http://localhost:80@evil.example/")));
 }
 
 static void a_port_on_all_addresses_is_found_where_peers_dial(void **state)
