@@ -405,13 +405,34 @@ static bool fit_leases(struct quota_record *next, struct quota_leases leases, st
     return step(&next->grant_ms, leases.grant_ms) || is_changed;
 }
 
-/* Everybody had an even part so far, and owners keep that until all go by the record. */
-static void found(struct quota_record *next, struct quota_leases leases)
+uint32_t quota_first_part(const struct quota_node *nodes, uint32_t count, uint64_t id,
+                          bool is_regional)
+{
+    const struct quota_node *own = NULL;
+    uint32_t sharers = 1;
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (nodes[i].id == id)
+            own = &nodes[i];
+    }
+    if (own == NULL || own->is_late)
+        return 0;
+    for (uint32_t i = 0; i < count; i++)
+        sharers += &nodes[i] != own && !nodes[i].is_late &&
+                   (!is_regional || nodes[i].region == own->region);
+    return QUOTA_WHOLE / sharers;
+}
+
+/* Everybody had his first part so far, and owners keep that until all go by the record. */
+static void found(struct quota_record *next, const struct quota_node *nodes,
+                  struct quota_leases leases)
 {
     for (uint32_t i = 0; i < next->seat_count; i++) {
         struct quota_seat *seat = &next->seats[i];
-        seat->shared = exactly(QUOTA_WHOLE / next->seat_count);
-        seat->regional = exactly(QUOTA_WHOLE / fellows_of(next, seat));
+        seat->shared =
+            exactly(quota_first_part(nodes, next->seat_count, seat->node, false));
+        seat->regional =
+            exactly(quota_first_part(nodes, next->seat_count, seat->node, true));
     }
     fit_leases(next, leases, relax);
 }
@@ -424,7 +445,7 @@ static bool fit(struct quota_lead *lead, const struct quota_record *record,
     bool is_changed = fit_seats(record, next, nodes, count);
 
     if (record->version == 0)
-        found(next, leases);
+        found(next, nodes, leases);
     is_changed |= fit_floors(next, brace);
     is_changed |= fit_leases(next, leases, brace);
     if (is_changed)

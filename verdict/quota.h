@@ -101,7 +101,13 @@ static inline uint32_t quota_floor_for(uint32_t floor, uint64_t burst, bool is_s
 struct quota_node {
     uint64_t id, region;
     uint32_t share; /* as of a seat */
+    bool is_late;   /* it joined after the limits were configured */
 };
+/* What a node uses before there is a record, of the cluster's limits or its region's: an
+ * even part, and none if it is late, since others may not know of it. */
+uint32_t quota_first_part(const struct quota_node *nodes, uint32_t count, uint64_t id,
+                          bool is_regional);
+
 struct quota_heard {
     uint64_t node;
     uint64_t asked_ms, answered_ms; /* 0: never in this term */

@@ -14,8 +14,9 @@
 #define DEMAND_MS 2000 /* after which a node that does not ask wants nothing */
 #define PLEA_MS   400
 
-#define EVERYBODY ((struct quota_circle){UINT32_MAX, QUOTA_WHOLE}) /* also without a seat \
-                                                                    */
+#define EVERYBODY                                                           \
+    ((struct quota_circle){UINT32_MAX, QUOTA_WHOLE}) /* also without a seat \
+                                                      */
 
 struct pool {
     uint64_t tokens, at_ms; /* parts x us */

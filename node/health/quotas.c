@@ -134,13 +134,17 @@ static uint32_t share_of(const struct health *health, const char *region)
 
 static uint32_t gather(const struct health *health, struct quota_node nodes[QUOTA_NODES])
 {
+    /* A node's id is the index of the entry that added it. */
+    const uint64_t configured =
+        health->quotas->is_wanted ? snapshot_revision(health->snapshot) : UINT64_MAX;
     uint32_t count = 0;
 
     for (size_t i = 0; i < health->node_count && count < QUOTA_NODES; i++) {
         if (!health->nodes[i].is_witness)
             nodes[count++] =
                 (struct quota_node){health->nodes[i].id, region_of(health->nodes[i].region),
-                                    share_of(health, health->nodes[i].region)};
+                                    share_of(health, health->nodes[i].region),
+                                    health->nodes[i].id > configured};
     }
     return count;
 }
@@ -154,17 +158,14 @@ static void set_parts(struct health *health, const struct quota_node *nodes, uin
     uint32_t floor = seat == NULL ? 0 : seat->shared.used;
     uint32_t regional = seat == NULL ? 0 : seat->regional.used;
     uint64_t region = 0;
-    uint32_t fellows = 0;
 
     for (uint32_t i = 0; i < count; i++) {
         if (nodes[i].id == health->options.node)
             region = nodes[i].region;
     }
-    for (uint32_t i = 0; i < count; i++)
-        fellows += nodes[i].region == region;
     if (quotas->record.version == 0) {
-        floor = QUOTA_WHOLE / (count == 0 ? 1 : count);
-        regional = QUOTA_WHOLE / (fellows == 0 ? 1 : fellows);
+        floor = quota_first_part(nodes, count, health->options.node, false);
+        regional = quota_first_part(nodes, count, health->options.node, true);
     }
     atomic_store(&table->region, region);
     atomic_store(&table->start_ms, quotas->record.version == 0 ? 0 : quotas->start_ms);

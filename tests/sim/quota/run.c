@@ -28,7 +28,7 @@ struct letter {
 };
 
 struct node {
-    bool is_member, is_up;
+    bool is_member, is_up, is_late;
     uint64_t paused_until_ms;
     uint64_t offset_ms, slept_ms; /* slept: CLOCK_MONOTONIC stood still */
     int drift;                    /* of ten thousand */
@@ -136,20 +136,32 @@ static void node_live(struct world *world, unsigned i)
         abort();
 }
 
+static uint32_t members_of(const struct world *world, struct quota_node nodes[NODES])
+{
+    uint32_t count = 0;
+
+    for (unsigned i = 0; i < world->count; i++) {
+        if (world->nodes[i].is_member)
+            nodes[count++] =
+                (struct quota_node){i + 1, 7 + i % REGIONS, world->shares[i % REGIONS],
+                                    world->nodes[i].is_late};
+    }
+    return count;
+}
+
 static void node_see(struct world *world, unsigned i)
 {
     struct node *node = &world->nodes[i];
     const struct quota_seat *seat = quota_seat_of(&world->log, i + 1);
+    struct quota_node nodes[NODES];
+    const uint32_t count = members_of(world, nodes);
 
-    unsigned members = 0;
-
-    for (unsigned k = 0; k < world->count; k++)
-        members += world->nodes[k].is_member;
     node->record = world->log;
     node->table.times = quota_times_of(&node->record);
-    node->table.floor = world->log.version == 0 ? QUOTA_WHOLE / (members + (members == 0))
-                        : seat == NULL          ? 0
-                                                : seat->shared.used;
+    node->table.floor = world->log.version == 0
+                            ? quota_first_part(nodes, count, i + 1, false)
+                        : seat == NULL ? 0
+                                       : seat->shared.used;
     node->table.start_ms = world->log.version == 0 ? 0 : node->start_ms;
     quota_owner_record(node->owner, &node->record, i + 1);
 }
@@ -195,13 +207,8 @@ static void lead_turn(struct world *world)
     struct node *node = &world->nodes[world->leader];
     struct quota_node nodes[NODES];
     struct quota_record next;
-    uint32_t count = 0;
+    const uint32_t count = members_of(world, nodes);
 
-    for (unsigned i = 0; i < world->count; i++) {
-        if (world->nodes[i].is_member)
-            nodes[count++] =
-                (struct quota_node){i + 1, 7 + i % REGIONS, world->shares[i % REGIONS]};
-    }
     if (node->record.version == world->log.version &&
         quota_lead_next(&node->lead, &node->record, nodes, count, world->leases,
                         mono_ms(world, node), &next)) {
@@ -356,8 +363,10 @@ static void trouble(struct world *world)
         break;
     case 6: /* one more */
         if (world->count < NODES && world->leader != NOBODY) {
-            world->nodes[world->count] = (struct node){
-                .is_member = true, .offset_ms = rng_between(rng, 10000, 1000000)};
+            world->nodes[world->count] =
+                (struct node){.is_member = true,
+                              .is_late = true,
+                              .offset_ms = rng_between(rng, 10000, 1000000)};
             node_live(world, world->count++);
         }
         break;

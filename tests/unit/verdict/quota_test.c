@@ -30,6 +30,22 @@ static int found(void **state)
     return 0;
 }
 
+/* One of the others may be cut off, and go on with his half. */
+static void who_joins_before_the_first_record_takes_from_nobody(void **state)
+{
+    struct quota_node all[] = {nodes[0], nodes[1], nodes[2]};
+
+    (void)state;
+    all[2].is_late = true;
+    record = (struct quota_record){0};
+    quota_lead_begin(&lead, 0);
+    hear_all(3, 10);
+    assert_int_equal(quota_first_part(all, 3, 3, false), 0);
+    assert_true(quota_lead_next(&lead, &record, all, 3, QUOTA_LEASES, 10, &next));
+    assert_int_equal(next.seats[0].shared.kept, QUOTA_WHOLE / 2);
+    assert_int_equal(next.seats[2].shared.used, 0);
+}
+
 static void a_node_has_no_floor_before_all_go_by_the_record(void **state)
 {
     (void)state;
@@ -185,6 +201,7 @@ static void a_region_has_its_fixed_share_and_no_more(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(who_joins_before_the_first_record_takes_from_nobody),
         cmocka_unit_test_setup(a_node_has_no_floor_before_all_go_by_the_record, found),
         cmocka_unit_test_setup(a_range_moves_once_its_owner_has_surely_noticed, found),
         cmocka_unit_test_setup(a_record_comes_back_as_it_was, found),
