@@ -283,7 +283,18 @@ static struct slice action_of(const struct foresight *sight)
                         plan->status);
 }
 
-static struct slice result_of(const struct foresight *sight, uint32_t allowed)
+/* Why this node keeps calls from the Service just now; NULL: it does not. */
+static const char *hindrance_of(const struct target_service *service)
+{
+    if (service == NULL)
+        return NULL;
+    if (board_slot_is_panic(service->board) && service->panic == PANIC_NONE)
+        return "panic_none";
+    return board_slot_share(service->board) == 0 ? "breaker_open" : NULL;
+}
+
+static struct slice result_of(const struct foresight *sight,
+                              const struct target_service *service, uint32_t allowed)
 {
     const bool is_http = sight->query->listener->mode == LISTENER_HTTP;
     char how[16] = "closed:";
@@ -300,6 +311,11 @@ static struct slice result_of(const struct foresight *sight, uint32_t allowed)
         return SLICE("no_route: alert unrecognized_name");
     if (sight->plan == NULL)
         return allowed != 0 ? SLICE("405 method_not_allowed") : SLICE("404 no_route");
+    const char *hindrance = sight->is_preflight ? NULL : hindrance_of(service);
+    if (hindrance != NULL)
+        return arena_printf(sight->arena,
+                            "%s %s, unless a fallback or another region takes it",
+                            is_http ? "503" : how, hindrance);
     const struct slice action = action_of(sight);
     return arena_printf(sight->arena, "%.*s%.*s", SLICE_ARG(action),
                         SLICE_ARG(sight->doubts));
@@ -417,7 +433,7 @@ void explain_post(struct request *request)
     emit_endpoint(&emit, request, service);
     emit_found(&emit, service);
     emit_key(&emit, "result");
-    emit_string(&emit, result_of(&sight, allowed));
+    emit_string(&emit, result_of(&sight, service, allowed));
     emit_object_end(&emit);
     request->revision = snapshot_revision(snapshot);
     request_reply(request, 200, buffer_slice(&request->out));

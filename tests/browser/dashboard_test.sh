@@ -66,6 +66,8 @@ check "a request is explained" wait_until 10 shows 'return /shop/.test(document.
 
 # What an operator writes is told to all others.
 gw 1 --yes breakers trip sick --for 1m --reason "$hostile" >/dev/null
+is_foretold() { gw 1 explain GET http://any.example/cart | grep -q '503 breaker_open'; }
+check "explain knows that the service is cut off" wait_until 10 is_foretold
 check "a reason that is markup is shown as it is" wait_until 10 shows "return ['#troubles', '#upstreams']
     .every((part) => document.querySelector(part).innerText.includes('$hostile'))"
 check "and makes nothing" shows 'return document.querySelectorAll("img, main script, main style").length === 0 && document.title !== "1"'
