@@ -107,7 +107,10 @@ learns_nothing() { # by one curl, which is faster than tries come back
         --next "${how[@]}" --oauth2-bearer "$viewer" "$there/v1/explain" | tail -n 1)" = 413 ]
 }
 check "who guesses with large bodies soon cannot tell a good token" wait_until 20 learns_nothing
-guess() { [ "$(ask guess GET /v1/version)" = 429 ]; }
+guess() { # first by one curl, too
+    curl -sk --max-time 5 -o /dev/null --oauth2-bearer guess "$there/v1/version?[1-21]" >/dev/null
+    [ "$(ask guess GET /v1/version)" = 429 ]
+}
 check "who goes on guessing has to wait" wait_until 20 guess
 check "and is told how long" grep -qi '^retry-after: 1' head
 check "he is counted" [ "$(metric "$far" gw_admin_tokens_limited_total)" -ge 1 ]

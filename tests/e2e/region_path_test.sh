@@ -56,7 +56,11 @@ gw 1 breakers | sed 's/^/# /'
 expect 0 "it is explained" gw 1 explain breaker _path@eu
 says "with the reason" '^reason  *region-path'
 check "instead of each service" [ "$(breakers '.state != "closed"' | wc -w)" -le 4 ]
-check "clients are served through the other region" wait_until 20 round
+# Each Service has one trial a second on the broken way, so on a slow machine no whole round is without one.
+is_relayed() { round; grep -q 200 "said.$1".*; }
+for each in $services; do
+    check "clients of $each are served through the other region" wait_until 20 is_relayed "$each"
+done
 check "what is reached is called as ever" eval '! grep -aq "\"service\":\"near\",\"endpoint\":\"us" "${data[1]}.log"'
 expect 0 "there is an event" gw 1 events
 says "for the region" 'region/eu .*region-path'
