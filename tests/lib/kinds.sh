@@ -6,7 +6,7 @@
 # and counted, never left out in silence.
 
 total_passed=0 total_failed=0 total_skipped=0
-sim_line= test_sim_line= test_jepsen_line=
+sim_line= test_jepsen_line=
 test_jobs=$(nproc 2>/dev/null || echo 2)
 
 # Results of one kind: a fresh directory below build/results.
@@ -160,6 +160,10 @@ one_name_each() { # PRESET
 
 kind_sim() {
     test_build release sim sim_quota || return 0
+    simulate
+}
+
+simulate() {
     if [ -n "$test_seed" ]; then
         run_sim release --first "$test_seed" --seeds 1
     elif [ -n "$test_minutes" ]; then
@@ -168,7 +172,6 @@ kind_sim() {
         run_sim release --schedules tests/sim/schedules --seeds 2000 --upstream-seeds 400 --plants
         run_sim_quota release --seeds 300 --plants
     fi
-    test_sim_line=$sim_line
 }
 
 kind_e2e() {
@@ -322,16 +325,39 @@ no-sync power-cut
 PLANTS
 }
 
+# Stories mostly wait, and the simulator knows no real time: in a whole run it gets what they leave of the processors.
+simulate_meanwhile() {
+    (
+        read -r self _ </proc/self/stat
+        chrt --idle -p 0 "$self" || :
+        simulate
+        echo $(($(date +%s) - started)) >"$results/seconds"
+    ) >"$results/shown" 2>&1 &
+    simulator=$!
+    trap 'kill $(cat "/proc/$simulator/task/$simulator/children") "$simulator" 2>/dev/null; exit 130' INT TERM
+}
+
 test_run_kinds() { # KINDS SEED MINUTES
-    test_seed=$2 test_minutes=$3 test_plants=$4 test_whole=
+    test_seed=$2 test_minutes=$3 test_plants=$4 test_whole= simulator=
     case " $1 " in *' e2e '*) case " $1 " in *' asan '*) test_whole=1 ;; esac ;; esac
     for kind in $1; do
         started=$(date +%s)
         results_new "$kind"
-        "kind_$kind"
+        if [ "$kind" != sim ] || [ -z "$test_whole" ]; then
+            "kind_$kind"
+        elif test_build release sim sim_quota; then
+            simulate_meanwhile
+            continue
+        fi
         tally "$kind" $(($(date +%s) - started))
     done
-    [ -z "$test_sim_line" ] || echo "$test_sim_line"
+    if [ -n "$simulator" ]; then
+        results=$root/build/results/sim
+        wait "$simulator" || result "not ok sim: ended before its time"
+        cat "$results/shown"
+        tally sim "$(cat "$results/seconds" 2>/dev/null || echo 0)"
+    fi
+    case " $1 " in *' sim '*) grep -s '^SIM seeds ' build/results/sim/sim.log | tail -n 1 ;; esac
     [ -z "$test_jepsen_line" ] || echo "$test_jepsen_line"
     echo "$total_passed passed, $total_failed failed, $total_skipped skipped"
     [ "$total_failed" -eq 0 ]
