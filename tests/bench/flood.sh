@@ -23,7 +23,10 @@ fi
 
 cluster_open
 trap 'exec 2>/dev/null; cluster_close' EXIT
+# The node has a processor to itself, and on the other attackers give way at once: else good clients wait for the scheduler, not for us.
+taskset -pc "${PROXY_CPU:-0}" $$ >/dev/null
 cluster_start 1 || exit 1
+taskset -pc "${LOAD_CPU:-1}" $$ >/dev/null
 upstream_start hello
 # The good come from one address, and are many.
 {
@@ -34,7 +37,7 @@ upstream_start hello
 gw 1 apply -f "$dir/all.yaml" --wait all >/dev/null || exit 1
 
 load() { exec "$GW_BIN/../tests/lib/load" "127.0.0.1:${proxy[1]}" demo.example "$@"; }
-nice_load() { exec nice -n 5 "$GW_BIN/../tests/lib/load" "127.0.0.1:${proxy[1]}" demo.example "$@"; } # the machine is theirs, too
+nice_load() { exec chrt --idle 0 "$GW_BIN/../tests/lib/load" "127.0.0.1:${proxy[1]}" demo.example "$@"; }
 metrics() { curl -s "http://127.0.0.1:${health[1]}/metrics"; }
 good() { # FILE
     local pid
@@ -52,7 +55,7 @@ for ((round = 1; round <= rounds; round++)); do
     good "$dir/calm"
     attackers=()
     for i in $(seq 20); do
-        SLOW_TURN_MS=2000 nice -n 5 "$GW_BIN/../tests/lib/slow" head $((slow / 20)) "127.0.0.1:${proxy[1]}" "127.0.1.$i" demo.example / >/dev/null &
+        SLOW_TURN_MS=2000 chrt --idle 0 "$GW_BIN/../tests/lib/slow" head $((slow / 20)) "127.0.0.1:${proxy[1]}" "127.0.1.$i" demo.example / >/dev/null &
         attackers+=($!)
     done
     LOAD_FROM=127.0.2.1 nice_load /limited 100 10000 >"$dir/flood" &

@@ -128,6 +128,7 @@ int main(int argc, char **argv)
     SSL_CTX_set_session_cache_mode(context, resumes ? SSL_SESS_CACHE_CLIENT |
                                                           SSL_SESS_CACHE_NO_INTERNAL
                                                     : SSL_SESS_CACHE_OFF);
+    SSL_CTX_set1_groups_list(context, BENCH_GROUPS);
     SSL_CTX_sess_set_new_cb(context, keep_session);
 
     const uint64_t started_ns = now_ns();

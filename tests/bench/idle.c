@@ -59,8 +59,10 @@ int main(int argc, char **argv)
     const int count = atoi(argv[2]);
     const struct sockaddr_in address = loopback(atoi(argv[1]));
     SSL_CTX *context = argc > 4 ? SSL_CTX_new(TLS_client_method()) : NULL;
-    if (context != NULL)
+    if (context != NULL) {
         SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
+        SSL_CTX_set1_groups_list(context, BENCH_GROUPS);
+    }
     signal(SIGPIPE, SIG_IGN);
     raise_descriptors();
 

@@ -14,6 +14,10 @@
 #include <time.h>
 #include <unistd.h>
 
+/* What clients offer, in OpenSSL's usual order. A machine may prefer P-384, which costs
+ * every proxy five times as much and hides what differs between them. */
+#define BENCH_GROUPS "X25519:P-256:P-384"
+
 static inline struct sockaddr_in loopback(int port)
 {
     return (struct sockaddr_in){.sin_family = AF_INET,
