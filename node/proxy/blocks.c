@@ -1,15 +1,15 @@
-/* Four sizes, a free list each. A request of ordinary size uses none at all:
- * its bytes go from the read buffer to the socket. */
+/* Five sizes, a free list each. A request of ordinary size has one only until the
+ * end of its batch. */
 #include "node/proxy/blocks.h"
 
 #include "base/prefetch.h"
 
 #include <stdlib.h>
 
-static const size_t sizes[BLOCKS_SIZES] = {BLOCK_SMALL, BLOCK_MEDIUM, BLOCK_LARGE,
-                                           BLOCK_HUGE};
-/* Kept at most: 4, 4, 8.5 and 4.5 MiB per worker. */
-static const unsigned kept[BLOCKS_SIZES] = {1024, 256, 128, 32};
+static const size_t sizes[BLOCKS_SIZES] = {BLOCK_TINY, BLOCK_SMALL, BLOCK_MEDIUM,
+                                           BLOCK_LARGE, BLOCK_HUGE};
+/* Kept at most: 0.5, 4, 4, 8.5 and 4.5 MiB per worker. */
+static const unsigned kept[BLOCKS_SIZES] = {1024, 1024, 256, 128, 32};
 
 void blocks_init(struct blocks *blocks)
 {

@@ -7,7 +7,8 @@
 
 #include "base/slice.h"
 
-#define BLOCKS_SIZES 4
+#define BLOCKS_SIZES 5
+#define BLOCK_TINY   ((size_t)512)
 #define BLOCK_SMALL  ((size_t)4 << 10)
 #define BLOCK_MEDIUM ((size_t)16 << 10)
 /* A read of 64 KiB and what its framing adds. */

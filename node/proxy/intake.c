@@ -1,5 +1,6 @@
 /* Heads in pieces. The parser goes on where it stopped, so a head that drips in
- * byte by byte costs no more than one that does not. */
+ * byte by byte costs no more than one that does not. But its state is 16 KiB, which
+ * is what slow clients are after: so a tiny beginning is parsed anew instead. */
 #include "node/proxy/intake.h"
 
 _Static_assert(sizeof(struct intake_head) <= BLOCK_MEDIUM, "a block holds a parser");
@@ -46,6 +47,8 @@ enum h1_result intake_feed(struct intake *intake, struct blocks *blocks,
         if (!block_append(blocks, &intake->bytes, data))
             return H1_HEADER_TOO_LARGE;
         data = block_slice(intake->bytes);
+    }
+    if (intake->state != NULL) {
         head = state_of(intake->state);
     } else {
         size_t capacity = rules->header_count;
@@ -59,13 +62,12 @@ enum h1_result intake_feed(struct intake *intake, struct blocks *blocks,
         *ret_rest = slice_from(data, head->message.head_size);
         return result;
     }
-    if (result == H1_MORE && intake->bytes == NULL) {
-        if (!keep_state(intake, blocks, scratch))
-            return H1_HEADER_TOO_LARGE;
-        if (!block_append(blocks, &intake->bytes, data)) {
-            intake_reset(intake, blocks);
-            return H1_HEADER_TOO_LARGE;
-        }
+    if (result != H1_MORE || intake->state != NULL)
+        return result;
+    if ((data.size > BLOCK_TINY && !keep_state(intake, blocks, scratch)) ||
+        (intake->bytes == NULL && !block_append(blocks, &intake->bytes, data))) {
+        intake_reset(intake, blocks);
+        return H1_HEADER_TOO_LARGE;
     }
     return result;
 }

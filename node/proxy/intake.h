@@ -18,7 +18,7 @@ struct intake_head {
 
 struct intake {
     struct block *bytes; /* of a head in pieces; owned */
-    struct block *state; /* holds a struct intake_head; owned */
+    struct block *state; /* holds a struct intake_head; owned; NULL while bytes are few */
 };
 
 struct intake_rules {
@@ -30,7 +30,7 @@ struct intake_rules {
 
 /* Adds `data` and parses. H1_DONE: *ret_message is valid, and *ret_rest is what
  * followed the head, until intake_reset or the end of the read callback. H1_MORE:
- * data is kept. `scratch` is used when the intake is empty. */
+ * data is kept. `scratch` is used where the intake has no state. */
 enum h1_result intake_feed(struct intake *intake, struct blocks *blocks,
                            struct intake_head *scratch, const struct intake_rules *rules,
                            struct slice data, const struct http_message **ret_message,

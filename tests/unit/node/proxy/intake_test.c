@@ -10,6 +10,7 @@
 #include "node/proxy/deadline.h"
 #include "node/proxy/intake.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 static void blocks_are_used_again(void **state)
@@ -17,7 +18,7 @@ static void blocks_are_used_again(void **state)
     struct blocks blocks;
     (void)state;
     blocks_init(&blocks);
-    struct block *first = block_take(&blocks, 100);
+    struct block *first = block_take(&blocks, 1000);
     assert_int_equal(first->capacity, BLOCK_SMALL);
     block_give(&blocks, first);
     for (int i = 0; i < 100; i++) {
@@ -94,6 +95,31 @@ static void a_head_cut_anywhere_is_the_same_head(void **state)
     free(scratch);
 }
 
+static void a_head_that_drips_holds_little_while_it_is_short(void **state)
+{
+    static struct intake_head scratch;
+    struct blocks blocks;
+    struct intake intake = {NULL, NULL};
+    const struct http_message *message = NULL;
+    struct slice rest;
+    char text[6000];
+    const size_t size = (size_t)snprintf(
+        text, sizeof text, "GET /a HTTP/1.1\r\nHost: a\r\nX: %05000d\r\n\r\n", 0);
+    (void)state;
+    blocks_init(&blocks);
+    for (size_t at = 0; at < size; at++) {
+        memset(&scratch, 0x5a, sizeof scratch);
+        assert_int_equal(intake_feed(&intake, &blocks, &scratch, &rules,
+                                     slice_of(text + at, 1), &message, &rest),
+                         at + 1 < size ? H1_MORE : H1_DONE);
+        assert_true(at >= BLOCK_TINY || blocks.used_bytes == BLOCK_TINY);
+    }
+    assert_true(slice_equal(message->path, SLICE("/a")));
+    assert_int_equal(message->headers[1].value.size, 5000);
+    intake_reset(&intake, &blocks);
+    blocks_deinit(&blocks);
+}
+
 static void a_head_over_the_limit_is_refused_also_in_pieces(void **state)
 {
     struct blocks blocks;
@@ -157,6 +183,7 @@ int main(void)
         cmocka_unit_test(blocks_are_used_again),
         cmocka_unit_test(a_block_grows_to_its_limit_and_no_further),
         cmocka_unit_test(a_head_cut_anywhere_is_the_same_head),
+        cmocka_unit_test(a_head_that_drips_holds_little_while_it_is_short),
         cmocka_unit_test(a_head_over_the_limit_is_refused_also_in_pieces),
         cmocka_unit_test(a_deadline_moved_later_fires_once_and_in_time),
     };

@@ -70,7 +70,7 @@ static void fill(void)
 {
     for (size_t i = 0; i < FILLERS; i++) {
         fillers[i] = dial(gateway.port);
-        write_text(fillers[i], "GET / HTTP/1.1\r\nHost: a\r\n");
+        write_text(fillers[i], "GET / HTTP/1.1\r\nHost: a\r\nX: %0*d", (int)BLOCK_TINY, 0);
     }
     eventually(metric("gw_buffer_bytes") > metric("gw_buffer_limit_bytes"));
 }
