@@ -63,10 +63,10 @@ static void take_heads(struct outlet *outlet, struct slice data)
             upstream->events->ended(upstream, UPSTREAM_INVALID);
             break;
         }
-        struct intake now = outlet->intake;
-        outlet->intake = (struct intake){NULL, NULL};
-        intake_reset(&old, blocks);
-        old = now;
+        if (!intake_is_empty(&outlet->intake)) { /* only the first can have begun before */
+            old = outlet->intake;
+            outlet->intake = (struct intake){NULL, NULL};
+        }
         data = rest;
         if (message->status >= 200 || message->status == 101) {
             begin_body(outlet, message);
@@ -124,6 +124,9 @@ static void on_read(struct flow *flow, struct slice data, int error)
         h2_outlet_received(outlet->h2, data, error);
     } else if (upstream->user == NULL) {
         outlet_close(outlet);
+    } else if (flow->is_put_off) { /* said before the request has left: a farewell */
+        upstream->has_sent = false;
+        upstream->events->ended(upstream, UPSTREAM_RESET);
     } else if (error != 0) {
         bool is_end =
             error == UV_EOF &&

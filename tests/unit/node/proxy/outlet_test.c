@@ -1,0 +1,117 @@
+/* What comes from an endpoint at an awkward moment. The test is the endpoint, and holds the
+ * worker between two turns to say what comes in the same one. */
+#include "cast.h"
+
+#include <netinet/tcp.h>
+#include <poll.h>
+
+static struct gateway gateway;
+static struct visitor visitor;
+static int listen_fd;
+static atomic_bool shall_stand, stands;
+
+/* Asked by the worker once a second. */
+static uint64_t memory_used(void)
+{
+    while ((stands = shall_stand))
+        usleep(1000);
+    return 0;
+}
+
+static void hold_worker(bool holds)
+{
+    shall_stand = holds;
+    eventually(stands == holds);
+}
+
+static int set_up(void **state)
+{
+    struct error err = ERROR_NONE;
+    (void)state;
+    assert_int_equal(listener_open_fd(SLICE("127.0.0.1:0"), &listen_fd, &err), GW_OK);
+    gateway_memory_bytes = (uint64_t)1 << 30;
+    gateway_memory_used = memory_used;
+    gateway_start(&gateway, plain_yaml(port_of(listen_fd)));
+    visitor_open(&visitor, gateway.port);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    shall_stand = false;
+    visitor_close(&visitor);
+    gateway_stop(&gateway);
+    close(listen_fd);
+    return 0;
+}
+
+/* A new connection, whose request ends so. */
+static int accept_request(struct slice end)
+{
+    struct pollfd comes = {.fd = listen_fd, .events = POLLIN};
+    char request[2048];
+
+    assert_int_equal(poll(&comes, 1, 1000 * WAIT_S), 1);
+    int fd = accept(listen_fd, NULL, NULL);
+    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+    ssize_t size = read(fd, request, sizeof request);
+    assert_true(size > 0 && slice_ends_with(slice_of(request, (size_t)size), end));
+    return fd;
+}
+
+#define ANSWER "HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nfine"
+
+static void assert_answered(void)
+{
+    struct answer answer;
+
+    visitor_read(&visitor, false, &answer);
+    assert_int_equal(answer.status, 200);
+    assert_string_equal(answer.body, "fine");
+    answer_free(&answer);
+}
+
+static void an_answer_behind_an_interim_one_in_pieces_keeps_its_body(void **state)
+{
+    (void)state;
+    write_text(visitor.fd, "GET / HTTP/1.0\r\nHost: a\r\n\r\n"); /* is not told of 1xx */
+    int fd = accept_request(SLICE("\r\n\r\n"));
+    write_text(fd, "HTTP/1.1 102 P");
+    hold_worker(true);
+    write_text(fd, "\r\n\r\n" ANSWER);
+    hold_worker(false);
+    assert_answered();
+    close(fd);
+}
+
+static void what_was_said_before_a_request_left_is_not_its_answer(void **state)
+{
+    (void)state;
+    write_text(visitor.fd, GET("/"));
+    int kept = accept_request(SLICE("\r\n\r\n"));
+    write_text(kept, ANSWER);
+    assert_answered();
+
+    hold_worker(true);
+    write_text(visitor.fd, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\n\r\nonce");
+    write_text(kept, "HTTP/1.1 408 Request Timeout\r\nContent-Length: 0\r\n\r\n");
+    hold_worker(false);
+    int fresh = accept_request(SLICE("once"));
+    write_text(fresh, ANSWER);
+    assert_answered();
+    assert_true(read(kept, &(char){0}, 1) <= 0);
+    close(kept);
+    close(fresh);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            an_answer_behind_an_interim_one_in_pieces_keeps_its_body, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            what_was_said_before_a_request_left_is_not_its_answer, set_up, tear_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
