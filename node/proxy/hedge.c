@@ -289,9 +289,9 @@ void hedge_start(struct exchange *exchange)
     uint64_t at_us = instant_monotonic_us();
 
     exchange->hedge_due_ms = UINT64_MAX;
-    /* One run of the body can be sent to both at a time. */
-    if (!exchange->body_done || !exchange->held_is_all ||
-        exchange->held.first != exchange->held.last)
+    /* One run of the body can be sent to both at a time, if it is one that is kept. */
+    if (!exchange->body_done || exchange->held.size > exchange->plan->retry.buffer_bytes ||
+        !exchange->held_is_all || exchange->held.first != exchange->held.last)
         return;
     uint32_t index = choice_for_hedge(exchange, at_us);
     if (index == BALANCE_NONE)
