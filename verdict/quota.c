@@ -415,7 +415,7 @@ uint32_t quota_first_part(const struct quota_node *nodes, uint32_t count, uint64
         if (nodes[i].id == id)
             own = &nodes[i];
     }
-    if (own == NULL || own->is_late)
+    if (own == NULL || (own->is_late && count > 1)) /* alone, no record will come */
         return 0;
     for (uint32_t i = 0; i < count; i++)
         sharers += &nodes[i] != own && !nodes[i].is_late &&

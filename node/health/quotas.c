@@ -29,7 +29,7 @@ struct quotas {
     struct quota_record record; /* as of the last look */
     uint64_t start_ms;          /* of this process's floors; CLOCK_BOOTTIME */
     uint64_t led_term;
-    uint64_t standing_ms, dealt_ms;
+    uint64_t standing_ms, dealt_ms, rested_ms;
     unsigned calls_out;
     unsigned failures;      /* in a row */
     uint64_t dealt_version; /* proposed; it may happen as long as this node leads */
@@ -450,7 +450,11 @@ void quotas_turn(struct health *health)
         struct quota_node nodes[QUOTA_NODES];
         uint32_t count = gather(health, nodes);
         set_parts(health, nodes, count);
-        quota_asker_rest(quotas->asker);
+        /* Who is let go rings again with his next call that is refused. */
+        if (instant_monotonic_ms() >= quotas->rested_ms + DEAL_MS) {
+            quotas->rested_ms = instant_monotonic_ms();
+            quota_asker_rest(quotas->asker);
+        }
         if (count > 1)
             stand(health, instant_monotonic_ms());
     } else {

@@ -41,6 +41,7 @@ static void who_joins_before_the_first_record_takes_from_nobody(void **state)
     quota_lead_begin(&lead, 0);
     hear_all(3, 10);
     assert_int_equal(quota_first_part(all, 3, 3, false), 0);
+    assert_int_equal(quota_first_part(&all[2], 1, 3, false), QUOTA_WHOLE);
     assert_true(quota_lead_next(&lead, &record, all, 3, QUOTA_LEASES, 10, &next));
     assert_int_equal(next.seats[0].shared.kept, QUOTA_WHOLE / 2);
     assert_int_equal(next.seats[2].shared.used, 0);
