@@ -242,6 +242,8 @@ static bool parse(struct client *client, struct slice *data)
     exchange_begin(&client->caller, message, &rest);
     block_give(&worker->blocks, state);
     watch_body(client);
+    client->flow.will_answer =
+        client->caller.exchange != NULL && client->caller.exchange->body_done;
     *data = rest;
     return true;
 }

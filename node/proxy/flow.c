@@ -32,17 +32,22 @@ void flow_init(struct flow *flow, struct flow_desk *desk, const struct flow_even
                           .is_open = true};
 }
 
+void flow_uncork(struct flow *flow)
+{
+    const int on = 1; /* tcp(7): setting it flushes, also where it is set */
+    setsockopt(flow->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+}
+
 /* Takes the descriptor. */
 static bool take(struct flow *flow, int fd)
 {
-    int on = 1;
     if (uv_poll_init(flow->desk->check.loop, &flow->io.poll, fd) != 0) {
         close(fd);
         return false;
     }
     flow->io.handle.data = flow;
     flow->fd = fd;
-    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    flow_uncork(flow);
     return true;
 }
 
@@ -265,7 +270,8 @@ static ssize_t give(struct flow *flow, const uv_buf_t *bufs, unsigned count)
     ssize_t sent;
     do {
         if (count == 1) {
-            sent = send(flow->fd, bufs[0].base, bufs[0].len, MSG_NOSIGNAL | MSG_DONTWAIT);
+            sent = send(flow->fd, bufs[0].base, bufs[0].len,
+                        MSG_NOSIGNAL | MSG_DONTWAIT | (flow->is_corked ? MSG_MORE : 0));
         } else { /* a uv_buf_t is an iovec */
             struct msghdr message = {.msg_iov = (struct iovec *)(uintptr_t)bufs,
                                      .msg_iovlen = count};

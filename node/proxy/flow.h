@@ -67,6 +67,8 @@ struct flow {
     bool has_held;    /* it did wait; for who judges how fast bytes come */
     bool is_shut;     /* our side is closed for writing */
     bool is_ready;    /* it stands in the desk's batch */
+    bool is_corked;   /* what is sent waits in the kernel for more, 200 ms at most */
+    bool will_answer; /* set by its owner: the other side has said all, and waits */
     bool may_put_off; /* within flow_send_whole */
     bool is_put_off;  /* the queue waits for the end of the batch, not for the kernel */
     bool is_unsent;   /* for `drained`: no byte of flow_send_whole's message has left */

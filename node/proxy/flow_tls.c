@@ -246,7 +246,15 @@ static bool handshake(struct flow *flow)
         handshake_failed(flow, UV_EPROTO);
         return false;
     }
-    if (flush(tls, NULL) == FLOW_FAILED) {
+    /* What a server of TLS 1.3 says last is a ticket, for which nobody waits. Where the
+     * request is here already, it shares a packet with the answer. */
+    flow->is_corked = why == SSL_ERROR_NONE && !tls->is_client &&
+                      SSL_version(tls->ssl) == TLS1_3_VERSION &&
+                      SSL_has_pending(tls->ssl) != 0;
+    const enum flow_result sent = flush(tls, NULL);
+    tls->has_corked = flow->is_corked;
+    flow->is_corked = false;
+    if (sent == FLOW_FAILED) {
         handshake_failed(flow, UV_ECONNRESET);
         return false;
     }
@@ -354,6 +362,10 @@ void flow_tls_received(struct flow *flow, struct slice data, int error)
         if (tls->input.size > 0 || SSL_has_pending(tls->ssl) != 0)
             decrypt(flow);
     }
+    /* A client may hold back the rest of his request until it is acknowledged (Nagle). */
+    if (tls->has_corked && flow->is_open && !flow->will_answer)
+        flow_uncork(flow);
+    tls->has_corked = false;
 }
 
 /* ---- writing ---- */

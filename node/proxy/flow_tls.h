@@ -99,6 +99,7 @@ struct flow_tls {
     bool is_secured; /* the handshake is done and told */
     bool is_broken;  /* OpenSSL wants no more calls */
     bool is_ended;   /* close_notify has come */
+    bool has_corked; /* the last words of the handshake, in this read */
     bool has_heard;  /* bytes of the other side have come */
     bool is_refused; /* see flow_tls_is_refused */
 };
@@ -114,6 +115,8 @@ void flow_tls_shutdown(struct flow *flow);
 void flow_tls_goodbye(struct flow *flow);
 void flow_tls_free(struct flow *flow);
 
+/* flow.c's: what waits in the kernel for more goes now. */
+void flow_uncork(struct flow *flow);
 /* flow.c's, for flow_tls.c: bytes as they are. */
 enum flow_result flow_send_raw(struct flow *flow, uv_buf_t *bufs, unsigned count,
                                size_t *ret_sent);
