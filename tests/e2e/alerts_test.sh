@@ -89,11 +89,15 @@ load_start 1 flood 0
 meanwhile=starve fires "a node gets too little of the processor" RequestsShed
 load_stop flood >/dev/null
 
-# To open a pipe without a writer is as to open a file on a mount that hangs.
-mkfifo hangs
-change certificate own '{"key": {"sealed": null, "nodeFile": "'"$dir"'/hangs"}}'
-fires "a file of the configuration does not come" RevisionNotServed
-exec {writer}<>hangs && rm hangs && exec {writer}>&-
+# As on a mount that hangs.
+cp short.key hangs
+if trace_start 2 "a file of the configuration does not come: RevisionNotServed" openat delay_enter=60s "$(realpath hangs)"; then
+    change certificate own '{"key": {"sealed": null, "nodeFile": "'"$dir"'/hangs"}}'
+    fires "a file of the configuration does not come" RevisionNotServed
+    trace_stop
+else
+    sed -i '/alert: RevisionNotServed/d' alerts.yaml
+fi
 
 rm backups && mv kept backups
 gw 1 -q apply -f calm.yaml --wait all

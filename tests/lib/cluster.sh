@@ -259,10 +259,10 @@ disk_free() { rm -f "$dir/disk-$1"/fill-*; }
 # trace_start I NAME CALLS HOW: strace injects into node I's calls, as "error=EIO". False, and said: it cannot be had
 # here (skip NAME), or it should be and is not (not ok). trace_stop ends it.
 trace_start() {
-    local i=$1 what=$2 calls=$3 how=$4
+    local i=$1 what=$2 calls=$3 how=$4 # $5: only those of this file
     command -v strace >/dev/null || { skip "$what" "strace is not installed"; return 1; }
     strace -q -o /dev/null true 2>"$dir/strace.err" || { skip "$what" "nothing may be traced here: $(head -n 1 "$dir/strace.err")"; return 1; }
-    strace -f -q -p "${pid[$i]}" -e trace="$calls" -e inject="$calls:$how" -o /dev/null 2>"$dir/strace.err" &
+    strace -f -q -p "${pid[$i]}" -e trace="$calls" -e inject="$calls:$how" ${5:+-P "$5"} -o /dev/null 2>"$dir/strace.err" &
     tracer=$!
     wait_until 5 is_traced "$i" && return 0
     # Yama lets a process trace its children only, unless it may do everything.
