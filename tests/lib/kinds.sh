@@ -210,11 +210,7 @@ kind_tsan() {
     sanitizer_reports
 }
 
-# The kept corpus, and a short hunt for more with --minutes.
-kind_fuzz() {
-    [ -f tests/fuzz/CMakeLists.txt ] || { result "skip fuzz: no fuzzers yet"; return 0; }
-    test_build fuzz tests/fuzz/all || return 0
-    programs_in build/fuzz/tests/fuzz | grep . >"$results/programs" || { result "skip fuzz: no fuzzers yet"; return 0; }
+run_fuzzers() { # their programs on stdin
     while read -r program; do
         name=$(basename "$program")
         corpus=tests/fuzz/corpus/${name#fuzz_}
@@ -223,7 +219,20 @@ kind_fuzz() {
         timeout -k 5 3600 "$program" -artifact_prefix="$results/$name." -max_total_time=$((${test_minutes:-0} * 60 + 10)) \
             "$results/found/$name" $([ ! -d "$corpus" ] || echo "$corpus") >"$results/$name.log" 2>&1 </dev/null || status=$?
         if [ "$status" = 0 ]; then echo "ok $name"; else echo "not ok $name: status $status"; fi >"$results/$name.results"
-    done <"$results/programs"
+    done
+}
+
+# The kept corpus, and a short hunt for more with --minutes.
+kind_fuzz() {
+    [ -f tests/fuzz/CMakeLists.txt ] || { result "skip fuzz: no fuzzers yet"; return 0; }
+    test_build fuzz tests/fuzz/all || return 0
+    programs_in build/fuzz/tests/fuzz | grep . >"$results/programs" || { result "skip fuzz: no fuzzers yet"; return 0; }
+    hunters=
+    for part in $(seq "$test_jobs"); do
+        split -n "r/$part/$test_jobs" "$results/programs" | run_fuzzers &
+        hunters="$hunters $!"
+    done
+    for hunter in $hunters; do wait "$hunter" || result "not ok fuzz: some were not run"; done
 }
 
 kind_lab() {
