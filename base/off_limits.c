@@ -3,6 +3,8 @@
  * of its locks. */
 #include "base/off_limits.h"
 
+#include "base/folder.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -63,7 +65,7 @@ static bool is_linked_from(const char *real, const char *place)
     struct stat info;
     bool is_linked = false;
 
-    DIR *directory = stat(real, &info) == 0 ? opendir(place) : NULL;
+    DIR *directory = stat(real, &info) == 0 ? folder_open(place) : NULL;
     if (directory == NULL)
         return false;
     while (!is_linked && (entry = readdir(directory)) != NULL)

@@ -3,6 +3,7 @@
  * disk has not twice that, the trial fails, which is an answer as well. */
 #include "node/control/drill_restore.h"
 
+#include "base/folder.h"
 #include "base/instant.h"
 #include "base/log.h"
 #include "node/control/job.h"
@@ -27,7 +28,7 @@ struct restore_trial {
 static void clear(const char *dir)
 {
     struct dirent *entry;
-    DIR *handle = opendir(dir);
+    DIR *handle = folder_open(dir);
 
     while (handle != NULL && (entry = readdir(handle)) != NULL)
         unlinkat(dirfd(handle), entry->d_name, 0); /* "." and ".." stay */

@@ -12,6 +12,8 @@
 #include "node/policy/banned.h"
 #include "node/policy/strikes.h"
 
+#include "base/folder.h"
+
 #include <dirent.h>
 #include <stdio.h>
 #include <sys/resource.h>
@@ -142,7 +144,7 @@ static void update_links(struct control *control)
 
 static unsigned count_descriptors(void)
 {
-    DIR *dir = opendir("/proc/self/fd");
+    DIR *dir = folder_open("/proc/self/fd");
     unsigned count = 0;
 
     if (dir == NULL)

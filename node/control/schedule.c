@@ -3,6 +3,7 @@
  * is missing: most likely a mount is, and its place is the wrong disk. */
 #include "node/control/schedule.h"
 
+#include "base/folder.h"
 #include "base/instant.h"
 #include "base/log.h"
 
@@ -82,7 +83,7 @@ static size_t list_ours(const char *dir, const char *node, char ***ret_names)
     struct dirent *entry;
     uint64_t made_ms;
     size_t count = 0;
-    DIR *handle = names == NULL ? NULL : opendir(dir);
+    DIR *handle = names == NULL ? NULL : folder_open(dir);
 
     while (handle != NULL && count < NAMES_MAX && (entry = readdir(handle)) != NULL) {
         if (schedule_is_ours(slice_from_string(entry->d_name), node, &made_ms) &&
