@@ -8,6 +8,7 @@
 # those is drained, which waits at most GW_LINGER seconds (60) for clients to go elsewhere, then demoted, removed and
 # stopped. Named nodes (eu-1 …) are never taken away, so `nodes.min` below their number does nothing.
 #
+# It leaves /shared/token spent: a node that is to join by hand needs a new one.
 # Instead of asking, a Webhook for `desired-nodes` may tell; asking again is what makes up for a lost word.
 # COMPOSE, PROJECT: how compose is called ("docker compose"), and with which -p. Needs jq.
 set -eu

@@ -55,6 +55,7 @@ for wanted in 2 1; do
     check "all are well with $wanted there" wait_until 40 gw 1 -q cluster wait --healthy
 done
 check "its container is gone" [ -z "$(service eu-more)" ]
+expect 0 "a new token, as the autoscaler's is spent" docker exec "${container[1]}" sh -c 'umask 077; gwctl cluster token create --uses 8 >/shared/token'
 
 # A follower's volume is lost: by itself it stays out, told to it takes its own place.
 lost() { # I
