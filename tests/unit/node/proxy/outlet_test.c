@@ -13,8 +13,11 @@ static atomic_bool shall_stand, stands;
 /* Asked by the worker once a second. */
 static uint64_t memory_used(void)
 {
-    while ((stands = shall_stand))
+    while (atomic_load(&shall_stand)) {
+        atomic_store(&stands, true);
         usleep(1000);
+    }
+    atomic_store(&stands, false);
     return 0;
 }
 
