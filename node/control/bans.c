@@ -285,7 +285,7 @@ static size_t serving_nodes(const struct control *control, uint64_t ids[MEMBER_P
     size_t count = 0;
 
     for (size_t i = 0; i < control->nodes.count; i++)
-        if (strcmp(control->nodes.items[i].role, "witness") != 0)
+        if (!nodes_is_witness(&control->nodes.items[i]))
             ids[count++] = control->nodes.items[i].id;
     return count;
 }

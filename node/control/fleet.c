@@ -56,7 +56,7 @@ static struct fleet_sight see(const struct control *control, const struct member
 
     for (size_t i = 0; i < list->count; i++) {
         const struct member_line *line = &list->lines[i];
-        if (line->node == NULL || strcmp(line->node->role, "witness") == 0 ||
+        if (line->node == NULL || nodes_is_witness(line->node) ||
             !slice_equal(slice_from_string(line->node->region), region))
             continue;
         sight.nodes++;

@@ -1,6 +1,7 @@
 /* The control side's metrics, brought up to date whenever somebody reads them:
  * nothing here has to be counted while nobody looks. Names: the ecosystem's
  * conventions; states are labels with 0 or 1. */
+#include "base/folder.h"
 #include "base/instant.h"
 #include "node/control/admin.h"
 #include "node/control/expiry.h"
@@ -11,8 +12,6 @@
 #include "node/control/webhook.h"
 #include "node/policy/banned.h"
 #include "node/policy/strikes.h"
-
-#include "base/folder.h"
 
 #include <dirent.h>
 #include <stdio.h>

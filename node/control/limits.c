@@ -121,7 +121,7 @@ static void emit_parts(struct emit *emit, const struct survey *survey,
     emit_array(emit);
     for (size_t i = 0; has_parts(row) && i < survey->nodes.count; i++) {
         const struct node_entry *node = &survey->nodes.items[i];
-        if (strcmp(node->role, "witness") == 0 ||
+        if (nodes_is_witness(node) ||
             (is_regional(row) && !slice_equal(slice_from_string(node->region),
                                               snapshot_node_region(survey->snapshot))))
             continue;

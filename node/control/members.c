@@ -109,7 +109,7 @@ static const char *role_of(const struct replica_server *server,
         return "standby"; /* known, not taken in yet */
     if (server->role == REPLICA_STANDBY)
         return "standby";
-    return node != NULL && strcmp(node->role, "witness") == 0 ? "witness" : "voter";
+    return node != NULL && nodes_is_witness(node) ? "witness" : "voter";
 }
 
 static void fill(const struct control *control, uint64_t id, const struct node_entry *node,

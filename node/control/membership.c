@@ -63,7 +63,7 @@ static bool wants_vote(const struct node_entry *node)
 
 static bool is_named(const struct node_entry *node)
 {
-    return strcmp(node->role, "voter") == 0 || strcmp(node->role, "witness") == 0;
+    return strcmp(node->role, "voter") == 0 || nodes_is_witness(node);
 }
 
 /* Without `node`, is there anybody left who would vote? */

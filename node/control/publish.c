@@ -214,7 +214,7 @@ static void take_names(struct control *control)
 bool publish_is_witness(const struct control *control)
 {
     const struct node_entry *self = control_self(control);
-    return self != NULL && strcmp(self->role, "witness") == 0;
+    return self != NULL && nodes_is_witness(self);
 }
 
 static void warn_unknown_binds(struct control *control, struct snapshot *snapshot)
