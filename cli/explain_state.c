@@ -58,24 +58,22 @@ int run_explain_endpoint(struct invocation *invocation)
     return explain_key(invocation, SLICE("/v1/breakers/"));
 }
 
-/* One item of a list, by its name. */
-static int explain_item(struct invocation *invocation, struct slice target,
-                        const char *list, const char *what, const char *next)
+int run_explain_node(struct invocation *invocation)
 {
     struct slice name = slice_from_string(invocation->arguments[0]);
     struct answer answer;
-    int exit_code = client_get(invocation, target, &answer);
+    int exit_code = client_get(invocation, SLICE("/v1/cluster/members"), &answer);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    const struct value *items = value_get(answer.root, list), *item;
+    const struct value *items = value_get(answer.root, "members"), *item;
     for (item = items == NULL ? NULL : items->first; item != NULL; item = item->next) {
         if (slice_equal(value_text(item, "name"), name))
             break;
     }
     if (item == NULL)
-        exit_code =
-            fail(GW_NOT_FOUND, next, "there is no %s '%.*s'", what, SLICE_ARG(name));
+        exit_code = fail(GW_NOT_FOUND, "gwctl cluster members", "there is no node '%.*s'",
+                         SLICE_ARG(name));
     else if (!output_tree(invocation, item))
         print_tree(item, 0);
     answer_free(&answer);
@@ -85,12 +83,6 @@ static int explain_item(struct invocation *invocation, struct slice target,
 int run_explain_region(struct invocation *invocation)
 {
     return explain_key(invocation, SLICE("/v1/regions/"));
-}
-
-int run_explain_node(struct invocation *invocation)
-{
-    return explain_item(invocation, SLICE("/v1/cluster/members"), "members", "node",
-                        "gwctl cluster members");
 }
 
 /* Where to look on: what stood in the request's way may have a reason of its own. */

@@ -4,13 +4,6 @@
 
 #include <stdio.h>
 
-static struct slice text_or(const struct value *item, const char *key, struct slice none)
-{
-    const struct value *value = value_get(item, key);
-
-    return value == NULL || value->type == VALUE_NULL ? none : value->text;
-}
-
 /* "eu-1: 96%, us-1: ?" */
 static void add_parts(struct output_table *table, const struct value *nodes)
 {
@@ -19,11 +12,13 @@ static void add_parts(struct output_table *table, const struct value *nodes)
     buffer_init(&text, 0);
     for (const struct value *node = nodes == NULL ? NULL : nodes->first; node != NULL;
          node = node->next) {
-        struct slice part = text_or(node, "part", SLICE("?"));
+        struct slice part = value_text(node, "part");
+        if (part.size == 0)
+            part = SLICE("?");
         buffer_printf(&text, "%s%.*s: %.*s", text.size == 0 ? "" : ", ",
                       SLICE_ARG(value_text(node, "name")), SLICE_ARG(part));
     }
-    output_cell(table, text.size == 0 ? SLICE("-") : buffer_slice(&text));
+    output_cell(table, buffer_slice(&text));
     buffer_deinit(&text);
 }
 
@@ -41,7 +36,7 @@ static void print_list(const struct answer *answer)
     for (const struct value *item = items == NULL ? NULL : items->first; item != NULL;
          item = item->next) {
         for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
-            output_cell(&table, text_or(item, keys[i], SLICE("-")));
+            output_cell(&table, value_text(item, keys[i]));
         add_parts(&table, value_get(item, "nodes"));
     }
     output_table_print(&table);
