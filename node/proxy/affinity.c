@@ -93,9 +93,6 @@ const struct target_service *affinity_service(struct exchange *exchange,
 
     if (plan->only != NULL)
         return plan->only;
-    if (plan->split_count == 1 && splits[0].when_header.size == 0 &&
-        splits[0].when_cookie.size == 0)
-        return splits[0].service;
     for (uint32_t i = 0; i < plan->split_count; i++)
         if (holds(&splits[i], query == NULL ? NULL : query->message))
             return splits[i].service;

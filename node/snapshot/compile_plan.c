@@ -52,6 +52,8 @@ static enum result plan_services(struct compile *compile, const struct route_spe
         splits[i].when_present =
             !field_is_set(part->when, 3) && part->when->exact.size == 0;
     }
+    if (count == 1 && splits[0].when_header.size == 0 && splits[0].when_cookie.size == 0)
+        plan->only = splits[0].service;
     plan->split_by = (uint8_t)spec->split_by;
     return GW_OK;
 }

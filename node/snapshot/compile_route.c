@@ -346,6 +346,7 @@ static enum result compile_tcp(struct compile *compile, struct snapshot_listener
     plan->route =
         arena_printf(&snapshot->arena, "Listener/%.*s", SLICE_ARG(listener->name));
     plan->revision = snapshot->revision;
+    plan->only = split->service;
     plan->splits = split;
     plan->split_count = plan->weight_total = 1;
     plan->number = snapshot->plan_count++;
