@@ -299,13 +299,18 @@ void flow_has_written(struct flow *flow, ssize_t result)
         drained(flow, error);
 }
 
+static size_t size_of(const uv_buf_t *bufs, unsigned count)
+{
+    size_t size = 0;
+    for (unsigned i = 0; i < count; i++)
+        size += bufs[i].len;
+    return size;
+}
+
 /* Copies the buffers from byte `sent` on behind the queue. */
 static bool queue_rest(struct flow *flow, const uv_buf_t *bufs, unsigned count, size_t sent)
 {
-    size_t rest = 0;
-    for (unsigned i = 0; i < count; i++)
-        rest += bufs[i].len;
-    rest -= sent;
+    const size_t rest = size_of(bufs, count) - sent;
     struct block *block = block_take(flow->desk->blocks, rest);
     if (block == NULL)
         return false;
@@ -340,9 +345,7 @@ enum flow_result flow_send(struct flow *flow, uv_buf_t *bufs, unsigned count,
 enum flow_result flow_send_whole(struct flow *flow, uv_buf_t *bufs, unsigned count,
                                  size_t *ret_sent)
 {
-    size_t size = 0;
-    for (unsigned i = 0; i < count; i++)
-        size += bufs[i].len;
+    const size_t size = size_of(bufs, count);
     flow->may_put_off = size <= BLOCK_MEDIUM; /* TLS sends a large one in several runs */
     enum flow_result result = flow_send(flow, bufs, count, ret_sent);
     flow->may_put_off = false;
@@ -352,9 +355,7 @@ enum flow_result flow_send_whole(struct flow *flow, uv_buf_t *bufs, unsigned cou
 enum flow_result flow_send_raw(struct flow *flow, uv_buf_t *bufs, unsigned count,
                                size_t *ret_sent)
 {
-    size_t size = 0, sent = 0;
-    for (unsigned i = 0; i < count; i++)
-        size += bufs[i].len;
+    size_t size = size_of(bufs, count), sent = 0;
     bool was_writing = flow_is_writing(flow);
     if (flow->may_put_off && !was_writing && flow_desk_has_room(flow->desk, size) &&
         queue_rest(flow, bufs, count, 0)) {
