@@ -99,7 +99,7 @@ static bool takes_body(const struct h2_stream *stream)
 {
     const struct exchange *exchange = stream->caller.exchange;
     return exchange != NULL && !stream->caller.is_blocked && !exchange->body_done &&
-           exchange->phase != PHASE_FLUSH;
+           exchange->phase != PHASE_FLUSH && !stream->awaits_end;
 }
 
 /* Gives the exchange what it takes of `data`. */
@@ -149,8 +149,9 @@ static void feed(struct h2_stream *stream)
  * connection's by other streams. */
 static bool is_held(const struct h2_stream *stream)
 {
-    return stream->caller.is_blocked || stream->carry != NULL ||
-           nghttp2_session_get_local_window_size(nghttp2_of(stream)) <= 0;
+    return !stream->awaits_end &&
+           (stream->caller.is_blocked || stream->carry != NULL ||
+            nghttp2_session_get_local_window_size(nghttp2_of(stream)) <= 0);
 }
 
 static void begin_window(struct h2_stream *stream, uint64_t now_ms)
@@ -202,6 +203,12 @@ void h2_stream_data(struct h2_stream *stream, struct slice data)
 {
     struct exchange *exchange = stream->caller.exchange;
     pace_add(&stream->pace, data.size);
+    /* With the last byte of its length the upstream acts on a request, which one byte more
+     * makes malformed (RFC 9113 §8.1.1). So the last piece waits, at the cost of a copy. */
+    if (stream->length_left > 0 && data.size <= stream->length_left) {
+        stream->length_left -= data.size;
+        stream->awaits_end = stream->length_left == 0;
+    }
     if (stream->carry == NULL && !stream->is_feeding && takes_body(stream)) {
         stream->is_feeding = true;
         while (data.size > 0 && takes_body(stream))
@@ -227,6 +234,7 @@ void h2_stream_data(struct h2_stream *stream, struct slice data)
 void h2_stream_end(struct h2_stream *stream)
 {
     stream->request_ended = true;
+    stream->awaits_end = false;
     feed(stream);
 }
 
@@ -307,6 +315,8 @@ void h2_stream_head(struct h2_stream *stream, bool is_end)
         reply_malformed(&stream->caller, (unsigned)h1_result_http_status(result),
                         reason_from_word(h1_result_reason(result)));
     } else {
+        if (message->framing == HTTP_FRAMING_LENGTH)
+            stream->length_left = message->content_length;
         exchange_begin(&stream->caller, message, &rest);
         watch_body(stream);
     }

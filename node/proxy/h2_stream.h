@@ -29,11 +29,13 @@ struct h2_stream {
     size_t decoded_bytes;     /* of that head, kept or not */
     struct block *carry;      /* chain of what the exchange has not taken; owned */
     size_t carry_at;          /* of its first */
+    uint64_t length_left;     /* of a length that was told: what has not come yet */
     size_t owed;              /* taken by the exchange; its window is not opened yet */
     struct valve_wait window; /* for that */
     bool is_over_limit;       /* the head */
     bool has_head;            /* what comes now are trailers */
     bool request_ended;       /* END_STREAM has come */
+    bool awaits_end;          /* all of that length has come, END_STREAM has not */
     bool is_feeding;
     struct pace pace;         /* of the body that comes */
     struct deadline deadline; /* the end of its window */

@@ -470,6 +470,33 @@ static void what_only_http2_can_say_gets_its_answer(void **state)
     assert_int_equal(failures, 0);
 }
 
+/* A call that began later has been through the upstream: so would this have, if it were
+ * taken for whole by its length. */
+static void a_length_is_believed_when_its_stream_ends(void **state)
+{
+    static const char body[] = "\0\0\4\0\0\0\0\0\1hell"; /* DATA of stream 1 */
+    static const char more[] = "\0\0\1\0\1\0\0\0\1o", end[] = "\0\0\0\0\1\0\0\0\1";
+    const nghttp2_nv head[] = {GUEST_NV(":method", "POST"), GUEST_NV(":scheme", "http"),
+                               GUEST_NV(":path", "/"), GUEST_NV(":authority", "a.example"),
+                               GUEST_NV("content-length", "4")};
+    (void)state;
+    for (int lies = 0; lies < 2; lies++) {
+        struct guest guest;
+        guest_open(&guest, gateway.port);
+        struct guest_call *call = &guest.calls[guest.count++];
+        call->id = nghttp2_submit_headers(guest.session, 0, -1, NULL, head, 5, NULL);
+        guest_turn(&guest, 0);
+        write_all(guest.fd, body, sizeof body - 1);
+        for (int i = 0; i < 3; i++)
+            assert_int_equal(guest_get(&guest, "/later")->status, 200);
+        assert_int_equal(call->status, 0);
+        write_all(guest.fd, lies ? more : end, (lies ? sizeof more : sizeof end) - 1);
+        GUEST_WAIT(&guest, call->is_closed || call->status != 0);
+        assert_int_equal(call->status, lies ? 0 : 200);
+        guest_close(&guest);
+    }
+}
+
 static int set_up(void **state)
 {
     static char yaml[4096];
@@ -503,6 +530,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_raw_request_gets_its_answer_over_http2),
         cmocka_unit_test(what_only_http2_can_say_gets_its_answer),
+        cmocka_unit_test(a_length_is_believed_when_its_stream_ends),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
