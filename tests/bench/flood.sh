@@ -23,11 +23,17 @@ fi
 
 cluster_open
 trap 'exec 2>/dev/null; cluster_close' EXIT
-# The node has a processor to itself, and on the other attackers give way at once: else good clients wait for the scheduler, not for us.
+# The node has a processor to itself, and no privilege. On the other one good clients and their upstream come first, as if they had
+# machines of their own: even attackers of the idle class keep them waiting for milliseconds, which says nothing of the node.
 taskset -pc "${PROXY_CPU:-0}" $$ >/dev/null
 cluster_start 1 || exit 1
 taskset -pc "${LOAD_CPU:-1}" $$ >/dev/null
 upstream_start hello
+first=(chrt --fifo 1)
+chrt --all-tasks --fifo --pid 1 "${upstream_pid[hello]}" 2>/dev/null || {
+    first=()
+    echo "flood: no real-time priority here, so p99 includes what good clients wait for their attackers' processor"
+}
 # The good come from one address, and are many.
 {
     basic
@@ -36,7 +42,7 @@ upstream_start hello
 } >"$dir/all.yaml"
 gw 1 apply -f "$dir/all.yaml" --wait all >/dev/null || exit 1
 
-load() { exec "$GW_BIN/../tests/lib/load" "127.0.0.1:${proxy[1]}" demo.example "$@"; }
+load() { exec "${first[@]}" "$GW_BIN/../tests/lib/load" "127.0.0.1:${proxy[1]}" demo.example "$@"; }
 nice_load() { exec chrt --idle 0 "$GW_BIN/../tests/lib/load" "127.0.0.1:${proxy[1]}" demo.example "$@"; }
 metrics() { curl -s "http://127.0.0.1:${health[1]}/metrics"; }
 good() { # FILE
@@ -71,7 +77,7 @@ for ((round = 1; round <= rounds; round++)); do
         '[$calm[0].p99Us, $among[0].p99Us, $among[0].requests, $among[0].failures, $flood[0].requests] | @tsv' |
         tee -a "$dir/rounds" | awk -v round="$round" -v open="$open" -v resident="$resident" \
         -v buffers="$(awk '$1 == "gw_buffer_bytes" { b = $2 } $1 == "gw_buffer_limit_bytes" { l = $2 } END { printf "%d of %d", b, l }' "$dir/metrics")" '
-        { printf "flood round %d: %d connections open, %d requests of the flood; p99 %.1f ms, calm %.1f ms; %d of %d good requests failed; %d KiB resident, %s bytes of buffers\n",
+        { printf "flood round %d: %d connections open, %d requests of the flood; p99 %.2f ms, calm %.2f ms; %d of %d good requests failed; %d KiB resident, %s bytes of buffers\n",
             round, open, $5, $2 / 1000, $1 / 1000, $4, $3, resident, buffers }'
 done
 median=$(awk '{ print $2 / $1 }' "$dir/rounds" | median)

@@ -28,8 +28,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#define BUCKETS 100001 /* of a tenth of a millisecond */
-#define SLOTS   6000   /* of a tenth of a second */
+#define BUCKETS 1000001 /* of a hundredth of a millisecond */
+#define SLOTS   6000    /* of a tenth of a second */
 
 static struct sockaddr_in address;
 static struct in_addr from; /* 0: any */
@@ -62,7 +62,7 @@ static void record(uint64_t started_us, const char *failure)
     }
     uint64_t slot = (now_us() - begun_us) / 100000;
     slots[slot < SLOTS ? slot : SLOTS - 1][failure != NULL]++;
-    buckets[us / 100 < BUCKETS ? us / 100 : BUCKETS - 1]++;
+    buckets[us / 10 < BUCKETS ? us / 10 : BUCKETS - 1]++;
     if (ms > max_ms)
         max_ms = ms;
     if (failure != NULL && failures++ == 0)
@@ -226,7 +226,7 @@ int main(int argc, char **argv)
     printf("{\"requests\":%llu,\"failures\":%llu,\"maxMs\":%llu,\"p99Ms\":%llu,"
            "\"p99Us\":%llu,\"firstFailure\":\"%s\"}\n",
            (unsigned long long)requests, (unsigned long long)failures,
-           (unsigned long long)max_ms, (unsigned long long)p99 / 10,
-           (unsigned long long)p99 * 100, first_failure);
+           (unsigned long long)max_ms, (unsigned long long)p99 / 100,
+           (unsigned long long)p99 * 10, first_failure);
     return 0;
 }
