@@ -431,6 +431,7 @@ void exchange_begin(struct caller *caller, const struct http_message *message,
                     struct slice *rest)
 {
     struct worker *worker = caller->worker;
+    snapshot_expect(caller->peer->acceptor->serving->snapshot, message->host_name);
     struct exchange *exchange = exchange_take(caller);
     if (exchange == NULL) {
         reply_malformed(caller, 503, REASON_OVERLOADED);

@@ -9,6 +9,7 @@
 #include "node/snapshot/router_private.h"
 
 #include "base/hash.h"
+#include "base/prefetch.h"
 #include "base/table.h"
 
 #ifdef __SSE2__
@@ -18,7 +19,7 @@
 /* --- building ------------------------------------------------------------- */
 
 struct bucket { /* the routes of a class while it is gathered */
-    struct host_class *class;
+    struct slice host;
     const struct router_route **routes;
     size_t count, capacity;
 };
@@ -53,8 +54,10 @@ static bool bucket_add(struct gather *gather, struct bucket *bucket,
     return true;
 }
 
-static struct host_class *class_new(struct gather *gather, struct slice host)
+/* With its tree right behind it: among many hosts, each page more is a miss of the TLB. */
+static struct host_class *class_new(struct gather *gather, const struct bucket *bucket)
 {
+    const struct slice host = bucket->host;
     struct host_class *class = line_take(&gather->pool, sizeof *class + host.size);
     if (class == NULL)
         return NULL;
@@ -62,7 +65,7 @@ static struct host_class *class_new(struct gather *gather, struct slice host)
     if (host.size > 0)
         memcpy(text, host.data, host.size);
     class->host = slice_of(text, host.size);
-    return class;
+    return radix_build(&gather->pool, class, bucket->routes, bucket->count) ? class : NULL;
 }
 
 static bool gather_host(struct gather *gather, struct slice host,
@@ -75,9 +78,9 @@ static bool gather_host(struct gather *gather, struct slice host,
 
     if (bucket == NULL) {
         bucket = arena_zalloc(&gather->scratch, sizeof *bucket);
-        if (bucket == NULL || (bucket->class = class_new(gather, key)) == NULL ||
-            !table_put(table, bucket->class->host, bucket))
+        if (bucket == NULL || !table_put(table, key, bucket))
             return false;
+        bucket->host = key;
         if (is_wildcard && count_labels(key) > gather->wildcard_labels)
             gather->wildcard_labels = count_labels(key);
     }
@@ -96,14 +99,14 @@ static bool host_table_build(struct gather *gather, const struct table *buckets,
         return false;
     *ret_table = (struct host_table){slots, capacity - 1, (uint32_t)buckets->count};
     for (struct table_slot *slot; (slot = table_next(buckets, &position)) != NULL;) {
-        struct bucket *bucket = slot->value;
-        if (!radix_build(&gather->pool, bucket->class, bucket->routes, bucket->count))
+        const struct host_class *class = class_new(gather, slot->value);
+        if (class == NULL)
             return false;
-        uint64_t hash = hash_stable(bucket->class->host);
+        uint64_t hash = hash_stable(class->host);
         size_t at = hash & (capacity - 1);
         while (slots[at].class != NULL)
             at = (at + 1) & (capacity - 1);
-        slots[at] = (struct host_slot){hash, bucket->class};
+        slots[at] = (struct host_slot){hash, class};
     }
     return true;
 }
@@ -119,11 +122,7 @@ static bool gather_all(struct gather *gather, const struct router_route *routes,
             if (!gather_host(gather, route->hosts[h], route))
                 return false;
     }
-    if (gather->any.count == 0)
-        return true;
-    gather->any.class = class_new(gather, SLICE(""));
-    return gather->any.class != NULL && radix_build(&gather->pool, gather->any.class,
-                                                    gather->any.routes, gather->any.count);
+    return true;
 }
 
 struct router *router_build(struct arena *arena, const struct router_route *routes,
@@ -136,13 +135,13 @@ struct router *router_build(struct arena *arena, const struct router_route *rout
     arena_init(&gather.scratch, 64 * 1024, 0);
     table_init(&gather.exact);
     table_init(&gather.wildcards);
-    built = router != NULL && gather_all(&gather, routes, count) &&
-            host_table_build(&gather, &gather.exact, &router->exact) &&
-            host_table_build(&gather, &gather.wildcards, &router->wildcards);
-    if (built) {
-        router->any = gather.any.class;
+    built =
+        router != NULL && gather_all(&gather, routes, count) &&
+        host_table_build(&gather, &gather.exact, &router->exact) &&
+        host_table_build(&gather, &gather.wildcards, &router->wildcards) &&
+        (gather.any.count == 0 || (router->any = class_new(&gather, &gather.any)) != NULL);
+    if (built)
         router->wildcard_labels = gather.wildcard_labels;
-    }
     table_deinit(&gather.exact);
     table_deinit(&gather.wildcards);
     arena_deinit(&gather.scratch);
@@ -159,7 +158,9 @@ struct search {
     const struct plan *found;
 };
 
-#define NOTHING_FOUND INT16_MIN /* priorities are -1000 to 1000 */
+/* A class, its name, and the first dozen nodes of its tree. */
+#define CLASS_AHEAD_BYTES ((size_t)15 * ROUTER_LINE)
+#define NOTHING_FOUND     INT16_MIN /* priorities are -1000 to 1000 */
 
 bool router_method_fits(const struct router_route *route, const struct route_query *query)
 {
@@ -337,6 +338,7 @@ static const struct host_class *host_find(const struct host_table *table, struct
         const struct host_slot *slot = &table->slots[at];
         if (slot->class == NULL)
             return NULL;
+        prefetch(slot->class, CLASS_AHEAD_BYTES);
         if (slot->hash == hash && slice_equal(slot->class->host, host))
             return slot->class;
     }
@@ -359,6 +361,12 @@ static void wildcard_search(struct search *search, const struct router *router,
         if (class != NULL)
             class_search(search, class);
     }
+}
+
+void router_expect(const struct router *router, struct slice host)
+{
+    if (router->exact.count > 0 && host.size > 0)
+        prefetch(&router->exact.slots[hash_stable(host) & router->exact.mask], 1);
 }
 
 const struct plan *router_find(const struct router *router, const struct route_query *query,

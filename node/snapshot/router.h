@@ -47,6 +47,9 @@ struct router *router_build(struct arena *arena, const struct router_route *rout
 const struct plan *router_find(const struct router *router, const struct route_query *query,
                                uint32_t *ret_allowed);
 
+/* A hint: this host will be looked for soon. */
+void router_expect(const struct router *router, struct slice host);
+
 /* One route alone, for explain. */
 bool router_host_fits(const struct router_route *route, struct slice host);
 bool router_path_fits(const struct router_route *route, struct slice path);

@@ -188,6 +188,11 @@ static const struct plan *plan_found(const struct snapshot *snapshot,
     return &plans[class];
 }
 
+void snapshot_expect(const struct snapshot *snapshot, struct slice host)
+{
+    router_expect(snapshot->router, host);
+}
+
 const struct plan *snapshot_plan(const struct snapshot *snapshot,
                                  const struct route_query *query, uint32_t *ret_allowed)
 {

@@ -382,6 +382,9 @@ const struct snapshot_settings *snapshot_settings(const struct snapshot *snapsho
 uint32_t snapshot_warning_count(const struct snapshot *snapshot);
 struct slice snapshot_warning_at(const struct snapshot *snapshot, uint32_t number);
 
+/* A hint: a call to this host is about to be routed; memory is fetched meanwhile. */
+void snapshot_expect(const struct snapshot *snapshot, struct slice host);
+
 /* Returns the plan of a call, or NULL: no_route (or method_not_allowed when *ret_allowed !=
  * 0: bits of the methods that would have matched). Borrowed: valid while pinned. */
 const struct plan *snapshot_plan(const struct snapshot *snapshot,
