@@ -59,7 +59,8 @@ bool flow_adopt(struct flow *flow, int fd)
 /* Waits for what is due. Costs two epoll_ctl when that changes. */
 static bool poll_on(struct flow *flow)
 {
-    bool waits_to_write = flow->is_connecting || (flow->queue != NULL && !flow->is_put_off);
+    bool waits_to_write =
+        flow->is_connecting || (flow->queue != NULL && flow->put_off_bytes == 0);
     bool waits_to_read = flow->is_reading && !flow_is_held(flow);
     uint8_t due = (waits_to_read ? UV_READABLE : 0) | (waits_to_write ? UV_WRITABLE : 0);
     if (due == flow->polled)
@@ -109,16 +110,11 @@ static bool advance(struct flow *flow, size_t sent)
     return true;
 }
 
-struct transfer flow_next_write(const struct flow *flow)
-{
-    return (struct transfer){.fd = flow->fd,
-                             .data = flow->queue->data + flow->queue_at,
-                             .size = flow->queue->size - flow->queue_at};
-}
-
 static ssize_t write_alone(const struct flow *flow)
 {
-    struct transfer write = flow_next_write(flow);
+    struct transfer write = {.fd = flow->fd,
+                             .data = flow->queue->data + flow->queue_at,
+                             .size = flow->queue->size - flow->queue_at};
 
     transfer_send(&write, 1);
     return write.result;
@@ -283,14 +279,14 @@ static ssize_t give(struct flow *flow, const uv_buf_t *bufs, unsigned count)
     return errno == EAGAIN || errno == EWOULDBLOCK ? 0 : -errno;
 }
 
-void flow_has_written(struct flow *flow, ssize_t result)
+/* Writes of the queue what the kernel takes; drops it, where `result` is a failure. */
+static void write_queue(struct flow *flow, ssize_t result)
 {
-    if (!flow->is_open)
-        return;
-    flow->is_unsent = flow->is_put_off && result < 0;
-    flow->is_put_off = false;
-    while (result >= 0 && advance(flow, (size_t)result) && flow->queue != NULL)
+    while (result >= 0 && flow->queue != NULL) {
         result = write_alone(flow);
+        if (result >= 0 && !advance(flow, (size_t)result))
+            break;
+    }
     const int error = result < 0 && result != -EAGAIN ? (int)result : 0;
     while (error != 0 && flow->queue != NULL) /* nobody will take it */
         drop_first(flow);
@@ -307,8 +303,9 @@ static size_t size_of(const uv_buf_t *bufs, unsigned count)
     return size;
 }
 
-/* Copies the buffers from byte `sent` on behind the queue. */
-static bool queue_rest(struct flow *flow, const uv_buf_t *bufs, unsigned count, size_t sent)
+/* Copies the buffers from byte `sent` on into the queue, before *place. */
+static bool queue_rest(struct flow *flow, struct block **place, const uv_buf_t *bufs,
+                       unsigned count, size_t sent)
 {
     const size_t rest = size_of(bufs, count) - sent;
     struct block *block = block_take(flow->desk->blocks, rest);
@@ -323,11 +320,27 @@ static bool queue_rest(struct flow *flow, const uv_buf_t *bufs, unsigned count, 
         block->size += bufs[i].len - sent;
         sent = 0;
     }
-    struct block **end = &flow->queue;
-    while (*end != NULL)
-        end = &(*end)->next;
-    *end = block;
+    block->next = *place;
+    *place = block;
     return true;
+}
+
+void flow_has_written(struct flow *flow, const struct transfer *write)
+{
+    ssize_t result = write->result == -EAGAIN ? 0 : write->result;
+
+    if (!flow->is_open)
+        return;
+    if (result >= 0 && result < flow->put_off_bytes) {
+        const uv_buf_t bufs[] = {
+            uv_buf_init(write->data, (unsigned)write->size),
+            uv_buf_init(write->tail.iov_base, (unsigned)write->tail.iov_len)};
+        result =
+            queue_rest(flow, &flow->queue, bufs, 2, (size_t)result) ? -EAGAIN : -ENOMEM;
+    }
+    flow->put_off_bytes = 0;
+    flow->is_unsent = write->result < 0 && result != -EAGAIN;
+    write_queue(flow, result);
 }
 
 enum flow_result flow_send(struct flow *flow, uv_buf_t *bufs, unsigned count,
@@ -357,10 +370,9 @@ enum flow_result flow_send_raw(struct flow *flow, uv_buf_t *bufs, unsigned count
 {
     size_t size = size_of(bufs, count), sent = 0;
     bool was_writing = flow_is_writing(flow);
-    if (flow->may_put_off && !was_writing && flow_desk_has_room(flow->desk, size) &&
-        queue_rest(flow, bufs, count, 0)) {
-        flow->is_put_off = true;
-        flow->desk->put_off[flow->desk->put_off_count++] = flow;
+    if (flow->may_put_off && !was_writing &&
+        flow_desk_put_off(flow->desk, flow, bufs, count, size)) {
+        flow->put_off_bytes = (uint16_t)size;
         return FLOW_QUEUED;
     }
     /* One write(2) of a few kilobytes costs less than a writev(2) of their pieces. */
@@ -386,14 +398,17 @@ enum flow_result flow_send_raw(struct flow *flow, uv_buf_t *bufs, unsigned count
         if (sent == size)
             return FLOW_SENT;
     }
-    if (!queue_rest(flow, bufs, count, sent) || !poll_on(flow))
+    struct block **end = &flow->queue;
+    while (*end != NULL)
+        end = &(*end)->next;
+    if (!queue_rest(flow, end, bufs, count, sent) || !poll_on(flow))
         return FLOW_FAILED;
     return FLOW_QUEUED;
 }
 
 size_t flow_queued_bytes(const struct flow *flow)
 {
-    size_t bytes = 0;
+    size_t bytes = flow->put_off_bytes;
     for (const struct block *block = flow->queue; block != NULL; block = block->next)
         bytes += block->size;
     return bytes - flow->queue_at;
@@ -436,7 +451,7 @@ static void on_event(uv_poll_t *poll, int status, int events)
     if ((events & UV_READABLE) != 0 && !flow_is_held(flow))
         flow_has_read(flow, read_alone(flow));
     if ((events & UV_WRITABLE) != 0 && flow->is_open && flow->queue != NULL)
-        flow_has_written(flow, write_alone(flow));
+        write_queue(flow, 0);
     if (status < 0 && flow->is_open)
         poll_on(flow);
 }

@@ -59,7 +59,9 @@ struct flow {
     struct block *queue;  /* what waits for the kernel; owned chain */
     size_t queue_at;      /* of the first, from here on */
     int fd;               /* owned; -1: none */
-    uint8_t polled;       /* UV_READABLE, UV_WRITABLE: what is waited for */
+    uint16_t
+        put_off_bytes; /* with the desk, until the end of the batch; before the queue */
+    uint8_t polled;    /* UV_READABLE, UV_WRITABLE: what is waited for */
     bool is_open;
     bool is_connecting;
     bool is_reading;
@@ -70,7 +72,6 @@ struct flow {
     bool is_corked;   /* what is sent waits in the kernel for more, 200 ms at most */
     bool will_answer; /* set by its owner: the other side has said all, and waits */
     bool may_put_off; /* within flow_send_whole */
-    bool is_put_off;  /* the queue waits for the end of the batch, not for the kernel */
     bool is_unsent;   /* for `drained`: no byte of flow_send_whole's message has left */
 };
 
@@ -101,7 +102,7 @@ enum flow_result flow_send_whole(struct flow *flow, uv_buf_t *bufs, unsigned cou
                                  size_t *ret_sent);
 static inline bool flow_is_writing(const struct flow *flow)
 {
-    return flow->queue != NULL;
+    return flow->queue != NULL || flow->put_off_bytes > 0;
 }
 /* Bytes the kernel has not taken yet. */
 size_t flow_queued_bytes(const struct flow *flow);

@@ -1,5 +1,5 @@
-/* The three steps of a batch. The price: a message that is put off is copied once more,
- * which is why large ones are not. */
+/* The three steps of a batch. Messages that are put off are copied side by side, so that
+ * they lie on few pages; a body of some size is sent from where it was read. */
 #include "node/proxy/flow_desk.h"
 
 #include "node/proxy/flow.h"
@@ -8,20 +8,26 @@
 
 /* Room for the reads of a batch: they are to stay in the cache. */
 #define BATCH_BYTES ((size_t)192 << 10)
+#define OUT_BYTES   ((size_t)128 << 10)
+/* Below this a copy costs less than a second piece costs the kernel. */
+#define COPY_BYTES ((size_t)4 << 10)
 
 static void send_all(struct flow_desk *desk)
 {
     const unsigned count = desk->put_off_count;
-    struct transfer writes[FLOW_PUT_OFF];
+    struct list_link *link;
 
-    if (count == 0)
-        return;
+    desk->out_size = 0;
     desk->put_off_count = 0;
     for (unsigned i = 0; i < count; i++)
-        writes[i] = flow_next_write(desk->put_off[i]);
-    transfer_send(writes, count);
+        desk->writes[i].fd = desk->put_off[i]->fd;
+    transfer_send(desk->writes, count);
     for (unsigned i = 0; i < count; i++)
-        flow_has_written(desk->put_off[i], writes[i].result);
+        flow_has_written(desk->put_off[i], &desk->writes[i]);
+    while ((link = list_take_first(&desk->loans)) != NULL) {
+        struct flow_loan *loan = container_of(link, struct flow_loan, link);
+        loan->due(loan);
+    }
 }
 
 /* Returns how many of them there was room for: one at least. */
@@ -69,21 +75,59 @@ void flow_desk_ready(struct flow_desk *desk, struct flow *flow)
         serve_all(desk);
 }
 
-bool flow_desk_has_room(const struct flow_desk *desk, size_t size)
+/* What is lent or put off may need a block after all, when it is too late to wait for one.
+ */
+static bool may_defer(const struct flow_desk *desk, size_t size)
 {
     const struct blocks *blocks = desk->blocks;
 
-    /* Memory that is getting short is for who cannot do without. */
     return desk->is_gathering && size <= BLOCK_MEDIUM &&
-           desk->put_off_count < FLOW_PUT_OFF &&
            (blocks->limit_bytes == 0 ||
-            blocks->used_bytes + size < blocks->limit_bytes / 8);
+            blocks->used_bytes + (desk->put_off_count + 1) * BLOCK_MEDIUM <
+                blocks->limit_bytes / 8);
+}
+
+static bool stays_in_place(const struct flow_desk *desk, const char *data, size_t size)
+{
+    return size >= COPY_BYTES &&
+           (uintptr_t)data - (uintptr_t)(desk->bytes + FLOW_READ_BYTES) < BATCH_BYTES;
+}
+
+bool flow_desk_lend(struct flow_desk *desk, struct slice bytes, struct flow_loan *loan)
+{
+    if (!stays_in_place(desk, bytes.data, bytes.size) || !may_defer(desk, bytes.size))
+        return false;
+    list_append(&desk->loans, &loan->link);
+    return true;
+}
+
+bool flow_desk_put_off(struct flow_desk *desk, struct flow *flow, const uv_buf_t *bufs,
+                       unsigned count, size_t size)
+{
+    if (!may_defer(desk, size) || desk->put_off_count == FLOW_PUT_OFF ||
+        size > OUT_BYTES - desk->out_size)
+        return false;
+    struct transfer *write = &desk->writes[desk->put_off_count];
+    *write = (struct transfer){.data = desk->bytes + FLOW_READ_BYTES + BATCH_BYTES +
+                                       desk->out_size};
+    for (unsigned i = 0; i < count; i++) {
+        if (i + 1 == count && stays_in_place(desk, bufs[i].base, bufs[i].len)) {
+            write->tail = (struct iovec){bufs[i].base, bufs[i].len};
+            break;
+        }
+        memcpy(write->data + write->size, bufs[i].base, bufs[i].len);
+        write->size += bufs[i].len;
+    }
+    desk->out_size += write->size;
+    desk->put_off[desk->put_off_count++] = flow;
+    return true;
 }
 
 bool flow_desk_init(struct flow_desk *desk, struct blocks *blocks, struct valve *valve)
 {
     *desk = (struct flow_desk){.blocks = blocks, .valve = valve};
-    desk->bytes = malloc(FLOW_READ_BYTES + BATCH_BYTES);
+    list_init(&desk->loans);
+    desk->bytes = malloc(FLOW_READ_BYTES + BATCH_BYTES + OUT_BYTES);
     return desk->bytes != NULL;
 }
 

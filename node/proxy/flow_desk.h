@@ -24,15 +24,25 @@
 
 struct flow;
 
+/* Bytes of a read that somebody uses past his callback, without a copy. He gives them back
+ * by list_remove; else `due` is called at the end of the batch, their last moment. */
+struct flow_loan {
+    struct list_link link;
+    void (*due)(struct flow_loan *loan);
+};
+
 struct flow_desk {
     uv_check_t check;
     struct blocks *blocks; /* borrowed */
     struct valve *valve;   /* borrowed; NULL: nothing waits */
-    char *bytes;           /* owned: a read by itself, then room for those of a batch */
-    bool is_gathering;     /* a batch is worked on: what is put off goes at its end */
+    char *bytes;           /* owned: a read by itself, those of a batch, its writes */
+    size_t out_size;       /* of those writes */
+    struct list_link loans;
+    bool is_gathering; /* a batch is worked on: what is put off goes at its end */
     unsigned ready_count, put_off_count;
     /* Closed flows may stand here: libuv tells of their end after its check handles. */
     struct flow *ready[FLOW_BATCH], *put_off[FLOW_PUT_OFF];
+    struct transfer writes[FLOW_PUT_OFF]; /* of `put_off` */
 };
 
 /* False: no memory. */
@@ -42,18 +52,21 @@ void flow_desk_deinit(struct flow_desk *desk);
 /* Does not keep the loop alive. */
 void flow_desk_open(struct flow_desk *desk, uv_loop_t *loop);
 void flow_desk_close(struct flow_desk *desk);
+/* False: they are not of the batch under way, or too few to be worth it. */
+bool flow_desk_lend(struct flow_desk *desk, struct slice bytes, struct flow_loan *loan);
 
 /* ---- between flow.c and flow_desk.c ---- */
 
 /* It is read before this turn of the loop ends. */
 void flow_desk_ready(struct flow_desk *desk, struct flow *flow);
-/* Whether a message of so many bytes may wait for the end of the batch. */
-bool flow_desk_has_room(const struct flow_desk *desk, size_t size);
+/* A message of `size` bytes in all leaves at the end of the batch. False: it may not wait.
+ */
+bool flow_desk_put_off(struct flow_desk *desk, struct flow *flow, const uv_buf_t *bufs,
+                       unsigned count, size_t size);
 
 /* What a flow wants of the kernel, and what came of it; its owner is told of that. */
 struct transfer flow_next_read(struct flow *flow);
 void flow_has_read(struct flow *flow, struct transfer read);
-struct transfer flow_next_write(const struct flow *flow);
-void flow_has_written(struct flow *flow, ssize_t result);
+void flow_has_written(struct flow *flow, const struct transfer *write);
 
 #endif

@@ -32,6 +32,14 @@ bool held_add(struct held *held, struct blocks *blocks, struct slice bytes)
     return true;
 }
 
+bool held_copy_lent(struct held *held, struct blocks *blocks)
+{
+    const struct slice body = slice_of(held->lent, held->size);
+
+    held_drop(held, blocks);
+    return held_add(held, blocks, body);
+}
+
 void held_drop(struct held *held, struct blocks *blocks)
 {
     struct block *block;
@@ -40,5 +48,6 @@ void held_drop(struct held *held, struct blocks *blocks)
         held->first = block->next;
         block_give(blocks, block);
     }
-    *held = (struct held){NULL, NULL, NULL, 0};
+    list_remove(&held->loan.link);
+    *held = (struct held){0};
 }

@@ -8,7 +8,7 @@
 #ifndef GW_NODE_PROXY_HELD_H
 #define GW_NODE_PROXY_HELD_H
 
-#include "node/proxy/blocks.h"
+#include "node/proxy/flow_desk.h"
 
 #define HELD_RUN_BYTES ((size_t)64 << 10)
 
@@ -16,12 +16,18 @@ struct held {
     struct block *first, *last; /* owned chain; NULL: nothing */
     struct block *next;         /* still to be sent in this attempt; NULL: all went */
     size_t size;
+    /* Instead of the chain: a whole body where it was read. Most have left by the end of
+     * their batch, and are never copied. */
+    const char *lent;
+    struct flow_loan loan;
 };
 
 /* False: no memory, and then some of it may be missing. */
 bool held_add(struct held *held, struct blocks *blocks, struct slice bytes);
+/* Its loan is due. False: no memory, and nothing is held. */
+bool held_copy_lent(struct held *held, struct blocks *blocks);
 void held_drop(struct held *held, struct blocks *blocks);
-/* Begins anew with the first run; the next one each time, empty at the end. */
+/* Begins anew with the first run; the next one each time, while there is a `next`. */
 static inline void held_rewind(struct held *held)
 {
     held->next = held->first;
@@ -29,6 +35,8 @@ static inline void held_rewind(struct held *held)
 static inline struct slice held_take(struct held *held)
 {
     struct block *block = held->next;
+    if (held->lent != NULL)
+        return slice_of(held->lent, held->size);
     if (block == NULL)
         return (struct slice){NULL, 0};
     held->next = block->next;

@@ -124,7 +124,7 @@ static void on_read(struct flow *flow, struct slice data, int error)
         h2_outlet_received(outlet->h2, data, error);
     } else if (upstream->user == NULL) {
         outlet_close(outlet);
-    } else if (flow->is_put_off) { /* said before the request has left: a farewell */
+    } else if (flow->put_off_bytes > 0) { /* before the request has left: a farewell */
         upstream->has_sent = false;
         upstream->events->ended(upstream, UPSTREAM_RESET);
     } else if (error != 0) {

@@ -3,6 +3,7 @@
  * kept for another try, and what a socket did not take (flow.c). */
 #include "node/proxy/relay.h"
 
+#include "node/proxy/attempt.h"
 #include "node/proxy/compress.h"
 #include "node/proxy/mirror.h"
 #include "node/proxy/trailers.h"
@@ -72,6 +73,33 @@ static bool hold(struct exchange *exchange, struct slice bytes)
     return held_add(&exchange->held, &exchange->worker->blocks, bytes);
 }
 
+static void on_loan_due(struct flow_loan *loan)
+{
+    struct exchange *exchange = container_of(loan, struct exchange, held.loan);
+
+    if (held_copy_lent(&exchange->held, &exchange->worker->blocks))
+        return;
+    exchange->held_is_all = false;
+    if (exchange->phase != PHASE_SENT && !exchange->answer_started) {
+        attempt_cancel(exchange);
+        exchange_fail(exchange, REASON_OVERLOADED);
+    }
+}
+
+/* False: it is not the whole body, or must be copied. */
+static bool borrow(struct exchange *exchange, struct slice piece)
+{
+    struct held *held = &exchange->held;
+
+    if (!exchange->body_done || held->size > 0 ||
+        !flow_desk_lend(&exchange->worker->flows, piece, &held->loan))
+        return false;
+    held->loan.due = on_loan_due;
+    held->lent = piece.data;
+    held->size = piece.size;
+    return true;
+}
+
 void relay_gather_held(struct exchange *exchange, struct gather *gather)
 {
     struct slice run = held_take(&exchange->held);
@@ -104,7 +132,7 @@ static enum relay_result hold_request(struct exchange *exchange, struct slice *d
         *data = slice_from(*data, before - input.size);
         if (result != RELAY_OK)
             return result;
-        if (piece.size > 0 && !hold(exchange, piece))
+        if (piece.size > 0 && !borrow(exchange, piece) && !hold(exchange, piece))
             return RELAY_BLOCKED; /* out of memory: the deadline ends it */
     }
     end_request(exchange);

@@ -12,7 +12,7 @@
 
 #if defined(__x86_64__) && !defined(GW_SANITIZED)
 /* System V AMD64 ABI, A.2.1. */
-static inline ssize_t call(long number, const struct transfer *transfer, int flags)
+static inline ssize_t call(long number, int fd, void *what, size_t third, int flags)
 {
     register long fourth __asm__("r10") = flags;
     register long address __asm__("r8") = 0;
@@ -20,26 +20,29 @@ static inline ssize_t call(long number, const struct transfer *transfer, int fla
 
     __asm__ volatile("syscall"
                      : "+a"(number)
-                     : "D"((long)transfer->fd), "S"(transfer->data), "d"(transfer->size),
-                       "r"(fourth), "r"(address), "r"(address_size)
+                     : "D"((long)fd), "S"(what), "d"(third), "r"(fourth), "r"(address),
+                       "r"(address_size)
                      : "rcx", "r11", "memory");
     return number;
 }
 #else
-static inline ssize_t call(long number, const struct transfer *transfer, int flags)
+static inline ssize_t call(long number, int fd, void *what, size_t third, int flags)
 {
-    ssize_t moved = number == SYS_sendto
-                        ? send(transfer->fd, transfer->data, transfer->size, flags)
-                        : recv(transfer->fd, transfer->data, transfer->size, flags);
+    ssize_t moved = number == SYS_sendmsg  ? sendmsg(fd, what, (int)third)
+                    : number == SYS_sendto ? send(fd, what, third, flags)
+                                           : recv(fd, what, third, flags);
     return moved < 0 ? -errno : moved;
 }
 #endif
 
-static inline void move(long number, struct transfer *transfer, int flags)
+static inline ssize_t move(long number, int fd, void *what, size_t third, int flags)
 {
+    ssize_t result;
+
     do
-        transfer->result = transfer->fd < 0 ? -EAGAIN : call(number, transfer, flags);
-    while (transfer->result == -EINTR);
+        result = fd < 0 ? -EAGAIN : call(number, fd, what, third, flags);
+    while (result == -EINTR);
+    return result;
 }
 
 unsigned transfer_receive(struct transfer *transfers, unsigned count, char *room,
@@ -50,7 +53,8 @@ unsigned transfer_receive(struct transfer *transfers, unsigned count, char *room
     for (size_t used = 0; done < count && transfers[done].size <= room_size - used;
          done++) {
         transfers[done].data = room + used;
-        move(SYS_recvfrom, &transfers[done], MSG_DONTWAIT);
+        transfers[done].result = move(SYS_recvfrom, transfers[done].fd, room + used,
+                                      transfers[done].size, MSG_DONTWAIT);
         if (transfers[done].result > 0)
             used += (size_t)transfers[done].result;
     }
@@ -59,6 +63,13 @@ unsigned transfer_receive(struct transfer *transfers, unsigned count, char *room
 
 void transfer_send(struct transfer *transfers, unsigned count)
 {
-    for (unsigned i = 0; i < count; i++)
-        move(SYS_sendto, &transfers[i], MSG_DONTWAIT | MSG_NOSIGNAL);
+    const int flags = MSG_DONTWAIT | MSG_NOSIGNAL;
+
+    for (struct transfer *one = transfers; one < transfers + count; one++) {
+        struct iovec both[] = {{one->data, one->size}, one->tail};
+        struct msghdr message = {.msg_iov = both, .msg_iovlen = 2};
+        one->result = one->tail.iov_len == 0
+                          ? move(SYS_sendto, one->fd, one->data, one->size, flags)
+                          : move(SYS_sendmsg, one->fd, &message, flags, 0);
+    }
 }

@@ -4,12 +4,14 @@
 
 #include <stddef.h>
 #include <sys/types.h>
+#include <sys/uio.h>
 
 struct transfer {
-    int fd;         /* borrowed; -1: passed over, as if it would block */
-    char *data;     /* borrowed */
-    size_t size;    /* the most to move */
-    ssize_t result; /* bytes moved, or a negative errno; nothing blocks: -EAGAIN */
+    int fd;            /* borrowed; -1: passed over, as if it would block */
+    char *data;        /* borrowed */
+    size_t size;       /* the most to move */
+    struct iovec tail; /* borrowed; of a write: follows `data`, and may be empty */
+    ssize_t result;    /* bytes moved, or a negative errno; nothing blocks: -EAGAIN */
 };
 
 /* Reads into `room`, one behind the other, and sets `data`. Stops before the first whose

@@ -208,6 +208,28 @@ static void what_the_kernel_has_no_room_for_goes_later(void **state)
     assert_echo(0, 100);
 }
 
+/* The desk is read into again before the kernel takes the rest. */
+static void the_rest_of_a_body_in_place_is_kept_and_goes_first(void **state)
+{
+    size_t size = 0;
+
+    (void)state;
+    setsockopt(pairs[0].flow.fd, SOL_SOCKET, SO_SNDBUF, &(int){1}, sizeof(int));
+    pairs[0].then = send_more;
+    say(0, BLOCK_MEDIUM);
+    turn();
+    assert_in_range(unread_at(pairs[0].far), 1, BLOCK_MEDIUM - 1);
+    say(1, BLOCK_MEDIUM);
+    turn();
+    for (ssize_t got; (got = read(pairs[0].far, bytes + size, sizeof bytes - size)) > 0;
+         turn())
+        size += (size_t)got;
+    assert_int_equal(size, BLOCK_MEDIUM + 4);
+    assert_memory_equal(bytes, bytes + 1, BLOCK_MEDIUM - 1);
+    assert_memory_equal(bytes + BLOCK_MEDIUM - 1, "\0more", 5);
+    assert_int_equal(pairs[0].drains, 1);
+}
+
 static void a_message_that_could_not_leave_is_known_as_unsent(void **state)
 {
     (void)state;
@@ -239,6 +261,7 @@ int main(void)
         TEST(ends_are_told_before_requests),
         TEST(nothing_overtakes_what_is_put_off),
         TEST(what_the_kernel_has_no_room_for_goes_later),
+        TEST(the_rest_of_a_body_in_place_is_kept_and_goes_first),
         TEST(a_message_that_could_not_leave_is_known_as_unsent),
         TEST(nothing_is_put_off_where_memory_is_short),
     };

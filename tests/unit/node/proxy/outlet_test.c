@@ -53,7 +53,7 @@ static int tear_down(void **state)
 static int accept_request(struct slice end)
 {
     struct pollfd comes = {.fd = listen_fd, .events = POLLIN};
-    char request[2048];
+    char request[16384];
 
     assert_int_equal(poll(&comes, 1, 1000 * WAIT_S), 1);
     int fd = accept(listen_fd, NULL, NULL);
@@ -108,6 +108,40 @@ static void what_was_said_before_a_request_left_is_not_its_answer(void **state)
     close(fresh);
 }
 
+static struct slice put_letters(char letter, char *request, size_t size)
+{
+    const size_t head_size = (size_t)snprintf(
+        request, size, "PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 8000\r\n\r\n");
+
+    memset(request + head_size, letter, 8000);
+    write_all(visitor.fd, request, head_size + 8000);
+    return slice_of(request + head_size, 8000);
+}
+
+static void a_body_that_left_from_where_it_was_read_can_be_sent_again(void **state)
+{
+    char request[9000], seen[9000];
+
+    (void)state;
+    int kept = accept_request(put_letters('a', request, sizeof request));
+    write_text(kept, ANSWER);
+    assert_answered();
+
+    const struct slice body = put_letters('b', request, sizeof request);
+    ssize_t size = read(kept, seen, sizeof seen);
+    assert_true(size > 0 && slice_ends_with(slice_of(seen, (size_t)size), body));
+    int other = dial(gateway.port); /* whose bytes take that place */
+    memset(seen, 1, sizeof seen);
+    write_all(other, seen, sizeof seen);
+    assert_true(read(other, seen, sizeof seen) > 0);
+    close(other);
+    close(kept);
+    int fresh = accept_request(body);
+    write_text(fresh, ANSWER);
+    assert_answered();
+    close(fresh);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -115,6 +149,8 @@ int main(void)
             an_answer_behind_an_interim_one_in_pieces_keeps_its_body, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             what_was_said_before_a_request_left_is_not_its_answer, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_body_that_left_from_where_it_was_read_can_be_sent_again, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
