@@ -98,14 +98,12 @@ static void raise_descriptor_limit(void)
     setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-/* Large configurations are decoded and compiled on pool threads, whose own arenas of
- * glibc grow a page and a system call at a time: 10,000 routes then cost the leader
- * half a second of those alone. One arena that grows by megabytes has no such price,
- * and its lock none either, since nothing on the request path allocates. */
+/* The main heap grows by megabytes. Threads keep heaps of their own: in a shared one a
+ * worker's objects fall into the holes that a large configuration leaves, a page each,
+ * and workers meet at its lock, since OpenSSL allocates for each record. */
 static void tune_allocator(void)
 {
-#ifdef M_ARENA_MAX
-    mallopt(M_ARENA_MAX, 1);
+#ifdef M_TOP_PAD
     mallopt(M_TOP_PAD, 1 << 20);
 #endif
 }
