@@ -16,6 +16,7 @@
 #include <dirent.h>
 #include <stdio.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define CONTROL_SHARD (-1)
@@ -143,9 +144,13 @@ static void update_links(struct control *control)
 
 static unsigned count_descriptors(void)
 {
-    DIR *dir = folder_open("/proc/self/fd");
+    struct stat status;
     unsigned count = 0;
 
+    /* Since Linux 6.2; to list them takes a millisecond for each thousand or two. */
+    if (stat("/proc/self/fd", &status) == 0 && status.st_size > 0)
+        return (unsigned)status.st_size;
+    DIR *dir = folder_open("/proc/self/fd");
     if (dir == NULL)
         return 0;
     while (readdir(dir) != NULL)
