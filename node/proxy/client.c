@@ -11,6 +11,7 @@
 #include "net/tls_serve.h"
 #include "node/proxy/attempt.h"
 #include "node/proxy/exchange.h"
+#include "node/proxy/forwarded.h"
 #include "node/proxy/h2_session.h"
 #include "node/proxy/hello.h"
 #include "node/proxy/outlet.h"
@@ -109,6 +110,9 @@ static enum flow_result send_answer(struct caller *caller, struct gather *gather
     struct client *client = client_of_caller(caller);
     unsigned count;
     uv_buf_t *bufs = gather_frame(gather, &count);
+    /* Who is told to stay away waits behind others next time; a proxy speaks for many. */
+    if (caller->exchange != NULL && reason_shuts_out((enum reason)caller->exchange->reason))
+        client->flow.is_suspect = !forwarded_is_trusted(caller);
     if (count == 0) /* the end of a body whose length was told */
         return caller->type->is_writing(caller) ? FLOW_QUEUED : FLOW_SENT;
     if (gather_is_whole(gather) && caller->exchange != NULL && caller->exchange->body_done)
@@ -215,6 +219,7 @@ static bool parse(struct client *client, struct slice *data)
                                         &rules, *data, &message, &rest);
     if (result == H1_MORE) {
         *data = (struct slice){NULL, 0};
+        client->flow.is_suspect |= client->state == CLIENT_HEAD; /* it drips */
         if (client->state != CLIENT_HEAD) {
             client->state = CLIENT_HEAD;
             deadline_set(&client->deadline, core_after(worker, config->header_timeout_ms));
@@ -222,6 +227,7 @@ static bool parse(struct client *client, struct slice *data)
         return false;
     }
     client->state = CLIENT_EXCHANGE;
+    client->flow.is_suspect = false;
     deadline_set(&client->deadline, UINT64_MAX);
     if (result != H1_DONE) {
         *data = (struct slice){NULL, 0};
@@ -627,9 +633,12 @@ static void on_deadline(struct deadline *deadline, uint64_t now_ms)
         return;
     }
     if (client->state == CLIENT_HEAD || client->state == CLIENT_HELLO ||
-        (client->state == CLIENT_IDLE && client->served == 0))
+        (client->state == CLIENT_IDLE && client->served == 0)) {
         door_count(client->peer.acceptor, DOOR_HEADER_TIMEOUT);
-    else if (client->state == CLIENT_IDLE)
+        flow_expire(&client->flow);
+        return;
+    }
+    if (client->state == CLIENT_IDLE)
         door_count(client->peer.acceptor, DOOR_IDLE);
     client_close(client);
 }

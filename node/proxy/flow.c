@@ -432,7 +432,7 @@ void flow_shutdown(struct flow *flow)
 static void on_event(uv_poll_t *poll, int status, int events)
 {
     struct flow *flow = poll->data;
-    if (!flow->is_open)
+    if (!flow->is_open || flow->is_expired)
         return;
     if (status < 0) {
         flow->polled = 0;
@@ -468,6 +468,7 @@ static void on_closed(uv_handle_t *handle)
 
 static void end(struct flow *flow)
 {
+    flow_desk_leave_lane(flow->desk, flow);
     flow->is_open = false;
     flow->is_reading = false;
     if (flow->desk->valve != NULL)
@@ -480,6 +481,12 @@ static void end(struct flow *flow)
     if (flow->fd >= 0)
         close(flow->fd);
     flow->fd = -1;
+}
+
+void flow_expire(struct flow *flow)
+{
+    flow->is_expired = flow->is_suspect = true;
+    flow_desk_ready(flow->desk, flow);
 }
 
 void flow_close(struct flow *flow)

@@ -55,6 +55,7 @@ struct flow {
     struct flow_desk *desk; /* borrowed */
     const struct flow_events *events;
     struct valve_wait turn;
+    struct list_link in_lane;
     struct flow_tls *tls; /* owned; NULL: plain */
     struct block *queue;  /* what waits for the kernel; owned chain */
     size_t queue_at;      /* of the first, from here on */
@@ -68,7 +69,9 @@ struct flow {
     bool is_bulk;     /* what comes may have to be held: it waits for room (valve.h) */
     bool has_held;    /* it did wait; for who judges how fast bytes come */
     bool is_shut;     /* our side is closed for writing */
-    bool is_ready;    /* it stands in the desk's batch */
+    bool is_ready;    /* it stands in the desk's batch, or lane */
+    bool is_suspect;  /* set by its owner: it is read in the desk's slow lane */
+    bool is_expired;  /* flow_expire */
     bool is_corked;   /* what is sent waits in the kernel for more, 200 ms at most */
     bool will_answer; /* set by its owner: the other side has said all, and waits */
     bool may_put_off; /* within flow_send_whole */
@@ -108,6 +111,9 @@ static inline bool flow_is_writing(const struct flow *flow)
 size_t flow_queued_bytes(const struct flow *flow);
 /* Says the end of our side. Only with an empty queue. */
 void flow_shutdown(struct flow *flow);
+/* From a timer. Nothing more is read; in its turn of the slow lane `read` tells of
+ * UV_ETIMEDOUT, and it is to be closed then. For those that may run out by the thousand. */
+void flow_expire(struct flow *flow);
 /* Drops what is queued. `closed` follows. Does nothing the second time. */
 void flow_close(struct flow *flow);
 /* The same with a reset, so that the peer takes no torn answer for a whole one. */

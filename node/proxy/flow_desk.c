@@ -60,9 +60,42 @@ static void serve_all(struct flow_desk *desk)
     desk->ready_count = 0;
 }
 
+static void join_batch(struct flow_desk *desk, struct flow *flow)
+{
+    desk->ready[desk->ready_count++] = flow;
+    if (desk->ready_count == FLOW_BATCH)
+        serve_all(desk);
+}
+
+static void on_awake(uv_idle_t *idle)
+{
+    (void)idle;
+}
+
+void flow_desk_leave_lane(struct flow_desk *desk, struct flow *flow)
+{
+    if (!list_is_linked(&flow->in_lane))
+        return;
+    list_remove(&flow->in_lane);
+    if (--desk->lane_count == 0)
+        uv_idle_stop(&desk->awake);
+}
+
 static void on_check(uv_check_t *check)
 {
-    serve_all(container_of(check, struct flow_desk, check));
+    struct flow_desk *desk = container_of(check, struct flow_desk, check);
+
+    serve_all(desk);
+    for (unsigned left = FLOW_LANE_LEAST + desk->lane_count / FLOW_LANE_SHARE;
+         left > 0 && desk->lane_count > 0; left--) {
+        struct flow *flow = container_of(desk->lane.next, struct flow, in_lane);
+        flow_desk_leave_lane(desk, flow);
+        if (flow->is_expired)
+            flow->events->read(flow, (struct slice){NULL, 0}, UV_ETIMEDOUT);
+        else
+            join_batch(desk, flow);
+    }
+    serve_all(desk);
 }
 
 void flow_desk_ready(struct flow_desk *desk, struct flow *flow)
@@ -70,9 +103,13 @@ void flow_desk_ready(struct flow_desk *desk, struct flow *flow)
     if (flow->is_ready) /* libuv asks the kernel again where it has much to tell */
         return;
     flow->is_ready = true;
-    desk->ready[desk->ready_count++] = flow;
-    if (desk->ready_count == FLOW_BATCH)
-        serve_all(desk);
+    if (!flow->is_suspect) {
+        join_batch(desk, flow);
+        return;
+    }
+    list_append(&desk->lane, &flow->in_lane);
+    if (desk->lane_count++ == 0)
+        uv_idle_start(&desk->awake, on_awake);
 }
 
 /* What is lent or put off may need a block after all, when it is too late to wait for one.
@@ -127,6 +164,7 @@ bool flow_desk_init(struct flow_desk *desk, struct blocks *blocks, struct valve 
 {
     *desk = (struct flow_desk){.blocks = blocks, .valve = valve};
     list_init(&desk->loans);
+    list_init(&desk->lane);
     desk->bytes = malloc(FLOW_READ_BYTES + BATCH_BYTES + OUT_BYTES);
     return desk->bytes != NULL;
 }
@@ -139,6 +177,7 @@ void flow_desk_deinit(struct flow_desk *desk)
 
 void flow_desk_open(struct flow_desk *desk, uv_loop_t *loop)
 {
+    uv_idle_init(loop, &desk->awake);
     uv_check_init(loop, &desk->check);
     uv_check_start(&desk->check, on_check);
     uv_unref((uv_handle_t *)&desk->check);
@@ -147,5 +186,6 @@ void flow_desk_open(struct flow_desk *desk, uv_loop_t *loop)
 void flow_desk_close(struct flow_desk *desk)
 {
     desk->ready_count = 0;
+    uv_close((uv_handle_t *)&desk->awake, NULL);
     uv_close((uv_handle_t *)&desk->check, NULL);
 }

@@ -5,7 +5,11 @@
  * are the same as one by one, but none stands between two requests' work, so that the
  * second finds our code and data where the first left them: in the caches, the branch
  * predictor and the TLB (cohort scheduling: Larus and Parkes, USENIX 2002). Nobody waits
- * for a batch to fill. The worker's thread only. */
+ * for a batch to fill.
+ *
+ * Flows that are likely an attacker's wait in a slow lane, in order: each turn serves a few
+ * of them, behind all others. The loop does not sleep while one waits, so they lose time
+ * only to others' work. The worker's thread only. */
 #ifndef GW_NODE_PROXY_FLOW_DESK_H
 #define GW_NODE_PROXY_FLOW_DESK_H
 
@@ -21,6 +25,10 @@
 #define FLOW_BATCH 32u
 /* One read of HTTP/2 brings many requests. Those beyond this leave at once. */
 #define FLOW_PUT_OFF 64u
+/* Of the slow lane, a turn serves so many and a share of the rest: the kernel tells of all
+ * who wait in each turn, which would else cost their number squared. */
+#define FLOW_LANE_LEAST 4u
+#define FLOW_LANE_SHARE 32u
 
 struct flow;
 
@@ -33,6 +41,9 @@ struct flow_loan {
 
 struct flow_desk {
     uv_check_t check;
+    uv_idle_t awake; /* runs while the lane is not empty */
+    struct list_link lane;
+    unsigned lane_count;
     struct blocks *blocks; /* borrowed */
     struct valve *valve;   /* borrowed; NULL: nothing waits */
     char *bytes;           /* owned: a read by itself, those of a batch, its writes */
@@ -57,8 +68,10 @@ bool flow_desk_lend(struct flow_desk *desk, struct slice bytes, struct flow_loan
 
 /* ---- between flow.c and flow_desk.c ---- */
 
-/* It is read before this turn of the loop ends. */
+/* It is read before this turn of the loop ends, or joins the slow lane. */
 void flow_desk_ready(struct flow_desk *desk, struct flow *flow);
+/* Does nothing where it is not in it. */
+void flow_desk_leave_lane(struct flow_desk *desk, struct flow *flow);
 /* A message of `size` bytes in all leaves at the end of the batch. False: it may not wait.
  */
 bool flow_desk_put_off(struct flow_desk *desk, struct flow *flow, const uv_buf_t *bufs,

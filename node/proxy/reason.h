@@ -61,5 +61,11 @@ struct reason_text {
 const struct reason_text *reason_text(enum reason reason);
 /* By word, as parsers give it; BAD_REQUEST for an unknown one. */
 enum reason reason_from_word(const char *word);
+/* Whether it is the client that is refused, whatever he asks. */
+static inline bool reason_shuts_out(enum reason reason)
+{
+    return reason == REASON_RATE_LIMITED || reason == REASON_BANNED ||
+           reason == REASON_ADDRESS_DENIED;
+}
 
 #endif

@@ -5,8 +5,8 @@
 #
 # One node as it comes, with a rate limit of 20/s for each client. In each round good clients call it alone, and then
 # among GW_SLOW (20000) connections whose heads never end, from 20 addresses, and 100 addresses that ask as fast as they
-# get answers, up to 100 times a second each. GW_ROUNDS (5) rounds of GW_SECONDS (6) each way. Printed are the share of
-# good requests that were answered, their p99 beside that of the calm, and memory. Nothing is judged.
+# get answers, up to 100 times a second each. GW_ROUNDS (5) rounds of GW_SECONDS (12) each way, so that all heads
+# run out and come again within each. Printed are the share of good requests that were answered, their p99 beside that of the calm, and memory. Nothing is judged.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
 export GW_BIN=${GW_BIN:?GW_BIN names the directory of gwd and gwctl} GW_ROOT=${here%/tests/bench}
@@ -14,7 +14,7 @@ export GW_BIN=${GW_BIN:?GW_BIN names the directory of gwd and gwctl} GW_ROOT=${h
 . "$here/../lib/tap.sh"
 # shellcheck source=tests/lib/cluster.sh
 . "$here/../lib/cluster.sh"
-rounds=${GW_ROUNDS:-5} seconds=${GW_SECONDS:-6} slow=${GW_SLOW:-20000}
+rounds=${GW_ROUNDS:-5} seconds=${GW_SECONDS:-12} slow=${GW_SLOW:-20000}
 ulimit -n 65536 2>/dev/null || ulimit -n "$(ulimit -Hn)"
 if [ "$slow" -gt $(($(ulimit -n) - 800)) ]; then
     slow=$(($(ulimit -n) - 800))

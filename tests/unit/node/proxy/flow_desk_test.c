@@ -250,6 +250,44 @@ static void nothing_is_put_off_where_memory_is_short(void **state)
     assert_int_equal(blocks.allocated, 0);
 }
 
+static void suspects_wait_behind_who_comes_later_and_all_are_served(void **state)
+{
+    (void)state;
+    for (unsigned i = 2; i < PAIRS; i++) {
+        pairs[i].flow.is_suspect = true;
+        say(i, 100);
+    }
+    say(0, 100);
+    turn();
+    say(1, 100);
+    for (unsigned i = 0; i < PAIRS / FLOW_LANE_LEAST; i++)
+        turn();
+    assert_true(pairs[0].told_at < pairs[2].told_at);
+    assert_true(pairs[1].told_at < pairs[3 * FLOW_LANE_LEAST].told_at);
+    for (unsigned i = 0; i < PAIRS; i++) {
+        assert_echo(i, 100);
+        assert_true(i < 3 || pairs[i].told_at > pairs[i - 1].told_at);
+    }
+}
+
+static void those_who_expire_are_told_a_few_at_a_time_without_a_sleep(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < PAIRS; i++)
+        flow_expire(&pairs[i].flow);
+    flow_close(&pairs[0].flow);
+    say(1, 100);
+    turn();
+    assert_int_equal(pairs[PAIRS / 2].told_at, 0);
+    while (pairs[PAIRS - 1].told_at == 0) {
+        assert_int_equal(uv_backend_timeout(&loop), 0);
+        turn();
+    }
+    assert_int_equal(uv_backend_timeout(&loop), -1);
+    assert_int_equal(pairs[0].told_at, 0);
+    assert_int_equal(pairs[1].read_bytes, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -264,6 +302,8 @@ int main(void)
         TEST(the_rest_of_a_body_in_place_is_kept_and_goes_first),
         TEST(a_message_that_could_not_leave_is_known_as_unsent),
         TEST(nothing_is_put_off_where_memory_is_short),
+        TEST(suspects_wait_behind_who_comes_later_and_all_are_served),
+        TEST(those_who_expire_are_told_a_few_at_a_time_without_a_sleep),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
