@@ -13,8 +13,11 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define ACCEPTS_PER_TURN 64
-#define DIRECT_PATH_MAX  100
+/* In a turn: few, so that a burst does not hold up who is there already; twice as many
+ * after each turn that left some waiting. */
+#define ACCEPTS_LEAST   4u
+#define ACCEPTS_MOST    64u
+#define DIRECT_PATH_MAX 100
 
 static enum result refuse(const char *where, int error, struct error *err)
 {
@@ -324,16 +327,19 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 
     if (status != 0)
         listener->failed_count++;
-    for (int i = 0; i < ACCEPTS_PER_TURN && listener->is_open && !listener->is_paused;
-         i++) {
+    const unsigned most = listener->accepts;
+    listener->accepts = most < ACCEPTS_MOST ? 2 * most : most;
+    for (unsigned i = 0; i < most && listener->is_open && !listener->is_paused; i++) {
         int fd = accept4(listener->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd >= 0) {
             listener->accepted_count++;
             listener->accepted(listener, fd, listener->owner);
             continue;
         }
-        if (errno == EAGAIN || errno == EWOULDBLOCK)
+        if (errno == EAGAIN || errno == EWOULDBLOCK) {
+            listener->accepts = ACCEPTS_LEAST;
             return;
+        }
         if (errno == EINTR || errno == ECONNABORTED)
             continue;
         listener->failed_count++;
@@ -361,6 +367,7 @@ enum result listener_open(struct listener *listener, uv_loop_t *loop, int fd,
     listener->accepted = accepted;
     listener->closed = NULL;
     listener->owner = owner;
+    listener->accepts = ACCEPTS_LEAST;
     listener->accepted_count = 0;
     listener->failed_count = 0;
     listener->is_open = true;

@@ -47,6 +47,7 @@ struct listener {
     void *owner;
     uint64_t accepted_count;
     uint64_t failed_count; /* accepts that failed: out of descriptors or memory */
+    unsigned accepts;      /* the most of the next turn */
     bool is_open;
     bool is_paused;
 };
