@@ -92,6 +92,7 @@ static void workers_load(void *owner, unsigned place, struct control_load *ret_l
     worker_load(node->crew.workers[place], &load);
     *ret_load = (struct control_load){.in_flight = load.in_flight,
                                       .begun = load.begun,
+                                      .turned_away = load.turned_away,
                                       .answered = load.answered,
                                       .failed = load.failed,
                                       .lag_ms = load.lag_ms,

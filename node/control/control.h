@@ -45,7 +45,7 @@ struct control_listener {
 
 /* What a worker has to do: see struct worker_load. */
 struct control_load {
-    uint64_t in_flight, begun, answered, failed, lag_ms, processor_us;
+    uint64_t in_flight, begun, turned_away, answered, failed, lag_ms, processor_us;
     unsigned buffers;
 };
 

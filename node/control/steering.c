@@ -189,7 +189,10 @@ static void take_load(struct control *control, uint64_t now_ms)
         struct control_load load;
         control->side.load(control->side.owner, i, &load);
         sample.in_flight += load.in_flight;
-        sample.requests += load.begun;
+        /* Else whoever is refused could use up a capacity. What he costs us shows as
+         * processor time. The two counts are not read at one moment. */
+        if (load.begun > load.turned_away)
+            sample.requests += load.begun - load.turned_away;
         if (load.lag_ms > sample.lag_ms)
             sample.lag_ms = load.lag_ms;
         sample.processor_us += load.processor_us;

@@ -50,7 +50,7 @@ struct worker {
     /* Any thread. */
     struct mailbox inbox;
     _Atomic uint64_t turned_ms;
-    _Atomic uint64_t load_in_flight, load_begun, load_lag_ms,
+    _Atomic uint64_t load_in_flight, load_begun, load_turned_away, load_lag_ms,
         load_buffers;                            /* struct worker_load */
     _Atomic uint64_t load_answered, load_failed; /* the same */
 
@@ -111,7 +111,7 @@ struct worker {
     unsigned guest_count;     /* of those, relayed here by other gateways */
     unsigned surplus_count;   /* likewise, given to others for want of time */
     uint64_t surplus_from_ms; /* they had no room: not before */
-    uint64_t exchanges_begun;
+    uint64_t exchanges_begun, exchanges_turned_away;
     uint64_t worst_lag_ms,
         swept_ms; /* of the loop, since the last sweep; and when that was */
     struct client *free_clients;

@@ -129,6 +129,9 @@ static void feel_pulse(const struct exchange *exchange, uint64_t took_us)
 void exchange_account(struct exchange *exchange)
 {
     struct counts *counts = &exchange->worker->counts;
+    if (exchange->reason != REASON_NONE && exchange->service == NULL &&
+        reason_text((enum reason)exchange->reason)->status < 500)
+        exchange->worker->exchanges_turned_away++;
     if (exchange->is_raw) {
         counts_raw(counts, exchange->route, (enum reason)exchange->reason);
         access_end(exchange);

@@ -279,7 +279,8 @@ void exchange_begin_raw(struct caller *caller, const struct plan *plan,
         exchange_fail(exchange, REASON_ADDRESS_DENIED);
         return;
     }
-    if (!overload_admits(&exchange->worker->overload, exchange)) {
+    if (!overload_admits(&exchange->worker->overload, exchange) ||
+        !overload_has_ration(exchange)) {
         exchange_fail(exchange, REASON_SHED);
         return;
     }
@@ -346,7 +347,7 @@ static enum reason ask_all(struct exchange *exchange, struct route_query *query,
     if (!in_flight_enter(exchange, vars))
         return REASON_IN_FLIGHT_LIMIT;
     if (rate_admit(exchange, vars))
-        return REASON_NONE;
+        return overload_has_ration(exchange) ? REASON_NONE : REASON_SHED;
     in_flight_leave(exchange);
     return exchange->phase == PHASE_ASKED ? REASON_NONE : REASON_RATE_LIMITED;
 }

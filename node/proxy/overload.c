@@ -94,16 +94,21 @@ void overload_sweep(struct worker *worker)
         metric_set(overload->memory, used_bytes);
 }
 
-bool overload_decide(struct exchange *exchange)
+bool overload_has_ration(struct exchange *exchange)
 {
     struct worker *worker = exchange->worker;
     struct shedding_ration *ration = &worker->overload.ration;
 
-    if (ration->excess > 0 &&
-        !shedding_ration_admits(ration, exchange->tier, &worker->rng)) {
-        overload_shed(exchange);
-        return false;
-    }
+    if (ration->excess == 0 || shedding_ration_admits(ration, exchange->tier, &worker->rng))
+        return true;
+    overload_shed(exchange);
+    return false;
+}
+
+bool overload_decide(struct exchange *exchange)
+{
+    struct worker *worker = exchange->worker;
+
     if (shedding_admits(&worker->overload.shedding, exchange->tier, &worker->rng))
         return true;
     exchange->is_surplus = detour_has_room(exchange);

@@ -54,6 +54,9 @@ static inline void overload_note(struct overload *overload, uint64_t at_us,
         overload->late_us = at_us - turn_ms * 1000;
 }
 
+/* Whether the region's capacity has room for it. To be asked last: what is shed counts as
+ * load, which a call that is refused anyway must not. */
+bool overload_has_ration(struct exchange *exchange);
 bool overload_decide(struct exchange *exchange);
 /* It is refused after all: counted, and told to come back. */
 void overload_shed(struct exchange *exchange);
@@ -62,8 +65,7 @@ void overload_shed(struct exchange *exchange);
 static inline bool overload_admits(const struct overload *overload,
                                    struct exchange *exchange)
 {
-    return (overload->shedding.level | overload->ration.excess) == 0 ||
-           overload_decide(exchange);
+    return overload->shedding.level == 0 || overload_decide(exchange);
 }
 
 #endif

@@ -186,6 +186,8 @@ static void on_prepare(uv_prepare_t *prepare)
     atomic_store_explicit(&worker->turned_ms, now_ms, memory_order_relaxed);
     atomic_store_explicit(&worker->load_in_flight, worker->exchange_count,
                           memory_order_relaxed);
+    atomic_store_explicit(&worker->load_turned_away, worker->exchanges_turned_away,
+                          memory_order_relaxed);
     atomic_store_explicit(&worker->load_begun, worker->exchanges_begun,
                           memory_order_relaxed);
     atomic_store_explicit(&worker->load_answered, worker->counts.answered,
@@ -490,6 +492,8 @@ void worker_load(const struct worker *worker, struct worker_load *ret_load)
         clock_gettime(clock, &taken);
     *ret_load = (struct worker_load){
         .in_flight = atomic_load_explicit(&worker->load_in_flight, memory_order_relaxed),
+        .turned_away =
+            atomic_load_explicit(&worker->load_turned_away, memory_order_relaxed),
         .begun = atomic_load_explicit(&worker->load_begun, memory_order_relaxed),
         .answered = atomic_load_explicit(&worker->load_answered, memory_order_relaxed),
         .failed = atomic_load_explicit(&worker->load_failed, memory_order_relaxed),

@@ -79,6 +79,7 @@ uint64_t worker_turned_ms(const struct worker *worker);
 struct worker_load {
     uint64_t in_flight;    /* requests, and connections of bytes */
     uint64_t begun;        /* since it started */
+    uint64_t turned_away;  /* of those, with a 4xx of our own, before any Service */
     uint64_t answered;     /* likewise, of HTTP */
     uint64_t failed;       /* of those: 5xx, or cut short */
     uint64_t lag_ms;       /* how late its loop was, at worst, in the last second */

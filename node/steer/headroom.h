@@ -23,7 +23,7 @@ struct headroom {
 struct headroom_sample {
     uint64_t lag_ms;       /* the worst worker's */
     uint64_t in_flight;    /* requests, of all workers */
-    uint64_t requests;     /* begun since the start, of all workers */
+    uint64_t requests;     /* let in or shed since the start, of all workers */
     uint64_t processor_us; /* that the workers took since the start, in all */
     unsigned workers;
     unsigned buffers; /* percent of what they may hold before calls are shed; the fullest */

@@ -37,8 +37,10 @@ check "its site is no region" [ "$(gw 1 region list -o name | xargs)" = "eu us" 
 expect 0 "the configuration is applied" gw 1 apply -f all.yaml --wait all
 check "nor is it with a Region of its name" [ "$(gw 1 region list -o name | xargs)" = "eu us" ]
 
-load_start 1 much 20000
 is_too_much() { gw 1 region evacuate us --dry-run 2>&1 | grep -q 'the other regions take 20 '; }
+tool load "127.0.0.1:${proxy[1]}" demo.example /nowhere 8 0 '' 2400 >/dev/null
+check "what is turned away takes no capacity" eval '! is_too_much'
+load_start 1 much 20000
 check "it has no room for what is too much for the other" wait_until 20 is_too_much
 shed() { metric 1 'gw_requests_shed_total{importance="normal"}'; }
 check "nothing is shed for that while both are active" [ "$(shed)" = 0 ]
