@@ -29,11 +29,13 @@ static void rollback_free(struct rollback *rollback)
     free(rollback);
 }
 
-/* A key that was taken from somebody, or all by `disabled`, does not come back to him. */
+/* A key that was taken from somebody, or all by `disabled`, does not come back to him.
+ * Who was deleted (`now` is NULL) has lost both ways. */
 static void keep_revocations(struct resource *resource, const struct resource *now)
 {
-    const struct consumer_spec *kept =
-        consumer_keep_revocations(&resource->arena, resource->consumer, now->consumer);
+    static const struct consumer_spec deleted = {.disabled = true};
+    const struct consumer_spec *kept = consumer_keep_revocations(
+        &resource->arena, resource->consumer, now == NULL ? &deleted : now->consumer);
 
     if (kept != NULL)
         resource->consumer = kept;
@@ -51,7 +53,7 @@ static void write_body(struct rollback *rollback, struct change *change)
     for (size_t i = 0; i < change->count; i++) {
         struct change_item *item = &change->items[i];
         const struct resource *now = catalog_get(catalog, item->kind, item->name);
-        if (item->kind == KIND_CONSUMER && item->resource != NULL && now != NULL)
+        if (item->kind == KIND_CONSUMER && item->resource != NULL)
             keep_revocations(item->resource, now);
         bool is_same =
             item->kind == KIND_ADMIN ||

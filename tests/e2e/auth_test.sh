@@ -133,7 +133,8 @@ expect 0 "until it is revoked" gw 1 consumers revoke-key nina "$id"
 is_out() { gives 401 /partners -H "x-api-key: $1"; }
 check "at once" wait_until 20 is_out "$first"
 expect 4 "which is done once" gw 1 consumers revoke-key nina "$id"
-expect 0 "a rollback" gw 1 rollback --to "$(gw 1 history -o json | jq -r '.items[1].revision')" --wait all
+with_both=$(gw 1 history -o json | jq -r '.items[1].revision')
+expect 0 "a rollback" gw 1 rollback --to "$with_both" --wait all
 check "brings no key back" is_out "$first"
 expect 0 "he is disabled" gw 1 consumers disable nina
 check "and nobody any more" wait_until 20 is_out "$second"
@@ -142,6 +143,9 @@ check "and himself again" wait_until 20 gives 200 /partners -H "x-api-key: $seco
 sed 's/more\]/more], apiKeys: []/' nina.yaml >none.yaml
 expect 0 "a list of none rules" gw 1 apply -f none.yaml --wait all
 check "over his keys" is_out "$second"
+gw 1 -q delete consumer nina || not_ok "he is deleted"
+expect 0 "a rollback to when he had both" gw 1 rollback --to "$with_both" --wait all
+check "brings him back disabled, without a key" eval 'gw 1 get consumer nina -o json | is_true ".spec | .disabled and (.apiKeys | length == 0)"'
 check "which nobody has kept" bash -c "! grep -rqaF -e '$first' -e '$second' '${data[1]}' '${data[1]}.log'"
 
 check "the log says who called" grep -q '"consumer":"mobile"' "${data[1]}.log"
