@@ -63,7 +63,12 @@ void presence_look(struct presence *presence, const struct presence_site *sites,
         item->out = regions[i].out;
         if (known == NULL || !regions[i].is_recovering || item->out < item->out_before)
             item->out_before = item->out;
-        bool is_failing = regions[i].is_failing || item->out > item->out_before;
+        if (known == NULL || !regions[i].is_recovering ||
+            regions[i].open < item->open_before)
+            item->open_before = regions[i].open;
+        /* `out` alone also rises where a service comes back elsewhere first. */
+        bool is_failing = regions[i].is_failing || (item->out > item->out_before &&
+                                                    regions[i].open > item->open_before);
         bool is_here = is_present(sites, site_count, regions[i].name);
         keep(&item->absent_ms, !is_here, now_ms);
         keep(&item->failing_ms, is_here && is_failing, now_ms);

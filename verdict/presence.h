@@ -22,7 +22,8 @@ struct presence_region {
     struct slice name;
     bool is_failing; /* by its own nodes' votes */
     bool is_recovering;
-    uint32_t out; /* services that are out there, and not in all that take traffic */
+    uint32_t out;  /* services that are out there, and not in all that take traffic */
+    uint32_t open; /* the same, whatever they are elsewhere */
 };
 
 struct presence { /* all 0 at first */
@@ -31,7 +32,8 @@ struct presence { /* all 0 at first */
         char name[REGION_NAME_SIZE];
         uint64_t absent_ms, failing_ms, clean_ms; /* since; 0: it is not so */
         uint32_t out,
-            out_before; /* services: now, and the least since its way back began */
+            out_before;       /* services: now, and the least since its way back began */
+        uint32_t open_before; /* likewise */
     } items[REGIONS_MAX];
 };
 

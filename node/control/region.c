@@ -198,9 +198,12 @@ static void look_for_outages(struct control *control, const struct region_act *a
     }
     for (const struct outage *outage = outages.first; outage != NULL;
          outage = outage->next) {
-        for (uint32_t i = 0; i < act->sight_count; i++)
-            out[i] += (outage->regions & 1u << i) != 0 &&
-                      (active & ~outage->regions & ~(1u << i)) != 0;
+        for (uint32_t i = 0; i < act->sight_count; i++) {
+            if ((outage->regions & 1u << i) == 0)
+                continue;
+            regions[i].open++;
+            out[i] += (active & ~outage->regions & ~(1u << i)) != 0;
+        }
     }
     for (uint32_t i = 0; i < act->sight_count; i++)
         if ((outages.ways & 1u << i) != 0 && (active & ~outages.ways & ~(1u << i)) != 0 &&
@@ -208,6 +211,7 @@ static void look_for_outages(struct control *control, const struct region_act *a
             out[i] = outages.cut[i];
     for (uint32_t i = 0; i < act->sight_count; i++) {
         regions[i].out = out[i];
+        regions[i].open += outages.cut[i];
         regions[i].is_failing = out[i] > 0 && out[i] * 2 >= services;
         regions[i].is_recovering =
             regions_phase(&control->regions.decided, regions[i].name) == REGION_RECOVERING;

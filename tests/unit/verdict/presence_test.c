@@ -107,10 +107,13 @@ static void on_the_way_back_one_more_service_that_is_out_is_too_many(void **stat
     (void)state;
     look(&world, 0, SLICE("us"));
     world.regions[2].out = 1;
+    world.regions[2].open = 2;
     assert_true(look(&world, 1000, SLICE("us")).is_well);
     world.regions[2].is_recovering = true;
     assert_true(look(&world, 1000, SLICE("us")).is_well);
-    world.regions[2].out = 2;
+    world.regions[2].out = 2; /* the second is back elsewhere, no more */
+    assert_true(look(&world, 1000, SLICE("us")).is_well);
+    world.regions[2].out = world.regions[2].open = 3;
     assert_false(look(&world, 1000, SLICE("us")).is_well);
     assert_false(look(&world, 1000, SLICE("us")).is_well);
 }
