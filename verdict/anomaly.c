@@ -191,6 +191,16 @@ void anomaly_note_busiest(struct anomaly_watch *route, uint64_t requests, uint32
     learn(usual, look.value - usual->mean, deviation_of(usual, &look), warm_up);
 }
 
+void anomaly_route_moved(struct anomaly_watch *route)
+{
+    route->busiest = (struct anomaly_usual){0};
+}
+
+void anomaly_client_moved(struct anomaly_watch *client)
+{
+    client->usual[ANOMALY_RATE] = (struct anomaly_usual){0};
+}
+
 bool anomaly_is_flooding(const struct anomaly_watch *client)
 {
     return client->usual[ANOMALY_RATE].astray == IN_A_ROW;

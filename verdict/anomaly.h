@@ -76,6 +76,10 @@ unsigned anomaly_client_step(struct anomaly_watch *client,
                              struct anomaly_finding findings[ANOMALY_SIGNAL_COUNT]);
 /* After all its clients' steps: the most that one of them asked. */
 void anomaly_note_busiest(struct anomaly_watch *route, uint64_t requests, uint32_t warm_up);
+/* Traffic has moved between regions: clients' rates are learnt anew, for a warm-up. To be
+ * said of a route and all of its clients together. */
+void anomaly_route_moved(struct anomaly_watch *route);
+void anomaly_client_moved(struct anomaly_watch *client);
 /* His rate was found, now or earlier, and strays still. */
 bool anomaly_is_flooding(const struct anomaly_watch *client);
 const char *anomaly_signal_name(enum anomaly_signal signal);

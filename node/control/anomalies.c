@@ -222,6 +222,29 @@ static void end_step(struct control *control, struct watched_route *route, uint6
     }
 }
 
+/* The heavy clients of a region that goes would be strangers who flood the others, and
+ * on their return their own. Absence counts too: clients move before the verdict. */
+static void follow_regions(struct control *control)
+{
+    struct anomaly_desk *desk = &control->anomalies;
+    const struct presence *presence = &control->regions.presence;
+    uint64_t away = 0;
+
+    for (uint32_t i = 0; i < presence->count; i++) {
+        const struct slice name = slice_from_string(presence->items[i].name);
+        const enum region_phase phase = regions_phase(&control->regions.decided, name);
+        if (phase != REGION_ACTIVE || presence->items[i].absent_ms != 0)
+            away += hash_stable_seeded(name, phase);
+    }
+    if (away == desk->away)
+        return;
+    desk->away = away;
+    for (unsigned i = 0; i < PULSES_MAX; i++)
+        anomaly_route_moved(&desk->routes[i].watch);
+    for (uint32_t i = 0; i < PULSE_CLIENTS; i++)
+        anomaly_client_moved(&desk->clients[i].watch);
+}
+
 void anomalies_tick(struct control *control, uint64_t now_ms)
 {
     struct anomaly_desk *desk = &control->anomalies;
@@ -239,6 +262,7 @@ void anomalies_tick(struct control *control, uint64_t now_ms)
         desk->clients = calloc(PULSE_CLIENTS, sizeof *desk->clients);
     if (desk->routes == NULL || desk->clients == NULL)
         return;
+    follow_regions(control);
     for (uint32_t i = 0; i < snapshot_plan_count(snapshot); i++)
         if (snapshot_plan_at(snapshot, i)->pulse != 0)
             look(control, snapshot_plan_at(snapshot, i), now_ms);

@@ -20,6 +20,7 @@ struct anomaly_desk {
     struct watched_route *routes;   /* owned; NULL before the first */
     struct watched_client *clients; /* likewise; as their places in struct pulses */
     uint32_t learnt;                /* routes that are past their warm-up */
+    uint64_t away; /* a hash of the regions that do not take all their traffic */
     uint64_t looked_ms;
     uint64_t found, dropped;
     struct {

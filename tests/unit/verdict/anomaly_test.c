@@ -312,6 +312,24 @@ static void what_an_upstream_does_to_all_is_no_clients(void **state)
     assert_int_equal(found, 2); /* the route's */
 }
 
+static void who_comes_from_a_lost_region_floods_nobody(void **state)
+{
+    const uint32_t begins = town_settle(1);
+
+    (void)state;
+    anomaly_route_moved(&town.route);
+    for (unsigned i = 0; i < CLIENTS; i++)
+        anomaly_client_moved(&town.clients[i]);
+    for (uint32_t step = begins; step < begins + HOUR; step++) {
+        town_call(step);
+        town.samples[7].requests *= 100;
+        town.samples[8].requests *= step < begins + HOUR - 5 ? 1 : 10;
+        town_step();
+        assert_false(anomaly_is_flooding(&town.clients[7]));
+    }
+    assert_true(anomaly_is_flooding(&town.clients[8]));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -320,6 +338,7 @@ int main(void)
         cmocka_unit_test(a_calm_day_of_many_clients_has_less_than_one_an_hour),
         cmocka_unit_test(what_one_client_does_is_found_within_half_a_minute),
         cmocka_unit_test(what_an_upstream_does_to_all_is_no_clients),
+        cmocka_unit_test(who_comes_from_a_lost_region_floods_nobody),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
