@@ -262,6 +262,14 @@ static bool goes_by_source(const struct authorize_plan *plan)
     return false;
 }
 
+static bool goes_by_certificate(const struct authorize_plan *plan)
+{
+    for (uint32_t i = 0; i < plan->rule_count; i++)
+        if (plan->rules[i].certificates.count > 0)
+            return true;
+    return false;
+}
+
 enum reason guard_foresee(const struct plan_guard *guard, struct foresight *sight)
 {
     struct route_query query = *sight->query;
@@ -300,6 +308,8 @@ enum reason guard_foresee(const struct plan_guard *guard, struct foresight *sigh
             continue;
         if (sight->client_ip.size == 0 && goes_by_source(plan)) {
             foresight_doubt(sight, plan->name, "allows it from his address (--from)");
+        } else if (goes_by_certificate(plan)) {
+            foresight_doubt(sight, plan->name, "allows it with his certificate");
         } else if (!authorize_allows(plan, &call)) {
             sight->by = plan->name;
             return REASON_FORBIDDEN;
