@@ -54,6 +54,8 @@ check "the right key, too" gets 200 1 127.0.0.6 /partners -H 'x-api-key: k1-secr
 check "it is told as an event" has_event 1 ban banned
 
 for i in 1 2; do guess "$i" 127.0.0.9; done
+guess 1 127.0.0.19
+check "who guessed later is out" wait_until 10 gets 403 1 127.0.0.19
 check "who is in neverBan may guess on" gets 401 1 127.0.0.9 /partners -H 'x-api-key: guess'
 expect 5 "nor may an operator ban him" gw 2 bans add 127.0.0.8/30 --for 1h --reason "by mistake"
 says "and is told why" neverBan

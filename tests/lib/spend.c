@@ -26,11 +26,16 @@
 #include <unistd.h>
 
 #define CONNECTIONS 8 /* to each */
+#define SPANS_MAX   4000000
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static double per_s, level, peak;
+static double per_s;
+static struct span {
+    uint64_t sent_us, answered_us;
+} spans[SPANS_MAX]; /* of all that were admitted */
+static size_t span_count;
 static _Atomic uint64_t end_us;
-static uint64_t told_us, last_us, admitted, refused, failed;
+static uint64_t told_us, admitted, refused, failed;
 
 struct target {
     struct sockaddr_in address;
@@ -45,16 +50,13 @@ static uint64_t now_us(void)
     return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
 }
 
-static void record(int status)
+static void record(int status, uint64_t sent_us)
 {
     pthread_mutex_lock(&lock);
     if (status == 200) {
-        uint64_t at_us = now_us();
-        level -= per_s * (double)(at_us - last_us) / 1e6;
-        level = (level < 0 ? 0 : level) + 1;
-        if (level > peak)
-            peak = level;
-        last_us = at_us;
+        if (span_count == SPANS_MAX)
+            abort();
+        spans[span_count++] = (struct span){sent_us, now_us()};
         admitted++;
     } else if (status == 429) {
         refused++;
@@ -120,11 +122,12 @@ static void *run(void *argument)
             next_us = at_us;
         next_us += step_us;
         if (fd < 0 && (fd = dial(target)) < 0) {
-            record(0);
+            record(0, 0);
             continue;
         }
+        const uint64_t sent_us = now_us();
         int status = call(fd);
-        record(status);
+        record(status, sent_us);
         if (status == 0) {
             close(fd);
             fd = -1;
@@ -135,6 +138,30 @@ static void *run(void *argument)
     return NULL;
 }
 
+static int by_sending(const void *a, const void *b)
+{
+    const struct span *left = a, *right = b;
+
+    return (left->sent_us > right->sent_us) - (left->sent_us < right->sent_us);
+}
+
+/* A window lasts from its first call's sending to its last answer: when between the two a
+ * call was admitted is not known, and answers that were held up come in a heap. */
+static double peak(void)
+{
+    double paid = 0, end = 0, most = 0; /* times, in calls' worth */
+
+    qsort(spans, span_count, sizeof *spans, by_sending);
+    for (size_t i = 0; i < span_count; i++) {
+        const double sent = (double)spans[i].sent_us * per_s / 1e6;
+        const double answered = (double)spans[i].answered_us * per_s / 1e6;
+        paid = (paid > sent ? paid : sent) + 1;
+        end = end > answered ? end : answered;
+        most = most > paid - end ? most : paid - end;
+    }
+    return most;
+}
+
 static void tell(const char *burst)
 {
     pthread_mutex_lock(&lock);
@@ -143,12 +170,11 @@ static void tell(const char *burst)
     printf("{\"seconds\":%.1f,\"admitted\":%llu,\"refused\":%llu,\"failed\":%llu,"
            "\"share\":%.1f,\"peak\":%.0f,\"burst\":%s}\n",
            seconds, (unsigned long long)admitted, (unsigned long long)refused,
-           (unsigned long long)failed, (double)admitted * 100 / (per_s * seconds), peak,
+           (unsigned long long)failed, (double)admitted * 100 / (per_s * seconds), peak(),
            burst);
     fflush(stdout);
     told_us = at_us;
     admitted = refused = failed = 0;
-    peak = 0;
     pthread_mutex_unlock(&lock);
 }
 
@@ -169,8 +195,8 @@ int main(int argc, char **argv)
     sigaddset(&signals, SIGUSR1);
     sigaddset(&signals, SIGTERM);
     pthread_sigmask(SIG_BLOCK, &signals, NULL);
-    told_us = last_us = now_us();
-    end_us = last_us + (uint64_t)(seconds * 1e6);
+    told_us = now_us();
+    end_us = told_us + (uint64_t)(seconds * 1e6);
     for (int i = 4; i < argc; i++) {
         char host[64];
         unsigned port;

@@ -30,7 +30,7 @@ check() {
 
 # wait_until SECONDS COMMAND...: polls every 50 ms; status 1 when the time is over. Tests never sleep a fixed time.
 wait_until() {
-    tap_limit=$(($(date +%s) + $1))
+    local tap_limit=$(($(date +%s) + $1)) # the command may wait, too
     shift
     until "$@"; do
         [ "$(date +%s)" -le "$tap_limit" ] || return 1
