@@ -99,7 +99,7 @@ static bool takes_body(const struct h2_stream *stream)
 {
     const struct exchange *exchange = stream->caller.exchange;
     return exchange != NULL && !stream->caller.is_blocked && !exchange->body_done &&
-           exchange->phase != PHASE_FLUSH && !stream->awaits_end;
+           exchange->phase != PHASE_FLUSH;
 }
 
 /* Gives the exchange what it takes of `data`. */
@@ -120,11 +120,16 @@ static void feed(struct h2_stream *stream)
         /* Taken out meanwhile: the exchange may end, and with it all that is kept. */
         struct block *block = stream->carry;
         struct slice data = slice_from(block_slice(block), stream->carry_at);
+        const size_t withheld = stream->awaits_end && block->next == NULL ? 1 : 0;
+        if (data.size == withheld)
+            break;
+        data.size -= withheld;
         stream->carry = block->next;
         stream->carry_at = 0;
         if (stream->request_ended && stream->carry == NULL)
             exchange_body_ends(stream->caller.exchange);
         give(stream, &data);
+        data.size += withheld;
         if (data.size > 0 && stream->caller.exchange != NULL) {
             block->next = stream->carry;
             stream->carry = block;
@@ -209,7 +214,10 @@ void h2_stream_data(struct h2_stream *stream, struct slice data)
         stream->length_left -= data.size;
         stream->awaits_end = stream->length_left == 0;
     }
-    if (stream->carry == NULL && !stream->is_feeding && takes_body(stream)) {
+    if (stream->awaits_end && exchange != NULL) {
+        exchange->expects = false;
+        exchange_touch(exchange);
+    } else if (stream->carry == NULL && !stream->is_feeding && takes_body(stream)) {
         stream->is_feeding = true;
         while (data.size > 0 && takes_body(stream))
             give(stream, &data);
