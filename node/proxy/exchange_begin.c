@@ -321,7 +321,7 @@ void exchange_refuse_raw(struct caller *caller, enum reason reason, struct slice
 }
 
 /* Why the plan does not let the call through. What is refused for another reason does not
- * count towards the rate, nor does it take a place. */
+ * count towards the rate, nor does it take a place; but for the region's capacity. */
 static enum reason ask_all(struct exchange *exchange, struct route_query *query,
                            struct template_vars *vars, bool fits)
 {

@@ -86,8 +86,10 @@ static void on_check(uv_check_t *check)
     struct flow_desk *desk = container_of(check, struct flow_desk, check);
 
     serve_all(desk);
-    for (unsigned left = FLOW_LANE_LEAST + desk->lane_count / FLOW_LANE_SHARE;
-         left > 0 && desk->lane_count > 0; left--) {
+    unsigned left = FLOW_LANE_LEAST + desk->lane_count / FLOW_LANE_SHARE;
+    if (desk->lane_count > FLOW_LANE_MOST)
+        left += desk->lane_count - FLOW_LANE_MOST;
+    for (; left > 0 && desk->lane_count > 0; left--) {
         struct flow *flow = container_of(desk->lane.next, struct flow, in_lane);
         flow_desk_leave_lane(desk, flow);
         if (flow->is_expired)
@@ -103,7 +105,7 @@ void flow_desk_ready(struct flow_desk *desk, struct flow *flow)
     if (flow->is_ready) /* libuv asks the kernel again where it has much to tell */
         return;
     flow->is_ready = true;
-    if (!flow->is_suspect) {
+    if (!flow->is_suspect || (desk->lane_count >= FLOW_LANE_MOST && !flow->is_expired)) {
         join_batch(desk, flow);
         return;
     }

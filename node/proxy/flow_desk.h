@@ -29,6 +29,8 @@
  * who wait in each turn, which would else cost their number squared. */
 #define FLOW_LANE_LEAST 4u
 #define FLOW_LANE_SHARE 32u
+/* More are served like anybody: told of 1,024 at once, libuv asks again, up to 48 times. */
+#define FLOW_LANE_MOST 512u
 
 struct flow;
 
