@@ -195,6 +195,13 @@ static size_t heap_bytes(void)
     return mallinfo2().uordblks; /* without what is mapped: the origin's buffers */
 }
 
+/* One look: the worker frees meanwhile. */
+static size_t heap_peak(size_t so_far)
+{
+    const size_t now = heap_bytes();
+    return now > so_far ? now : so_far;
+}
+
 static int excesses(const char *of)
 {
     char series[100];
@@ -483,12 +490,12 @@ static bool run_flood(unsigned number)
             turn(true, 1000);
         if (frames % 512 == 511)
             is_fine &= others_are_served();
-        most = heap_bytes() > most ? heap_bytes() : most;
+        most = heap_peak(most);
     }
     uint64_t until_ms = instant_monotonic_ms() + 1000u * WAIT_S;
     while (!flood.is_closed && instant_monotonic_ms() < until_ms)
         turn(true, 100);
-    most = heap_bytes() > most ? heap_bytes() : most;
+    most = heap_peak(most);
     close(flood.fd);
     is_fine &= others_are_served();
     int after = excesses(floods[number].of);
@@ -534,7 +541,7 @@ static void streams_whose_window_stays_shut_are_given_up(void **state)
     uint64_t until_ms = instant_monotonic_ms() + 1000u * WAIT_S;
     while (flood.resets < 20 && instant_monotonic_ms() < until_ms) {
         turn(true, 100);
-        most = heap_bytes() > most ? heap_bytes() : most;
+        most = heap_peak(most);
     }
     assert_int_equal(flood.resets, 20);
     assert_int_equal(flood.reset_code, NGHTTP2_CANCEL);
@@ -560,7 +567,7 @@ static void a_client_that_never_reads_is_ended(void **state)
     uint64_t until_ms = instant_monotonic_ms() + 1000u * WAIT_S;
     while (limited("write_stall") == 0 && instant_monotonic_ms() < until_ms) {
         usleep(10000);
-        most = heap_bytes() > most ? heap_bytes() : most;
+        most = heap_peak(most);
     }
     assert_int_equal(limited("write_stall"), 1);
     assert_true(IS_SANITIZED || most - memory < 20 * 6 * (64u << 10));
