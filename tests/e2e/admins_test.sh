@@ -37,6 +37,7 @@ says_role() { gw 1 admins list | grep -Eq "^$1 +$2 "; }
 check "both are listed" eval 'says_role vera viewer && says_role otto operator'
 check "without a token nothing is told" [ "$(curl -sk --max-time 5 -o body -w '%{http_code}' "https://127.0.0.1:${admin[1]}/v1/cluster/status")" = 401 ]
 
+catch_up "$far"
 check "a viewer reads" gives 200 "$viewer" GET /v1/resources/route
 check "he asks why" gives 200 "$viewer" POST /v1/explain -d '{"method":"GET","url":"http://demo.example/hello"}'
 check "he writes nothing" gives 403 "$viewer" PUT /v1/resources/route/vera -d "$(route_json vera)"
@@ -53,6 +54,7 @@ check "but may leave the one that an admin named" gives 200 "$operator" PUT /v1/
 check "he names none for them to send away" gives 403 "$operator" PUT /v1/resources/webhook/otto \
     -d '{"apiVersion":"gw/v1","kind":"Webhook","metadata":{"name":"otto"},"spec":{"url":"http://127.0.0.1:1/","headers":{"a":{"nodeFile":"'"$dir"'/token"}}}}'
 gw 1 patch admin otto -p '{"spec": {"kinds": ["Service"]}}' >/dev/null
+catch_up "$far"
 check "kinds say what he may write" gives 403 "$operator" DELETE /v1/resources/route/otto
 gw 1 patch admin otto -p '{"spec": {"kinds": null, "sources": ["192.0.2.0/24"]}}' >/dev/null
 wait_until 10 gives 403 "$operator" GET /v1/version && ok "sources say from where" || not_ok "sources say from where"

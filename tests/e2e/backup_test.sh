@@ -32,7 +32,8 @@ ours() { ls "$backups" | grep -cE '^eu-1-20[0-9]{6}T[0-9]{6}Z-r[0-9]+\.gwsnap$';
 settings "{every: 1s, dir: $backups, keep: 3}"
 done_four() { [ "0$(metric 1 'gw_backups_total{result="ok"}')" -ge 4 ]; }
 check "backups are written" wait_until 30 done_four
-check "as many are kept as asked for" [ "$(ours)" = 3 ]
+wait_until 10 eval 'kept=$(ours); [ "$kept" != 4 ]' # a new one is there before the oldest goes
+check "as many are kept as asked for" [ "$kept" = 3 ]
 check "the old one went" [ ! -e "$backups/eu-1-20200101T000000Z-r1.gwsnap" ]
 check "what is not this node's stays" [ "$(ls "$backups" | grep -vcE '^eu-1-20')" = 3 ]
 check "when it last worked is a metric" [ "0$(metric 1 gw_backup_last_success_timestamp_seconds)" -gt "$(($(date +%s) - 60))" ]

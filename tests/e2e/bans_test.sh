@@ -51,6 +51,7 @@ check "two make it the cluster's" wait_until 10 gets 403 3 127.0.0.5
 check "with what they saw" eval 'gw 3 bans -o json | is_true "any(.bans[]; .by == \"cluster\" and (.evidence | length) == 2)"'
 check "others come in" gets 200 3 127.0.0.6
 check "the right key, too" gets 200 1 127.0.0.6 /partners -H 'x-api-key: k1-secret'
+catch_up 1
 check "it is told as an event" has_event 1 ban banned
 
 for i in 1 2; do guess "$i" 127.0.0.9; done
@@ -69,6 +70,7 @@ expect 0 "he lifts a ban" gw 3 bans rm 127.0.0.5
 check "and it is over, at who kept him out alone, too" wait_until 10 eval 'gets 200 1 127.0.0.5 && gets 200 2 127.0.0.5 && gets 200 3 127.0.0.5'
 expect 4 "what is not there cannot be lifted" gw 1 bans rm 127.0.0.5
 expect 0 "a ban ends by itself" gw 1 bans add 127.0.0.8 --for 1s --reason "short"
+catch_up 2
 check "by a tick" wait_until 15 eval '! is_banned 2 127.0.0.8/32 operator'
 
 # By other numbers, and of clients behind a proxy.

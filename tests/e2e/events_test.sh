@@ -20,10 +20,12 @@ gw 1 -q breakers trip hello@eu --reason maintenance --for 1h
 check "a breaker that opens" wait_until 5 has_event 3 breaker-open forced-open
 gw 1 -q breakers reset hello@eu
 
+catch_up 1
 last=$(gw 1 events -o json | jq -r .last)
 expect 0 "from an id on" gw 1 events --since "$last" -o json
 check "there is nothing yet" is_true '.events == [] and .more == false' "$dir/out"
 route more /more | apply 2 >/dev/null
+catch_up 2
 expect 0 "then what came" gw 2 events --since "$last" -o json
 check "and only that" is_true '[.events[] | .object] | contains(["route/more"]) and length <= 2' "$dir/out"
 expect 0 "or from a time on" gw 1 events --since 1h

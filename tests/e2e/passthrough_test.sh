@@ -193,7 +193,7 @@ called() {
 for version in v1 v2; do
     for protocol in http/1.1 h2; do
         told $version $protocol >"$dir/told.yaml"
-        expect 0 "services that are told by $version, $protocol, are applied" gw 1 apply -f "$dir/told.yaml"
+        expect 0 "services that are told by $version, $protocol, are applied" gw 1 apply -f "$dir/told.yaml" --wait all
         check "who is passed through is told by $version" wait_until 10 passed 127.0.0.2
         check "who calls is told by $version over $protocol" wait_until 10 called 127.0.0.2
         check "another is told as another by $version over $protocol" called 127.0.0.3

@@ -60,9 +60,9 @@ expect 1 "a linearizable read too" gw "$bad" get route a
 expect 0 "not a stale one" gw "$bad" --stale get route a
 "$GW_BIN/gwctl" -e "unix:${data[$bad]}/admin.sock,unix:${data[$good]}/admin.sock" watch routes -o name >"$dir/watch" 2>/dev/null &
 watch_pid=$!
-check "a watch goes elsewhere" wait_until 5 test "$(metric "$bad" gw_watches)" = 0
 watches() { [ "$(metric "$1" gw_watches)" = 1 ]; }
-check "to a node that is right" wait_until 5 watches "$good"
+check "a watch goes to a node that is right" wait_until 5 watches "$good"
+check "and not to that one" [ "$(metric "$bad" gw_watches)" = 0 ]
 route b /bbb | apply "$good" >/dev/null || not_ok "a write elsewhere is made"
 check "it is served elsewhere" wait_until 5 serves "$good" /bbb
 check "and told" wait_until 5 grep -qx route/b "$dir/watch"

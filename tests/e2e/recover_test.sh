@@ -6,7 +6,7 @@
 cluster_open
 upstream_start hello
 cluster_start 3 || exit 1
-basic | apply 1 >/dev/null
+basic | apply 1 --wait all >/dev/null
 recover() { "$GW_BIN/gwctl" cluster recover --data-dir "$@"; }
 inspect() { recover "$1" --inspect -o json; }
 log_says() { grep -qE -- "$2" "${data[$1]}.log"; }
@@ -85,9 +85,9 @@ expect 0 "three voters again" gw "$ahead" cluster wait --healthy --voters 3 --ti
 for i in 1 2 3; do check "node $i serves what was written since" wait_until 15 serves "$i" /after; done
 check "their state is the same" wait_until 15 in_sync 1 2 3
 check "with addresses as before" [ "$(gw "$ahead" cluster members -o json | jq -r '.members[].peer' | sort)" = "$(printf '127.0.0.1:%s\n' "${peer[1]}" "${peer[2]}" "${peer[3]}" | sort)" ]
-l=$(leader)
-[ "$l" = "$ahead" ] && node_kill "$ahead" && check "they do without the one that was recovered" wait_until 15 has_leader
-node_start "$ahead" 2>/dev/null
+node_kill "$ahead"
+check "they do without the one that was recovered" wait_until 15 has_leader
+node_start "$ahead"
 wait_until 20 healthy "$behind"
 
 # A node whose disk is lost comes back under its name, and never under its id.

@@ -36,6 +36,7 @@ says "with its place and part" '^region  *us' '^role  *voter'
 expect 3 "the doctor sees it" gw 1 doctor
 says "and says what to do" 'region/us: takes no traffic \(operator\)' 'next: gwctl explain region us'
 expect 0 "a region is restored" gw 1 region restore us --force
+catch_up 1
 check "at once, by force" state_is us active
 expect 0 "a region drains" gw 1 region drain us --over 1m
 check "its share falls, until a time that is told" wait_until 10 explained region us '.state == "draining" and .share < 99 and .share > 0 and .nextAt > .since'
@@ -50,6 +51,8 @@ expect 0 "breakers are listed" gw 1 breakers
 says "one for each region, closed" '^hello  *ap  *closed' '^hello  *eu  *closed' '^hello  *us  *closed'
 expect 2 "to hold one open needs a reason and an end" gw 1 breakers trip hello@us
 expect 0 "a breaker is held open" gw 1 breakers trip hello@us --reason maintenance --for 1h
+catch_up 1
+catch_up 2
 expect 0 "and listed so" gw 2 breakers
 says "in its region alone" '^hello  *us  *forced-open  *-  *maintenance' '^hello  *eu  *closed'
 expect 0 "and explained" gw 1 explain breaker hello@us
@@ -68,6 +71,7 @@ expect 0 "endpoints are listed" gw 1 health
 says "up" '^hello  *[^ ]+  *127.0.0.1:[0-9]+ .* up '
 endpoint=$(gw 1 health -o json | jq -r '.items[0] | .service + "/" + .endpoint')
 expect 0 "an endpoint is held down" gw 1 health set "$endpoint" down --reason "new disk" --for 1h
+catch_up 1
 expect 0 "and listed so" gw 1 health -o json
 check "from every region" is_true '[.items[] | select(.health == "down" and .reason == "new disk")] | length == 3' "$dir/out"
 check "too few are left, and that is explained" explained breaker hello '.panic | .active and .mode == "spill" and .out[0].reason == "new disk" and .out[0].index != null'

@@ -53,10 +53,11 @@ for node in eu-1 eu-2; do
 done
 is_relayed() { all_say "200 " && [ "$(relayed 1 out breaker)" -gt 0 ] && [ "$(relayed 3 out breaker)" -gt 0 ]; }
 check "one region does not, and its clients are served through the other" wait_until 40 is_relayed
-check "its breaker is open there" [ "$(state eu)" = open ]
+# A node relays by its own word already, before the cluster has agreed.
+check "its breaker is open there" wait_until 20 eval 'all_say "200 " && [ "$(state eu)" = open ]'
 check "and closed here" [ "$(state us)" = closed ]
 check "the other gateway counts them" [ "$(relayed 2 in asked)" -gt 0 ]
-check "the log names the way" grep -aqE '"service":"hello","endpoint":"us-1","endpoint_region":"us"' "${data[1]}.log"
+check "the log names the way" wait_until 5 grep -aqE '"service":"hello","endpoint":"us-1","endpoint_region":"us"' "${data[1]}.log"
 is_no_route() { curl -s --max-time 5 -H 'host: other' -H 'gw-relay: eu/hello' "http://127.0.0.1:${proxy[2]}/" | is_true '.reason == "no_route"'; }
 check "a client cannot say that it is a gateway" is_no_route
 

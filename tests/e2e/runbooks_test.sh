@@ -159,6 +159,8 @@ CERTIFICATE=shop HOST=localhost PORT=${secure[3]}
 page 3 expired-certificate-look
 certificate new DNS:localhost
 page 0 expired-certificate-set
+is_shown() { openssl s_client -connect "$HOST:$PORT" -servername "$HOST" </dev/null 2>/dev/null | openssl x509 -noout -checkend 0 >/dev/null; }
+wait_until 10 is_shown
 page 0 expired-certificate-over
 check "clients see the new one" [ "$(cat out)" = "$(openssl x509 -in new.pem -noout -enddate)" ]
 

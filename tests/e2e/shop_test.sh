@@ -84,5 +84,5 @@ is "the old carts go on" 200 "$shop/api/cart" -H "$customer"
 check "an operator opens a breaker" gw breakers trip checkout --reason 'a test' --for 5m
 opened() { [ "$(ask "$shop/v1/checkout" -d order=1 -H "$partner")" = 503 ] && grep -q breaker_open head; }
 check "and another node keeps orders back" wait_until 20 opened
-check "explain says why" sh -c "'$GW_BIN/gwctl' -e 'unix:$(said ap-1 socket)' explain breaker checkout | grep -q 'a test'"
+check "explain says why" wait_until 10 sh -c "'$GW_BIN/gwctl' -e 'unix:$(said ap-1 socket)' explain breaker checkout | grep -q 'a test'"
 tap_end

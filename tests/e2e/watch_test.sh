@@ -108,7 +108,7 @@ gw "$w" cluster wait --healthy --timeout 30s >/dev/null || not_ok "the cluster i
 # Now the gentle way.
 w=$(watched_node)
 node_stop "$w"
-check "a node that leaves sends its watches on" wait_until 20 grep -q . <(for i in $(others "$w"); do watched "$i" 1 && echo "$i"; done)
+check "a node that leaves sends its watches on" wait_until 20 eval '[ -n "$(watched_node)" ]'
 mapfile -t rest < <(others "$w")
 writer 46 50 "${rest[@]}" "${rest[0]}"
 check "which tell on" wait_until 20 tells through '.name == "w50"'

@@ -18,7 +18,7 @@ median_ms() { for _ in 1 2 3 4 5; do connect_ms "$1"; done | sort -n | sed -n 3p
 took=$(median_ms 3)
 note "connected to another region in $took ms"
 check "a link between regions is as slow as asked" [ "$took" -ge 18 ]
-check "one inside of a region is not" [ "$(connect_ms 2)" -lt 18 ]
+check "one inside of a region is not" [ "$(median_ms 2)" -lt 18 ]
 
 # The leader's region is the one that is lost: the harder case, since the others must elect first.
 leads_in_a_pair() { lost=$(leader) && [ "$lost" != 5 ]; }

@@ -308,6 +308,8 @@ in_sync() { # I…: the same content, and the same digest of the replicated stat
     done
     [ -n "$first" ]
 }
+# Breakers, bans, regions, events and Admins are read where one asks. After a linearizable read node I has all that was agreed.
+catch_up() { wait_until 20 gw "$1" -q get route -o name >/dev/null 2>&1 || not_ok "node $1 catches up"; }
 healthy() { gw "$1" cluster status >/dev/null 2>&1; }
 apply() { # I [options]: the objects on stdin
     local node=$1
