@@ -301,7 +301,9 @@ static void whatever_the_mirror_does_the_client_is_served(void **state)
         visitor_close(&visitor);
         eventually(two.requests > before);
     }
+    unsigned copies = two.requests;
     assert_int_equal(ask_status(gateway.port, GET("/")), 200);
+    eventually(two.requests > copies); /* or the next test would count it */
     eventually(gateway_metric(&gateway,
                               "gw_upstream_requests_total{service=\"second\","
                               "endpoint=\"a\",region=\"\",outcome=\"timeout\"}") == 1);

@@ -198,7 +198,9 @@ static void an_idle_connection_makes_way_for_another_worker(void **state)
     start_two(yaml_of("  pool: {connections: 1}\n", ""));
     for (int i = 0; i < 20; i++) {
         assert_int_equal(ask_status(gateway.port, GET("/")), 200);
+        eventually(!gateway_waits(&gateway)); /* idle only after its answer has left */
         assert_int_equal(ask_status(other.port, GET("/")), 200);
+        eventually(!gateway_waits(&other));
     }
     stop_two();
 }

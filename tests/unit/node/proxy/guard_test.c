@@ -255,6 +255,7 @@ static void a_service_says_who_may(void **state)
         answer_free(&answer);
     }
     gateway_stop(&gateway);
+    eventually(origin.open == 0); /* questions that were given up are counted by now */
 }
 
 static void its_word_is_kept_and_its_headers_go_on(void **state)

@@ -327,7 +327,7 @@ static void a_client_that_goes_cancels_its_stream(void **state)
     reset_connection(visitor.fd);
     visitor_close(&visitor);
     wait_until(origin.resets == 1);
-    assert_int_equal(origin.open_streams, 0);
+    wait_until(origin.open_streams == 0);
     end();
 }
 

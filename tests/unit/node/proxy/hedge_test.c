@@ -129,7 +129,7 @@ static void beyond_the_budget_the_first_goes_on_alone(void **state)
 static void *hang_up(void *argument)
 {
     (void)argument;
-    usleep(150000);
+    eventually(hedges("sent") >= 1);
     close(silent_fd);
     silent_fd = -1;
     return NULL;
@@ -152,7 +152,7 @@ static void when_the_first_fails_the_second_takes_its_place(void **state)
     pthread_join(thread, NULL);
     assert_true(hedges("sent") >= 1);
     assert_true(outcomes("silent", "cancelled") + outcomes("silent", "reset") +
-                    outcomes("silent", "connect-failure") >=
+                    outcomes("silent", "connect_failure") >=
                 1);
     assert_true(good.requests - before <= 3); /* no retry beside the hedge */
     gateway_stop(&gateway);
@@ -241,7 +241,7 @@ static void hedges_that_share_a_new_connection_are_sent_once_each(void **state)
         snprintf(request, sizeof request,
                  "GET /size/5 HTTP/1.1\r\nHost: a\r\nX-Key: %d\r\n\r\n", ++key);
         assert_int_equal(ask_status(gateway.port, request), 200);
-    } while (hedges("sent") == 0);
+    } while (hedges("won") == 0);
     gateway_stop(&gateway);
 
     gateway_start(&gateway, yaml); /* without connections */

@@ -157,7 +157,7 @@ static void a_listener_that_goes_away_serves_what_it_has_taken(void **state)
     answer_free(&answer);
     visitor_open(&slow, gateway.port);
     unsigned before = one.requests;
-    write_all(slow.fd, GET("/slow/200"), strlen(GET("/slow/200")));
+    write_text(slow.fd, "POST /echo HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\n\r\nsl");
     eventually(one.requests > before);
 
     /* The Listener is called otherwise now, and has a socket of its own. */
@@ -169,6 +169,7 @@ static void a_listener_that_goes_away_serves_what_it_has_taken(void **state)
     worker_publish(gateway.worker, gateway_compile(&gateway, renamed, 2), &socket, 1);
     gateway_wait_serves(&gateway, 2);
 
+    write_text(slow.fd, "ow");
     visitor_read(&slow, false, &answer);
     assert_int_equal(answer.status, 200);
     assert_string_equal(header_of(&answer, "connection"), "close");

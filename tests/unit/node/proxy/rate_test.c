@@ -202,9 +202,10 @@ static void a_caller_has_so_many_calls_at_once(void **state)
                   yaml_of("apiVersion: gw/v1\nkind: Policy\nmetadata: {name: few}\n"
                           "spec: {inFlight: {max: 2}}\n---\n",
                           "  policies: [few, few]\n  inFlight: {max: 3, key: route}\n"));
+    unsigned before = origin.requests;
     begin_call(&first);
     begin_call(&second);
-    eventually(origin.requests > 0 && origin.open >= 2);
+    eventually(origin.requests == before + 2);
     ask(gateway.port, FROM("10.0.0.1"), &answer);
     assert_int_equal(answer.status, 429);
     assert_header(&answer, "gw-reason", "in_flight_limit");
@@ -241,7 +242,8 @@ static void what_is_refused_for_another_reason_costs_no_rate(void **state)
         answer_free(&answer);
     }
     give_up_call(&first);
-    eventually(ask_status(gateway.port, FROM("10.0.0.1")) == 200); /* and once more */
+    eventually(ask_status(gateway.port, FROM("10.0.0.1")) == 200);
+    assert_int_equal(ask_status(gateway.port, FROM("10.0.0.1")), 200);
     gateway_stop(&gateway);
 }
 

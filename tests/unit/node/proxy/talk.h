@@ -73,13 +73,15 @@ static uint16_t port_of(int fd)
     return ntohs(address.sin_port);
 }
 
-/* Polls a condition. */
-#define eventually(condition)                                         \
-    do {                                                              \
-        uint64_t until_ms_ = instant_monotonic_ms() + 1000u * WAIT_S; \
-        while (!(condition) && instant_monotonic_ms() < until_ms_)    \
-            usleep(1000);                                             \
-        assert_true(condition);                                       \
+/* Polls a condition until it has held once: it may be a call, or hold only for a while. */
+#define eventually(condition)                                                 \
+    do {                                                                      \
+        uint64_t until_ms_ = instant_monotonic_ms() + 1000u * WAIT_S;         \
+        bool holds_;                                                          \
+        while (!(holds_ = (condition)) && instant_monotonic_ms() < until_ms_) \
+            usleep(1000);                                                     \
+        if (!holds_)                                                          \
+            fail_msg("never came true: %s", #condition);                      \
     } while (0)
 
 #endif
