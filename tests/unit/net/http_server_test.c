@@ -551,7 +551,7 @@ static void a_head_that_never_ends_times_out_with_408(void **state)
 static void an_idle_connection_is_closed_in_silence(void **state)
 {
     (void)state;
-    config.idle_timeout_ms = 30;
+    config.idle_timeout_ms = 500;
     start();
     say("GET /a HTTP/1.1\r\nHost: h\r\n\r\n");
     cast_until(&loop, client.ended);

@@ -183,7 +183,7 @@ static void silence_has_an_end(void **state)
     struct server server;
     (void)state;
 
-    watch.timeout_ms = 50;
+    watch.timeout_ms = 500;
     server_open(&server, NULL, NULL, 0);
     assert_string_equal(check(HEALTH_HTTP, server.port).why, "no answer");
     server_close(&server);

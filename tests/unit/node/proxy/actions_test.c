@@ -288,7 +288,7 @@ static void whatever_the_mirror_does_the_client_is_served(void **state)
     struct visitor visitor;
     struct answer answer;
     (void)state;
-    gateway_start(&gateway, yaml_of("  service: first\n  timeout: 400ms\n"
+    gateway_start(&gateway, yaml_of("  service: first\n  timeout: 2s\n"
                                     "  mirror: {service: second}\n"));
     /* The same path goes to both: what breaks is asked of both, and only the copy is
      * looked at here. */

@@ -283,7 +283,7 @@ static void who_lets_a_body_drip_is_no_evidence(void **state)
     struct visitor visitor;
     struct answer answer;
     (void)state;
-    gateway_start(&gateway, yaml_of("", NO_RETRY "  timeout: 100ms\n"));
+    gateway_start(&gateway, yaml_of("", NO_RETRY "  timeout: 1s\n"));
     visitor_open(&visitor, gateway.port);
     write_text(visitor.fd, "POST /echo HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\nhe");
     visitor_read(&visitor, false, &answer);

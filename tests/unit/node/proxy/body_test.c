@@ -113,7 +113,6 @@ static void many_small_chunks_arrive_in_order(void **state)
     static char all[200000];
     size_t size = 0;
     (void)state;
-    visitor_open(&visitor, gateway.port);
     size += (size_t)snprintf(all, sizeof all,
                              "POST /echo HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: "
                              "chunked\r\n\r\n");
@@ -121,6 +120,7 @@ static void many_small_chunks_arrive_in_order(void **state)
         size +=
             (size_t)snprintf(all + size, sizeof all - size, "1\r\n%c\r\n", 'a' + i % 26);
     size += (size_t)snprintf(all + size, sizeof all - size, "0\r\n\r\n");
+    visitor_open(&visitor, gateway.port); /* from here the time for a head runs */
     write_all(visitor.fd, all, size);
     visitor_read(&visitor, false, &answer);
     assert_int_equal(answer.body_size, 20000);

@@ -340,7 +340,7 @@ static void grpc_is_refused_in_its_own_words(void **state)
 static void a_deadline_of_grpc_is_kept(void **state)
 {
     const nghttp2_nv fields[] = {GUEST_NV("content-type", "application/grpc"),
-                                 GUEST_NV("grpc-timeout", "100m")};
+                                 GUEST_NV("grpc-timeout", "400m")};
     (void)state;
     struct guest_call *call =
         guest_ask_with(&guest, "POST", "/hang", "words", 0, fields, 2);
@@ -352,7 +352,7 @@ static void a_deadline_of_grpc_is_kept(void **state)
     call = guest_ask_with(&guest, "POST", "/endless", "words", 0, fields, 2);
     GUEST_WAIT(&guest, call->is_closed);
     assert_int_equal(call->status, 200);
-    assert_true(instant_monotonic_ms() - begun_ms >= 100);
+    assert_true(instant_monotonic_ms() - begun_ms >= 400);
     assert_int_not_equal(call->error_code, 0);
 }
 

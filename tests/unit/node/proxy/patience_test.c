@@ -82,7 +82,7 @@ static void a_proxy_in_front_may_have_less_time(void **state)
     assert_in_range(told(SAYING("7000")), 1, 7000);
     assert_in_range(told(SAYING("70000")), 30000, 40000);
     assert_in_range(told(SAYING("soon")), 30000, 40000);
-    ask(gateway.port, "GET /hang HTTP/1.1\r\nHost: a\r\ngw-timeout-ms: 50\r\n\r\n",
+    ask(gateway.port, "GET /hang HTTP/1.1\r\nHost: a\r\ngw-timeout-ms: 500\r\n\r\n",
         &answer);
     assert_int_equal(answer.status, 504);
     answer_free(&answer);

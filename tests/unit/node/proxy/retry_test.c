@@ -245,7 +245,7 @@ static void each_try_and_the_whole_have_a_timeout(void **state)
     assert_in_range(instant_monotonic_ms() - began_ms, 600, 1990);
     eventually(one.requests + two.requests == before + 2);
 
-    gateway_publish(&gateway, yaml_of(one.port, two.port, "  timeout: 100ms\n"), 2);
+    gateway_publish(&gateway, yaml_of(one.port, two.port, "  timeout: 500ms\n"), 2);
     ask(gateway.port, GET("/hang"), &answer);
     assert_int_equal(answer.status, 504);
     assert_string_equal(header_of(&answer, "gw-reason"), "upstream_timeout");

@@ -19,7 +19,7 @@ static int set_up(void **state)
              "spec: {match: {path: {prefix: /}}, service: one, timeout: 400ms}\n---\n"
              "apiVersion: gw/v1\nkind: Route\nmetadata: {name: chat}\n"
              "spec: {match: {hosts: [chat.example]}, service: one, upgrades: [chat], "
-             "idle: 300ms}\n---\n"
+             "idle: 1s}\n---\n"
              "apiVersion: gw/v1\nkind: Route\nmetadata: {name: none}\n"
              "spec: {match: {hosts: [none.example]}, service: one, upgrades: []}\n",
              (unsigned)origin.port);
@@ -141,18 +141,19 @@ static void an_upstream_that_ends_first_is_passed_on(void **state)
 static void silence_ends_a_tunnel(void **state)
 {
     struct visitor visitor;
+    uint64_t begun_ms = 0;
     (void)state;
     open_tunnel(&visitor, UPGRADE("/tunnel/echo", "chat.example", "chat/2"));
     expect_bytes(&visitor, "hello");
     for (int i = 0; i < 3; i++) { /* what speaks is not silent */
-        usleep(150000);
+        usleep(400000);
+        begun_ms = instant_monotonic_ms();
         write_text(visitor.fd, "x");
         expect_bytes(&visitor, "x");
     }
-    uint64_t begun_ms = instant_monotonic_ms();
     assert_true(visitor_is_closed(&visitor));
     uint64_t took_ms = instant_monotonic_ms() - begun_ms;
-    assert_true(took_ms >= 250 && took_ms < 5000);
+    assert_true(took_ms >= 950 && took_ms < 5000);
     visitor_close(&visitor);
 }
 
