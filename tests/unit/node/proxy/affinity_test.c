@@ -179,7 +179,7 @@ static void a_split_keeps_a_caller_on_its_side(void **state)
     gateway_start(&gateway,
                   yaml_of("", "  split: [{service: first, weight: 1}, "
                               "{service: second, weight: 1}]\n  splitBy: cookie\n"));
-    for (int caller = 0; caller < 24; caller++) {
+    for (int caller = 0; caller < 72; caller++) {
         int number = who_answers("", &answer);
         const char *cookie = header_of(&answer, "set-cookie");
         assert_non_null(cookie);
@@ -193,7 +193,7 @@ static void a_split_keeps_a_caller_on_its_side(void **state)
         }
         seen[number]++;
     }
-    assert_true(seen[1] > 3 && seen[2] > 3);
+    assert_true(seen[1] >= 12 && seen[2] >= 12);
     gateway_stop(&gateway);
 }
 
