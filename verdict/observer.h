@@ -114,6 +114,10 @@ bool observer_may_check(const struct observer *observer, struct slice name);
 bool observer_is_cut(const struct observer *observer, struct slice name);
 /* May a probe of that way go to the Service? Not while it has one of its own. */
 bool observer_is_on_way(const struct observer *observer, struct slice name);
+/* May that probe be one of its calls? Not where its own breaker may want one at any moment:
+ * a Service has one trial on offer, and the one that is pushed out would count as failed.
+ */
+bool observer_lends_calls(const struct observer *observer, struct slice name);
 /* The leader wants a fresh word on a key (MESSAGE_ASK). */
 void observer_asked(struct observer *observer, struct slice key,
                     const struct observer_time *time);

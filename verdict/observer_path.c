@@ -136,3 +136,10 @@ bool observer_is_on_way(const struct observer *observer, struct slice name)
                 ? !service->is_cut && !observed_is_out(service)
                 : true);
 }
+
+bool observer_lends_calls(const struct observer *observer, struct slice name)
+{
+    const struct observed *service = observed_find(observer, name);
+
+    return service != NULL && service->is_cut && observed_state(service) == BREAKER_CLOSED;
+}

@@ -276,6 +276,10 @@ static void hook_probe(void *owner, void *tag, const struct observer_probe *prob
     uint64_t asked_ms;
     const struct target_service *cut =
         path_is_key(hand->name) ? choose_cut(health, &asked_ms) : NULL;
+    if (cut != NULL && !observer_lends_calls(health->observer, cut->name)) {
+        begin_check(hand);
+        return;
+    }
     hand->at = board_slot_find(health->options.board, cut == NULL ? hand->name : cut->name);
     if (hand->at == NULL)
         return; /* follow_probe sees to it */

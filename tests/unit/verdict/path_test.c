@@ -552,6 +552,24 @@ static void a_service_and_the_way_are_not_probed_at_once(void **state)
     observer_free(observer);
 }
 
+static void a_service_with_trials_of_its_own_lends_no_call_to_the_way(void **state)
+{
+    struct cast cast;
+    struct observer *observer = lose_the_way(&cast, 6);
+    struct observer_time time = at(1100);
+    struct breaker own = {.state = BREAKER_OPEN, .index = 40, .rules = cast.service};
+
+    (void)state;
+    observer_record(observer, SLICE("s1@eu"), &own, &time);
+    own.state = BREAKER_RECOVERING;
+    observer_record(observer, SLICE("s2@eu"), &own, &time);
+    observer_turn(observer, &time);
+    assert_true(observer_lends_calls(observer, SLICE("s0")));
+    assert_false(observer_lends_calls(observer, SLICE("s1")));
+    assert_false(observer_lends_calls(observer, SLICE("s2")));
+    observer_free(observer);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -568,6 +586,7 @@ int main(void)
         cmocka_unit_test(time_with_successes_makes_up_for_doublings_of_the_way),
         cmocka_unit_test(the_only_client_of_a_service_may_try_again),
         cmocka_unit_test(a_service_and_the_way_are_not_probed_at_once),
+        cmocka_unit_test(a_service_with_trials_of_its_own_lends_no_call_to_the_way),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
