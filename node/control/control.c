@@ -152,8 +152,11 @@ static void on_tick(uv_timer_t *timer)
 {
     struct control *control = timer->data;
     uint64_t now_ms = control_now_ms(control);
-    uint64_t turn = (now_ms - control->started_ms) / TICK_MS;
+    /* By the periods that have begun since: a tick that is late skips none of their work.
+     */
+    const uint64_t before_ms = control->ticked_ms, age_ms = now_ms - control->started_ms;
 
+    control->ticked_ms = age_ms;
     expire_waits(control);
     laggards_check(control);
     faults_tick(control);
@@ -165,7 +168,7 @@ static void on_tick(uv_timer_t *timer)
     upkeep_tick(control->upkeep, now_ms);
     webhooks_tick(control->webhooks, now_ms);
     traces_tick(control->traces, now_ms);
-    if (turn % (1000 / TICK_MS) == 0) {
+    if (age_ms / 1000 != before_ms / 1000) {
         disk_tick(control, now_ms);
         control_status_send(control);
         self_tell_record(control);
@@ -181,7 +184,7 @@ static void on_tick(uv_timer_t *timer)
         lookout_tick(control, now_ms);
         publish_alone(control);
     }
-    if (turn % (CONTROL_REDIAL_MS / TICK_MS) == 0) {
+    if (age_ms / CONTROL_REDIAL_MS != before_ms / CONTROL_REDIAL_MS) {
         listeners_retry(control);
         publish_look(control);
     }

@@ -195,6 +195,7 @@ struct control {
     uv_signal_t term, interrupt, hangup;
     struct rng rng;
     uint64_t started_ms;
+    uint64_t ticked_ms; /* of the last tick, from the start */
     uint64_t drain_until_ms;
     bool is_started, is_draining, is_ending, is_halted, is_announced, is_removed;
     bool is_handing_over, has_let_go;
