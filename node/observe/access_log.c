@@ -207,10 +207,11 @@ static void *run(void *argument)
     struct access_log *log = argument;
     for (;;) {
         bool is_over = atomic_load(&log->is_over);
-        if (!is_empty(log))
+        if (!is_empty(log)) {
             find_target(log);
-        for (unsigned i = 0; i < log->ring_count; i++)
-            drain(log, &log->rings[i]);
+            for (unsigned i = 0; i < log->ring_count; i++)
+                drain(log, &log->rings[i]);
+        }
         if (is_over)
             return NULL;
         struct pollfd poll_fd = {.fd = log->wake_fd, .events = POLLIN};
