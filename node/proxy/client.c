@@ -681,8 +681,8 @@ void client_open(struct acceptor *acceptor, int fd)
     list_append(&worker->clients, &client->link);
     preface_peer(&client->peer, fd);
     client->state = preface_is_due(&client->peer) ? CLIENT_PREFACE : CLIENT_IDLE;
-    if (!flow_adopt(&client->flow, fd) ||
-        (client->state != CLIENT_PREFACE && !begin_tls(client)) ||
+    flow_adopt(&client->flow, fd);
+    if ((client->state != CLIENT_PREFACE && !begin_tls(client)) ||
         !flow_read(&client->flow)) {
         client_close(client);
         return;

@@ -70,6 +70,7 @@ struct worker {
     struct overload overload;
     struct door door;
     struct flow_desk flows;
+    struct metric_cell *slow_lane;
     struct flow_tls_desk tls;    /* what flows in TLS share */
     struct intake_head *request; /* scratch of parsers */
     struct intake_head *response;

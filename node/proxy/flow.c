@@ -1,9 +1,11 @@
-/* TCP by descriptors: libuv says when, the system calls are ours.
+/* TCP by descriptors: the poller says when, the system calls are ours.
  *
- * A request costs its four payload system calls and no epoll_ctl: what is waited for
- * changes only for back-pressure and remainders. recv and send on sockets cost less than
- * the read and write of libuv's streams, which go through the file layer, and a handle
- * that only polls is 300 bytes smaller than a uv_tcp_t with its requests. */
+ * A request costs its four payload system calls and no epoll_ctl: that is for going on
+ * after back-pressure, and for remainders. recv and send on sockets cost less than the read
+ * and write of libuv's streams, which go through the file layer.
+ *
+ * News comes once. So a flow that is told reads until a read is short, or no longer waits
+ * to read, or asks again. */
 #include "node/proxy/flow.h"
 
 #include "node/proxy/flow_tls.h"
@@ -18,7 +20,6 @@
 /* Whole buffers read in a row before others have their turn. */
 #define FLOW_READS 16
 
-static void on_event(uv_poll_t *poll, int status, int events);
 static void go_on(struct valve_wait *wait);
 
 /* ---- the socket ---- */
@@ -38,37 +39,35 @@ void flow_uncork(struct flow *flow)
     setsockopt(flow->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 }
 
-/* Takes the descriptor. */
-static bool take(struct flow *flow, int fd)
+void flow_adopt(struct flow *flow, int fd)
 {
-    if (uv_poll_init(flow->desk->check.loop, &flow->io.poll, fd) != 0) {
-        close(fd);
-        return false;
-    }
-    flow->io.handle.data = flow;
     flow->fd = fd;
     flow_uncork(flow);
-    return true;
 }
 
-bool flow_adopt(struct flow *flow, int fd)
-{
-    return take(flow, fd);
-}
-
-/* Waits for what is due. Costs two epoll_ctl when that changes. */
+/* Waits for what is due. Only more than before costs an epoll_ctl: news that nobody waits
+ * for is dropped. */
 static bool poll_on(struct flow *flow)
 {
     bool waits_to_write =
         flow->is_connecting || (flow->queue != NULL && flow->put_off_bytes == 0);
     bool waits_to_read = flow->is_reading && !flow_is_held(flow);
-    uint8_t due = (waits_to_read ? UV_READABLE : 0) | (waits_to_write ? UV_WRITABLE : 0);
-    if (due == flow->polled)
-        return true;
-    flow->polled = due;
-    if (due == 0)
-        return uv_poll_stop(&flow->io.poll) == 0;
-    return uv_poll_start(&flow->io.poll, due, on_event) == 0;
+    uint32_t due = (waits_to_read ? POLLER_READ : 0) | (waits_to_write ? POLLER_WRITE : 0);
+
+    if ((due & ~(uint32_t)flow->polled) != 0) {
+        if (!poller_ask(&flow->desk->poller, flow->fd, flow, due, !flow->is_watched))
+            return false;
+        flow->is_watched = true;
+    }
+    flow->polled = (uint16_t)due;
+    return true;
+}
+
+/* For what was told and is not done with. */
+static bool poll_again(struct flow *flow)
+{
+    flow->polled = 0;
+    return poll_on(flow);
 }
 
 bool flow_connect(struct flow *flow, const struct address *address)
@@ -77,8 +76,9 @@ bool flow_connect(struct flow *flow, const struct address *address)
     socklen_t size =
         family == AF_INET6 ? sizeof(struct sockaddr_in6) : sizeof(struct sockaddr_in);
     int fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd < 0 || !take(flow, fd))
+    if (fd < 0)
         return false;
+    flow_adopt(flow, fd);
     int rc;
     do
         rc = connect(fd, &address->any, size);
@@ -148,7 +148,7 @@ static void connected(struct flow *flow)
     flow->is_connecting = false;
     if (error == 0 && flow->queue != NULL)
         error = send_first(flow);
-    if (!poll_on(flow) && error == 0)
+    if (!poll_again(flow) && error == 0)
         error = ENOMEM;
     if (error == 0 && flow->tls != NULL)
         flow_tls_connected(flow);
@@ -213,8 +213,12 @@ void flow_has_read(struct flow *flow, struct transfer read)
         return;
     for (unsigned reads = 1; read.result > 0; reads++) {
         deliver(flow, slice_of(read.data, (size_t)read.result), 0);
-        if ((size_t)read.result < read.size || reads == FLOW_READS)
+        const bool is_short = (size_t)read.result < read.size;
+        if (is_short || reads == FLOW_READS) {
+            if ((!is_short || flow->has_more) && flow->is_open)
+                poll_again(flow); /* of one in the set: that takes no memory */
             return;
+        }
         read = read_alone(flow);
     }
     /* An end comes again when he reads again, behind what he has yet to take. */
@@ -427,38 +431,38 @@ void flow_shutdown(struct flow *flow)
 
 /* ---- both ---- */
 
-/* After an error libuv waits for nothing any more: the calls say what it is. One that
- * nobody is there to hear shows again when somebody reads. */
-static void on_event(uv_poll_t *poll, int status, int events)
+/* Of an error the calls say what it is. One that nobody is there to hear shows again when
+ * somebody reads. */
+void flow_has_news(void *item, uint32_t events)
 {
-    struct flow *flow = poll->data;
+    struct flow *flow = item;
+
     if (!flow->is_open || flow->is_expired)
         return;
-    if (status < 0) {
-        flow->polled = 0;
-        events = UV_READABLE | UV_WRITABLE;
-    }
+    if ((events & (EPOLLERR | EPOLLHUP)) != 0)
+        events = POLLER_READ | POLLER_WRITE;
+    flow->has_more |= (events & (EPOLLRDHUP | EPOLLPRI)) != 0;
+    events &= flow->polled;
+    if (events == 0)
+        return;
     if (flow->is_connecting) {
         connected(flow);
         return;
     }
     /* Bodies gain nothing by a batch, and handshakes would hold it up. */
-    if (events == UV_READABLE && !flow->is_bulk &&
+    if ((events & POLLER_WRITE) == 0 && !flow->is_bulk &&
         (flow->tls == NULL || flow->tls->is_secured)) {
         flow_desk_ready(flow->desk, flow);
         return;
     }
-    if ((events & UV_READABLE) != 0 && !flow_is_held(flow))
+    if ((events & POLLER_READ) != 0 && !flow_is_held(flow))
         flow_has_read(flow, read_alone(flow));
-    if ((events & UV_WRITABLE) != 0 && flow->is_open && flow->queue != NULL)
+    if ((events & POLLER_WRITE) != 0 && flow->is_open && flow->queue != NULL)
         write_queue(flow, 0);
-    if (status < 0 && flow->is_open)
-        poll_on(flow);
 }
 
-static void on_closed(uv_handle_t *handle)
+void flow_has_ended(struct flow *flow)
 {
-    struct flow *flow = handle->data;
     while (flow->queue != NULL)
         drop_first(flow);
     if (flow->tls != NULL)
@@ -468,16 +472,13 @@ static void on_closed(uv_handle_t *handle)
 
 static void end(struct flow *flow)
 {
-    flow_desk_leave_lane(flow->desk, flow);
+    flow_desk_end(flow->desk, flow);
     flow->is_open = false;
     flow->is_reading = false;
     if (flow->desk->valve != NULL)
         valve_leave(flow->desk->valve, &flow->turn);
-    if (flow->fd < 0) {
-        uv_timer_init(flow->desk->check.loop, &flow->io.timer);
-        flow->io.handle.data = flow;
-    }
-    uv_close(&flow->io.handle, on_closed);
+    if (flow->is_watched)
+        poller_remove(&flow->desk->poller, flow->fd);
     if (flow->fd >= 0)
         close(flow->fd);
     flow->fd = -1;

@@ -42,27 +42,24 @@ struct flow_events {
     void (*connected)(struct flow *flow, int error);
     /* The handshake of a server's flow is done, or failed; NULL where there is none. */
     void (*secured)(struct flow *flow, int error);
-    /* The handle is gone; the memory may go. */
+    /* The memory may go. */
     void (*closed)(struct flow *flow);
 };
 
 struct flow {
-    union {
-        uv_handle_t handle;
-        uv_poll_t poll;
-        uv_timer_t timer; /* never started: closes where there is no socket */
-    } io;
     struct flow_desk *desk; /* borrowed */
     const struct flow_events *events;
     struct valve_wait turn;
-    struct list_link in_lane;
-    struct flow_tls *tls; /* owned; NULL: plain */
-    struct block *queue;  /* what waits for the kernel; owned chain */
-    size_t queue_at;      /* of the first, from here on */
-    int fd;               /* owned; -1: none */
-    uint16_t
-        put_off_bytes; /* with the desk, until the end of the batch; before the queue */
-    uint8_t polled;    /* UV_READABLE, UV_WRITABLE: what is waited for */
+    struct list_link in_line; /* the desk's lane; once closed, its `ended` */
+    struct flow_tls *tls;     /* owned; NULL: plain */
+    struct block *queue;      /* what waits for the kernel; owned chain */
+    size_t queue_at;          /* of the first, from here on */
+    int fd;                   /* owned; -1: none */
+    /* With the desk, until the end of the batch; before the queue. */
+    uint16_t put_off_bytes;
+    uint16_t polled; /* POLLER_READ, POLLER_WRITE: what is waited for */
+    bool is_watched; /* it is in the poller's set */
+    bool has_more;   /* a read that is short may not be all there is */
     bool is_open;
     bool is_connecting;
     bool is_reading;
@@ -80,8 +77,8 @@ struct flow {
 
 /* From here on it is to be closed. */
 void flow_init(struct flow *flow, struct flow_desk *desk, const struct flow_events *events);
-/* Takes the descriptor; on failure it is closed with the flow. */
-bool flow_adopt(struct flow *flow, int fd);
+/* Takes the descriptor. */
+void flow_adopt(struct flow *flow, int fd);
 /* Before flow_connect: bytes that go first, before TLS too. False: out of memory. */
 bool flow_first(struct flow *flow, struct slice bytes);
 /* `connected` follows, unless false. */

@@ -11,6 +11,7 @@
 #define OUT_BYTES   ((size_t)128 << 10)
 /* Below this a copy costs less than a second piece costs the kernel. */
 #define COPY_BYTES ((size_t)4 << 10)
+#define MISSES     8u
 
 static void send_all(struct flow_desk *desk)
 {
@@ -72,11 +73,11 @@ static void on_awake(uv_idle_t *idle)
     (void)idle;
 }
 
-void flow_desk_leave_lane(struct flow_desk *desk, struct flow *flow)
+static void leave_lane(struct flow_desk *desk, struct flow *flow)
 {
-    if (!list_is_linked(&flow->in_lane))
+    if (!list_is_linked(&flow->in_line))
         return;
-    list_remove(&flow->in_lane);
+    list_remove(&flow->in_line);
     if (--desk->lane_count == 0)
         uv_idle_stop(&desk->awake);
 }
@@ -86,12 +87,12 @@ static void on_check(uv_check_t *check)
     struct flow_desk *desk = container_of(check, struct flow_desk, check);
 
     serve_all(desk);
-    unsigned left = FLOW_LANE_LEAST + desk->lane_count / FLOW_LANE_SHARE;
-    if (desk->lane_count > FLOW_LANE_MOST)
-        left += desk->lane_count - FLOW_LANE_MOST;
+    unsigned left = FLOW_LANE_LEAST + desk->others_count / FLOW_LANE_OTHERS +
+                    desk->lane_count / FLOW_LANE_WAITING;
+    desk->others_count = 0;
     for (; left > 0 && desk->lane_count > 0; left--) {
-        struct flow *flow = container_of(desk->lane.next, struct flow, in_lane);
-        flow_desk_leave_lane(desk, flow);
+        struct flow *flow = container_of(desk->lane.next, struct flow, in_line);
+        leave_lane(desk, flow);
         if (flow->is_expired)
             flow->events->read(flow, (struct slice){NULL, 0}, UV_ETIMEDOUT);
         else
@@ -100,18 +101,55 @@ static void on_check(uv_check_t *check)
     serve_all(desk);
 }
 
+bool flow_desk_go_on(struct flow_desk *desk)
+{
+    if (uv_backend_timeout(desk->check.loop) == 0)
+        return false;
+    /* A worker with little to do would look in vain, so it does only now and then. */
+    desk->misses++;
+    if ((desk->misses > MISSES && desk->misses % MISSES != 0) ||
+        !poller_look(&desk->poller))
+        return false;
+    desk->misses = 0;
+    serve_all(desk);
+    return true;
+}
+
 void flow_desk_ready(struct flow_desk *desk, struct flow *flow)
 {
-    if (flow->is_ready) /* libuv asks the kernel again where it has much to tell */
+    if (flow->is_ready) /* more came while it waits */
         return;
     flow->is_ready = true;
-    if (!flow->is_suspect || (desk->lane_count >= FLOW_LANE_MOST && !flow->is_expired)) {
+    if (!flow->is_suspect) {
+        desk->others_count++;
         join_batch(desk, flow);
         return;
     }
-    list_append(&desk->lane, &flow->in_lane);
+    list_append(&desk->lane, &flow->in_line);
+    desk->lane_total++;
     if (desk->lane_count++ == 0)
         uv_idle_start(&desk->awake, on_awake);
+}
+
+static void on_swept(uv_handle_t *sweeper)
+{
+    struct flow_desk *desk = sweeper->data;
+    struct list_link *link;
+
+    while ((link = list_take_first(&desk->ended)) != NULL)
+        flow_has_ended(container_of(link, struct flow, in_line));
+    sweeper->data = NULL;
+}
+
+void flow_desk_end(struct flow_desk *desk, struct flow *flow)
+{
+    leave_lane(desk, flow);
+    list_append(&desk->ended, &flow->in_line);
+    if (desk->sweeper.data != NULL) /* it is under way */
+        return;
+    uv_idle_init(desk->check.loop, &desk->sweeper);
+    desk->sweeper.data = desk;
+    uv_close((uv_handle_t *)&desk->sweeper, on_swept);
 }
 
 /* What is lent or put off may need a block after all, when it is too late to wait for one.
@@ -167,6 +205,7 @@ bool flow_desk_init(struct flow_desk *desk, struct blocks *blocks, struct valve 
     *desk = (struct flow_desk){.blocks = blocks, .valve = valve};
     list_init(&desk->loans);
     list_init(&desk->lane);
+    list_init(&desk->ended);
     desk->bytes = malloc(FLOW_READ_BYTES + BATCH_BYTES + OUT_BYTES);
     return desk->bytes != NULL;
 }
@@ -177,17 +216,21 @@ void flow_desk_deinit(struct flow_desk *desk)
     desk->bytes = NULL;
 }
 
-void flow_desk_open(struct flow_desk *desk, uv_loop_t *loop)
+int flow_desk_open(struct flow_desk *desk, uv_loop_t *loop)
 {
+    int rc = poller_open(&desk->poller, loop, flow_has_news);
+    if (rc != 0)
+        return rc;
     uv_idle_init(loop, &desk->awake);
     uv_check_init(loop, &desk->check);
     uv_check_start(&desk->check, on_check);
-    uv_unref((uv_handle_t *)&desk->check);
+    return 0;
 }
 
 void flow_desk_close(struct flow_desk *desk)
 {
     desk->ready_count = 0;
+    poller_close(&desk->poller);
     uv_close((uv_handle_t *)&desk->awake, NULL);
     uv_close((uv_handle_t *)&desk->check, NULL);
 }

@@ -14,6 +14,7 @@
 #define GW_NODE_PROXY_FLOW_DESK_H
 
 #include "node/proxy/blocks.h"
+#include "node/proxy/poller.h"
 #include "node/proxy/transfer.h"
 #include "node/proxy/valve.h"
 
@@ -25,12 +26,12 @@
 #define FLOW_BATCH 32u
 /* One read of HTTP/2 brings many requests. Those beyond this leave at once. */
 #define FLOW_PUT_OFF 64u
-/* Of the slow lane, a turn serves so many and a share of the rest: the kernel tells of all
- * who wait in each turn, which would else cost their number squared. */
-#define FLOW_LANE_LEAST 4u
-#define FLOW_LANE_SHARE 32u
-/* More are served like anybody: told of 1,024 at once, libuv asks again, up to 48 times. */
-#define FLOW_LANE_MOST 512u
+/* Of the slow lane a turn serves so many, one more for each FLOW_LANE_OTHERS who were not
+ * in it, so that a busy worker does not starve it, and one for each FLOW_LANE_WAITING who
+ * are, so that it does not grow without end. */
+#define FLOW_LANE_LEAST   2u
+#define FLOW_LANE_OTHERS  4u
+#define FLOW_LANE_WAITING 512u
 
 struct flow;
 
@@ -42,10 +43,16 @@ struct flow_loan {
 };
 
 struct flow_desk {
+    struct poller poller;
     uv_check_t check;
+    uv_idle_t sweeper; /* never started: libuv closes it when the `ended` may be told */
+    struct list_link ended;
     uv_idle_t awake; /* runs while the lane is not empty */
     struct list_link lane;
     unsigned lane_count;
+    unsigned misses;       /* of flow_desk_go_on, in a row */
+    unsigned others_count; /* of this turn, not in the lane */
+    uint64_t lane_total;   /* who joined it; its owner takes the number away */
     struct blocks *blocks; /* borrowed */
     struct valve *valve;   /* borrowed; NULL: nothing waits */
     char *bytes;           /* owned: a read by itself, those of a batch, its writes */
@@ -53,7 +60,7 @@ struct flow_desk {
     struct list_link loans;
     bool is_gathering; /* a batch is worked on: what is put off goes at its end */
     unsigned ready_count, put_off_count;
-    /* Closed flows may stand here: libuv tells of their end after its check handles. */
+    /* Closed flows may stand here: their end is told after the check handles. */
     struct flow *ready[FLOW_BATCH], *put_off[FLOW_PUT_OFF];
     struct transfer writes[FLOW_PUT_OFF]; /* of `put_off` */
 };
@@ -62,9 +69,12 @@ struct flow_desk {
 bool flow_desk_init(struct flow_desk *desk, struct blocks *blocks, struct valve *valve);
 /* After the loop has ended. */
 void flow_desk_deinit(struct flow_desk *desk);
-/* Does not keep the loop alive. */
-void flow_desk_open(struct flow_desk *desk, uv_loop_t *loop);
+/* Returns 0, or an error of libuv: then there is nothing to close. */
+int flow_desk_open(struct flow_desk *desk, uv_loop_t *loop);
 void flow_desk_close(struct flow_desk *desk);
+/* From a prepare handle: serves what came meanwhile, for one system call where a turn of
+ * the loop takes two. False: there was nothing, or the loop has work of its own. */
+bool flow_desk_go_on(struct flow_desk *desk);
 /* False: they are not of the batch under way, or too few to be worth it. */
 bool flow_desk_lend(struct flow_desk *desk, struct slice bytes, struct flow_loan *loan);
 
@@ -72,8 +82,8 @@ bool flow_desk_lend(struct flow_desk *desk, struct slice bytes, struct flow_loan
 
 /* It is read before this turn of the loop ends, or joins the slow lane. */
 void flow_desk_ready(struct flow_desk *desk, struct flow *flow);
-/* Does nothing where it is not in it. */
-void flow_desk_leave_lane(struct flow_desk *desk, struct flow *flow);
+/* It is closed: flow_has_ended follows, also where the desk is. */
+void flow_desk_end(struct flow_desk *desk, struct flow *flow);
 /* A message of `size` bytes in all leaves at the end of the batch. False: it may not wait.
  */
 bool flow_desk_put_off(struct flow_desk *desk, struct flow *flow, const uv_buf_t *bufs,
@@ -81,6 +91,8 @@ bool flow_desk_put_off(struct flow_desk *desk, struct flow *flow, const uv_buf_t
 
 /* What a flow wants of the kernel, and what came of it; its owner is told of that. */
 struct transfer flow_next_read(struct flow *flow);
+void flow_has_news(void *item, uint32_t events);
+void flow_has_ended(struct flow *flow);
 void flow_has_read(struct flow *flow, struct transfer read);
 void flow_has_written(struct flow *flow, const struct transfer *write);
 

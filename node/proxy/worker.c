@@ -162,14 +162,11 @@ static void deliver(struct mail *mail, void *owner)
     free(command);
 }
 
-static void on_prepare(uv_prepare_t *prepare)
+/* Each may leave something to do for the others, which is not to wait for the next turn. */
+static void settle(struct worker *worker)
 {
-    struct worker *worker = prepare->data;
-    const uint64_t now_ms = core_now_ms(worker);
-    /* Each may leave something to do for the others, which is not to wait for the next
-     * turn. */
     valve_run(worker);
-    overload_turn(worker, &worker->overload, now_ms);
+    overload_turn(worker, &worker->overload, core_now_ms(worker));
     flow_tls_desk_run(&worker->tls);
     do {
         gate_run(worker);
@@ -179,8 +176,20 @@ static void on_prepare(uv_prepare_t *prepare)
     } while (
         !list_is_empty(&worker->through_gates) || !list_is_empty(&worker->h2_flushes) ||
         !list_is_empty(&worker->h2_outlet_flushes) || !list_is_empty(&worker->h2_news));
+}
+
+static void on_prepare(uv_prepare_t *prepare)
+{
+    struct worker *worker = prepare->data;
+    const uint64_t now_ms = core_now_ms(worker);
+    uint64_t done_ms;
+
+    /* While the loop's time is right: so long listeners and mail wait for a busy worker. */
+    do {
+        settle(worker);
+        done_ms = uv_hrtime() / 1000000;
+    } while (done_ms == now_ms && flow_desk_go_on(&worker->flows));
     /* What came to the loop since it last looked has waited for all of this turn. */
-    const uint64_t done_ms = uv_hrtime() / 1000000;
     if (done_ms > now_ms + worker->worst_lag_ms)
         worker->worst_lag_ms = done_ms - now_ms;
     atomic_store_explicit(&worker->turned_ms, now_ms, memory_order_relaxed);
@@ -221,6 +230,8 @@ static void on_sweep(struct wheel_timer *timer, uint64_t now_ms)
     access_sweep(worker);
     tracing_sweep(worker);
     budget_sweep(worker);
+    metric_add(worker->slow_lane, worker->flows.lane_total);
+    worker->flows.lane_total = 0;
     overload_sweep(worker);
     atomic_store_explicit(&worker->load_buffers, overload_buffers(worker),
                           memory_order_relaxed);
@@ -336,13 +347,18 @@ enum result worker_start(const struct worker_options *options, struct worker **r
                                        "could not be written.",
                                        (struct slice){NULL, 0}, (int)options->number);
     tracing_start(worker, options->metrics);
+    worker->slow_lane =
+        metrics_counter(options->metrics, "gw_slow_lane_total",
+                        "Times that a connection was served behind all others.",
+                        (struct slice){NULL, 0}, (int)options->number);
     int rc = uv_loop_init(&worker->uv);
+    if (rc == 0 && (rc = flow_desk_open(&worker->flows, &worker->uv)) != 0)
+        uv_loop_close(&worker->uv);
     if (rc != 0) {
         worker_free(worker);
         return error_set(err, GW_IO, "start worker %u: %s", options->number,
                          uv_strerror(rc));
     }
-    flow_desk_open(&worker->flows, &worker->uv);
     uv_prepare_init(&worker->uv, &worker->prepare);
     worker->prepare.data = worker;
     uv_prepare_start(&worker->prepare, on_prepare);

@@ -1,6 +1,7 @@
 /* Calls by way of another gateway, and for one. In plain text: who may do so is the
  * business of TLS (unit/net/tls_fellow_test.c). */
 #include "cast.h"
+#include "node/proxy/client.h"
 
 #include "node/proxy/badge.h"
 #include "node/proxy/guest.h"
@@ -164,7 +165,8 @@ static void what_is_too_much_goes_to_who_has_less_to_do(void **state)
     gateway_start(&gateway, yaml_of("", ""));
     for (int i = 0; i < CLIENTS; i++)
         visitor_open(&visitors[i], gateway.port);
-    eventually((held = gateway_metric(&gateway, "gw_buffer_bytes")) > CLIENTS * 500);
+    eventually((held = gateway_metric(&gateway, "gw_buffer_bytes")) >=
+               CLIENTS * sizeof(struct client));
     snprintf(overload, sizeof overload, "overload: {bufferMemory: \"%.2f%%\"}",
              held * 1.1 * 100 / MEMORY);
     gateway_publish(&gateway, yaml_of(overload, ""), 2);

@@ -69,13 +69,14 @@ static int set_up(void **state)
     uv_loop_init(&loop);
     blocks_init(&blocks);
     assert_true(flow_desk_init(&desk, &blocks, NULL));
-    flow_desk_open(&desk, &loop);
+    assert_int_equal(flow_desk_open(&desk, &loop), 0);
     for (unsigned i = 0; i < PAIRS; i++) {
         int fds[2];
         assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
         pairs[i] = (struct pair){.far = fds[1]};
         flow_init(&pairs[i].flow, &desk, &events);
-        assert_true(flow_adopt(&pairs[i].flow, fds[0]) && flow_read(&pairs[i].flow));
+        flow_adopt(&pairs[i].flow, fds[0]);
+        assert_true(flow_read(&pairs[i].flow));
     }
     turn(); /* from here on the kernel tells of them in the order in which bytes come */
     return 0;
@@ -262,6 +263,7 @@ static void suspects_wait_behind_who_comes_later_and_all_are_served(void **state
     say(1, 100);
     for (unsigned i = 0; i < PAIRS / FLOW_LANE_LEAST; i++)
         turn();
+    assert_int_equal(desk.lane_total, PAIRS - 2);
     assert_true(pairs[0].told_at < pairs[2].told_at);
     assert_true(pairs[1].told_at < pairs[3 * FLOW_LANE_LEAST].told_at);
     for (unsigned i = 0; i < PAIRS; i++) {
@@ -288,6 +290,19 @@ static void those_who_expire_are_told_a_few_at_a_time_without_a_sleep(void **sta
     assert_int_equal(pairs[1].read_bytes, 0);
 }
 
+static void a_busy_turn_serves_more_of_the_lane(void **state)
+{
+    const unsigned others = 10 * FLOW_LANE_OTHERS;
+
+    (void)state;
+    for (unsigned i = 0; i < PAIRS; i++) {
+        pairs[i].flow.is_suspect = i >= others;
+        say(i, 100);
+    }
+    turn();
+    assert_int_equal(desk.lane_count, PAIRS - others - 10 - FLOW_LANE_LEAST);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -303,6 +318,7 @@ int main(void)
         TEST(a_message_that_could_not_leave_is_known_as_unsent),
         TEST(nothing_is_put_off_where_memory_is_short),
         TEST(suspects_wait_behind_who_comes_later_and_all_are_served),
+        TEST(a_busy_turn_serves_more_of_the_lane),
         TEST(those_who_expire_are_told_a_few_at_a_time_without_a_sleep),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

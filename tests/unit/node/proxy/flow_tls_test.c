@@ -177,7 +177,7 @@ static int set_up(void **state)
     uv_prepare_start(&prepare, on_prepare);
     blocks_init(&blocks);
     assert_true(flow_desk_init(&flows, &blocks, NULL));
-    flow_desk_open(&flows, &loop);
+    assert_int_equal(flow_desk_open(&flows, &loop), 0);
     assert_true(flow_tls_desk_init(&desk));
     server = client = (struct end){0};
     return 0;
@@ -218,7 +218,7 @@ static void accept_server(void)
     assert_true(fd >= 0);
     open_end(&server);
     assert_true(flow_secure_server(&server.flow, &desk, SSL_new(server_context)));
-    assert_true(flow_adopt(&server.flow, fd));
+    flow_adopt(&server.flow, fd);
     assert_true(flow_read(&server.flow));
 }
 

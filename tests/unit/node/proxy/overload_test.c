@@ -1,5 +1,6 @@
 /* A worker with too much to do, or with no memory left. */
 #include "cast.h"
+#include "node/proxy/client.h"
 #include "node/proxy/core.h"
 
 static struct origin origin;
@@ -107,7 +108,8 @@ static void who_matters_least_is_refused_first(void **state)
     for (int i = 0; i < CLIENTS; i++)
         visitor_open(&visitors[i], gateway.port);
     double held = 0;
-    eventually((held = gateway_metric(&gateway, "gw_buffer_bytes")) > CLIENTS * 500);
+    eventually((held = gateway_metric(&gateway, "gw_buffer_bytes")) >=
+               CLIENTS * sizeof(struct client));
     assert_false(is_shed(GET("/best-effort")));
     snprintf(overload, sizeof overload, "{bufferMemory: \"%.2f%%\"}",
              held * 1.1 * 100 / MEMORY);
