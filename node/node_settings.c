@@ -15,15 +15,16 @@
 
 /* The kernel stops all threads of a group that has used up its share, for the rest of the
  * period: the member's too. */
-static void warn_of_workers(unsigned workers)
+static unsigned within_share(unsigned workers)
 {
     const unsigned most = cpus_of(workers, cpus_share(""));
 
     if (most < workers)
         log_event(LOG_WARN, "main", "more workers than the control group has CPUs",
                   LOG_U64("workers", workers), LOG_U64("cpus", most),
-                  LOG_STR("effect", "under load the whole node is paused again and again"),
-                  LOG_STR("next", "workers: auto in gwd.yaml, and HUP"));
+                  LOG_STR("effect", "there is one for each CPU"),
+                  LOG_STR("next", "raise its share, and HUP"));
+    return most;
 }
 
 static void print_problems(const struct problems *problems)
@@ -139,7 +140,7 @@ enum result node_settings_load(struct node *node, struct error *err)
     log_configure((enum log_level)settings_log_level(&node->settings),
                   (enum log_format)settings_log_format(&node->settings),
                   node->identity.name);
-    warn_of_workers(node->settings.workers);
+    node->settings.workers = within_share(node->settings.workers);
     if (!make_binds(&node->settings, &node->binds))
         return error_set(err, GW_NO_MEMORY, "read the settings");
     return keys_check(node->data_dir, &node->identity, instant_wall_ms(), err);
@@ -202,8 +203,7 @@ static bool reload(void *owner, struct control_reload *ret_reload)
     *ret_reload = (struct control_reload){.binds = binds,
                                           .bind_count = fresh.document.listeners.count,
                                           .entry = entry_of(&node->settings)};
-    warn_of_workers(fresh.workers);
-    node_workers_change(node, fresh.workers);
+    node_workers_change(node, within_share(fresh.workers));
     return true;
 }
 

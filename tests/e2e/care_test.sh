@@ -117,6 +117,7 @@ group=$(findmnt -nt cgroup -O cpu -o TARGET | head -n 1)
 [ -n "$group" ] || group=$(findmnt -nt cgroup2 -o TARGET | head -n 1)
 mkdir share && echo '150000 100000' >share/cpu.max && echo 150000 >share/cpu.cfs_quota_us && echo 100000 >share/cpu.cfs_period_us
 warned() { grep -aq "more workers than the control group has CPUs.*$1" "${data[2]}.log"; }
+has_three() { grep -aq '"workers change".*"to":3' "${data[2]}.log"; }
 if unshare -m mount --bind share "$group" 2>/dev/null; then
     node_kill 2
     unshare -m sh -c 'mount --bind share "$0" && exec "$@"' "$group" "$GW_BIN/gwd" --data-dir "${data[2]}" >>"${data[2]}.log" 2>&1 &
@@ -126,6 +127,11 @@ if unshare -m mount --bind share "$group" 2>/dev/null; then
     echo 'workers: 3' >>"${data[2]}/gwd.yaml"
     kill -HUP "${pid[2]}"
     check "more are warned of" wait_until 10 warned '"workers":3,"cpus":2'
+    echo '300000 100000' >share/cpu.max && echo 300000 >share/cpu.cfs_quota_us
+    gw 2 -q ready # the loop that warned has done what it would
+    check "and not started" not has_three
+    kill -HUP "${pid[2]}"
+    check "until the share is raised" wait_until 10 has_three
 else
     skip "more workers than CPUs are warned of" "nothing may be mounted here"
 fi
