@@ -366,6 +366,8 @@ test_run_kinds() { # KINDS SEED MINUTES
         cat "$results/shown"
         tally sim "$(cat "$results/seconds" 2>/dev/null || echo 0)"
     fi
+    # Once more, where the end of a long output shows them.
+    for kind in $1; do sed -n "s/^not ok /FAILED in $kind: /p" "build/results/$kind/all"; done
     case " $1 " in *' sim '*) grep -s '^SIM seeds ' build/results/sim/sim.log | tail -n 1 ;; esac
     [ -z "$test_jepsen_line" ] || echo "$test_jepsen_line"
     echo "$total_passed passed, $total_failed failed, $total_skipped skipped"
