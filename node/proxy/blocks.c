@@ -1,8 +1,5 @@
-/* Five sizes, a free list each. A request of ordinary size has one only until the
- * end of its batch. */
+/* Five sizes, a free list each. A request of ordinary size needs none. */
 #include "node/proxy/blocks.h"
-
-#include "base/prefetch.h"
 
 #include <stdlib.h>
 
@@ -44,7 +41,6 @@ struct block *block_take(struct blocks *blocks, size_t capacity)
     if (block != NULL) {
         blocks->free[number] = block->next;
         blocks->free_count[number]--;
-        prefetch(block->next, sizeof *block); /* a batch takes many in a row */
     } else {
         block = malloc(sizeof *block + sizes[number]);
         if (block == NULL)

@@ -6,7 +6,8 @@
 # One node as it comes, with a rate limit of 20/s for each client. In each round good clients call it alone, and then
 # among GW_SLOW (20000) connections whose heads never end, from 20 addresses, and 100 addresses that ask as fast as they
 # get answers, up to 100 times a second each. GW_ROUNDS (5) rounds of GW_SECONDS (12) each way, so that all heads
-# run out and come again within each. Printed are the share of good requests that were answered, their p99 beside that of the calm, and memory. Nothing is judged.
+# run out and come again within each. Printed are the share of good requests that were answered, their p99 beside
+# that of the calm, and memory. Nothing is judged.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
 export GW_BIN=${GW_BIN:?GW_BIN names the directory of gwd and gwctl} GW_ROOT=${here%/tests/bench}
