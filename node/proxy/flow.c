@@ -42,6 +42,8 @@ void flow_uncork(struct flow *flow)
 void flow_adopt(struct flow *flow, int fd)
 {
     flow->fd = fd;
+    flow->desk->others_count +=
+        FLOW_LANE_OTHERS; /* those who expire leave as fast as new ones come */
     flow_uncork(flow);
 }
 
@@ -455,6 +457,7 @@ void flow_has_news(void *item, uint32_t events)
         flow_desk_ready(flow->desk, flow);
         return;
     }
+    flow->desk->others_count++;
     if ((events & POLLER_READ) != 0 && !flow_is_held(flow))
         flow_has_read(flow, read_alone(flow));
     if ((events & POLLER_WRITE) != 0 && flow->is_open && flow->queue != NULL)

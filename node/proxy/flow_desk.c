@@ -11,7 +11,8 @@
 #define OUT_BYTES   ((size_t)128 << 10)
 /* Below this a copy costs less than a second piece costs the kernel. */
 #define COPY_BYTES ((size_t)4 << 10)
-#define MISSES     8u
+/* Looks in vain, after which only each so many is made. */
+#define MISSES 8u
 
 static void send_all(struct flow_desk *desk)
 {

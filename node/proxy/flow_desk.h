@@ -26,9 +26,9 @@
 #define FLOW_BATCH 32u
 /* One read of HTTP/2 brings many requests. Those beyond this leave at once. */
 #define FLOW_PUT_OFF 64u
-/* Of the slow lane a turn serves so many, one more for each FLOW_LANE_OTHERS who were not
- * in it, so that a busy worker does not starve it, and one for each FLOW_LANE_WAITING who
- * are, so that it does not grow without end. */
+/* Of the slow lane a turn serves so many; one more for each FLOW_LANE_OTHERS who were
+ * served outside of it, so that a busy worker does not starve it; one for each new flow;
+ * and one for each FLOW_LANE_WAITING who wait. */
 #define FLOW_LANE_LEAST   2u
 #define FLOW_LANE_OTHERS  4u
 #define FLOW_LANE_WAITING 512u

@@ -1,24 +1,20 @@
-/* A turn takes all news, within a bound, so that its length is how long sockets wait: the
- * lag that load is shed by. */
+/* A look is one epoll_wait: sockets that are answered within it have news again, so a look
+ * until there is none would keep the loop from its clock, listeners and mail. */
 #include "node/proxy/poller.h"
 
 #include <errno.h>
 #include <unistd.h>
 
 #define NEWS_AT_ONCE 1024
-#define ROUNDS_MOST  48 /* as libuv */
 
 bool poller_look(const struct poller *poller)
 {
     struct epoll_event news[NEWS_AT_ONCE];
+    const int count = epoll_wait(poller->fd, news, NEWS_AT_ONCE, 0);
 
-    for (unsigned round = 1;; round++) {
-        const int count = epoll_wait(poller->fd, news, NEWS_AT_ONCE, 0);
-        for (int i = 0; i < count; i++)
-            poller->news(news[i].data.ptr, news[i].events);
-        if (count < NEWS_AT_ONCE || round == ROUNDS_MOST)
-            return count > 0 || round > 1;
-    }
+    for (int i = 0; i < count; i++)
+        poller->news(news[i].data.ptr, news[i].events);
+    return count > 0;
 }
 
 static void on_readable(uv_poll_t *poll, int status, int events)

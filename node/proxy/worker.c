@@ -29,6 +29,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+/* By so much the loop's time may be behind and still serve: its clock can be a coarse one.
+ */
+#define STALE_MS 2u
+
 enum command_type {
     COMMAND_PUBLISH,
     COMMAND_BANNED,
@@ -182,13 +186,16 @@ static void on_prepare(uv_prepare_t *prepare)
 {
     struct worker *worker = prepare->data;
     const uint64_t now_ms = core_now_ms(worker);
-    uint64_t done_ms;
 
-    /* While the loop's time is right: so long listeners and mail wait for a busy worker. */
-    do {
+    settle(worker);
+    /* To the end of this millisecond: so long timers, listeners and mail may wait. */
+    const uint64_t settled_ms = uv_hrtime() / 1000000;
+    uint64_t done_ms = settled_ms;
+    while (done_ms == settled_ms && done_ms <= now_ms + STALE_MS &&
+           flow_desk_go_on(&worker->flows)) {
         settle(worker);
         done_ms = uv_hrtime() / 1000000;
-    } while (done_ms == now_ms && flow_desk_go_on(&worker->flows));
+    }
     /* What came to the loop since it last looked has waited for all of this turn. */
     if (done_ms > now_ms + worker->worst_lag_ms)
         worker->worst_lag_ms = done_ms - now_ms;

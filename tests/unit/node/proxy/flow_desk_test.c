@@ -297,10 +297,23 @@ static void a_busy_turn_serves_more_of_the_lane(void **state)
     (void)state;
     for (unsigned i = 0; i < PAIRS; i++) {
         pairs[i].flow.is_suspect = i >= others;
+        flow_set_bulk(&pairs[i].flow, i < others / 2);
         say(i, 100);
     }
     turn();
     assert_int_equal(desk.lane_count, PAIRS - others - 10 - FLOW_LANE_LEAST);
+}
+
+static void a_busy_desk_goes_on_unless_the_loop_has_work(void **state)
+{
+    (void)state;
+    assert_false(flow_desk_go_on(&desk));
+    say(0, 100);
+    assert_true(flow_desk_go_on(&desk));
+    assert_echo(0, 100);
+    say(0, 100);
+    flow_close(&pairs[1].flow);
+    assert_false(flow_desk_go_on(&desk));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -319,6 +332,7 @@ int main(void)
         TEST(nothing_is_put_off_where_memory_is_short),
         TEST(suspects_wait_behind_who_comes_later_and_all_are_served),
         TEST(a_busy_turn_serves_more_of_the_lane),
+        TEST(a_busy_desk_goes_on_unless_the_loop_has_work),
         TEST(those_who_expire_are_told_a_few_at_a_time_without_a_sleep),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
