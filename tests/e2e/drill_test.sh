@@ -36,17 +36,66 @@ reported() { jq -r ".report.$1" "$dir/out"; }
 all_well() { local i; for i in 1 2 3; do healthy "$i" || return 1; done; }
 region_state() { gw "$1" region list -o json 2>/dev/null | jq -r ".regions[] | select(.name == \"$2\") | .state"; }
 
+# Somebody who changes the configuration all the while: a line "MS NAME" for each write that was acknowledged.
+keep_writing() { # PREFIX
+    local n=0
+    while [ ! -e "$dir/over" ]; do
+        n=$((n + 1))
+        ! route "$1-$n" "/$1-$n" | apply "$runner" -q --timeout 1s >/dev/null 2>&1 || echo "$(now_ms) $1-$n"
+        sleep 0.2
+    done >"$dir/written"
+}
+missing_writes() {
+    local i
+    for i in 1 2 3; do
+        gw "$i" get route -o name | sed 's|.*/||' | sort | comm -13 - <(cut -d' ' -f2 "$dir/written" | sort)
+    done | sort -u | wc -l
+}
+# And somebody who looks at what is decided: who leads, and what is out. Each look stands between two times.
+look() { echo "[$(now_ms), $(curl -s --max-time 5 --unix-socket "${data[$runner]}/admin.sock" -w , 'http://x/v1/{cluster/status,regions,health}') $(now_ms)]"; }
+keep_looking() { while [ ! -e "$dir/over" ]; do look && sleep 0.1; done >>"$dir/looks"; }
+# [the last moment at which nothing was decided, the first at which something was, or null], in ms from BEGUN.
+decided_between() { # BEGUN
+    jq -sc --argjson begun "$1" '
+        map(select(.[1].leader | length > 0) |
+            {from: (.[0] - $begun), to: (.[4] - $begun),
+             facts: [.[1].leader, (.[2].regions[] | [.name, .state]), (.[3].items[] | select(.state == "open") | .endpoint)]}) |
+        (map(select(.to <= 0))[-1].facts) as $before |
+        (map(select(.to > 0 and .facts - $before != []))[0].to) as $to |
+        [map(select($to == null or .to < $to))[-1].from, $to]' "$dir/looks"
+}
+probes_sent() {
+    curl -s --max-time 10 "http://127.0.0.1:{${health[1]},${health[2]},${health[3]}}/metrics" |
+        awk '$1 == "gw_breaker_probes_total" { sum += $2 } END { print sum + 0 }'
+}
+keep_counting() { while [ ! -e "$dir/over" ]; do echo "$(probes_sent) $(now_ms)" && sleep 0.5; done >>"$dir/probes"; }
+probes_between() { awk -v from="$1" -v to="$2" '$2 >= from && $2 <= to { if (!n++) first = $1; last = $1 } END { print last - first }' "$dir/probes"; }
+slack=300 # ms from the stamp of an entry until it is seen
+[ -z "${GW_SANITIZED:-}" ] || slack=1500
+
 # seen_by_clients KIND EXIT [options]: runs it at a node that is not cut off, while clients call every node.
 seen_by_clients() {
-    local kind=$1 want=$2 i answer begun outside requests=0 failures=0
+    local kind=$1 want=$2 i answer begun outside requests=0 failures=0 observers probes
     shift 2
+    rm -f "$dir/over"
+    look >"$dir/looks"
+    probes=$(probes_sent)
+    keep_writing "$kind" &
+    observers=($!)
+    keep_looking &
+    observers+=($!)
+    keep_counting &
+    observers+=($!)
     for i in 1 2 3; do LOAD_TIMES="$dir/times-$i" load_start "$i" "$kind_name$i" 5000; done
     expect "$want" "drill $kind" gw "$runner" -o json drill run "$kind" "$@"
+    probes=$(($(probes_sent) - probes))
+    touch "$dir/over"
     for i in 1 2 3; do
         answer=$(load_stop "$kind_name$i")
         requests=$((requests + $(jq .requests <<<"$answer"))) failures=$((failures + $(jq .failures <<<"$answer")))
         rm -f "$dir/load-$kind_name$i.json"
     done
+    wait "${observers[@]}"
     requests=$((requests + $(wc -l <"$dir/steered")))
     note "$kind: $(jq -c '[.end, .lastedMs, .report]' "$dir/out"); clients: $failures of $requests failed"
     check "$kind: no acknowledged write is missing" is_true '.report.rpo == 0 and .report.acknowledged > 0' "$dir/out"
@@ -59,6 +108,16 @@ seen_by_clients() {
     check "$kind: served again as soon as clients say" awk -v a="$(reported rtoMs)" -v b="$outside" 'BEGIN { exit !(a - b <= 1500 && b - a <= 1500) }'
     check "$kind: everything is taken back" none_armed "$runner"
     check "$kind: all are well again" wait_until 20 all_well
+    outside=$(missing_writes)
+    note "$kind: $outside of $(wc -l <"$dir/written") writes of somebody else are missing; the nodes counted $probes probes"
+    check "$kind: as many writes are missing as a writer finds" [ -s "$dir/written" -a "$outside" = "$(reported rpo)" ]
+    check "$kind: its probes are those that the nodes counted, at least until its end" is_true --argjson most "$probes" \
+        --argjson least "$(probes_between $((begun + 1000)) $((begun + $(jq .lastedMs "$dir/out"))))" '.report.probes | . >= $least and . <= $most' "$dir/out"
+    outside=$(decided_between "$begun")
+    note "$kind: decided after $(reported agreementMs) ms by the report, within $outside ms by who looked"
+    check "$kind: decided when it was seen to be" is_true --argjson seen "$outside" --argjson slack "$slack" '.report.agreementMs as $ms |
+        if $ms == null then $seen[1] == null or $seen[1] > .lastedMs - $slack
+        else $seen[1] != null and $ms >= $seen[0] - $slack and $ms <= $seen[1] + $slack end' "$dir/out"
 }
 kind_name=clients
 
@@ -143,6 +202,6 @@ kill -9 "$operator"
 check "whoever waited is gone, and it is back" wait_until 10 eval '[ "$(region_state 1 ap)" = active ]'
 expect 0 "all are listed" gw 2 drill list
 says "with why they ended" '^kill-leader-.* done  *over .* met' '^evacuate-.* operator-lost'
-expect 0 "and told as events" gw 2 events
+expect 0 "and told as events" gw 2 events --since 1h
 says "each step" 'drill .* begun: partition' 'drill .* ended: operator-lost' 'drill .* met: every objective'
 tap_end
