@@ -287,15 +287,16 @@ by_reload() {
             where=$(scratch "$name")
             quiet=$(load "$name" 4)
             (
-                canary=1
-                sleep 1.5
-                for _ in 1 2; do
-                    if [ "${program[$name]}" = gw ]; then BENCH_DIR=$where BENCH_CANARY=1 "$here/sut.sh" reload
+                # The operator's shell and tools would have a machine of their own; the proxy's work for the change counts in full.
+                chrt --idle --pid 0 "$BASHPID"
+                for canary in 2 1; do
+                    sleep 0.5
+                    if [ "${program[$name]}" = gw ]; then BENCH_DIR=$where BENCH_CANARY=$canary "$here/sut.sh" reload
                     else "${program[$name]}_write" "${mode[$name]}" "$where" "${port[$name]}"; "${program[$name]}_reload" "$where" "${root[$name]}"; fi
-                    sleep 1
                 done
             ) >>"$where/log" 2>&1 &
             loaded=$(load "$name" 4)
+            ! kill -0 $! 2>/dev/null || echo "W10 $name round $round: THE CHANGES OUTLASTED THE LOAD"
             wait $!
             awk -v name="$name" -v round="$round" -v quiet="$quiet" -v loaded="$loaded" \
                 -v taken="$(curl -s -D - -o /dev/null "http://127.0.0.1:$(port_of "$name")/canary" | grep -ci '^x-origin: canary')" '
