@@ -304,6 +304,45 @@ static void an_undefined_region_is_refused_once_any_is_defined(void **state)
     m_deinit(&m);
 }
 
+/* In the place of each byte of a command and all behind it: four billion of something, or
+ * arrays and maps a hundred thousand deep. */
+static void bombs_of_msgpack_are_refused_wherever_they_lie(void **state)
+{
+    static const struct {
+        const char *bytes;
+        unsigned times;
+    } bombs[] = {{"\xdd\xff\xff\xff\xff", 9},
+                 {"\xdf\xff\xff\xff\xff", 9},
+                 {"\xdb\xff\xff\xff\xff", 9},
+                 {"\xc6\xff\xff\xff\xff", 9},
+                 {"\x91", 100000},
+                 {"\x81\x01", 100000}};
+    struct node_record node = node_named("us-1");
+    struct buffer whole, command;
+    struct command_header header;
+    struct slice body;
+    struct machine m;
+
+    (void)state;
+    m_init(&m);
+    m_create(&m, 1, UINT32_MAX);
+    node.peer = SLICE("us-1.example:7000");
+    buffer_init(&whole, 0);
+    node_join_encode(&whole, &plain, SLICE("tok"), HASH, &node);
+    assert_true(command_decode(buffer_slice(&whole), &header, &body));
+    for (size_t at = whole.size - body.size; at < whole.size; at++) {
+        for (size_t i = 0; i < sizeof bombs / sizeof bombs[0]; i++) {
+            buffer_init(&command, 0);
+            buffer_append(&command, whole.data, at);
+            for (unsigned k = 0; k < bombs[i].times; k++)
+                buffer_append(&command, bombs[i].bytes, strlen(bombs[i].bytes));
+            assert_int_not_equal(m_apply(&m, &command), GW_OK);
+        }
+    }
+    assert_int_equal(m_apply(&m, &whole), GW_OK);
+    m_deinit(&m);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -317,6 +356,7 @@ int main(void)
         cmocka_unit_test(a_node_may_move_but_not_rename_itself),
         cmocka_unit_test(a_role_and_a_place_told_at_once_both_hold),
         cmocka_unit_test(an_undefined_region_is_refused_once_any_is_defined),
+        cmocka_unit_test(bombs_of_msgpack_are_refused_wherever_they_lie),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
