@@ -101,6 +101,13 @@ static void look_at_members(struct findings *findings)
         if (line->is_reachable && leave_is_on(findings->control, line->id))
             find(findings, SEVERITY_NOTICE, object, undrain,
                  "drained by an operator: no client is sent to it");
+        const uint64_t until_s = expiry_of_node_s(findings->control, line->id),
+                       now_s = instant_wall_ms() / 1000;
+        if (until_s > now_s) /* after that it is unseen */
+            find(findings, SEVERITY_CRITICAL, object,
+                 "gwctl cluster certs rotate; its log says what stood in the way",
+                 "its certificate was not renewed, and runs out in %llu days",
+                 (unsigned long long)(until_s - now_s) / 86400);
         if (!line->is_reachable)
             find(findings, SEVERITY_WARNING, object,
                  "look at its gwd; if it is gone for good: gwctl cluster remove NODE",

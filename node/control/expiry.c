@@ -5,8 +5,10 @@
 #include "base/instant.h"
 #include "base/log.h"
 #include "base/table.h"
+#include "model/wire.h"
 #include "net/tls_dial.h"
 #include "net/tls_serve.h"
+#include "node/control/admin.h"
 #include "node/control/credentials.h"
 #include "node/control/room.h"
 #include "pki/certificate.h"
@@ -156,6 +158,27 @@ void expiry_pack(const struct control *control, struct buffer *status)
         pack_text(status, slice_from_string(expiring->items[i].object));
         pack_u64(status, expiring->items[i].until_s);
     }
+}
+
+uint64_t expiry_of_node_s(const struct control *control, uint64_t id)
+{
+    const struct expiring *own = &control->expiring;
+    struct slice object = {NULL, 0};
+    uint64_t until_s = 0;
+    struct wire wire;
+    size_t count;
+
+    /* It is the last of them. */
+    if (id == control->options.identity.node_id && own->count > 0) {
+        object = slice_from_string(own->items[own->count - 1].object);
+        until_s = own->items[own->count - 1].until_s;
+    } else if (members_say(control, id, SLICE("expiring"), &wire) &&
+               wire_read_array(&wire, &count)) {
+        while (count > 1 && wire_read_string(&wire, &object) &&
+               wire_read_u64(&wire, &until_s))
+            count -= 2;
+    }
+    return slice_starts_with(object, SLICE("node/")) ? until_s : 0;
 }
 
 void expiry_tick(struct control *control, uint64_t now_ms)

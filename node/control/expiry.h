@@ -35,5 +35,8 @@ typedef void expiry_fn(void *owner, struct slice certificate, uint64_t until_ms)
 /* Those that are due by their `warnBefore`, or past it, each once; by the wall's clock. */
 void expiry_each_due(const struct control *control, uint64_t wall_ms, expiry_fn *found,
                      void *owner);
+/* When the own certificate of a node runs out, by its last status; 0: its renewal is not
+ * overdue. */
+uint64_t expiry_of_node_s(const struct control *control, uint64_t id);
 
 #endif
