@@ -416,5 +416,11 @@ void tracing_attempt_end(struct exchange *exchange, const struct attempt_span *s
     put(&emit, "gw.service", service->name);
     put(&emit, "gw.endpoint", endpoint->name);
     put(&emit, "gw.region", endpoint->region);
+    const uint32_t share = board_slot_share(service->board);
+    if (!detour_is_taken(exchange))
+        put(&emit, "gw.breaker",
+            share == BOARD_ALL ? SLICE("closed")
+            : share == 0       ? SLICE("open")
+                               : SLICE("recovering"));
     end_span(&emit, exchange->worker, has_failed);
 }

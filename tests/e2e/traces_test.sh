@@ -82,7 +82,8 @@ check "the exchange is told by OpenTelemetry's names" is_true '.[0] | .kind == 2
     and .is["http.request.method"] == "GET" and .is["http.response.status_code"] == "200" and .is["url.path"] == "/hello/you"
     and .is["url.scheme"] == "http" and .is["server.address"] == "demo.example" and .is["client.address"] == "127.0.0.1"' told.json
 check "so is the attempt" is_true '.[1] | .kind == 3 and .name == "GET" and .is["http.response.status_code"] == "200"
-    and (.is["url.full"] | endswith("/hello/you")) and .is["gw.service"] == "hello" and .is["gw.endpoint"] == "hello-1"' told.json
+    and (.is["url.full"] | endswith("/hello/you")) and .is["gw.service"] == "hello" and .is["gw.endpoint"] == "hello-1"
+    and .is["gw.breaker"] == "closed"' told.json
 check "its times lie within the exchange's" is_true '(.[0].startTimeUnixNano <= .[1].startTimeUnixNano) and
     (.[1].endTimeUnixNano <= .[0].endTimeUnixNano)' told.json
 check "what the log hides, traces hide" [ "$(jq -r '.[0].is["url.query"]' told.json)" = 'token=***&x=1' ]
@@ -119,7 +120,7 @@ full=/dev/full
 mkdir disk && mount -t tmpfs -o size=64k tmpfs disk 2>/dev/null && disks+=("$dir/disk") && full=$dir/disk/access
 {
     cluster 'sample: "100%", timeout: 1s, queue: 100' "to: file, file: \"$full\""
-    printf -- '---\napiVersion: gw/v1\nkind: Webhook\nmetadata: {name: hangs}\nspec: {url: "http://127.0.0.1:%s/", timeout: 1s}\n' "$port"
+    printf -- '---\napiVersion: gw/v1\nkind: Webhook\nmetadata: {name: hangs}\nspec: {url: "http://127.0.0.1:%s/", timeout: 1s, retries: 1}\n' "$port"
 } >broken.yaml
 expect 0 "a collector and a webhook that hang, a log without room" gw 1 apply -f broken.yaml --wait all
 load_start 1 broken
@@ -133,6 +134,7 @@ says "in tables" '^NODE +REQ/S' '^eu-1 ' '^ROUTE ' '^SERVICE .*BREAKER'
 check "spans are dropped and counted" wait_until 20 counts 'gw_trace_spans_total{result="dropped"}'
 check "so are lines of the log" wait_until 20 counts gw_access_log_lost_lines_total
 check "and events wait" wait_until 20 counts gw_webhook_retries_total
+check "until they are dropped and counted" wait_until 20 counts gw_webhook_events_dropped_total
 kill $hear_pid
 wait $hear_pid 2>/dev/null
 served=$(metric 1 gw_access_log_lost_lines_total)
