@@ -4,6 +4,7 @@
  * listeners: in that order, so that a node alone serves at once, and whatever is
  * wrong with the start is one line and an exit code. The rooms beside this one are the only
  * ones that see both the control side and the data side. */
+#include "net/tls_spares.h"
 #include "node/node.h"
 
 #include <malloc.h>
@@ -145,6 +146,7 @@ int main(int argc, char **argv)
     static struct node node;
     struct error err = ERROR_NONE;
 
+    tls_spares_install();
     int code = parse_arguments(argc, argv, &node);
     if (code != GO_ON)
         return code;

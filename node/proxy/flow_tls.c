@@ -10,6 +10,8 @@
  * the cache, against a system call less for every record but the first. */
 #include "node/proxy/flow_tls.h"
 
+#include "net/tls_spares.h"
+
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
@@ -237,7 +239,10 @@ static void handshake_failed(struct flow *flow, int error)
 static bool handshake(struct flow *flow)
 {
     struct flow_tls *tls = flow->tls;
+    const bool has_spares =
+        tls_spares_use(false); /* of its hundreds of sizes few would fit */
     int rc = SSL_do_handshake(tls->ssl);
+    tls_spares_use(has_spares);
     int why = rc == 1 ? SSL_ERROR_NONE : SSL_get_error(tls->ssl, rc);
 
     if (why != SSL_ERROR_NONE && why != SSL_ERROR_WANT_READ) {

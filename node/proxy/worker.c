@@ -7,6 +7,7 @@
 
 #include "base/instant.h"
 #include "base/log.h"
+#include "net/tls_spares.h"
 #include "node/observe/access_log.h"
 #include "node/proxy/acceptor.h"
 #include "node/proxy/access.h"
@@ -256,7 +257,9 @@ static void run(void *argument)
     sigaddset(&pipe, SIGPIPE);
     pthread_sigmask(SIG_BLOCK, &pipe, NULL);
     commons_listen(&worker->ledger->commons, &worker->ear);
+    tls_spares_use(true);
     uv_run(&worker->uv, UV_RUN_DEFAULT);
+    tls_spares_end();
 }
 
 /* ---- any thread ---- */

@@ -2,7 +2,13 @@
  * what the worker's thread asks for, libuv included. */
 #include "cast.h"
 
+#include "net/tls_serve.h"
+#include "net/tls_spares.h"
 #include "node/proxy/core.h"
+#include "pki/certificate.h"
+#include "pki/key.h"
+
+#include <openssl/ssl.h>
 
 #if !IS_SANITIZED
 void *__libc_malloc(size_t size);
@@ -149,8 +155,79 @@ static void a_connection_that_is_new_does_ask(void **state)
 #endif
 }
 
+#if !IS_SANITIZED
+static struct tls_serve *serve;
+
+static void put_tls(struct snapshot *snapshot)
+{
+    ((struct snapshot_listener *)(uintptr_t)snapshot_listener_at(snapshot, 0))->tls = serve;
+}
+
+static void start_with_tls(struct gateway *secure)
+{
+    struct error err = ERROR_NONE;
+    struct slice name = SLICE("a");
+    struct chain chain;
+    struct tls_serve_certificate certificate = {.chain = &chain};
+    struct tls_serve_config config = {.certificates = &certificate, .certificate_count = 1};
+    struct buffer pem;
+    EVP_PKEY *key;
+    X509 *own;
+
+    buffer_init(&pem, 0);
+    assert_int_equal(key_generate(&key, &err), GW_OK);
+    assert_int_equal(certificate_self_signed(key, &(struct certificate_names){&name, 1}, 10,
+                                             instant_wall_ms(), &own, &err),
+                     GW_OK);
+    assert_int_equal(certificate_to_pem(own, &pem, &err), GW_OK);
+    assert_int_equal(chain_from_pem(buffer_slice(&pem), &chain, &err), GW_OK);
+    certificate.key = key;
+    assert_int_equal(tls_serve_new(&config, &serve, &err), GW_OK);
+    gateway_patch = put_tls;
+    gateway_start(secure, plain_yaml(origin.port));
+    gateway_patch = NULL;
+    chain_deinit(&chain);
+    buffer_deinit(&pem);
+    certificate_free(own);
+    key_free(key);
+}
+#endif
+
+static void a_call_in_tls_asks_for_none(void **state)
+{
+    (void)state;
+#if IS_SANITIZED
+    skip();
+#else
+    static struct gateway secure;
+    SSL_CTX *context = SSL_CTX_new(TLS_client_method());
+    SSL *ssl = SSL_new(context);
+    char answer[4096];
+
+    start_with_tls(&secure);
+    SSL_set_fd(ssl, dial(secure.port));
+    assert_int_equal(SSL_connect(ssl), 1);
+    watched = secure.worker->thread;
+    asked = 0;
+    for (int i = 0; i < 1100; i++) {
+        is_counting = i >= 100;
+        assert_true(SSL_write(ssl, GET("/size/1024"), strlen(GET("/size/1024"))) > 0);
+        for (int size = 0, got; size < 1024; size += got) /* its head may come alone */
+            assert_true((got = SSL_read(ssl, answer + size, 2048)) > 0);
+        assert_memory_equal(answer, "HTTP/1.1 200", 12);
+    }
+    is_counting = false;
+    close(SSL_get_fd(ssl));
+    SSL_free(ssl);
+    SSL_CTX_free(context);
+    gateway_stop(&secure);
+    tls_serve_unref(serve);
+    assert_int_equal(asked, 0);
+#endif
+}
+
 /* Last: from here on the gateway asks who calls. */
-static void a_call_with_a_key_asks_for_none_but_the_hash(void **state)
+static void a_call_with_a_key_asks_for_none(void **state)
 {
     static const char request[] =
         "GET /head HTTP/1.1\r\nHost: a\r\nX-Api-Key: first-key\r\n\r\n";
@@ -166,8 +243,7 @@ static void a_call_with_a_key_asks_for_none_but_the_hash(void **state)
              "spec: {defaults: {policies: [known]}}\n---\n%s",
              plain_yaml(origin.port));
     gateway_publish(&gateway, yaml, 2);
-    /* OpenSSL 3.0 makes the inside of a digest anew each time; 3.2 keeps it. */
-    assert_in_range(asks(request, sizeof request - 1), 0, 1000);
+    assert_int_equal(asks(request, sizeof request - 1), 0);
 }
 
 int main(void)
@@ -179,7 +255,9 @@ int main(void)
         cmocka_unit_test(an_answer_in_chunks_asks_for_none),
         cmocka_unit_test(an_answer_above_a_read_asks_for_none),
         cmocka_unit_test(a_connection_that_is_new_does_ask),
-        cmocka_unit_test(a_call_with_a_key_asks_for_none_but_the_hash),
+        cmocka_unit_test(a_call_in_tls_asks_for_none),
+        cmocka_unit_test(a_call_with_a_key_asks_for_none),
     };
+    tls_spares_install();
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
