@@ -337,7 +337,8 @@ origins_start() {
         ;;
     W10) # the second backend is the canary
         become origin "$origin" & pids+=($!)
-        become origin $((origin + 1)) 9 1024 canary & pids+=($!)
+        become origin $((origin + 1)) 1 1024 canary & pids+=($!)
+        become origin $((origin + 2)) 8 & pids+=($!)
         ;;
     *) become origin "$origin" 10 & pids+=($!) ;;
     esac

@@ -26,7 +26,8 @@ threads=$(($(ls "/proc/${pid[1]}/task" | wc -l) - 1))
 for count in 2 3 1 2; do
     life_settings "$count"
     kill -HUP "${pid[1]}"
-    check "after HUP there are $count workers" wait_until 10 workers_are "$count"
+    wait_until 10 workers_are "$count" || ! lacks_cpus "$count" || continue
+    check "after HUP there are $count workers" wait_until 1 workers_are "$count"
 done
 
 # USR2: the file at the path of the program is started, and takes over.

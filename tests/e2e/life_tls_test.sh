@@ -102,7 +102,8 @@ workers_become() { grep -a 'workers change' "${data[1]}.log" | tail -n 1 | grep 
 for count in 3 1 2; do
     life_settings "$count" "$drain"
     kill -HUP "${pid[1]}"
-    check "after HUP there are $count workers" wait_until 10 workers_become "$count"
+    wait_until 10 workers_become "$count" || ! lacks_cpus "$count" || continue
+    check "after HUP there are $count workers" wait_until 1 workers_become "$count"
 done
 run later tunnels "wss://127.0.0.1:$secure/echo" 6
 for i in 1 2 3 4 5; do

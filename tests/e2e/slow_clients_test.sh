@@ -90,4 +90,6 @@ clients() { # PROTOCOL PORT HEADS BODIES READERS
 clients http "${proxy[1]}" 200 200 24
 clients https "$secure" 100 100 24
 clients h2 "$secure" 100 100 24
+took_the_lane() { [ "$(metric 1 gw_slow_lane_total)" -gt 0 ]; }
+check "who dripped was read in the slow lane" wait_until 10 took_the_lane
 tap_end

@@ -42,3 +42,8 @@ life_ended() {
     local i
     for i in "$@"; do ! kill -0 "$i" 2>/dev/null || return 1; done
 }
+
+# lacks_cpus COUNT: true, and said by skip, once the node has refused so many workers for its control group's share.
+lacks_cpus() {
+    grep -aq "more workers than the control group has CPUs.*\"workers\":$1," "${data[1]}.log" && skip "$1 workers" "the control group has fewer CPUs"
+}

@@ -129,7 +129,9 @@ static void beyond_the_budget_the_first_goes_on_alone(void **state)
 static void *hang_up(void *argument)
 {
     (void)argument;
-    eventually(hedges("sent") >= 1);
+    /* Not `eventually`: only the test's own thread may fail. */
+    for (int waited_ms = 0; hedges("sent") < 1 && waited_ms < 1000 * WAIT_S; waited_ms++)
+        usleep(1000);
     close(silent_fd);
     silent_fd = -1;
     return NULL;
@@ -241,6 +243,7 @@ static void hedges_that_share_a_new_connection_are_sent_once_each(void **state)
         snprintf(request, sizeof request,
                  "GET /size/5 HTTP/1.1\r\nHost: a\r\nX-Key: %d\r\n\r\n", ++key);
         assert_int_equal(ask_status(gateway.port, request), 200);
+        assert_true(key < 100);
     } while (hedges("won") == 0);
     gateway_stop(&gateway);
 
