@@ -16,27 +16,18 @@ static inline uint64_t load(const char *p, size_t size)
 
 /* Letters of a token fold to lower case by their bit 5, and no other token byte
  * turns into a letter, a digit or '-' by it. So comparing the folded bytes with
- * a name in lower case is exact. */
+ * a name in lower case is exact. Names have two bytes at least. */
 __attribute__((always_inline)) static inline bool same(const char *name, const char *lower,
                                                        size_t size)
 {
-    const uint64_t fold = 0x2020202020202020u;
-    uint64_t difference = 0;
+    /* The last load overlaps the one before: a word put together of odd pieces would go
+     * through memory, and wait there. */
+    const size_t width = size >= 8 ? 8 : size >= 4 ? 4 : 2, last = size - width;
+    const uint64_t fold = load("        ", width);
+    uint64_t difference = (load(name + last, width) | fold) ^ load(lower + last, width);
 
-    if (size >= 8) {
-        for (size_t i = 0; i + 8 <= size; i += 8)
-            difference |= (load(name + i, 8) | fold) ^ load(lower + i, 8);
-        difference |= (load(name + size - 8, 8) | fold) ^ load(lower + size - 8, 8);
-    } else {
-        const uint64_t mask = (UINT64_C(1) << (8 * size)) - 1;
-#if __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__
-        difference = (load(name, size) | (fold & mask)) ^ load(lower, size);
-#else
-        (void)mask;
-        for (size_t i = 0; i < size; i++)
-            difference |= (uint64_t)((name[i] | 0x20) ^ lower[i]);
-#endif
-    }
+    for (size_t i = 0; i < last; i += width)
+        difference |= (load(name + i, width) | fold) ^ load(lower + i, width);
     return difference == 0;
 }
 
