@@ -6,6 +6,9 @@ function(gw_library name)
   endif()
   add_library(gw_${name} STATIC ${sources})
   target_link_libraries(gw_${name} PUBLIC ${ARGN})
+  if(name IN_LIST gw_request_path)
+    target_compile_options(gw_${name} PRIVATE ${gw_request_path_options})
+  endif()
 endfunction()
 
 # gw_tests(LIBRARY): every *_test.c of this folder, one cmocka program each.

@@ -24,6 +24,19 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_BUILD_TYPE STREQUAL "RelWithDebI
   add_link_options(-pie -Wl,-z,relro,-z,now,-z,noexecstack)
 endif()
 
+# A request passes through some hundred small functions of eight folders. Optimised as one when gwd is linked, they take
+# a quarter less time (docs/PERFORMANCE.md). Their objects hold ordinary code too, so that no other program pays for such a link.
+set(gw_request_path "")
+if(CMAKE_BUILD_TYPE MATCHES "^Rel" AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND NOT GW_SANITIZE)
+  set(gw_request_path base http observe board policy balance snapshot proxy)
+  set(gw_request_path_options -O3 -flto -ffat-lto-objects -fno-plt)
+  if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64")
+    # `rep stos` takes longer to begin than the libc takes to clear a few hundred bytes.
+    list(APPEND gw_request_path_options -mstringop-strategy=libcall)
+  endif()
+  add_link_options($<IF:$<STREQUAL:$<TARGET_PROPERTY:NAME>,gwd>,-flto=auto,-fno-lto>)
+endif()
+
 if(GW_PLANTS)
   add_compile_definitions(GW_PLANTS)
 endif()

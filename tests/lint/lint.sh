@@ -43,7 +43,9 @@ lint_tidy() {
         ! grep -qF "\"file\": \"$root/$file\"" build/release/compile_commands.json || echo "$file"
     done >build/lint.files
     [ -s build/lint.files ] || return 1
-    xargs -P "$(nproc)" -n 4 clang-tidy --quiet -p build/release \
+    mkdir -p build/lint # an option of gcc's alone, which clang cannot be told to pass over
+    sed 's/ -mstringop-strategy=libcall//' build/release/compile_commands.json >build/lint/compile_commands.json
+    xargs -P "$(nproc)" -n 4 clang-tidy --quiet -p build/lint \
         --extra-arg=-Wno-unknown-warning-option --extra-arg=-Wno-ignored-optimization-argument \
         --extra-arg=-Xclang --extra-arg=-analyzer-config --extra-arg=-Xclang --extra-arg=mode=shallow <build/lint.files
 }
