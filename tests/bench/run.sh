@@ -7,8 +7,8 @@
 #   proxy                                                         all of these
 #   consensus consensus-PART visible visible-MS restart restart-ROUTES agree neighbours flood   see the scripts of those names
 #
-# Without one: all of `proxy`, then `consensus`; about twenty minutes. Nothing is judged. Ends with lines
-# `RATIO WORKLOAD PEER X.XX`: ours divided by theirs.
+# Without one: all of `proxy`, then `consensus`; about half an hour. No figure decides the status. Ends with a table of the
+# proxy's figures beside their aims, and the lines `RATIO WORKLOAD PEER X.XX` of all workloads: ours divided by theirs.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
 proxy='W1 W2 W3 W4 W5 W5r W6 W7 W8 W8t W9 policies W10 W11 observe latency workers'
@@ -24,14 +24,24 @@ for workload in "$@"; do
     esac
 done
 
-status=0
-for workload in "$@"; do
-    case $workload in
-    # shellcheck disable=SC2086
-    proxy) "$here/proxy.sh" $proxy || status=1 ;;
-    consensus | visible | restart | agree | neighbours | flood) "$here/$workload.sh" || status=1 ;;
-    consensus-* | visible-* | restart-*) "$here/${workload%%-*}.sh" "${workload#*-}" || status=1 ;;
-    *) "$here/proxy.sh" "$workload" || status=1 ;;
-    esac
-done
-exit $status
+run_all() {
+    local workload status=0
+    for workload in "$@"; do
+        case $workload in
+        # shellcheck disable=SC2086
+        proxy) "$here/proxy.sh" $proxy || status=1 ;;
+        consensus | visible | restart | agree | neighbours | flood) "$here/$workload.sh" || status=1 ;;
+        consensus-* | visible-* | restart-*) "$here/${workload%%-*}.sh" "${workload#*-}" || status=1 ;;
+        *) "$here/proxy.sh" "$workload" || status=1 ;;
+        esac
+    done
+    return $status
+}
+
+said=$(mktemp)
+trap 'rm -f "$said"' EXIT
+run_all "$@" | tee "$said" | grep --line-buffered -v '^RATIO '
+status=${PIPESTATUS[0]}
+"$here/aims.awk" "$said"
+grep '^RATIO ' "$said"
+exit "$status"
