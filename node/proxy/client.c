@@ -327,6 +327,22 @@ static void unblock(struct caller *caller)
     resume(client);
 }
 
+/* Where a drain began behind the head of an answer, the next one tells the client; but
+ * that is not waited for as long as ever. */
+static uint64_t idle_due_ms(const struct client *client)
+{
+    const struct worker *worker = client->caller.worker;
+    const struct acceptor *acceptor = client->peer.acceptor;
+    const uint64_t due_ms = core_after(worker, acceptor->config->idle_ms);
+
+    if (!acceptor->is_closing)
+        return due_ms;
+    const uint64_t last_ms =
+        core_now_ms(worker) +
+        (worker->drain >= DRAIN_CLOSED ? CLIENT_LINGER_MS : acceptor->config->drain_ms);
+    return last_ms < due_ms ? last_ms : due_ms;
+}
+
 static void exchange_done(struct caller *caller)
 {
     struct client *client = client_of_caller(caller);
@@ -339,8 +355,7 @@ static void exchange_done(struct caller *caller)
         return;
     }
     client->state = CLIENT_IDLE;
-    deadline_set(&client->deadline,
-                 core_after(client->caller.worker, client->peer.acceptor->config->idle_ms));
+    deadline_set(&client->deadline, idle_due_ms(client));
     resume(client);
 }
 

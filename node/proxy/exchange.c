@@ -150,19 +150,20 @@ void exchange_account(struct exchange *exchange)
     access_end(exchange);
 }
 
-bool exchange_closes(const struct exchange *exchange)
+bool exchange_decide_close(const struct exchange *exchange)
 {
-    const struct caller *caller = exchange->caller;
-    return caller->wants_close || !exchange->client_keep_alive ||
-           exchange->worker->drain != DRAIN_NONE || exchange->worker->is_on_leave ||
-           caller->peer->acceptor->is_closing ||
-           exchange->worker->overload.keeps_no_connection;
+    struct caller *caller = exchange->caller;
+    caller->wants_close |=
+        !exchange->client_keep_alive || exchange->worker->drain != DRAIN_NONE ||
+        exchange->worker->is_on_leave || caller->peer->acceptor->is_closing ||
+        exchange->worker->overload.keeps_no_connection;
+    return caller->wants_close;
 }
 
 static void exchange_over(struct exchange *exchange)
 {
     struct caller *caller = exchange->caller;
-    if (exchange_closes(exchange) || !exchange->body_done)
+    if (!exchange->client_keep_alive || !exchange->body_done)
         caller->wants_close = true;
     exchange_account(exchange);
     exchange_release(exchange);

@@ -235,8 +235,9 @@ static inline void exchange_touch(struct exchange *exchange)
 {
     exchange->active_ms = core_now_ms(exchange->worker);
 }
-/* Whether the connection to the client ends after this answer. */
-bool exchange_closes(const struct exchange *exchange);
+/* For an answer's head: whether the connection ends after it. A drain that begins later
+ * changes nothing: a client who was not told sends his next request. */
+bool exchange_decide_close(const struct exchange *exchange);
 void exchange_free_all(struct worker *worker);
 
 #endif

@@ -453,7 +453,7 @@ void forwarded_answer(struct h1_write *out, struct exchange *exchange,
         forwarded_ours(out, exchange, SLICE("date"),
                        http_date_at(&worker->date, core_wall_ms(worker)));
     forwarded_ours(out, exchange, SLICE("x-request-id"), exchange->request_id);
-    if (exchange_closes(exchange))
+    if (exchange_decide_close(exchange))
         h1_write_literal(out, "connection: close\r\n");
     else if (exchange->minor == 0)
         h1_write_literal(out, "connection: keep-alive\r\n");

@@ -221,6 +221,48 @@ static void draining_says_close_and_ends_when_the_last_client_is_gone(void **sta
     gateway_stop(&gateway);
 }
 
+static bool says_close(struct visitor *visitor)
+{
+    struct answer answer;
+
+    visitor_read(visitor, false, &answer);
+    assert_int_equal(answer.status, 200);
+    const bool does = header_of(&answer, "connection") != NULL;
+    answer_free(&answer);
+    return does;
+}
+
+static bool is_listening(void)
+{
+    const int fd = dial(gateway.port);
+
+    return fd >= 0 && close(fd) == 0;
+}
+
+static void who_was_not_told_of_a_drain_may_ask_once_more(void **state)
+{
+    struct visitor asks, silent;
+    (void)state;
+    gateway_unread_bytes = 65536;
+    gateway_start(&gateway, plain_yaml(one.port));
+    gateway_unread_bytes = 0;
+    visitor_open(&asks, gateway.port);
+    visitor_open(&silent, gateway.port);
+    write_text(asks.fd, GET("/size/2000000"));
+    write_text(silent.fd, GET("/size/2000000"));
+    assert_true(visitor_fill(&asks) && visitor_fill(&silent));
+    worker_drain(gateway.worker, 1, 60000);
+    eventually(!is_listening());
+    assert_false(says_close(&silent));
+    assert_false(says_close(&asks));
+    write_text(asks.fd, GET("/"));
+    assert_true(says_close(&asks));
+    visitor_close(&asks);
+    eventually((uv_run(&gateway.loop, UV_RUN_NOWAIT), gateway.drained));
+    visitor_close(&silent);
+    gateway_stop(&gateway);
+}
+
 static void several_sockets_serve_one_listener_and_its_clients_outlive_each(void **state)
 {
     struct visitor kept;
@@ -408,6 +450,7 @@ int main(void)
         cmocka_unit_test(an_older_revision_is_not_gone_back_to),
         cmocka_unit_test(a_listener_that_goes_away_serves_what_it_has_taken),
         cmocka_unit_test(draining_says_close_and_ends_when_the_last_client_is_gone),
+        cmocka_unit_test(who_was_not_told_of_a_drain_may_ask_once_more),
         cmocka_unit_test(several_sockets_serve_one_listener_and_its_clients_outlive_each),
         cmocka_unit_test(who_is_handed_over_accepts_no_more_and_tells_its_clients),
         cmocka_unit_test(a_stop_in_the_middle_of_everything_leaves_nothing),
