@@ -140,6 +140,7 @@ void client_end(struct client *client)
     }
     flow_shutdown(&client->flow);
     flow_set_bulk(&client->flow, false);
+    client->stall_bytes = SIZE_MAX;
     deadline_set(&client->deadline, core_after(client->caller.worker, CLIENT_LINGER_MS));
     if (!flow_read(&client->flow))
         client_close(client);
@@ -622,6 +623,18 @@ static void judge_body(struct client *client, uint64_t now_ms)
     exchange_fail(exchange, REASON_BODY_TOO_SLOW);
 }
 
+/* Whether something is left, and less than the last time: it is slow, but not still. */
+static bool waits_on(struct client *client, size_t left_bytes)
+{
+    if (left_bytes == 0 || left_bytes >= client->stall_bytes)
+        return false;
+    client->stall_bytes = left_bytes;
+    deadline_set(
+        &client->deadline,
+        core_after(client->caller.worker, client->peer.acceptor->config->write_stall_ms));
+    return true;
+}
+
 static void on_deadline(struct deadline *deadline, uint64_t now_ms)
 {
     struct client *client = container_of(deadline, struct client, deadline);
@@ -635,14 +648,8 @@ static void on_deadline(struct deadline *deadline, uint64_t now_ms)
     }
     if (client->state == CLIENT_EXCHANGE ||
         (client->state == CLIENT_LINGER && flow_is_writing(&client->flow))) {
-        size_t queued = flow_queued_bytes(&client->flow);
-        if (queued > 0 && queued < client->stall_bytes) { /* slow, but not still */
-            client->stall_bytes = queued;
-            deadline_set(deadline,
-                         core_after(client->caller.worker,
-                                    client->peer.acceptor->config->write_stall_ms));
+        if (waits_on(client, flow_queued_bytes(&client->flow)))
             return;
-        }
         door_count(client->peer.acceptor, DOOR_WRITE_STALL);
         client_abort(client);
         return;
@@ -653,6 +660,8 @@ static void on_deadline(struct deadline *deadline, uint64_t now_ms)
         flow_expire(&client->flow);
         return;
     }
+    if (client->is_seen_out && waits_on(client, flow_unsent_bytes(&client->flow)))
+        return;
     if (client->state == CLIENT_IDLE)
         door_count(client->peer.acceptor, DOOR_IDLE);
     client_close(client);

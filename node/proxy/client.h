@@ -48,6 +48,10 @@ struct client {
     bool is_at_end;           /* the client said it is done sending */
     bool is_feeding;          /* client_feed is on the stack */
     bool is_fresh;            /* its first bytes may begin HTTP/2 */
+    /* HTTP/2 that is told to go. It opens windows while it reads, to which a closed socket
+     * answers by a reset, and drops what it has not sent: so it stays until that has gone.
+     */
+    bool is_seen_out;
 };
 
 /* Takes the descriptor. */

@@ -40,7 +40,8 @@ static void close_sockets(struct worker *worker)
     list_each (&worker->clients, link) {
         struct client *client = container_of(link, struct client, link);
         /* Fresh from the queue: it has its header timeout to say something. */
-        if (client->state == CLIENT_IDLE && client->served > 0)
+        if (client->state == CLIENT_IDLE && client->served > 0 &&
+            (!client->is_seen_out || flow_unsent_bytes(&client->flow) == 0))
             client_close(client);
     }
     drain_check(worker);

@@ -11,8 +11,10 @@
 #include "node/proxy/flow_tls.h"
 
 #include <errno.h>
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -418,6 +420,14 @@ size_t flow_queued_bytes(const struct flow *flow)
     for (const struct block *block = flow->queue; block != NULL; block = block->next)
         bytes += block->size;
     return bytes - flow->queue_at;
+}
+
+size_t flow_unsent_bytes(const struct flow *flow)
+{
+    int bytes = 0;
+
+    ioctl(flow->fd, SIOCOUTQNSD, &bytes);
+    return flow_queued_bytes(flow) + (size_t)bytes;
 }
 
 void flow_shutdown(struct flow *flow)

@@ -106,6 +106,8 @@ static inline bool flow_is_writing(const struct flow *flow)
 }
 /* Bytes the kernel has not taken yet. */
 size_t flow_queued_bytes(const struct flow *flow);
+/* Those, and what the kernel has not sent yet. A system call. */
+size_t flow_unsent_bytes(const struct flow *flow);
 /* Says the end of our side. Only with an empty queue. */
 void flow_shutdown(struct flow *flow);
 /* From a timer. Nothing more is read; in its turn of the slow lane `read` tells of

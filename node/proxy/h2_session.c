@@ -557,6 +557,7 @@ void h2_session_drain(struct h2_session *session)
     if (session->going != H2_STAYS)
         return;
     session->going = H2_TOLD;
+    session->client->is_seen_out = true;
     nghttp2_submit_shutdown_notice(session->nghttp2);
     nghttp2_submit_ping(session->nghttp2, NGHTTP2_FLAG_NONE, nothing);
     h2_session_wants_flush(session);

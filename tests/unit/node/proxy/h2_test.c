@@ -4,6 +4,7 @@
 
 #include "base/instant.h"
 
+#include "node/proxy/client.h"
 #include "node/proxy/core.h"
 #include "tests/unit/node/proxy/h2_guest.h"
 
@@ -462,6 +463,67 @@ static void draining_lets_streams_finish(void **state)
     assert_true(gateway.drained);
 }
 
+enum { HELD_BYTES = 300000 }; /* more than the client's kernel takes, less than both do */
+
+/* With a `writeStall` that no test reaches. */
+static struct guest_call *ask_patiently(void)
+{
+    char yaml[2048];
+
+    snprintf(yaml, sizeof yaml,
+             "apiVersion: gw/v1\nkind: Listener\nmetadata: {name: http}\n"
+             "spec: {bind: \"127.0.0.1:8080\"}\n%s",
+             strstr(plain_yaml(origin.port), "---\n"));
+    gateway_publish(&gateway, yaml, 2);
+    guest.takes_nothing = true;
+    struct guest_call *call = guest_ask(&guest, "GET", "/size/300000");
+    GUEST_WAIT(&guest, call->size == NGHTTP2_INITIAL_WINDOW_SIZE);
+    return call;
+}
+
+static void let_all_come_unread(const struct guest_call *call)
+{
+    const uint8_t *data;
+    ssize_t size;
+
+    nghttp2_submit_window_update(guest.session, 0, call->id, HELD_BYTES);
+    nghttp2_submit_window_update(guest.session, 0, 0, HELD_BYTES);
+    while ((size = nghttp2_session_mem_send(guest.session, &data)) > 0)
+        write_all(guest.fd, data, (size_t)size);
+    eventually(gateway_metric(&gateway, "gw_http_requests_total{route=\"all\","
+                                        "method=\"GET\",code=\"200\"}") == 1);
+}
+
+static void read_in_sips(const struct guest_call *call)
+{
+    nghttp2_submit_window_update(guest.session, 0, 0, 1);
+    guest.sip = 16384;
+    GUEST_WAIT(&guest, call->is_closed || guest.is_closed);
+    assert_int_equal(call->size, HELD_BYTES);
+}
+
+static void draining_waits_for_an_answer_that_the_kernel_holds(void **state)
+{
+    int fd;
+    (void)state;
+    const struct guest_call *call = ask_patiently();
+    let_all_come_unread(call);
+    worker_drain(gateway.worker, 1, 60000);
+    eventually((fd = dial(gateway.port)) < 0 || close(fd) != 0);
+    read_in_sips(call);
+}
+
+static void so_does_the_end_behind_the_last_goaway(void **state)
+{
+    (void)state;
+    const struct guest_call *call = ask_patiently();
+    worker_drain(gateway.worker, 1, 60000);
+    GUEST_WAIT(&guest, guest.goaways == 2);
+    let_all_come_unread(call);
+    usleep((CLIENT_LINGER_MS + 300) * 1000); /* in which nothing is to happen */
+    read_in_sips(call);
+}
+
 static void a_listener_that_goes_says_so(void **state)
 {
     static char yaml[4096];
@@ -547,6 +609,8 @@ int main(void)
         TEST(a_listener_has_its_own_limits),
         TEST(resets_that_are_provoked_count_too),
         TEST(draining_lets_streams_finish),
+        TEST(draining_waits_for_an_answer_that_the_kernel_holds),
+        TEST(so_does_the_end_behind_the_last_goaway),
         TEST(a_listener_that_goes_says_so),
         TEST(a_warm_worker_allocates_nothing),
     };
