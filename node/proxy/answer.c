@@ -218,6 +218,10 @@ static void on_ended(struct upstream *upstream, enum upstream_end end)
 static void on_drained(struct upstream *upstream, bool is_broken)
 {
     struct exchange *exchange = upstream->user;
+    if (is_broken && exchange->phase == PHASE_TUNNEL) { /* it may not be read any more */
+        attempt_fail(exchange, OUTCOME_RESET);
+        return;
+    }
     if (is_broken) {
         /* Its answer, or the end of the connection, is still to be read. */
         exchange->upstream_broken = true;

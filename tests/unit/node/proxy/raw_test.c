@@ -2,6 +2,8 @@
  * that are not there, limits, silence, and whose connection it was. */
 #include "cast.h"
 
+#include <poll.h>
+
 static struct gateway gateway;
 static int server = -1;
 static uint16_t server_port, dead;
@@ -119,6 +121,23 @@ static void much_goes_through_a_slow_reader(void **state)
     visitor_close(&visitor);
 }
 
+static void an_upstream_that_has_ended_and_then_breaks_ends_its_client(void **state)
+{
+    static const char filler[65536];
+    struct visitor visitor;
+    (void)state;
+    visitor_open(&visitor, gateway.port);
+    int fd = accept_one();
+    shutdown(fd, SHUT_WR);
+    expect_end(visitor.fd);
+    struct pollfd room = {.fd = visitor.fd, .events = POLLOUT};
+    while (poll(&room, 1, 200) == 1) /* until all between the two is full */
+        assert_true(send(visitor.fd, filler, sizeof filler, MSG_DONTWAIT) > 0);
+    close(fd);
+    eventually(send(visitor.fd, filler, 1, MSG_DONTWAIT) < 0 && errno != EAGAIN);
+    visitor_close(&visitor);
+}
+
 static void where_nobody_listens_the_connection_is_reset_and_counted(void **state)
 {
     struct visitor visitor;
@@ -170,6 +189,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(bytes_go_both_ways_and_each_side_may_end_by_itself),
         cmocka_unit_test(much_goes_through_a_slow_reader),
+        cmocka_unit_test(an_upstream_that_has_ended_and_then_breaks_ends_its_client),
         cmocka_unit_test(where_nobody_listens_the_connection_is_reset_and_counted),
         cmocka_unit_test(silence_ends_it),
         cmocka_unit_test(the_proxy_header_is_taken_off),
