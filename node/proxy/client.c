@@ -317,6 +317,10 @@ static void resume(struct client *client)
         return;
     if (client->carry != NULL)
         feed(client, slice_from(block_slice(client->carry), client->carry_at));
+    struct exchange *exchange = client->caller.exchange;
+    if (client->is_at_end && client->carry == NULL && exchange != NULL &&
+        exchange->phase == PHASE_TUNNEL) /* the end may have come before there was one */
+        tunnel_client_ended(exchange);
     close_at_end(client);
     set_reading(client);
 }
@@ -389,7 +393,7 @@ static void on_end(struct client *client, int error)
     }
     /* Half a close is no reason to drop the answer (RFC 9112 §9.6 lets a client close its
      * side); a request cut short is. */
-    if (error == UV_EOF && exchange != NULL && exchange->body_done &&
+    if (error == UV_EOF && exchange != NULL && (exchange->body_done || exchange->is_raw) &&
         client->state != CLIENT_LINGER)
         return;
     client_close(client);

@@ -245,12 +245,8 @@ void tunnel_client_drained(struct exchange *exchange)
 
 void tunnel_upstream_drained(struct exchange *exchange)
 {
-    struct client *client = client_of(exchange);
     exchange_touch(exchange);
-    if (client->is_at_end)
-        settle(exchange);
-    else
-        caller_unblock(&client->caller);
+    caller_unblock(exchange->caller); /* which tells of an end that has come */
 }
 
 void tunnel_client_ended(struct exchange *exchange)

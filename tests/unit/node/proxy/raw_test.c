@@ -184,6 +184,31 @@ static void the_proxy_header_is_taken_off(void **state)
     visitor_close(&visitor);
 }
 
+static void an_end_that_comes_before_the_upstream_is_passed_on(void **state)
+{
+    struct visitor first, second;
+    (void)state;
+    publish("", ", bulkhead: {inFlight: 1, queue: 1, wait: 10s}", 6);
+    visitor_open(&first, gateway.port);
+    int fd = accept_one();
+    visitor_open(&second, gateway.port);
+    shutdown(second.fd, SHUT_WR);
+    for (int i = 0; i < 20; i++) { /* turns of the loop */
+        write_text(first.fd, "x");
+        expect(fd, "x");
+    }
+    close(fd);
+    visitor_close(&first);
+    assert_int_equal(poll(&(struct pollfd){server, POLLIN, 0}, 1, WAIT_S * 1000), 1);
+    fd = accept_one();
+    expect_end(fd);
+    write_text(fd, "it is noon");
+    close(fd);
+    expect(second.fd, "it is noon");
+    expect_end(second.fd);
+    visitor_close(&second);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -193,6 +218,7 @@ int main(void)
         cmocka_unit_test(where_nobody_listens_the_connection_is_reset_and_counted),
         cmocka_unit_test(silence_ends_it),
         cmocka_unit_test(the_proxy_header_is_taken_off),
+        cmocka_unit_test(an_end_that_comes_before_the_upstream_is_passed_on),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

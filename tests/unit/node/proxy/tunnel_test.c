@@ -95,6 +95,22 @@ static void bytes_sent_ahead_wait_for_the_101(void **state)
     visitor_close(&visitor);
 }
 
+static void so_does_an_end(void **state)
+{
+    static const char all[] = UPGRADE("/tunnel/echo", "a.example", "websocket") "ahead";
+    struct visitor visitor;
+    struct answer answer;
+    (void)state;
+    visitor_open(&visitor, gateway.port);
+    send(visitor.fd, all, sizeof all - 1, MSG_MORE); /* in one packet with the end */
+    shutdown(visitor.fd, SHUT_WR);
+    visitor_read(&visitor, false, &answer);
+    assert_int_equal(answer.status, 101);
+    answer_free(&answer);
+    expect_bytes(&visitor, "helloaheadbye");
+    visitor_close(&visitor);
+}
+
 static void megabytes_pass_while_either_side_is_slow(void **state)
 {
     struct visitor visitor;
@@ -200,6 +216,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(bytes_go_both_ways_until_both_sides_ended),
         cmocka_unit_test(bytes_sent_ahead_wait_for_the_101),
+        cmocka_unit_test(so_does_an_end),
         cmocka_unit_test(megabytes_pass_while_either_side_is_slow),
         cmocka_unit_test(an_upstream_that_ends_first_is_passed_on),
         cmocka_unit_test(silence_ends_a_tunnel),
