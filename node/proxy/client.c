@@ -383,6 +383,15 @@ static const struct caller_type caller_type = {
     .close = close_caller,
 };
 
+/* Half a close is no reason to drop the answer (RFC 9112 §9.6 lets a client close its
+ * side); a request cut short is, unless it is refused already: then a client is to do just
+ * that (§9.5). */
+static bool needs_no_more(const struct exchange *exchange)
+{
+    return exchange->body_done || exchange->is_raw || exchange->phase == PHASE_FLUSH ||
+           (exchange->answer_started && exchange->status >= 300);
+}
+
 static void on_end(struct client *client, int error)
 {
     client->is_at_end = true;
@@ -391,9 +400,7 @@ static void on_end(struct client *client, int error)
         tunnel_client_ended(exchange);
         return;
     }
-    /* Half a close is no reason to drop the answer (RFC 9112 §9.6 lets a client close its
-     * side); a request cut short is. */
-    if (error == UV_EOF && exchange != NULL && (exchange->body_done || exchange->is_raw) &&
+    if (error == UV_EOF && exchange != NULL && needs_no_more(exchange) &&
         client->state != CLIENT_LINGER)
         return;
     client_close(client);

@@ -272,6 +272,12 @@ static void origin_serve(struct origin *origin, int fd, char *buffer)
             while (read(fd, buffer, 65536) > 0)
                 ;
             goes_on = false;
+        } else if (strcmp(path, "/early-long") == 0) {
+            write_text(fd, "HTTP/1.1 413 Too Large\r\nContent-Length: 12000000\r\n\r\n");
+            write_filler(fd, 12000000);
+            while (read(fd, buffer, 65536) > 0)
+                ;
+            goes_on = false;
         } else if (is_chunked) {
             /* Chunks become one body in place. */
             size_t at = head_size, filled = 0;

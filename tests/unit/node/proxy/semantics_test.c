@@ -139,6 +139,22 @@ static void an_early_answer_reaches_a_client_that_still_sends(void **state)
     visitor_close(&visitor);
 }
 
+static void who_stops_sending_at_a_refusal_gets_all_of_it(void **state)
+{
+    struct visitor visitor;
+    struct answer answer;
+    (void)state;
+    visitor_open(&visitor, gateway.port);
+    write_text(visitor.fd,
+               "POST /early-long HTTP/1.1\r\nHost: a\r\nContent-Length: 1000\r\n\r\nabc");
+    assert_true(visitor_fill(&visitor));
+    shutdown(visitor.fd, SHUT_WR);
+    assert_int_equal(next_status(&visitor, &answer), 413);
+    assert_int_equal(answer.body_size, 12000000);
+    answer_free(&answer);
+    visitor_close(&visitor);
+}
+
 static void trailers_of_an_answer_reach_who_wants_them(void **state)
 {
     struct visitor visitor;
@@ -226,6 +242,7 @@ int main(void)
         cmocka_unit_test(the_upstream_is_asked_before_the_body_comes),
         cmocka_unit_test(a_refusal_comes_instead_of_100),
         cmocka_unit_test(an_early_answer_reaches_a_client_that_still_sends),
+        cmocka_unit_test(who_stops_sending_at_a_refusal_gets_all_of_it),
         cmocka_unit_test(trailers_of_an_answer_reach_who_wants_them),
         cmocka_unit_test(trailers_of_a_request_reach_the_upstream_but_what_is_removed),
         cmocka_unit_test(a_client_that_ended_its_side_gets_all_answers),
