@@ -230,7 +230,8 @@ void flow_has_read(struct flow *flow, struct transfer read)
         return;
     flow->is_reading = false;
     poll_on(flow);
-    deliver(flow, (struct slice){NULL, 0}, read.result == 0 ? UV_EOF : (int)read.result);
+    const int end = flow->is_torn ? UV_ENOMEM : UV_EOF;
+    deliver(flow, (struct slice){NULL, 0}, read.result == 0 ? end : (int)read.result);
 }
 
 bool flow_read(struct flow *flow)
@@ -317,8 +318,11 @@ static bool queue_rest(struct flow *flow, struct block **place, const uv_buf_t *
 {
     const size_t rest = size_of(bufs, count) - sent;
     struct block *block = block_take(flow->desk->blocks, rest);
-    if (block == NULL)
+    if (block == NULL) { /* nothing may follow the gap, and who reads is to hear of it */
+        flow->is_torn = true;
+        shutdown(flow->fd, SHUT_RDWR);
         return false;
+    }
     for (unsigned i = 0; i < count; i++) {
         if (sent >= bufs[i].len) {
             sent -= bufs[i].len;

@@ -30,7 +30,7 @@ static inline uv_buf_t flow_buf(struct slice bytes)
 enum flow_result {
     FLOW_SENT,   /* all with the kernel */
     FLOW_QUEUED, /* the rest is copied; `drained` follows */
-    FLOW_FAILED  /* the connection is broken */
+    FLOW_FAILED  /* the connection is broken; reading tells of that, too */
 };
 
 /* What happens to a flow; `flow` may be closed in any of them. */
@@ -66,6 +66,7 @@ struct flow {
     bool is_bulk;     /* what comes may have to be held: it waits for room (valve.h) */
     bool has_held;    /* it did wait; for who judges how fast bytes come */
     bool is_shut;     /* our side is closed for writing */
+    bool is_torn;     /* bytes were lost for want of memory: both sides are shut */
     bool is_ready;    /* it stands in the desk's batch, or lane */
     bool is_suspect;  /* set by its owner: it is read in the desk's slow lane */
     bool is_expired;  /* flow_expire */

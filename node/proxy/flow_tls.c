@@ -67,13 +67,15 @@ static int bio_write(BIO *bio, const char *data, size_t size, size_t *ret_size)
 
     BIO_clear_retry_flags(bio);
     for (size_t at = 0; at < size;) {
+        /* A failure shows again with the last records. Told of it, OpenSSL would read no
+         * more, and nobody would hear of the answer or the end that is still to come. */
+        if (desk->out_size == OUT_BYTES)
+            flush(tls, NULL);
         size_t room = OUT_BYTES - desk->out_size;
         size_t part = size - at < room ? size - at : room;
         memcpy(desk->out + desk->out_size, data + at, part);
         desk->out_size += part;
         at += part;
-        if (desk->out_size == OUT_BYTES && flush(tls, NULL) == FLOW_FAILED)
-            return 0;
     }
     *ret_size = size;
     return 1;

@@ -162,6 +162,22 @@ static void more_than_one_turn_takes_is_read_in_the_next(void **state)
         skip(); /* net.core.wmem_max */
 }
 
+static void nothing_follows_bytes_that_there_was_no_memory_for(void **state)
+{
+    static char bytes[60000];
+    uv_buf_t buf = uv_buf_init(bytes, sizeof bytes);
+
+    (void)state;
+    turns();
+    blocks.limit_bytes = 1;
+    while (flow_send(flow, &buf, 1, NULL) == FLOW_SENT)
+        continue;
+    blocks.limit_bytes = 0;
+    assert_int_equal(flow_send(flow, &buf, 1, NULL), FLOW_FAILED);
+    turns();
+    assert_int_equal(read_error, UV_ENOMEM);
+}
+
 static void a_closed_one_has_no_news_though_a_child_holds_its_socket(void **state)
 {
     struct epoll_event news;
@@ -183,6 +199,7 @@ int main(void)
         TEST(bytes_behind_an_urgent_one_are_read),
         TEST(what_came_in_a_pause_is_read_after_it),
         TEST(more_than_one_turn_takes_is_read_in_the_next),
+        TEST(nothing_follows_bytes_that_there_was_no_memory_for),
         TEST(a_closed_one_has_no_news_though_a_child_holds_its_socket),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -507,6 +507,20 @@ static void a_cut_connection_is_an_error(void **state)
     peer_close(&peer);
 }
 
+static void a_large_write_that_fails_leaves_the_rest_to_be_read(void **state)
+{
+    (void)state;
+    static char bytes[128 << 10]; /* as HTTP/2 to an upstream writes at once */
+    uv_buf_t buf = uv_buf_init(bytes, sizeof bytes);
+    open_both();
+    send_text(&server, "no");
+    flow_reset(&server.flow);
+    while (flow_send(&client.flow, &buf, 1, NULL) == FLOW_SENT)
+        continue;
+    until(client.error != 0);
+    assert_true(has_text(&client, "no"));
+}
+
 static void damaged_records_are_an_error(void **state)
 {
     (void)state;
@@ -725,6 +739,7 @@ int main(void)
         STORY(close_notify_reads_as_the_end),
         STORY(an_end_waits_for_who_has_paused),
         STORY(a_cut_connection_is_an_error),
+        STORY(a_large_write_that_fails_leaves_the_rest_to_be_read),
         STORY(damaged_records_are_an_error),
         STORY(closing_says_goodbye),
         STORY(a_reset_says_nothing),
