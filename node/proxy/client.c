@@ -105,6 +105,12 @@ enum flow_result client_send(struct client *client, uv_buf_t *bufs, unsigned cou
     return watch_stall(client, flow_send(&client->flow, bufs, count, NULL));
 }
 
+void client_shutdown(struct client *client)
+{
+    flow_shutdown(&client->flow);
+    watch_stall(client, flow_is_writing(&client->flow) ? FLOW_QUEUED : FLOW_SENT);
+}
+
 static enum flow_result send_answer(struct caller *caller, struct gather *gather)
 {
     struct client *client = client_of_caller(caller);

@@ -60,6 +60,8 @@ void client_open(struct acceptor *acceptor, int fd);
 struct client *client_of_caller(struct caller *caller);
 /* Bytes as they are. FLOW_QUEUED: exchange_drained follows. */
 enum flow_result client_send(struct client *client, uv_buf_t *bufs, unsigned count);
+/* The end of a tunnel's bytes, once all have left. By TLS it may be queued as they are. */
+void client_shutdown(struct client *client);
 /* Ends with a reset, so that no answer cut short is taken for whole. */
 void client_abort(struct client *client);
 /* Ends quietly: after a whole answer, or while idle. */

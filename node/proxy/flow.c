@@ -260,11 +260,9 @@ void flow_pause(struct flow *flow)
 
 static void drained(struct flow *flow, int error)
 {
-    if (flow->tls == NULL)
-        flow->events->drained(flow, error);
-    else if (flow->is_shut && error == 0)
+    if (flow->is_shut && error == 0)
         shutdown(flow->fd, SHUT_WR); /* close_notify has gone out */
-    else if (flow->tls->is_secured)
+    if (flow->tls == NULL || flow->tls->is_secured)
         flow->events->drained(flow, error);
     /* else of a handshake: a failure shows when it is read */
 }

@@ -109,7 +109,8 @@ static inline bool flow_is_writing(const struct flow *flow)
 size_t flow_queued_bytes(const struct flow *flow);
 /* Those, and what the kernel has not sent yet. A system call. */
 size_t flow_unsent_bytes(const struct flow *flow);
-/* Says the end of our side. Only with an empty queue. */
+/* Says the end of our side. Only with an empty queue. By TLS that may be queued
+ * itself: `drained` follows. */
 void flow_shutdown(struct flow *flow);
 /* From a timer. Nothing more is read; in its turn of the slow lane `read` tells of
  * UV_ETIMEDOUT, and it is to be closed then. For those that may run out by the thousand. */

@@ -108,7 +108,7 @@ static void settle(struct exchange *exchange)
     bool is_upstream_flushed = !upstream_is_writing(upstream);
 
     if (exchange->upstream_ended && is_client_flushed)
-        flow_shutdown(client);
+        client_shutdown(client_of(exchange));
     if (client_of(exchange)->is_at_end && is_upstream_flushed)
         upstream_shutdown(upstream);
     if (exchange->upstream_ended && client_of(exchange)->is_at_end && is_client_flushed &&

@@ -710,6 +710,24 @@ static void the_end_is_said_behind_what_is_queued(void **state)
     assert_int_equal(client.size, sent);
 }
 
+static void an_end_that_had_to_wait_is_told_as_drained(void **state)
+{
+    (void)state;
+    static char bytes[60000];
+    struct peer peer;
+    peer_open(&peer, TLS1_3_VERSION);
+    accept_server();
+    peer_shake(&peer, 100000);
+    while (send(server.flow.fd, bytes, sizeof bytes, 0) > 0) /* past TLS, to the brim */
+        continue;
+    flow_shutdown(&server.flow);
+    const bool waits = flow_is_writing(&server.flow); /* unless room was made just then */
+    while (recv(peer.fd, bytes, sizeof bytes, MSG_DONTWAIT) != 0)
+        turn();
+    assert_int_equal(server.drained, waits);
+    peer_close(&peer);
+}
+
 static void an_idle_connection_holds_no_block(void **state)
 {
     (void)state;
@@ -751,6 +769,7 @@ int main(void)
         STORY(plain_text_fails_the_handshake),
         STORY(a_peer_that_leaves_fails_the_handshake),
         STORY(the_end_is_said_behind_what_is_queued),
+        STORY(an_end_that_had_to_wait_is_told_as_drained),
         STORY(an_idle_connection_holds_no_block),
     };
     return cmocka_run_group_tests(tests, set_up_all, tear_down_all);
