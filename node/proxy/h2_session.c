@@ -541,6 +541,9 @@ void h2_session_due(struct h2_session *session, uint64_t now_ms)
         client_close(session->client);
     } else if (session->stall_due_ms != 0 && session->stall_due_ms <= now_ms) {
         look_for_stalls(session, now_ms);
+    } else if (session->stream_count > 0 &&
+               !(awaits_head(session) && session->head_due_ms <= now_ms)) {
+        h2_session_rearm(session); /* it came in this turn, whose flush is still to come */
     } else {
         /* Idle too long, or a head that does not end, or does not come at all. */
         door_count(session->client->peer.acceptor,

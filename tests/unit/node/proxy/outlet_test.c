@@ -1,6 +1,8 @@
-/* What comes from an endpoint at an awkward moment. The test is the endpoint, and holds the
- * worker between two turns to say what comes in the same one. */
+/* What comes from an endpoint, or a client, at an awkward moment. The test is the endpoint,
+ * and holds the worker between two turns to say what comes in the same one. */
 #include "cast.h"
+
+#include "tests/unit/node/proxy/h2_guest.h"
 
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -142,6 +144,28 @@ static void a_body_that_left_from_where_it_was_read_can_be_sent_again(void **sta
     close(fresh);
 }
 
+static void a_stream_that_is_read_as_the_idle_time_ends_is_answered(void **state)
+{
+    static struct guest guest;
+    (void)state;
+    gateway_stop(&gateway);
+    gateway_start(&gateway, "apiVersion: gw/v1\nkind: Listener\nmetadata: {name: http}\n"
+                            "spec: {bind: \"127.0.0.1:8080\", limits: {idle: 3s}}\n---\n"
+                            "apiVersion: gw/v1\nkind: Route\nmetadata: {name: all}\n"
+                            "spec: {importance: critical, respond: {status: 200}}\n");
+    guest_open(&guest, gateway.port);
+    guest_get(&guest, "/");
+    const uint64_t idle_at_ms = instant_monotonic_ms() + 3100;
+    hold_worker(true);
+    const struct guest_call *call = guest_ask(&guest, "GET", "/");
+    GUEST_WAIT(&guest, instant_monotonic_ms() > idle_at_ms);
+    hold_worker(false);
+    GUEST_WAIT(&guest, call->is_closed || guest.is_closed);
+    assert_int_equal(call->status, 200);
+    assert_int_equal(guest.goaways, 0);
+    guest_close(&guest);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -151,6 +175,8 @@ int main(void)
             what_was_said_before_a_request_left_is_not_its_answer, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             a_body_that_left_from_where_it_was_read_can_be_sent_again, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_stream_that_is_read_as_the_idle_time_ends_is_answered, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
