@@ -354,6 +354,17 @@ static uint64_t idle_due_ms(const struct client *client)
     return last_ms < due_ms ? last_ms : due_ms;
 }
 
+void client_dismiss(struct client *client)
+{
+    /* Fresh from the queue: it has its header timeout to say something. */
+    if (client->state != CLIENT_IDLE || client->served == 0)
+        return;
+    if (client->is_untold)
+        deadline_set(&client->deadline, idle_due_ms(client));
+    else if (!client->is_seen_out || flow_unsent_bytes(&client->flow) == 0)
+        client_close(client);
+}
+
 static void exchange_done(struct caller *caller)
 {
     struct client *client = client_of_caller(caller);
@@ -366,6 +377,7 @@ static void exchange_done(struct caller *caller)
         return;
     }
     client->state = CLIENT_IDLE;
+    client->is_untold = client->caller.worker->drain != DRAIN_NONE;
     deadline_set(&client->deadline, idle_due_ms(client));
     resume(client);
 }

@@ -52,6 +52,7 @@ struct client {
      * answers by a reset, and drops what it has not sent: so it stays until that has gone.
      */
     bool is_seen_out;
+    bool is_untold; /* an answer that did not say close has ended since a drain began */
 };
 
 /* Takes the descriptor. */
@@ -64,6 +65,8 @@ enum flow_result client_send(struct client *client, uv_buf_t *bufs, unsigned cou
 void client_shutdown(struct client *client);
 /* Ends with a reset, so that no answer cut short is taken for whole. */
 void client_abort(struct client *client);
+/* A drain's delay is over: one that was silent for all of it is closed. */
+void client_dismiss(struct client *client);
 /* Ends quietly: after a whole answer, or while idle. */
 void client_close(struct client *client);
 /* Ends once what is queued has gone; what still comes is read and dropped. */

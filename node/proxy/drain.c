@@ -38,11 +38,7 @@ static void close_sockets(struct worker *worker)
         acceptor_close(container_of(link, struct acceptor, link));
     }
     list_each (&worker->clients, link) {
-        struct client *client = container_of(link, struct client, link);
-        /* Fresh from the queue: it has its header timeout to say something. */
-        if (client->state == CLIENT_IDLE && client->served > 0 &&
-            (!client->is_seen_out || flow_unsent_bytes(&client->flow) == 0))
-            client_close(client);
+        client_dismiss(container_of(link, struct client, link));
     }
     drain_check(worker);
 }

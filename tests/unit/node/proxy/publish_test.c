@@ -263,6 +263,25 @@ static void who_was_not_told_of_a_drain_may_ask_once_more(void **state)
     gateway_stop(&gateway);
 }
 
+static void an_answer_that_ends_within_the_delay_leaves_time_for_one_more(void **state)
+{
+    struct visitor asks;
+    (void)state;
+    gateway_unread_bytes = 65536;
+    gateway_start(&gateway, plain_yaml(one.port));
+    gateway_unread_bytes = 0;
+    visitor_open(&asks, gateway.port);
+    write_text(asks.fd, GET("/size/2000000"));
+    assert_true(visitor_fill(&asks));
+    worker_drain(gateway.worker, 500, 60000);
+    assert_false(says_close(&asks));
+    eventually(!is_listening());
+    write_text(asks.fd, GET("/"));
+    assert_true(says_close(&asks));
+    visitor_close(&asks);
+    gateway_stop(&gateway);
+}
+
 static void several_sockets_serve_one_listener_and_its_clients_outlive_each(void **state)
 {
     struct visitor kept;
@@ -451,6 +470,7 @@ int main(void)
         cmocka_unit_test(a_listener_that_goes_away_serves_what_it_has_taken),
         cmocka_unit_test(draining_says_close_and_ends_when_the_last_client_is_gone),
         cmocka_unit_test(who_was_not_told_of_a_drain_may_ask_once_more),
+        cmocka_unit_test(an_answer_that_ends_within_the_delay_leaves_time_for_one_more),
         cmocka_unit_test(several_sockets_serve_one_listener_and_its_clients_outlive_each),
         cmocka_unit_test(who_is_handed_over_accepts_no_more_and_tells_its_clients),
         cmocka_unit_test(a_stop_in_the_middle_of_everything_leaves_nothing),
