@@ -65,8 +65,6 @@ enum flow_result client_send(struct client *client, uv_buf_t *bufs, unsigned cou
 void client_shutdown(struct client *client);
 /* Ends with a reset, so that no answer cut short is taken for whole. */
 void client_abort(struct client *client);
-/* A drain's delay is over: one that was silent for all of it is closed. */
-void client_dismiss(struct client *client);
 /* Ends quietly: after a whole answer, or while idle. */
 void client_close(struct client *client);
 /* Ends once what is queued has gone; what still comes is read and dropped. */

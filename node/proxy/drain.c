@@ -3,7 +3,7 @@
  * all of the delay is closed when the sockets are. */
 #include "node/proxy/drain.h"
 
-#include "node/proxy/client.h"
+#include "node/proxy/client_time.h"
 #include "node/proxy/h2_session.h"
 
 #include <stdlib.h>
@@ -38,7 +38,7 @@ static void close_sockets(struct worker *worker)
         acceptor_close(container_of(link, struct acceptor, link));
     }
     list_each (&worker->clients, link) {
-        client_dismiss(container_of(link, struct client, link));
+        client_time_dismiss(container_of(link, struct client, link));
     }
     drain_check(worker);
 }
