@@ -11,8 +11,8 @@
 
 #include <stdlib.h>
 
-#define RETRY_MS 20u /* for an endpoint's address, or a place */
-#define TEXT_MAX ((size_t)16 << 10)
+#define RETRY_MS    20u  /* for an endpoint's address, or a place */
+#define FRAME_BYTES 512u /* of a question beside path and fields: its host, mostly */
 
 struct inquiry {
     struct exchange *exchange;
@@ -243,17 +243,15 @@ static void write_given(struct h1_write *out, const struct http_message *message
         h1_write_header(out, name, header->value);
 }
 
+/* data NULL: there is no room for them. */
 static struct slice write_fields(struct exchange *exchange, const struct forward_plan *plan,
                                  const struct route_query *query,
                                  const struct template_vars *vars)
 {
     const struct http_message *message = query->message;
-    char *memory = arena_alloc(&exchange->arena, TEXT_MAX);
     struct h1_write out;
 
-    if (memory == NULL)
-        return (struct slice){NULL, 0};
-    h1_write_init(&out, memory, TEXT_MAX);
+    h1_write_init(&out, exchange->worker->head, CORE_HEAD_BYTES);
     h1_write_header(&out, SLICE("x-forwarded-method"), message->method_name);
     h1_write_literal(&out, "x-forwarded-uri: ");
     h1_write_bytes(&out, query->path.data, query->path.size);
@@ -269,7 +267,27 @@ static struct slice write_fields(struct exchange *exchange, const struct forward
     write_given(&out, message, SLICE("cookie"));
     for (uint32_t i = 0; i < plan->send.count; i++)
         write_given(&out, message, plan->send.items[i]);
-    return out.failed ? (struct slice){NULL, 0} : h1_write_slice(&out);
+    struct slice fields = h1_write_slice(&out);
+    return out.failed || fields.size + plan->path.size + FRAME_BYTES > CORE_HEAD_BYTES
+               ? (struct slice){NULL, 0}
+               : arena_copy(&exchange->arena, fields);
+}
+
+/* Of the question, and of what the Policy keeps of an answer, for how long. */
+static bool hash_question(struct inquiry *inquiry)
+{
+    const struct forward_plan *plan = inquiry->plan;
+    struct arena *arena = &inquiry->exchange->arena;
+    struct slice all =
+        arena_printf(arena, "%.*s %.*s %llu", SLICE_ARG(plan->service),
+                     SLICE_ARG(plan->path), (unsigned long long)plan->cache_ms);
+
+    for (uint32_t i = 0; i < plan->take.count && all.data != NULL; i++)
+        all = arena_printf(arena, "%.*s %.*s", SLICE_ARG(all),
+                           SLICE_ARG(plan->take.items[i]));
+    if (all.data != NULL)
+        all = arena_printf(arena, "%.*s\n%.*s", SLICE_ARG(all), SLICE_ARG(inquiry->fields));
+    return all.data != NULL && guard_hash(inquiry->exchange->worker, all, inquiry->hash);
 }
 
 struct inquiry_answer inquiry_ask(struct exchange *exchange,
@@ -277,32 +295,29 @@ struct inquiry_answer inquiry_ask(struct exchange *exchange,
                                   const struct route_query *query,
                                   const struct template_vars *vars)
 {
-    const struct inquiry_answer failed = {.state = INQUIRY_FAILED};
+    /* Not a failure, which `onError` may let pass: a client could bring it about. */
+    const struct inquiry_answer unasked = {.state = INQUIRY_FORBIDDEN};
     const struct target_service *target =
         snapshot_service(exchange->serving->snapshot, plan->service);
     struct inquiry *inquiry = exchange->inquiry;
 
     if (inquiry != NULL)
         return inquiry->answer;
+    if (target == NULL)
+        return (struct inquiry_answer){.state = INQUIRY_FAILED};
     inquiry = arena_zalloc(&exchange->arena, sizeof *inquiry);
-    if (inquiry == NULL || target == NULL)
-        return failed;
+    if (inquiry == NULL)
+        return unasked;
     inquiry->exchange = exchange;
     inquiry->plan = plan;
     inquiry->service = &exchange->serving->services[target->number];
     inquiry->fields = write_fields(exchange, plan, query, vars);
     if (inquiry->fields.data == NULL)
-        return failed;
-    if (plan->cache_ms > 0) {
-        struct slice all =
-            arena_printf(&exchange->arena, "%.*s %.*s\n%.*s", SLICE_ARG(plan->service),
-                         SLICE_ARG(plan->path), SLICE_ARG(inquiry->fields));
-        inquiry->has_hash =
-            all.data != NULL && guard_hash(exchange->worker, all, inquiry->hash);
-        if (inquiry->has_hash && guard_recall(exchange->worker, inquiry->hash,
-                                              &exchange->arena, &inquiry->answer))
-            return inquiry->answer;
-    }
+        return unasked;
+    inquiry->has_hash = plan->cache_ms > 0 && hash_question(inquiry);
+    if (inquiry->has_hash &&
+        guard_recall(exchange->worker, inquiry->hash, &exchange->arena, &inquiry->answer))
+        return inquiry->answer;
     deadline_init(&inquiry->deadline, &exchange->worker->loop, on_deadline);
     inquiry->until_ms = core_now_ms(exchange->worker) + plan->timeout_ms;
     exchange->inquiry = inquiry;

@@ -273,6 +273,46 @@ static void its_word_is_kept_and_its_headers_go_on(void **state)
     gateway_stop(&gateway);
 }
 
+static int status_with_cookie(size_t size)
+{
+    static char request[32768];
+    size_t at = (size_t)snprintf(request, sizeof request,
+                                 "GET /count HTTP/1.1\r\nHost: a\r\nCookie: ");
+
+    memset(request + at, 'a', size);
+    strcpy(request + at + size, "\r\n\r\n");
+    return ask_status(gateway.port, request);
+}
+
+static void no_client_makes_the_question_fail_by_its_size(void **state)
+{
+    (void)state;
+    gateway_start(&gateway, yaml_of(FORWARD("/status/401", ", onError: allow")));
+    assert_int_equal(status_with_cookie(30000), 401);
+    gateway_publish(&gateway, yaml_of(FORWARD("/status/204", "")), 2);
+    assert_int_equal(status_with_cookie(30000), 200);
+    gateway_publish(&gateway,
+                    yaml_of(FORWARD("/status/401", ", onError: allow, send: [cookie, "
+                                                   "cookie, cookie, cookie]")),
+                    3);
+    assert_int_equal(status_with_cookie(30000), 403);
+    gateway_stop(&gateway);
+}
+
+static void a_word_is_kept_for_the_policy_that_asked(void **state)
+{
+    (void)state;
+    gateway_start(&gateway, yaml_of(FORWARD("/text/4", ", cache: 1h")));
+    assert_upstream(WITH("/head", ""), NULL, "etag");
+    gateway_publish(&gateway, yaml_of(FORWARD("/text/4", ", take: [etag], cache: 1h")), 2);
+    assert_upstream(WITH("/head", ""), "\r\netag: \"v1\"\r\n", NULL);
+    gateway_publish(&gateway, yaml_of(FORWARD("/text/4", ", take: [etag], cache: 1s")), 3);
+    unsigned before = origin.requests;
+    assert_upstream(WITH("/head", ""), NULL, NULL);
+    assert_int_equal(origin.requests - before, 2);
+    gateway_stop(&gateway);
+}
+
 static void what_is_wrong_does_not_go_on_beside_what_is_good(void **state)
 {
     (void)state;
@@ -506,6 +546,8 @@ int main(void)
         cmocka_unit_test(a_service_says_who_may),
         cmocka_unit_test(what_is_wrong_does_not_go_on_beside_what_is_good),
         cmocka_unit_test(its_word_is_kept_and_its_headers_go_on),
+        cmocka_unit_test(no_client_makes_the_question_fail_by_its_size),
+        cmocka_unit_test(a_word_is_kept_for_the_policy_that_asked),
         cmocka_unit_test(a_consumer_is_counted_wherever_he_comes_from),
         cmocka_unit_test(a_rule_says_who_may),
         cmocka_unit_test(a_path_is_one_however_it_is_spelt),
