@@ -34,19 +34,19 @@ static bool parse_id(struct slice text, uint64_t *ret_id)
     return true;
 }
 
-static bool holds(const struct plan_split *split, const struct http_message *message)
+static bool holds(const struct plan_split *split, const struct route_query *query)
 {
     struct slice value;
 
-    if (message == NULL)
+    if (query == NULL)
         return false;
     if (split->when_header.size > 0) {
-        const struct http_header *header = message_find(message, split->when_header, NULL);
+        const struct http_header *header = route_query_header(query, split->when_header);
         if (header == NULL)
             return false;
         value = header->value;
     } else if (split->when_cookie.size == 0 ||
-               !cookie_find(message, split->when_cookie, &value)) {
+               !cookie_find(query->message, split->when_cookie, &value)) {
         return false;
     }
     return split->when_present || slice_equal(value, split->when_exact);
@@ -94,7 +94,7 @@ const struct target_service *affinity_service(struct exchange *exchange,
     if (plan->only != NULL)
         return plan->only;
     for (uint32_t i = 0; i < plan->split_count; i++)
-        if (holds(&splits[i], query == NULL ? NULL : query->message))
+        if (holds(&splits[i], query))
             return splits[i].service;
     if (plan->weight_total == 0)
         return NULL;
@@ -116,7 +116,7 @@ static bool key_of(const struct target_service *target, const struct route_query
         return false;
     switch (target->hash_by) {
     case HASH_HEADER:
-        header = message_find(query->message, target->hash_name, NULL);
+        header = route_query_header(query, target->hash_name);
         if (header == NULL)
             return false;
         *ret_key = header->value;

@@ -172,6 +172,8 @@ static bool introduce(struct hearing *hearing)
 
     if (message == NULL)
         return false;
+    if (hearing->gone_count > 0)
+        hearing->query->shown = hearing->query->message;
     hearing->query->message = message;
     message->query = hearing->query->query;
     if (!tell_claims(hearing, message) || !tell_taken(message, hearing->taken))

@@ -14,7 +14,7 @@ uint64_t rate_key(const struct rate_limit_plan *limit, const struct exchange *ex
     const struct http_header *header = NULL;
 
     if (limit->key == KEY_HEADER)
-        header = message_find(vars->query->message, limit->header, NULL);
+        header = route_query_header(vars->query, limit->header);
     if (header != NULL)
         return rate_limit_key(limit, KEY_HEADER, header->value, quotas);
     if (limit->key == KEY_ROUTE)

@@ -72,7 +72,7 @@ static struct slice value_of(void *context, const struct template_part *part)
     case TEMPLATE_SERVICE:
         return vars->service;
     case TEMPLATE_HEADER: {
-        const struct http_header *header = message_find(query->message, part->text, NULL);
+        const struct http_header *header = route_query_header(query, part->text);
         return header == NULL ? SLICE("") : header->value;
     }
     case TEMPLATE_CAPTURE:

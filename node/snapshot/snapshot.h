@@ -235,7 +235,19 @@ struct route_query {
     const struct snapshot_listener *listener;
     struct slice host, path, query;
     const struct http_message *message; /* method and headers */
+    const struct http_message
+        *shown; /* before credentials were taken off; NULL: none were */
 };
+
+/* For policies that go by a header: one that ends here, as an API key does, counts too. */
+static inline const struct http_header *route_query_header(const struct route_query *query,
+                                                           struct slice name)
+{
+    const struct http_header *header = message_find(query->message, name, NULL);
+
+    return header != NULL || query->shown == NULL ? header
+                                                  : message_find(query->shown, name, NULL);
+}
 
 /* How TLS is made of the configuration: reads files, unseals keys; pool thread. Whoever
  * passes none (tests, simulated time) gets listeners that fail and services that are

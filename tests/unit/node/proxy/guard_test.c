@@ -313,6 +313,22 @@ static void a_word_is_kept_for_the_policy_that_asked(void **state)
     gateway_stop(&gateway);
 }
 
+static void a_header_that_ends_here_still_tells_callers_apart(void **state)
+{
+    (void)state;
+    gateway_start(
+        &gateway,
+        yaml_of(
+            "  auth: {apiKey: {}}\n"
+            "  headers: {request: {set: {x-was: '${header.x-api-key}'}}}\n"
+            "  rateLimit: {rate: 1/1h, scope: node, key: header, header: x-api-key}\n"));
+    assert_int_equal(ask_status(gateway.port, KEY("first-key")), 200);
+    assert_upstream(KEY("second-key"), "x-was: second-key", "x-api-key");
+    assert_refused(WITH("/head", "X-Api-Key: first-key\r\nX-Forwarded-For: 192.0.2.1\r\n"),
+                   429, "rate_limited");
+    gateway_stop(&gateway);
+}
+
 static void what_is_wrong_does_not_go_on_beside_what_is_good(void **state)
 {
     (void)state;
@@ -548,6 +564,7 @@ int main(void)
         cmocka_unit_test(its_word_is_kept_and_its_headers_go_on),
         cmocka_unit_test(no_client_makes_the_question_fail_by_its_size),
         cmocka_unit_test(a_word_is_kept_for_the_policy_that_asked),
+        cmocka_unit_test(a_header_that_ends_here_still_tells_callers_apart),
         cmocka_unit_test(a_consumer_is_counted_wherever_he_comes_from),
         cmocka_unit_test(a_rule_says_who_may),
         cmocka_unit_test(a_path_is_one_however_it_is_spelt),
