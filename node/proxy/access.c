@@ -18,6 +18,7 @@
 #define REQUEST_MAX 3000u /* bytes of the request's part */
 #define TARGET_MAX  1500u /* bytes of a value, before they are escaped */
 #define VALUE_MAX   256u
+#define TAIL_MAX    160u /* bytes of the numbers that end a line */
 
 struct line {
     char *data;
@@ -112,10 +113,14 @@ static void put_some(struct line *line, struct slice key, struct slice value)
         put_text(line, key, value, VALUE_MAX);
 }
 
-static void put_number(struct line *line, struct slice key, uint64_t value)
+/* False: left out. */
+static bool put_number(struct line *line, struct slice key, uint64_t value)
 {
+    if (line->capacity - line->size < key.size + 24)
+        return false;
     put_key(line, key);
     put_u64(line, value);
+    return true;
 }
 
 /* Milliseconds with three decimals. */
@@ -123,8 +128,8 @@ static void put_ms(struct line *line, struct slice key, uint64_t us)
 {
     char rest[4] = {'.', (char)('0' + us / 100 % 10), (char)('0' + us / 10 % 10),
                     (char)('0' + us % 10)};
-    put_number(line, key, us / 1000);
-    put(line, slice_of(rest, 4));
+    if (put_number(line, key, us / 1000))
+        put(line, slice_of(rest, 4));
 }
 
 /* ---- the request's part ---- */
@@ -282,6 +287,7 @@ static void put_exchange(struct line *line, const struct exchange *exchange)
 {
     const struct snapshot *snapshot = exchange->serving->snapshot;
 
+    line->capacity -= TAIL_MAX;
     begin_line(line, exchange->worker, snapshot, exchange->request_id);
     put_some(line, SLICE("trace_id"), tracing_id(exchange));
     put_some(line, SLICE("span_id"), tracing_span_id(exchange));
@@ -291,7 +297,6 @@ static void put_exchange(struct line *line, const struct exchange *exchange)
         put_text(line, SLICE("request"), slice_trim(exchange->log_part), TARGET_MAX);
     if (!exchange->is_raw)
         put_number(line, SLICE("status"), exchange->status);
-    put_some(line, SLICE("consumer"), exchange->consumer);
     if (exchange->reason != REASON_NONE)
         put_some(line, SLICE("reason"), reason_text((enum reason)exchange->reason)->word);
     put_some(line, SLICE("reason_detail"), exchange->reason_detail);
@@ -302,6 +307,8 @@ static void put_exchange(struct line *line, const struct exchange *exchange)
     if (exchange->service != NULL)
         put_target(line, exchange);
     put_wait(line, exchange);
+    put_some(line, SLICE("consumer"), exchange->consumer); /* he may have chosen it */
+    line->capacity += TAIL_MAX;
     put_ms(line, SLICE("duration_ms"), instant_monotonic_us() - exchange->started_us);
     put_number(line, SLICE("bytes_in"), exchange->body_size);
     put_number(line, SLICE("bytes_out"), exchange->answer_size);

@@ -45,6 +45,10 @@ head=$(printf '{"alg":"HS256","kid":"first"}' | base64url).$(printf '{%s}' "$(cl
 check "nor one signed with the public key as a secret" gives 401 /shop \
     "$head.$(printf %s "$head" | openssl dgst -sha256 -hmac "$public" -binary | base64url)"
 check "the log says why" wait_until 5 grep -q "\"reason\":\"auth_invalid\",\"reason_detail\":\"the token has expired\"" "${data[1]}.log"
+gives 200 "/shop/crowded?$(printf '"%.0s' {1..1500})" "$(issuer_token first "$(claims "$(printf 'é%.0s' {1..120})")")"
+wait_until 5 grep -q /shop/crowded "${data[1]}.log"
+check "no name and path crowd the rest out of a line" is_true '.route == "shop" and .bytes_out > 0 and (.consumer | startswith("jwt:"))' \
+    < <(grep /shop/crowded "${data[1]}.log")
 
 jwks 'leeway: 5s, keys: {file: keys.json}' >strict.yaml
 expect 0 "clocks are to be right" gw 1 apply -f strict.yaml --wait all
