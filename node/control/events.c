@@ -63,6 +63,23 @@ void events_tell_request(struct request *request)
                                    request->control->options.identity.name));
 }
 
+void events_tell_transfer(struct request *request)
+{
+    struct control *control = request->control;
+    const struct slice audit = request_audit(request);
+
+    snprintf(control->transfer_audit, sizeof control->transfer_audit, "%.*s",
+             SLICE_ARG(audit));
+}
+
+void events_leader_changed(struct control *control)
+{
+    if (control->transfer_audit[0] == '\0' || control_leader(control) == 0)
+        return;
+    events_tell_audit(control, slice_from_string(control->transfer_audit));
+    control->transfer_audit[0] = '\0';
+}
+
 bool events_leader(struct control *control)
 {
     const struct node_entry *self = control_self(control);

@@ -13,6 +13,10 @@ bool events_tell(struct control *control, const struct event *event);
 void events_tell_audit(struct control *control, struct slice audit);
 /* The same of a request that changed this node alone, which the event names. */
 void events_tell_request(struct request *request);
+/* The same of one that has this node hand leadership over. It is kept until
+ * events_leader_changed: an entry now would have to reach the successor first. */
+void events_tell_transfer(struct request *request);
+void events_leader_changed(struct control *control);
 /* This node leads, in a term that was not told of yet. False: not now, its own record is
  * still to come. */
 bool events_leader(struct control *control);

@@ -1,6 +1,7 @@
 /* GET /v1/jwks: who signs tokens, and which of his keys this node has. POST
  * /v1/jwks/NAME/refresh: has it fetch them now. Each node fetches for itself. */
 #include "node/control/admin.h"
+#include "node/control/events.h"
 
 void jwks_list(struct request *request)
 {
@@ -31,12 +32,14 @@ void jwks_refresh(struct request *request)
         control->visible == NULL ? NULL
                                  : catalog_get(&control->visible->catalog, KIND_JWKS, name);
 
-    if (resource == NULL)
+    if (resource == NULL) {
         request_fail(request, GW_NOT_FOUND, "Jwks/%.*s does not exist", SLICE_ARG(name));
-    else if (!issuers_refresh(control->issuers, name))
+    } else if (!issuers_refresh(control->issuers, name)) {
         request_fail(request, GW_INVALID,
                      "the keys of Jwks/%.*s stand in it: nothing is fetched",
                      SLICE_ARG(name));
-    else
+    } else {
+        events_tell_request(request);
         request_reply_changed(request, true);
+    }
 }

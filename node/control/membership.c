@@ -10,6 +10,7 @@
  * nobody left to give a vote to another. */
 #include "base/instant.h"
 #include "node/control/admin.h"
+#include "node/control/events.h"
 #include "raft/gone.h"
 
 #include <stdio.h>
@@ -235,6 +236,7 @@ static void transfer_begun(struct control_call *call)
     switch (call->member.result) {
     case GW_OK:
     case GW_AGAIN:
+        events_tell_transfer(request);
         request_reply(request, 202, buffer_slice(&request->out));
         break;
     case GW_NOT_LEADER:

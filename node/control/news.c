@@ -94,6 +94,7 @@ static void take_view(struct control *control, struct member_view *view)
             LOG_INFO, "control", view->replica.leader == 0 ? "no leader" : "leader known",
             LOG_U64("term", view->replica.term), LOG_U64("leader", view->replica.leader),
             LOG_STR("name", leader == NULL ? "" : leader->name));
+        events_leader_changed(control);
     }
     if (was_leader && (!is_leader || view->replica.term != control->proposer_term))
         proposer_lost(&control->proposer);

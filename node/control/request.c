@@ -184,10 +184,11 @@ struct slice request_audit(struct request *request)
 }
 
 /* Writes are logged where they came in: what changed the configuration is told by
- * apply.c's line, what was refused and all else here. */
+ * apply.c's line, what was refused and all else here; so is a read beyond one's role. */
 static void tell_write(const struct request *request, unsigned status)
 {
-    if (request->forwarded != NULL || slice_equal(request->method, SLICE("GET")) ||
+    if (request->forwarded != NULL ||
+        (slice_equal(request->method, SLICE("GET")) && status != 403) ||
         slice_equal(request->path, SLICE("/v1/explain")) ||
         (request->write != NULL && status < 300))
         return;

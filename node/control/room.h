@@ -162,8 +162,9 @@ struct control {
     size_t request_count, body_bytes;
     uint64_t requests_total, requests_refused, writes_total, forwards_total;
     uint64_t joins_refused;
-    struct guesses guesses;          /* at tokens */
-    uint64_t leader_changes;         /* times another leader was heard of */
+    char transfer_audit[256]; /* who had this node give way, for the next leader to tell */
+    struct guesses guesses;   /* at tokens */
+    uint64_t leader_changes;  /* times another leader was heard of */
     struct list_link backup_streams; /* snapshots on their way to a client */
     unsigned backup_stream_count;
     struct watches watches;

@@ -155,6 +155,7 @@ tells() { gw 1 events -o json | is_true "any(.events[]; $1)"; }
 check "events say who changed what, and from where" tells '.type == "config-applied" and .object == "route/otto" and .by == "admin:otto" and .from == "127.0.0.1"'
 check "and who had what else done" tells '.type == "audit" and .by == "admin:boss" and .object == "POST /v1/cluster/tokens"'
 check "the log says who was refused" grep -q 'refused to an administrator.*admin:vera' "${data[$far]}.log"
+check "also a snapshot" grep -q 'refused to an administrator.*admin:vera.*/v1/snapshot' "${data[$far]}.log"
 
 apply 1 >/dev/null <<'YAML'
 apiVersion: gw/v1

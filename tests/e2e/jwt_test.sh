@@ -75,6 +75,9 @@ expect 0 "an issuer shows its keys" gw 1 apply -f keys.yaml --wait all
 jwks "url: \"$url/id/keys\", refetchEvery: 1s" >fetched.yaml
 expect 0 "from where they are fetched" gw 1 apply -f fetched.yaml --wait all
 check "a token of theirs lets its bearer in" becomes 200 /shop "$(issuer_token first "$(claims ann)")"
+expect 0 "an operator has them fetched" gw 1 jwks refresh id
+is_audited() { gw 1 events -o json | is_true 'any(.events[]; .type == "audit" and .object == "POST /v1/jwks/id/refresh?node=eu-1")'; }
+check "which an event tells" wait_until 10 is_audited
 shows first second >keys.yaml
 expect 0 "it shows another one" gw 1 apply -f keys.yaml --wait all
 check "which is fetched for the first token of it" becomes 200 /shop "$(issuer_token second "$(claims ann)")"

@@ -22,6 +22,8 @@ old=$(leader_name)
 expect 0 "leadership is handed to whoever is best" gw 1 cluster transfer
 says "naming who leads now" 'leads$'
 check "which is another" [ "$(leader_name)" != "$old" ]
+is_audited() { gw 1 events -o json | is_true 'any(.events[]; .type == "audit" and .object == "POST /v1/cluster/transfer")'; }
+check "an event says who wanted it" wait_until 10 is_audited
 expect 0 "and to whom it shall go" gw 1 cluster transfer "$old"
 says "by name" "^$old leads$"
 expect 0 "asked again nothing is done" gw 2 cluster transfer "$old"
