@@ -5,6 +5,7 @@
  * wrong with the start is one line and an exit code. The rooms beside this one are the only
  * ones that see both the control side and the data side. */
 #include "net/tls_spares.h"
+#include "node/confine.h"
 #include "node/node.h"
 
 #include <malloc.h>
@@ -150,6 +151,7 @@ int main(int argc, char **argv)
     int code = parse_arguments(argc, argv, &node);
     if (code != GO_ON)
         return code;
+    confine_process();
     find_program(&node, argv);
     node.inherited_fd = handover_inherited();
     node.kept = calloc(HANDOVER_SOCKETS, sizeof *node.kept);

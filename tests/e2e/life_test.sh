@@ -6,9 +6,24 @@
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/life.sh"
 cluster_open
+ulimit -Sc "$(ulimit -Hc)"
 upstream_start hello
 life_start 1 || exit 1
 basic | apply 1 >/dev/null && wait_until 5 all_serve /hello || { not_ok "the configuration is served"; exit 1; }
+
+# In each thread: no capability but for low ports and others' files (0x40a), none to be gained, a filter; and no core dump.
+is_confined() {
+    local key value
+    while read -r key value; do
+        case $key in
+        NoNewPrivs:) [ "$value" = 1 ] ;;
+        Seccomp:) [ "$value" = 2 ] ;;
+        CapPrm:) [ $((0x$value & ~0x40a)) = 0 ] ;;
+        esac || return 1
+    done < <(cat "/proc/${pid[1]}"/task/*/status)
+    grep -q '^Max core file size  *0 ' "/proc/${pid[1]}/limits"
+}
+check "it has given up what it does not need" is_confined
 
 load_start 1 kept
 LOAD_CLOSE=1 load_start 1 fresh 2000
@@ -40,6 +55,7 @@ for i in 1 2 3 4 5; do
 done
 route late /late | apply 1 >/dev/null
 check "the last one takes writes and serves them" wait_until 10 all_serve /late
+check "and has got nothing back" is_confined
 check "the first process has drained and is gone" wait_until 15 life_ended "$first"
 wait "$first"
 check "with status 0" [ $? = 0 ]

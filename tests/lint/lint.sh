@@ -108,6 +108,12 @@ lint_all() {
     lint_step "words" lint_words
     lint_step "headers" lint_headers
     lint_step "shell syntax" lint_shell
+    if command -v systemd-analyze >/dev/null 2>&1; then
+        lint_step "the unit confines" systemd-analyze security --offline=true --threshold=20 deploy/systemd/gwd.service
+    else
+        lint_skipped=$((lint_skipped + 1))
+        echo "skip lint: the unit confines: no systemd-analyze here"
+    fi
     if command -v go >/dev/null 2>&1 && (cd jepsen && go mod download >/dev/null 2>&1) &&
         (cd tests/clients && go mod download >/dev/null 2>&1); then
         lint_step "go" lint_go
