@@ -102,7 +102,7 @@ static const struct option explain_options[] = {
     {"--from", 0, "IP", "The client's address."},
     {"--region", 0, "REGION", "As seen by a node of this region."},
     {"--listener", 0, "NAME",
-     "Where it comes in; else the first for HTTP. With mode "
+     "Where it comes in; else that for HTTP which fits the URL. With mode "
      "tls-passthrough the URL's host is the name asked for."},
     {0}};
 static const struct option top_options[] = {

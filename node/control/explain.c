@@ -20,7 +20,9 @@ struct question {
     struct slice host, path, query;
     struct slice from;     /* the client's address; empty: not said */
     struct slice name;     /* asked for by TLS: the URL's host, unless it is an address */
-    struct slice listener; /* by name; empty: the first for HTTP, else the first there is */
+    struct slice listener; /* by name; empty: the one that fits the URL best */
+    uint16_t port;         /* of the URL, or its scheme's; 0: it has neither */
+    bool is_secure;
 };
 
 /* RFC 6066 §3: nobody asks for an address by SNI. */
@@ -56,6 +58,10 @@ static bool read_url(struct request *request, struct slice url, struct question 
         return false;
     }
     question->query = uri.query;
+    question->is_secure = slice_equal_nocase(uri.scheme, SLICE("https"));
+    question->port = host.port != 0 || uri.scheme.size == 0 ? host.port
+                     : question->is_secure                  ? 443
+                                                            : 80;
     host_out = arena_alloc(&request->arena, host.host.size + 1);
     if (host_out == NULL) {
         request_fail(request, GW_NO_MEMORY, "explain");
@@ -321,20 +327,33 @@ static struct slice result_of(const struct foresight *sight,
                         SLICE_ARG(sight->doubts));
 }
 
-static const struct snapshot_listener *pick_listener(const struct snapshot *snapshot,
-                                                     struct slice name)
+/* HTTP before bytes, then by the scheme, then by the port: in front of a node ports are
+ * often mapped to others. */
+static unsigned fit_of(const struct snapshot_listener *listener,
+                       const struct question *question)
 {
-    if (name.size != 0)
-        return snapshot_listener_named(snapshot, name);
-    const struct snapshot_listener *first = NULL;
+    const char *colon = strrchr(listener->bind, ':');
+    uint64_t port;
+    bool has_port = colon != NULL && slice_parse_u64(slice_from_string(colon + 1), &port) &&
+                    port == question->port;
+
+    return 4u * (listener->mode == LISTENER_HTTP) +
+           2u * ((listener->tls != NULL) == question->is_secure) + has_port;
+}
+
+static const struct snapshot_listener *pick_listener(const struct snapshot *snapshot,
+                                                     const struct question *question)
+{
+    const struct snapshot_listener *best = NULL;
+
+    if (question->listener.size != 0)
+        return snapshot_listener_named(snapshot, question->listener);
     for (uint32_t i = 0; i < snapshot_listener_count(snapshot); i++) {
         const struct snapshot_listener *listener = snapshot_listener_at(snapshot, i);
-        if (listener->mode == LISTENER_HTTP)
-            return listener;
-        if (first == NULL)
-            first = listener;
+        if (best == NULL || fit_of(listener, question) > fit_of(best, question))
+            best = listener;
     }
-    return first;
+    return best;
 }
 
 void explain_post(struct request *request)
@@ -355,7 +374,7 @@ void explain_post(struct request *request)
     }
     if (!read_question(request, question))
         return;
-    const struct snapshot_listener *listener = pick_listener(snapshot, question->listener);
+    const struct snapshot_listener *listener = pick_listener(snapshot, question);
     if (listener == NULL) {
         request_fail(request, GW_NOT_FOUND, "this node runs no such listener");
         return;

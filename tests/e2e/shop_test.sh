@@ -52,6 +52,9 @@ is "the cart is not to be had without TLS" 404 "$plain/api/cart" -H 'host: shop.
 is "an order needs a partner's key" 401 "$shop/v1/checkout" -d order=1
 is "a partner orders, over TLS to the upstream" 200 "$shop/v2/checkout" -d order=1 -H "$partner"
 check "which does not hear the key" sh -c '! grep -q x-api-key body'
+is_foretold() { [ "$(gw explain POST "$1" -o json | jq -r '"\(.listener) \(.route)"')" = "$2" ]; }
+check "explain takes the Listener of the URL" is_foretold https://shop.example/v1/checkout 'https partner-checkout'
+check "also without TLS" is_foretold http://shop.example/v1/checkout 'http null'
 is "the other name leads on" 308 "$plain/any" -H 'host: www.shop.example'
 
 is_limited() {
