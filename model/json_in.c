@@ -7,6 +7,7 @@
 
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 static bool is_too_deep(struct slice text)
 {
@@ -68,7 +69,12 @@ static struct value *convert(struct arena *arena, const json_t *json)
         snprintf(number, sizeof number, "%" JSON_INTEGER_FORMAT, json_integer_value(json));
         break;
     case JSON_REAL:
-        snprintf(number, sizeof number, "%.17g", json_real_value(json));
+        /* As few digits as give the same number: 0.7 is no 0.69999999999999996. */
+        for (int digits = 15; digits <= 17; digits++) {
+            snprintf(number, sizeof number, "%.*g", digits, json_real_value(json));
+            if (strtod(number, NULL) == json_real_value(json))
+                break;
+        }
         break;
     case JSON_TRUE:
         snprintf(number, sizeof number, "true");

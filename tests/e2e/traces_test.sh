@@ -131,6 +131,7 @@ check "by node, route and service" is_true '[.nodes, .routes, .services | map(se
     and .services[0].breaker == "closed" and .nodes[0].p99Ms > 0 and .nodes[0].failedPerSecond == 0' out
 expect 0 "for people, too" gw 1 top --once
 says "in tables" '^NODE +REQ/S' '^eu-1 ' '^ROUTE ' '^SERVICE .*BREAKER'
+check "with one decimal" eval '! grep -E "\.[0-9]{2}" out'
 check "spans are dropped and counted" wait_until 20 counts 'gw_trace_spans_total{result="dropped"}'
 check "so are lines of the log" wait_until 20 counts gw_access_log_lost_lines_total
 check "and events wait" wait_until 20 counts gw_webhook_retries_total
