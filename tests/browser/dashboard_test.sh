@@ -71,6 +71,8 @@ check "explain knows that the service is cut off" wait_until 10 is_foretold
 check "a reason that is markup is shown as it is" wait_until 10 shows "return ['#troubles', '#upstreams']
     .every((part) => document.querySelector(part).innerText.includes('$hostile'))"
 check "and makes nothing" shows 'return document.querySelectorAll("img, main script, main style").length === 0 && document.title !== "1"'
+width='Number(document.querySelector(".timeline rect:last-child").getAttribute("width"))'
+check "the timeline goes on while nothing happens" wait_until 30 shows "return $width > 5"
 
 # What axe would find, as far as it can be asked in a few lines.
 check "each field has a label, each table a caption, each picture words" shows '

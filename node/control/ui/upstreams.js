@@ -78,6 +78,8 @@ function card({ name, traffic, breakers, items, events }, before) {
   if (node.inner !== inner) {
     node.inner = inner;
     node.lastChild.replaceChildren(el("h3", {}, `Last ${MINUTES} minutes, by region`), el("ul", { class: "regions" }, ...breakers.map((breaker) => region(breaker, events))), el("h3", {}, "Endpoints"), items.length ? endpoints(items) : el("p", {}, "none"));
+  } else if (node.open) {
+    node.querySelectorAll(".timeline").forEach((old, i) => old.replaceWith(timeline(breakers[i], events))); // time passes
   }
   return node;
 }
