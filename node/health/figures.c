@@ -1,6 +1,10 @@
-/* Metrics of the health thread. There may be very many endpoints, so only those have a
- * series that were away once. */
+/* Metrics of the health thread. Where there are very many Services and endpoints, only
+ * those have a series that were away once. */
 #include "node/health/health_inner.h"
+
+#include "base/hash.h"
+
+#define CALM_MAX 2000u /* Services and endpoints together */
 
 static struct metric_cell *
 state_cell(struct health *health, const struct verdict_key *parts, enum breaker_state state)
@@ -13,8 +17,7 @@ state_cell(struct health *health, const struct verdict_key *parts, enum breaker_
     metric_label(&labels, "state", slice_from_string(breaker_state_name(state)));
     struct metric_cell *cell =
         metrics_gauge(health->options.metrics, "gw_breaker_state",
-                      "State of a Service's breaker in a region: 1 where it is. None "
-                      "where it was always closed.",
+                      "State of a Service's breaker in a region: 1 where it is.",
                       buffer_slice(&labels), -1);
     buffer_deinit(&labels);
     return cell;
@@ -32,8 +35,7 @@ static void endpoint_state(struct health *health, const struct verdict_key *part
         metric_label(&labels, "endpoint", parts->endpoint);
         metric_label(&labels, "region", parts->region);
         *cell = metrics_gauge(health->options.metrics, "gw_endpoint_up",
-                              "0 while nodes of a region keep away from an endpoint. None "
-                              "where it was always up.",
+                              "0 while nodes of a region keep away from an endpoint.",
                               buffer_slice(&labels), -1);
         buffer_deinit(&labels);
         metric_set(*cell, 1);
@@ -54,11 +56,69 @@ void figures_state(struct health *health, struct slice key, const struct breaker
         endpoint_state(health, &parts, breaker, cell);
         return;
     }
-    if (*cell != NULL)
-        metric_set(*cell, 0);
+    metric_set(*cell != NULL ? *cell : state_cell(health, &parts, BREAKER_CLOSED), 0);
     *cell = state_cell(health, &parts, breaker == NULL ? BREAKER_CLOSED : breaker->state);
     metric_set(*cell, 1);
 }
+
+/* ---- who has no verdict ---- */
+
+/* Those by DNS come and go without end. */
+static bool is_told(const struct snapshot *snapshot, const struct target_endpoint *endpoint)
+{
+    return endpoint->dns.size == 0 && snapshot_settings(snapshot)->endpoint_label;
+}
+
+bool figures_forget(struct health *health)
+{
+    const struct snapshot *snapshot = health->snapshot;
+    uint64_t names = hash_stable(snapshot_node_region(snapshot));
+    size_t count = snapshot_service_count(snapshot);
+
+    for (uint32_t i = 0; i < snapshot_service_count(snapshot) && count <= CALM_MAX; i++) {
+        const struct target_service *service = snapshot_service_at(snapshot, i);
+        names += hash_stable(service->name);
+        count += service->endpoint_count;
+        for (uint32_t k = 0; k < service->endpoint_count; k++)
+            names +=
+                is_told(snapshot, &service->endpoints[k]) ? service->endpoints[k].id : 0;
+    }
+    if (count > CALM_MAX)
+        names = 0;
+    if (names == health->figures_names)
+        return false;
+    health->figures_names = names;
+    metrics_hide(health->options.metrics, "gw_breaker_state");
+    metrics_hide(health->options.metrics, "gw_endpoint_up");
+    return names != 0;
+}
+
+static void tell_calm(struct health *health, struct slice service, struct slice endpoint)
+{
+    char text[VERDICT_KEY_MAX];
+    struct slice key =
+        verdict_key_make(service, endpoint, snapshot_node_region(health->snapshot), text);
+    struct metric_cell *cell = NULL;
+
+    if (table_get(&health->records, key) == NULL)
+        figures_state(health, key, NULL, &cell);
+}
+
+void figures_calm(struct health *health)
+{
+    const struct snapshot *snapshot = health->snapshot;
+
+    for (uint32_t i = 0; i < snapshot_service_count(snapshot); i++) {
+        const struct target_service *service = snapshot_service_at(snapshot, i);
+        tell_calm(health, service->name, SLICE(""));
+        for (uint32_t k = 0; k < service->endpoint_count; k++)
+            if (is_told(snapshot, &service->endpoints[k]))
+                tell_calm(health, service->name,
+                          slice_from(service->endpoints[k].key, service->name.size + 1));
+    }
+}
+
+/* ---- counts ---- */
 
 static void count(struct health *health, const char *name, const char *help, uint64_t value)
 {

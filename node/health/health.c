@@ -144,7 +144,10 @@ static void follow_snapshot(struct health *health)
     }
     follow_pace(health);
     judge_revise(health->judge);
+    bool are_others = figures_forget(health);
     scene_read(health, true);
+    if (are_others && !health->is_witness)
+        figures_calm(health);
     rounds_follow(health);
 }
 

@@ -99,6 +99,7 @@ struct health {
         checks_late; /* regular ones; late: had to wait in line */
     uint64_t ejections;
     uint64_t figures_ms;
+    uint64_t figures_names; /* sum of the hashes of who has a series; 0: too many */
 };
 
 struct observer_time health_time(const struct health *health);
@@ -150,6 +151,10 @@ void tell_ask(struct health *health, uint64_t node, struct slice key);
 void figures_state(struct health *health, struct slice key, const struct breaker *breaker,
                    struct metric_cell **cell);
 void figures_tick(struct health *health, uint64_t now_ms);
+/* Where the snapshot has other Services or endpoints, all states go off the page, and
+ * records have to be told again. True: figures_calm is to follow, for those without. */
+bool figures_forget(struct health *health);
+void figures_calm(struct health *health);
 
 /* quotas.c */
 bool quotas_open(struct health *health);

@@ -31,6 +31,11 @@ spec: {match: {hosts: [demo.example], path: {prefix: /gone}}, service: gone}
 YAML
 } | apply 1 >/dev/null && wait_until 10 all_serve /hello || not_ok "the configuration is served"
 expect 0 "metrics are as Prometheus likes them" promtool check metrics < <(curl -s "http://127.0.0.1:${health[1]}/metrics")
+is_calm() {
+    [ "$(metric 1 'gw_breaker_state{service="hello",region="eu",state="closed"}')" = 1 ] &&
+        [ "$(metric 1 "gw_endpoint_up{service=\"hello\",endpoint=\"127.0.0.1:${upstream_port[hello]}\",region=\"eu\"}")" = 1 ]
+}
+check "what is well says so" wait_until 10 is_calm
 
 port=$(ports 1)
 cat >"$dir/prometheus.yaml" <<YAML
@@ -49,9 +54,10 @@ for i in 1 2 3; do load_start "$i" "clients$i" 20000; done
 check "it reads all three" wait_until 60 reads_all
 fails() { serves 1 /gone 503 || serves 1 /gone 502; has 'gw_breaker_state{service="gone",state="open"} == 1'; }
 check "it sees a breaker open" wait_until 60 fails
+check "and in no other state beside" has 'max(sum by (instance, service, region) (gw_breaker_state)) == 1'
 
 # Each has an answer, but for those about what did not happen here.
-quiet='gw_tls_certificate|gw_rate_limit|gw_connections_limited|gw_retries|gw_endpoint_up'
+quiet='gw_tls_certificate|gw_rate_limit|gw_connections_limited|gw_retries'
 expressions() { jq -r '.panels[].targets[].expr' "$observe"/dashboards/*.json | sed 's/\$\(route\|service\)/.*/g'; }
 wrong() { expressions | while read -r each; do ask "$each" | is_true '.status == "success"' || echo "$each"; done; }
 check "each expression of the dashboards is one" [ -z "$(wrong)" ]
@@ -63,6 +69,10 @@ check "and speaks of metrics that there are" [ -z "$(unknown)" ]
 firing() { curl -s "http://127.0.0.1:$port/api/v1/rules" | is_true '[.data.groups[].rules[]] | length > 10 and all(.[]; .health == "ok")'; }
 check "every alert can be evaluated" wait_until 30 firing
 for i in 1 2 3; do load_stop "clients$i" >/dev/null; done
+gw 1 -q --yes delete route hello && gw 1 -q --yes delete service hello
+is_untold() { curl -s "http://127.0.0.1:${health[1]}/metrics" >"$dir/page" && grep -q '^gw_breaker_state{service="gone"' "$dir/page" &&
+    ! grep -qE '^gw_(breaker_state|endpoint_up)\{service="hello"' "$dir/page"; }
+check "what is deleted has no state" wait_until 10 is_untold
 kill "$prometheus"
 wait "$prometheus" 2>/dev/null
 tap_end
