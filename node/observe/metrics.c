@@ -8,7 +8,8 @@
  *
  * Above the cap a series counts into the family's series whose labels all say
  * _other, so sums stay right. Series without labels and the _other series do
- * not count against the cap: the program's text bounds them. */
+ * not count against the cap: the program's text bounds them. Its last sixteenth is the
+ * control side's, or the routes of a busy node would blind the alerts on its breakers. */
 #include "node/observe/metrics.h"
 
 #include "base/table.h"
@@ -226,7 +227,7 @@ static struct series *series_make(struct family *family, struct slice labels)
 }
 
 static struct series *series_find(struct metrics *metrics, struct family *family,
-                                  struct slice labels)
+                                  struct slice labels, int shard)
 {
     struct series *series = table_get(&family->by_labels, labels);
     if (series != NULL)
@@ -235,7 +236,8 @@ static struct series *series_find(struct metrics *metrics, struct family *family
         return series_make(family, labels);
 
     size_t cost = family->type == METRIC_HISTOGRAM ? HISTOGRAM_SERIES : 1;
-    if (metrics->series_count + cost <= metrics->max_series) {
+    size_t spared = shard < 0 ? 0 : metrics->max_series / 16;
+    if (metrics->series_count + cost + spared <= metrics->max_series) {
         series = series_make(family, labels);
         if (series != NULL)
             metrics->series_count += cost;
@@ -308,7 +310,7 @@ static void *cell_of(struct metrics *metrics, const char *name, const char *help
     pthread_mutex_lock(&metrics->lock);
     struct family *family = family_find(metrics, name, help, type, in_us);
     if (family != NULL) {
-        struct series *series = series_find(metrics, family, labels);
+        struct series *series = series_find(metrics, family, labels, shard);
         if (series != NULL)
             cell = cell_find(metrics, series, shard + 1, size);
     }

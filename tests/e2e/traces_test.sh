@@ -150,4 +150,10 @@ collector_start
 expect 0 "the Cluster is mended" gw 1 apply -f ignore.yaml --wait all
 flows() { fetch 1 /hello -o /dev/null; [ "$(metric 1 'gw_trace_spans_total{result="sent"}')" -gt "$sent" ]; }
 check "once it is back, spans flow" wait_until 20 flows
+
+for i in {1..80}; do echo ---; route "r$i" "/r$i"; done | apply 1 --wait all >/dev/null
+fetch 1 '/r[1-80]' >/dev/null
+check "beyond maxSeries routes count as _other" counts gw_metrics_series_dropped_total
+gw 1 -q breakers trip hello --reason 'a test' --for 1m
+check "and a breaker is still seen" wait_until 10 counts 'gw_breaker_state{service="hello",region="eu",state="forced-open"}'
 tap_end

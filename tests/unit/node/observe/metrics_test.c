@@ -147,6 +147,27 @@ static void above_the_cap_series_count_as_other(void **state)
     metrics_free(metrics);
 }
 
+static void traffic_leaves_room_for_what_alerts_go_by(void **state)
+{
+    (void)state;
+    struct metrics *metrics = metrics_new(1000);
+    char text[32];
+
+    for (int shard = 0; shard >= -1; shard--) {
+        for (int i = 0; i < 2000; i++) {
+            snprintf(text, sizeof text, "name=\"%d\"", i);
+            metric_set(metrics_gauge(metrics, shard == 0 ? "gw_route" : "gw_breaker", "X.",
+                                     slice_from_string(text), shard),
+                       1);
+        }
+    }
+    char *page = page_of(metrics);
+    assert_has(page, "gw_breaker{name=\"50\"} 1\n");
+    assert_int_equal(times(page, "{name=") - times(page, "\"_other\""), 1000);
+    free(page);
+    metrics_free(metrics);
+}
+
 static void label_values_are_escaped(void **state)
 {
     (void)state;
@@ -254,6 +275,7 @@ int main(void)
         cmocka_unit_test(shards_are_summed),
         cmocka_unit_test(a_histogram_is_cumulative),
         cmocka_unit_test(above_the_cap_series_count_as_other),
+        cmocka_unit_test(traffic_leaves_room_for_what_alerts_go_by),
         cmocka_unit_test(label_values_are_escaped),
         cmocka_unit_test(promtool_has_nothing_to_say),
         cmocka_unit_test(four_writers_and_a_reader_lose_nothing),
