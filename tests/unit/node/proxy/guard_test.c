@@ -367,6 +367,11 @@ static void a_rule_says_who_may(void **state)
                    "forbidden");
     assert_true(gateway_metric(&gateway, "gw_auth_failures_total{policy=\"Route/all\","
                                          "result=\"forbidden\"}") == 2);
+    gateway_publish(
+        &gateway,
+        yaml_of("  auth: {apiKey: {}}\n  authorize: {rules: [{consumers: [bob]}]}\n"), 2);
+    assert_upstream(KEY("other-key"), "x-consumer: bob", NULL);
+    assert_refused(KEY("first-key"), 403, "forbidden");
     gateway_stop(&gateway);
 }
 
