@@ -79,7 +79,7 @@ static void update_raft(struct control *control)
           counters->messages_out);
     total(control, "gw_raft_messages_gathered_total",
           "Raft messages that went with another.", none, counters->gathered);
-    total(control, "gw_raft_snapshots_taken_total", "Snapshots taken.", none,
+    total(control, "gw_raft_snapshot_taken_total", "Snapshots taken.", none,
           counters->snapshots_taken);
     total(control, "gw_raft_compacted_by_bytes_total",
           "Snapshots taken as the log had grown too long in bytes.", none,
@@ -467,10 +467,23 @@ static void update_fleet(struct control *control)
     set(control, "gw_busy_percent",
         "How busy this node is: 100 where it begins to refuse calls.", none,
         load.busy / 100);
-    metric_set(metrics_gauge_seconds(control->options.metrics, "gw_event_loop_lag_seconds",
-                                     "How late the loop of the latest worker is, smoothed.",
-                                     none, CONTROL_SHARD),
-               steering_lag_ms(control) * 1000);
+}
+
+static void update_lag(struct control *control)
+{
+    static const char name[] = "gw_event_loop_lag_seconds";
+
+    metrics_hide(control->options.metrics, name); /* there may be fewer workers now */
+    for (unsigned i = 0; control->has_side && i < control->side.workers; i++) {
+        struct control_load load;
+        char labels[32];
+        control->side.load(control->side.owner, i, &load);
+        snprintf(labels, sizeof labels, "worker=\"%u\"", i);
+        metric_set(metrics_gauge_seconds(control->options.metrics, name,
+                                         "How late a worker's loop was in the last second.",
+                                         slice_from_string(labels), CONTROL_SHARD),
+                   load.lag_ms * 1000);
+    }
 }
 
 static void update_steering(struct control *control)
@@ -595,6 +608,7 @@ void gauges_update(struct control *control)
     update_faults(control);
     update_discovery(control);
     expiry_gauges(control);
+    update_lag(control);
     update_steering(control);
     update_regions(control);
     update_fleet(control);

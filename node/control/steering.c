@@ -250,12 +250,6 @@ unsigned steering_weight(const struct control *control)
     return weight == 0 || open == 0 ? 0 : 1 + (weight - 1) * open / REGION_SHARE_ALL;
 }
 
-uint64_t steering_lag_ms(const struct control *control)
-{
-    const struct steering *steering = control->steering;
-    return steering == NULL ? 0 : (uint64_t)(steering->headroom.lag_ms + 0.5);
-}
-
 void steering_load(const struct control *control, struct headroom_word *ret_word)
 {
     const struct steering *steering = control->steering;

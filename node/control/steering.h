@@ -25,8 +25,6 @@ void steering_follow(struct control *control);
 unsigned steering_weight(const struct control *control);
 /* What this node has to do. */
 void steering_load(const struct control *control, struct headroom_word *ret_word);
-/* How late the loop of the latest worker is, smoothed. */
-uint64_t steering_lag_ms(const struct control *control);
 /* Writes so many keys and values into this node's status. */
 #define STEERING_KEYS 9
 void steering_pack(const struct control *control, struct buffer *status);

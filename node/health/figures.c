@@ -23,42 +23,74 @@ state_cell(struct health *health, const struct verdict_key *parts, enum breaker_
     return cell;
 }
 
-static void endpoint_state(struct health *health, const struct verdict_key *parts,
-                           const struct breaker *breaker, struct metric_cell **cell)
+/* As in the series of attempts; empty: the snapshot does not have it. */
+static struct slice name_of(const struct health *health, const struct verdict_key *parts)
 {
-    bool is_up = breaker == NULL || !breaker_is_out(breaker);
+    const struct target_service *service =
+        health->snapshot == NULL ? NULL
+                                 : snapshot_service(health->snapshot, parts->service);
 
-    if (*cell == NULL) {
-        struct buffer labels;
-        buffer_init(&labels, 1024);
-        metric_label(&labels, "service", parts->service);
-        metric_label(&labels, "endpoint", parts->endpoint);
-        metric_label(&labels, "region", parts->region);
-        *cell = metrics_gauge(health->options.metrics, "gw_endpoint_up",
-                              "0 while nodes of a region keep away from an endpoint.",
-                              buffer_slice(&labels), -1);
-        buffer_deinit(&labels);
-        metric_set(*cell, 1);
+    for (uint32_t i = 0; service != NULL && i < service->endpoint_count; i++)
+        if (slice_equal(slice_from(service->endpoints[i].key, service->name.size + 1),
+                        parts->endpoint))
+            return service->endpoints[i].name;
+    return SLICE("");
+}
+
+static void find_endpoint_cells(struct health *health, const struct verdict_key *parts,
+                                struct slice name, struct figure *figure)
+{
+    struct buffer labels;
+
+    buffer_init(&labels, 1024);
+    metric_label(&labels, "service", parts->service);
+    metric_label(&labels, "endpoint", name);
+    metric_label(&labels, "region", parts->region);
+    figure->state = metrics_gauge(health->options.metrics, "gw_endpoint_up",
+                                  "0 while nodes of a region keep away from an endpoint.",
+                                  buffer_slice(&labels), -1);
+    figure->ejections =
+        metrics_counter(health->options.metrics, "gw_endpoint_ejections_total",
+                        "Times nodes of a region began to keep away from an endpoint.",
+                        buffer_slice(&labels), -1);
+    figure->names = health->figures_names;
+    buffer_deinit(&labels);
+}
+
+static void endpoint_state(struct health *health, const struct verdict_key *parts,
+                           const struct breaker *breaker, struct figure *figure)
+{
+    const bool is_out = breaker != NULL && breaker_is_out(breaker);
+
+    if (figure->state == NULL || figure->names != health->figures_names) {
+        const struct slice name = name_of(health, parts);
+        /* One that was deleted; or its snapshot is still to come, and tells it again. */
+        if (name.size == 0 && (breaker == NULL || health->snapshot == NULL))
+            return;
+        find_endpoint_cells(health, parts, name.size > 0 ? name : parts->endpoint, figure);
     }
-    if (!is_up && atomic_load_explicit(&(*cell)->value, memory_order_relaxed) == 1)
-        health->ejections++;
-    metric_set(*cell, is_up);
+    metric_add(figure->ejections, is_out && !figure->is_out);
+    metric_set(figure->state, !is_out);
+    figure->is_out = is_out;
 }
 
 void figures_state(struct health *health, struct slice key, const struct breaker *breaker,
-                   struct metric_cell **cell)
+                   struct figure *figure)
 {
     struct verdict_key parts;
 
     if (!verdict_key_parse(key, &parts))
         return;
     if (parts.endpoint.size > 0) {
-        endpoint_state(health, &parts, breaker, cell);
+        endpoint_state(health, &parts, breaker, figure);
         return;
     }
-    metric_set(*cell != NULL ? *cell : state_cell(health, &parts, BREAKER_CLOSED), 0);
-    *cell = state_cell(health, &parts, breaker == NULL ? BREAKER_CLOSED : breaker->state);
-    metric_set(*cell, 1);
+    metric_set(figure->state != NULL ? figure->state
+                                     : state_cell(health, &parts, BREAKER_CLOSED),
+               0);
+    figure->state =
+        state_cell(health, &parts, breaker == NULL ? BREAKER_CLOSED : breaker->state);
+    metric_set(figure->state, 1);
 }
 
 /* ---- who has no verdict ---- */
@@ -80,8 +112,8 @@ bool figures_forget(struct health *health)
         names += hash_stable(service->name);
         count += service->endpoint_count;
         for (uint32_t k = 0; k < service->endpoint_count; k++)
-            names +=
-                is_told(snapshot, &service->endpoints[k]) ? service->endpoints[k].id : 0;
+            if (is_told(snapshot, &service->endpoints[k]))
+                names += service->endpoints[k].id ^ hash_stable(service->endpoints[k].name);
     }
     if (count > CALM_MAX)
         names = 0;
@@ -98,10 +130,10 @@ static void tell_calm(struct health *health, struct slice service, struct slice 
     char text[VERDICT_KEY_MAX];
     struct slice key =
         verdict_key_make(service, endpoint, snapshot_node_region(health->snapshot), text);
-    struct metric_cell *cell = NULL;
+    struct figure figure = {0};
 
     if (table_get(&health->records, key) == NULL)
-        figures_state(health, key, NULL, &cell);
+        figures_state(health, key, NULL, &figure);
 }
 
 void figures_calm(struct health *health)
@@ -138,9 +170,6 @@ void figures_tick(struct health *health, uint64_t now_ms)
           health->checks_failed);
     count(health, "gw_health_checks_late_total",
           "Those that had to wait for others to end.", health->checks_late);
-    count(health, "gw_endpoint_ejections_total",
-          "Times nodes of a region began to keep away from an endpoint.",
-          health->ejections);
     if (health->observer != NULL) {
         struct observer_counters seen = observer_counters(health->observer);
         count(health, "gw_breaker_votes_total", "Votes that this node told the leader.",

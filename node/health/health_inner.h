@@ -97,7 +97,6 @@ struct health {
     struct quotas *quotas; /* NULL: this node has no workers to count with */
     uint64_t checks, checks_failed,
         checks_late; /* regular ones; late: had to wait in line */
-    uint64_t ejections;
     uint64_t figures_ms;
     uint64_t figures_names; /* sum of the hashes of who has a series; 0: too many */
 };
@@ -146,10 +145,15 @@ void tell_heard(struct health *health, struct member_forwarded *forwarded);
 /* To one node: look again. */
 void tell_ask(struct health *health, uint64_t node, struct slice key);
 
-/* figures.c: the state of a Service's breaker, NULL: none any more; `ret_cell` is what it
- * stands in since. And once a second the counts. */
+struct figure { /* the series of one key; zeroed at first */
+    struct metric_cell *state, *ejections;
+    uint64_t names; /* `figures_names` when an endpoint's were found */
+    bool is_out;
+};
+
+/* figures.c: the state of a breaker, NULL: none any more. And once a second the counts. */
 void figures_state(struct health *health, struct slice key, const struct breaker *breaker,
-                   struct metric_cell **cell);
+                   struct figure *figure);
 void figures_tick(struct health *health, uint64_t now_ms);
 /* Where the snapshot has other Services or endpoints, all states go off the page, and
  * records have to be told again. True: figures_calm is to follow, for those without. */

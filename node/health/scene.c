@@ -18,7 +18,7 @@
 struct known_record {
     struct slice key; /* behind this struct */
     uint64_t changed; /* index of the entry */
-    struct metric_cell *cell;
+    struct figure figure;
     bool is_there;
     char text[];
 };
@@ -63,7 +63,7 @@ static void tell(struct health *health, struct known_record *record,
     struct observer_time time = health_time(health);
     struct slice key = record->key;
 
-    figures_state(health, key, breaker, &record->cell);
+    figures_state(health, key, breaker, &record->figure);
     say_abroad(health, key, breaker);
     if (health->observer != NULL)
         observer_record(health->observer, key, breaker, &time);

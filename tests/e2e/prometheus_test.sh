@@ -33,7 +33,9 @@ YAML
 expect 0 "metrics are as Prometheus likes them" promtool check metrics < <(curl -s "http://127.0.0.1:${health[1]}/metrics")
 is_calm() {
     [ "$(metric 1 'gw_breaker_state{service="hello",region="eu",state="closed"}')" = 1 ] &&
-        [ "$(metric 1 "gw_endpoint_up{service=\"hello\",endpoint=\"127.0.0.1:${upstream_port[hello]}\",region=\"eu\"}")" = 1 ]
+        [ "$(metric 1 'gw_endpoint_up{service="hello",endpoint="hello-1",region="eu"}')" = 1 ] &&
+        [ "$(metric 1 'gw_endpoint_ejections_total{service="hello",endpoint="hello-1",region="eu"}')" = 0 ] &&
+        [ -n "$(metric 1 'gw_event_loop_lag_seconds{worker="0"}')" ]
 }
 check "what is well says so" wait_until 10 is_calm
 
