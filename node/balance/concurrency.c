@@ -5,15 +5,20 @@
  * four are the queue that it may have, and how the limit finds its way up again.
  *
  * It begins at the most: a node that has just started gets the traffic that the others
- * bear, and has no reason yet to refuse it. */
+ * bear, and has no reason yet to refuse it. A limit of which less than half is used does
+ * not fall by chance, only where answers take half as long again several times in a row: a
+ * service may well be buried by fewer calls than that half. */
 #include "node/balance/concurrency.h"
 
-#define UPDATE_US    250000u
-#define SAMPLES_MIN  10u
-#define WARM_UP      10u /* updates */
-#define QUEUE        4.0
-#define SMOOTHING    0.2
-#define GRADIENT_MIN 0.5
+#define UPDATE_US     250000u
+#define SAMPLES_MIN   10u
+#define WARM_UP       10u /* updates */
+#define QUEUE         4.0
+#define SMOOTHING     0.2
+#define GRADIENT_MIN  0.5
+#define GRADIENT_SLOW (2.0 / 3)
+#define SLOW_UPDATES  3u
+#define PLUNGE        0.95 /* of the limit is left after an update, or less */
 
 uint32_t concurrency_limit(const struct concurrency *concurrency,
                            const struct concurrency_limits *limits)
@@ -25,14 +30,9 @@ uint32_t concurrency_limit(const struct concurrency *concurrency,
                                               : (uint32_t)concurrency->limit;
 }
 
-static void update(struct concurrency *concurrency, const struct concurrency_limits *limits,
-                   uint32_t in_flight)
+static void learn(struct concurrency *concurrency, const struct concurrency_limits *limits,
+                  double latest_us)
 {
-    double latest_us = (double)concurrency->sum_us / concurrency->count;
-    double limit = concurrency->limit == 0 ? limits->most : concurrency->limit;
-
-    if (latest_us < 1)
-        latest_us = 1;
     /* The first alone may be far off, so at first the mean of all; but not for long, or a
      * service that sickens in its first minutes would pass for one that was always slow. */
     double part = 2.0 / limits->window;
@@ -43,14 +43,31 @@ static void update(struct concurrency *concurrency, const struct concurrency_lim
      */
     if (concurrency->usual_us > 2 * latest_us)
         concurrency->usual_us *= 0.95;
-    if (in_flight < limit / 2) /* says nothing of what it can bear */
-        return;
-    double gradient = concurrency->usual_us / latest_us;
+}
+
+static void update(struct concurrency *concurrency, const struct concurrency_limits *limits,
+                   uint32_t in_flight)
+{
+    double latest_us = (double)concurrency->sum_us / concurrency->count;
+    double limit = concurrency->limit == 0 ? limits->most : concurrency->limit;
+
+    if (latest_us < 1)
+        latest_us = 1;
+    double gradient = concurrency->updates == 0 ? 1 : concurrency->usual_us / latest_us;
     gradient = gradient < GRADIENT_MIN ? GRADIENT_MIN : gradient > 1 ? 1 : gradient;
-    limit = (1 - SMOOTHING) * limit + SMOOTHING * (gradient * limit + QUEUE);
-    concurrency->limit = limit < limits->least  ? limits->least
-                         : limit > limits->most ? limits->most
-                                                : limit;
+    if (gradient > GRADIENT_SLOW || in_flight <= limits->least)
+        concurrency->slow = 0;
+    else if (concurrency->slow < SLOW_UPDATES)
+        concurrency->slow++;
+    if (in_flight < limit / 2 && concurrency->slow < SLOW_UPDATES)
+        gradient = 1;
+    double next = (1 - SMOOTHING) * limit + SMOOTHING * (gradient * limit + QUEUE);
+    concurrency->limit = next < limits->least  ? limits->least
+                         : next > limits->most ? limits->most
+                                               : next;
+    /* While it plunges, the waiting is of our own making and must not become usual. */
+    if (concurrency->limit > limit * PLUNGE || concurrency->updates < WARM_UP)
+        learn(concurrency, limits, latest_us);
 }
 
 void concurrency_sample(struct concurrency *concurrency,

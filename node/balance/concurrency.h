@@ -20,6 +20,7 @@ struct concurrency {
     double limit;    /* 0: nothing known yet */
     double usual_us; /* how long it takes, over the window */
     uint32_t updates;
+    uint32_t slow; /* updates in a row that found it clearly slower than usual */
     /* Since the last update. */
     uint64_t begun_us, sum_us;
     uint32_t count;

@@ -130,6 +130,62 @@ static void half_the_capacity_gone_is_noticed_within_seconds(void **state)
     assert_in_range(scene.took_us / scene.done, 80000, 200000);
 }
 
+static void chance_in_a_slow_service_refuses_nobody(void **state)
+{
+    static struct scene scene;
+    (void)state;
+    scene = (struct scene){.places = 200, .work_us = 1000000};
+    rng_init(&scene.rng, 3);
+
+    run(&scene, 40, 3600);
+    assert_int_equal(scene.refused, 0);
+}
+
+/* So many clients, each of whom waits for its answer, and a service that takes 20 ms and
+ * does so many a second. Returns how long an answer takes in the end. */
+static double crowd(struct concurrency *concurrency, uint64_t *now_us, uint32_t clients,
+                    double per_second, unsigned seconds)
+{
+    const uint64_t until_us = *now_us + seconds * 1000000ull;
+    double took_us = 0;
+
+    while (*now_us < until_us) {
+        uint32_t limit = concurrency_limit(concurrency, &usual);
+        uint32_t in_flight = clients < limit ? clients : limit;
+        took_us = fmax(20000, in_flight * 1e6 / per_second);
+        *now_us += (uint64_t)(took_us / in_flight);
+        concurrency_sample(concurrency, &usual, (uint64_t)took_us, in_flight, *now_us);
+    }
+    return took_us;
+}
+
+static void a_brown_out_is_noticed_however_many_clients_there_are(void **state)
+{
+    (void)state;
+
+    for (uint32_t clients = 40; clients <= 640; clients *= 2) {
+        struct concurrency concurrency = {0};
+        uint64_t now_us = 0;
+
+        crowd(&concurrency, &now_us, 14, 1600, 10);
+        assert_in_range(crowd(&concurrency, &now_us, clients, 800, 20), 20000, 30000);
+    }
+}
+
+static void a_service_that_has_become_slower_gets_its_calls_again(void **state)
+{
+    struct concurrency concurrency = {0};
+    uint64_t ms = 1;
+    (void)state;
+
+    for (; ms < 300000; ms++) {
+        uint32_t limit = concurrency_limit(&concurrency, &usual);
+        concurrency_sample(&concurrency, &usual, ms < 10000 ? 10000 : 50000,
+                           limit < 50 ? limit : 50, ms * 1000);
+    }
+    assert_in_range(concurrency_limit(&concurrency, &usual), 50, 200);
+}
+
 static void a_fixed_limit_stays_and_none_is_none(void **state)
 {
     const struct concurrency_limits fixed = {.most = 30, .least = 30, .window = 600},
@@ -183,6 +239,9 @@ int main(void)
         cmocka_unit_test(nobody_is_refused_by_a_service_that_keeps_up),
         cmocka_unit_test(an_overloaded_service_gets_what_it_can_do),
         cmocka_unit_test(half_the_capacity_gone_is_noticed_within_seconds),
+        cmocka_unit_test(chance_in_a_slow_service_refuses_nobody),
+        cmocka_unit_test(a_brown_out_is_noticed_however_many_clients_there_are),
+        cmocka_unit_test(a_service_that_has_become_slower_gets_its_calls_again),
         cmocka_unit_test(a_fixed_limit_stays_and_none_is_none),
         cmocka_unit_test(it_stays_within_its_bounds),
         cmocka_unit_test(with_a_short_window_slowness_is_soon_usual),
