@@ -21,6 +21,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#define ADDRESSES_MAX 8 /* of a name: as many as calls go to */
+
 enum phase {
     PHASE_LOOKUP,
     PHASE_CONNECT,
@@ -41,8 +43,11 @@ struct check {
     struct wheel_timer timer;
     struct address_lookup lookup;
     bool is_looking_up;
+    struct address addresses[ADDRESSES_MAX];
+    size_t address_count, dialled;
     uv_poll_t poll;
     bool has_poll;
+    bool is_turning; /* to the next address, once the poll is closed */
     int fd;
     SSL *ssl; /* NULL: plain */
     struct check_call question;
@@ -82,7 +87,7 @@ static void let_go(struct check *check)
     } else if (check->has_poll) {
         check->has_poll = false;
         uv_close((uv_handle_t *)&check->poll, on_closed);
-    } else {
+    } else if (!check->is_turning) {
         check_free(check);
     }
 }
@@ -285,6 +290,27 @@ static bool introduce(struct check *check)
     return send(check->fd, header, size, MSG_NOSIGNAL) == (ssize_t)size;
 }
 
+static void dial_next(struct check *check);
+
+static void on_turned(uv_handle_t *handle)
+{
+    struct check *check = handle->data;
+
+    check->is_turning = false;
+    if (check->phase == PHASE_OVER)
+        check_free(check);
+    else
+        dial_next(check);
+}
+
+/* A call that is refused at one address of a name goes to the next, and so does a check. */
+static void turn(struct check *check)
+{
+    check->has_poll = false;
+    check->is_turning = true;
+    uv_close((uv_handle_t *)&check->poll, on_turned);
+}
+
 static void connected(struct check *check)
 {
     enum health_type type = check->service->watch->type;
@@ -292,7 +318,9 @@ static void connected(struct check *check)
     socklen_t size = sizeof failure;
 
     getsockopt(check->fd, SOL_SOCKET, SO_ERROR, &failure, &size);
-    if (failure != 0)
+    if (failure != 0 && check->dialled < check->address_count)
+        turn(check);
+    else if (failure != 0)
         end(check, false, strerror(failure));
     else if (type == HEALTH_TCP || type == HEALTH_NONE) /* NONE: is there a way at all? */
         end(check, true, "");
@@ -334,6 +362,8 @@ static const char *dial(struct check *check, const struct address *address)
 {
     const int one = 1;
 
+    if (check->fd >= 0)
+        close(check->fd);
     check->fd =
         socket(address->any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (check->fd < 0)
@@ -358,6 +388,17 @@ static void fail_soon(struct check *check, const char *why)
     loop_start_timer(check->loop, &check->timer, 0);
 }
 
+static void dial_next(struct check *check)
+{
+    const char *why;
+
+    do
+        why = dial(check, &check->addresses[check->dialled++]);
+    while (why != NULL && check->dialled < check->address_count);
+    if (why != NULL)
+        fail_soon(check, why);
+}
+
 static void on_address(struct address_lookup *lookup, const struct address *addresses,
                        size_t count, const struct error *err)
 {
@@ -368,9 +409,13 @@ static void on_address(struct address_lookup *lookup, const struct address *addr
         check_free(check);
         return;
     }
-    const char *why = count == 0 ? err->text : dial(check, &addresses[0]);
-    if (why != NULL)
-        fail_soon(check, why);
+    if (count == 0) {
+        fail_soon(check, err->text);
+        return;
+    }
+    check->address_count = count < ADDRESSES_MAX ? count : ADDRESSES_MAX;
+    memcpy(check->addresses, addresses, check->address_count * sizeof addresses[0]);
+    dial_next(check);
 }
 
 struct check *check_start(struct loop *loop, struct snapshot *snapshot,

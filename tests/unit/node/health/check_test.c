@@ -13,6 +13,7 @@
 
 #include "tests/unit/net/cast.h"
 
+#include <netdb.h>
 #include <openssl/ssl.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -88,6 +89,35 @@ static void server_close(struct server *server)
     shutdown(server->fd, SHUT_RDWR);
     pthread_join(server->thread, NULL);
     close(server->fd);
+}
+
+/* In place of the system's: every name stands for three addresses, and a server has the
+ * last. */
+int getaddrinfo(const char *name, const char *port, const struct addrinfo *hints,
+                struct addrinfo **ret_list)
+{
+    static struct sockaddr_in addresses[3];
+    static struct addrinfo list[3];
+    (void)name;
+    (void)port;
+    (void)hints;
+
+    for (uint32_t i = 0; i < 3; i++) {
+        addresses[i] = (struct sockaddr_in){
+            .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK + 2 - i)};
+        list[i] = (struct addrinfo){.ai_family = AF_INET,
+                                    .ai_socktype = SOCK_STREAM,
+                                    .ai_addr = (struct sockaddr *)&addresses[i],
+                                    .ai_addrlen = sizeof addresses[i],
+                                    .ai_next = i < 2 ? &list[i + 1] : NULL};
+    }
+    *ret_list = list;
+    return 0;
+}
+
+void freeaddrinfo(struct addrinfo *list)
+{
+    (void)list;
 }
 
 /* ---- asking ---- */
@@ -178,6 +208,18 @@ static void nobody_there_is_told_at_once(void **state)
     server_close(&server);
 }
 
+static void a_name_is_well_while_one_of_its_addresses_is(void **state)
+{
+    struct server server;
+    (void)state;
+
+    endpoint.host = SLICE("three.test");
+    server_open(&server, NULL, WELL, sizeof WELL - 1);
+    assert_true(check(HEALTH_HTTP, server.port).is_well);
+    server_close(&server);
+    assert_string_equal(check(HEALTH_TCP, server.port).why, "Connection refused");
+}
+
 static void silence_has_an_end(void **state)
 {
     struct server server;
@@ -264,6 +306,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(an_answer_decides),
         TEST(nobody_there_is_told_at_once),
+        TEST(a_name_is_well_while_one_of_its_addresses_is),
         TEST(silence_has_an_end),
         TEST(a_cancelled_check_says_nothing),
         TEST(an_endpoint_that_wants_to_know_who_calls_hears_it),
