@@ -28,6 +28,7 @@ struct listing {
     struct moment moment;
     uint64_t now_ms, wall_ms;
     struct slice key; /* of one; empty: all */
+    bool is_here;     /* that is of this node's region */
     struct emit emit;
     struct txn *txn;
     struct error err;
@@ -375,6 +376,52 @@ static void emit_everywhere(struct listing *listing, const struct verdict_key *p
     emit_bool(emit, tally_everywhere(open, observing));
 }
 
+/* Where workers read what holds for it. NULL: this node has no such thing. */
+static const struct board_slot *slot_of(const struct target_service *service,
+                                        const struct verdict_key *parts)
+{
+    if (service == NULL || parts->endpoint.size == 0)
+        return service == NULL ? NULL : service->board;
+    for (uint32_t i = 0; i < service->endpoint_count; i++) {
+        const struct target_endpoint *endpoint = &service->endpoints[i];
+        if (slice_equal(slice_from(endpoint->key, service->name.size + 1), parts->endpoint))
+            return endpoint->board;
+    }
+    return NULL;
+}
+
+/* What this node does about it, which may be stricter than the verdict: that stands in no
+ * log, and is all there is to see where a node is the only one to fail, or has no quorum.
+ */
+static void emit_local(struct listing *listing, const struct board_slot *slot)
+{
+    static const char *const words[BOARD_BY_COUNT] = {[BOARD_BY_CLUSTER] = "cluster",
+                                                      [BOARD_BY_NODE] = "node",
+                                                      [BOARD_BY_OPERATOR] = "operator"};
+    struct emit *emit = &listing->emit;
+
+    emit_key(emit, "local");
+    if (slot == NULL || !listing->is_here) {
+        emit_null(emit);
+        return;
+    }
+    emit_object(emit);
+    emit_node(listing, "node", listing->request->control->options.identity.node_id);
+    emit_key(emit, "passPercent");
+    emit_u64(emit, board_slot_share(slot) / 100);
+    emit_key(emit, "by");
+    emit_cstring(emit, words[board_slot_by(slot)]);
+    emit_object_end(emit);
+}
+
+static bool has_region(const struct listing *listing, struct slice name)
+{
+    for (uint32_t i = 0; i < listing->region_count; i++)
+        if (slice_equal(listing->regions[i], name))
+            return true;
+    return listing->is_here; /* a witness's */
+}
+
 static void tell_one(struct listing *listing)
 {
     struct emit *emit = &listing->emit;
@@ -390,6 +437,24 @@ static void tell_one(struct listing *listing)
         return;
     }
     read_breaker(listing, parts.service, parts.endpoint, parts.region, &breaker);
+    const struct target_service *service =
+        listing->snapshot == NULL ? NULL
+                                  : snapshot_service(listing->snapshot, parts.service);
+    const struct board_slot *slot = slot_of(service, &parts);
+    if (breaker.index == 0 && !has_region(listing, parts.region)) {
+        error_set(&listing->err, GW_NOT_FOUND,
+                  "there is no region '%.*s'; next: gwctl region list",
+                  SLICE_ARG(parts.region));
+        return;
+    }
+    /* By DNS, other regions may have other addresses. */
+    if (breaker.index == 0 && service != NULL && parts.endpoint.size > 0 && slot == NULL &&
+        (listing->is_here || slice_find_byte(parts.endpoint, ':') == SIZE_MAX)) {
+        error_set(&listing->err, GW_NOT_FOUND,
+                  "there is no endpoint '%.*s/%.*s'; next: gwctl health",
+                  SLICE_ARG(parts.service), SLICE_ARG(parts.endpoint));
+        return;
+    }
     if (breaker.index == 0)
         breaker_rules_of(&listing->edition->catalog, parts.service, &breaker.rules);
     emit_key(emit, "service");
@@ -424,10 +489,8 @@ static void tell_one(struct listing *listing)
         emit_object_end(emit);
     }
     emit_array_end(emit);
+    emit_local(listing, slot);
     emit_everywhere(listing, &parts);
-    const struct target_service *service =
-        listing->snapshot == NULL ? NULL
-                                  : snapshot_service(listing->snapshot, parts.service);
     if (service != NULL && parts.endpoint.size == 0)
         emit_panic(listing, service, parts.region);
     emit_rules(listing, &breaker.rules);
@@ -484,6 +547,7 @@ static void start(struct request *request, struct slice key)
 {
     struct control *control = request->control;
     struct listing *listing = calloc(1, sizeof *listing);
+    struct verdict_key parts;
 
     if (listing == NULL || control->visible == NULL) {
         free(listing);
@@ -493,6 +557,8 @@ static void start(struct request *request, struct slice key)
     request->is_stale = control_leader(control) == 0;
     listing->request = request;
     listing->key = key;
+    listing->is_here = key.size > 0 && verdict_key_parse(key, &parts) &&
+                       slice_equal(parts.region, slice_from_string(control->region));
     listing->edition = edition_ref(control->visible);
     listing->snapshot = snapshot_ref(control->publish.current);
     listing->nodes = control->nodes;

@@ -102,6 +102,11 @@ is_explained() {
         ([.evidence[] | select(.vote == "bad") | .node] == ["ap-1"])'
 }
 check "that node explains it by its own bad word, and as its own trouble" wait_until 20 is_explained
+keeps_away() {
+    all_say "200 "
+    gw 3 -o json explain breaker hello@eu | is_true '.local == {node: "ap-1", passPercent: 0, by: "node"}'
+}
+check "and says that it calls it no more" wait_until 20 keeps_away
 check "it loses entry weight" wait_until 10 eval '[ "$(metric 3 gw_entry_weight)" = 10 ]'
 check "and the others do not" wait_until 10 eval '[ "$(metric 1 gw_entry_weight)" -gt 10 ]'
 expect 0 "and its endpoint" gw 3 explain endpoint hello/hello-1

@@ -57,6 +57,10 @@ expect 0 "and listed so" gw 2 breakers
 says "in its region alone" '^hello  *us  *forced-open  *-  *maintenance' '^hello  *eu  *closed'
 expect 0 "and explained" gw 1 explain breaker hello@us
 says "by whom, and until when" '^state  *forced-open' '^reason  *maintenance' '^outlook .*operator'
+check "a node tells what it does itself, in its own region" explained breaker hello '.local == {node: "eu-1", passPercent: 100, by: "cluster"}'
+check "and nothing of another" explained breaker hello@us 'has("local") and .local == null'
+expect 4 "none is explained in a region that there is not" gw 1 explain breaker hello@mars
+expect 4 "nor an endpoint that there is not" gw 1 explain endpoint hello/nobody
 expect 4 "of no service there is none" gw 1 breakers trip nothing --reason x --for 1m
 check "one region is not everywhere" explained breaker hello '.openIn == ["us"] and .everywhere == false and .panic.active == false'
 gw 1 -q breakers trip hello@ap --reason maintenance --for 1h
