@@ -27,6 +27,9 @@ int run_doctor(struct invocation *invocation)
                    SLICE_ARG(value_text(item, "next")));
         if (findings == NULL || findings->first == NULL)
             printf("nothing found\n");
+        struct slice more = value_text(answer.root, "more");
+        if (more.size > 0 && !slice_equal(more, SLICE("0")))
+            printf("and %.*s more, none of them worse\n", SLICE_ARG(more));
     }
     answer_free(&answer);
     return ails ? EXIT_DEGRADED : EXIT_OK;

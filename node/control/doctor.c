@@ -45,11 +45,17 @@ static void find(struct findings *findings, enum severity severity, const char *
     struct finding *finding = &findings->items[findings->count];
     va_list args;
 
-    if (findings->count == FINDINGS_MAX) {
+    if (findings->count == FINDINGS_MAX) { /* the slightest gives way */
         findings->more++;
-        return;
+        finding = &findings->items[0];
+        for (size_t i = 1; i < FINDINGS_MAX; i++)
+            if (findings->items[i].severity >= finding->severity)
+                finding = &findings->items[i];
+        if (finding->severity <= severity)
+            return;
+    } else {
+        findings->count++;
     }
-    findings->count++;
     finding->severity = severity;
     snprintf(finding->object, sizeof finding->object, "%s", object);
     snprintf(finding->next, sizeof finding->next, "%s", next);
@@ -170,10 +176,18 @@ static void look_at_capacity(struct findings *findings, const struct region_act 
              (unsigned long long)load, (unsigned long long)capacity);
     if (sight->capacity > 0 || !has_gateways(findings, sight->name))
         return;
-    snprintf(next, sizeof next,
-             "gwctl set region %.*s capacity=N/1s, or entry.capacity in gwd.yaml of each "
-             "of its nodes",
-             SLICE_ARG(sight->name));
+    const struct edition *visible = findings->control->visible;
+    if (visible != NULL && catalog_get(&visible->catalog, KIND_REGION, sight->name) != NULL)
+        snprintf(
+            next, sizeof next,
+            "gwctl set region %.*s capacity=N/1s, or entry.capacity in gwd.yaml of each "
+            "of its nodes",
+            SLICE_ARG(sight->name));
+    else
+        snprintf(
+            next, sizeof next,
+            "gwctl apply -f FILE, with a Region for each region and capacity: N/1s; or "
+            "entry.capacity in gwd.yaml of each of its nodes");
     find(findings, SEVERITY_NOTICE, object, next,
          "its capacity is unknown: nothing checks whether it can bear the loss of another "
          "region");
@@ -271,7 +285,7 @@ static bool take_breaker(void *owner, struct slice key, const struct record *rec
         find(findings, parts.endpoint.size > 0 ? SEVERITY_NOTICE : SEVERITY_WARNING, object,
              next, "%s without evidence: no call and no check has tried it for %llu s",
              breaker_state_name(breaker.state), (unsigned long long)idle_ms / 1000);
-        return findings->count < FINDINGS_MAX;
+        return true;
     }
     snprintf(next, sizeof next, "gwctl explain breaker %.*s", SLICE_ARG(name));
     if (is_held)
@@ -281,7 +295,7 @@ static bool take_breaker(void *owner, struct slice key, const struct record *rec
         find(findings, parts.endpoint.size > 0 ? SEVERITY_NOTICE : SEVERITY_WARNING, object,
              next, "%s, by %zu votes", breaker_state_name(breaker.state),
              breaker.vote_count);
-    return findings->count < FINDINGS_MAX;
+    return true;
 }
 
 /* ---- drills ---- */

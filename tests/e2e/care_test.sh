@@ -76,7 +76,16 @@ check "every other module is known" diff <(modules | sort -u | grep -vx audit) <
 
 # The doctor.
 check "a breaker that nothing tries is found" wait_until 40 finds '^warning +service/gone@eu: (half-)?open without evidence'
-read -ra mend < <(sed -n 's/.*next: gwctl \(set service gone.*\)/\1/p' out)
+cp out unprobed
+held=$(seq -f 'a%g' 33)
+for one in $held; do basic | sed -n '/kind: Service/,/^---/p' | sed "s/{name: hello}/{name: $one}/; 1i apiVersion: gw/v1"; done | apply 1 --wait all >/dev/null
+for one in $held; do gw 1 -q breakers close "$one" --reason many --for 1h; done
+catch_up 1
+check "also among more notices than are told" finds '^warning +service/gone@eu'
+says "which are counted" '^and [1-9][0-9]* more'
+# shellcheck disable=SC2086 # a name each
+gw 1 -q --yes delete service $held
+read -ra mend < <(sed -n 's/.*next: gwctl \(set service gone.*\)/\1/p' unprobed)
 expect 0 "with a command" gw 1 "${mend[@]}"
 check "that mends it" wait_until 30 not finds 'service/gone@eu: .*without evidence'
 gw 1 -q --yes delete route gone && gw 1 -q --yes delete service gone
@@ -87,7 +96,7 @@ expect 0 "it is removed" gw 1 --yes cluster remove ap-1 --timeout 30s
 node_kill 3
 check "two voters are found" wait_until 10 finds '^notice +cluster: 2 voters tolerate no more failures than 1 would'
 says "two regions lack a witness" '^warning +cluster: two regions and no witness' 'next: gwctl cluster token create --role witness'
-says "what they can bear is not known" '^notice +region/eu: its capacity is unknown' 'next: gwctl set region us capacity='
+says "what they can bear is not known" '^notice +region/eu: its capacity is unknown' 'next: gwctl apply -f FILE, with a Region'
 {
     printf 'apiVersion: gw/v1\nkind: Region\nmetadata: {name: %s}\nspec: {capacity: %s/1s}\n---\n' eu 100000 us 5
     basic | sed 's/name: hello-1,/name: hello-1, region: eu,/'
