@@ -30,6 +30,9 @@ struct drilling {
     bool has_begun, is_asking, is_marking, is_reported;
     uint64_t begun_ms, until_ms, ended_ms; /* monotonic */
     uint64_t operator_ms, unwell_ms, marked_ms;
+    uint64_t
+        undecided_ms;  /* since it began: when nothing was decided yet, at the last look */
+    uint64_t event_id; /* the last that was looked at */
     uint64_t broken[NODES_LIMIT];
     size_t broken_count;
     uint32_t next_mark;
@@ -186,24 +189,32 @@ static void end(struct drilling *drilling, enum drill_end why)
 
 /* ---- the report ---- */
 
-/* What the cluster decided first, behind the entry that began it. */
+/* What the cluster decided first, behind the entry that began it. Log time may stand still
+ * for all of an election, so it was no sooner than this node last saw nothing decided. */
 static void find_agreement(struct drilling *drilling, struct txn *txn,
-                           const struct drill_record *record)
+                           const struct drill_record *record, uint64_t now_ms)
 {
+    uint64_t *agreement_ms = &drilling->report.agreement_ms;
     uint64_t first, last;
     struct event event;
 
-    if (events_range(txn, &first, &last) != GW_OK || last == 0)
+    if (*agreement_ms != DRILL_UNKNOWN || events_range(txn, &first, &last) != GW_OK)
         return;
     for (uint64_t id = last;
-         id >= first && event_get(txn, id, &event) == GW_OK && event.index >= record->index;
+         id > drilling->event_id && id >= first && event_get(txn, id, &event) == GW_OK &&
+         event.index >= record->index;
          id--) {
         bool is_decision =
             event.type == EVENT_LEADER_CHANGE || event.type == EVENT_BREAKER_OPEN ||
             event.type == EVENT_ENDPOINT_DOWN || event.type == EVENT_REGION_STATE;
         if (is_decision && (record->ended_ms == 0 || event.now_ms < record->ended_ms))
-            drilling->report.agreement_ms = event.now_ms - record->begun_ms;
+            *agreement_ms = event.now_ms - record->begun_ms;
     }
+    drilling->event_id = last;
+    if (*agreement_ms == DRILL_UNKNOWN)
+        drilling->undecided_ms = now_ms - drilling->begun_ms;
+    else if (*agreement_ms < drilling->undecided_ms)
+        *agreement_ms = drilling->undecided_ms;
 }
 
 static void reported(struct control_call *call)
@@ -219,8 +230,7 @@ static void reported(struct control_call *call)
     control_call_free(call);
 }
 
-static void report(struct drilling *drilling, struct txn *txn,
-                   const struct drill_record *record)
+static void report(struct drilling *drilling, const struct drill_record *record)
 {
     struct drill_report *report = &drilling->report;
     struct drill_sample sum = drill_sum(&drilling->film, drilling->begun_ms);
@@ -234,7 +244,6 @@ static void report(struct drilling *drilling, struct txn *txn,
     report->lost = sum.failures;
     if (!drill_recovery(&drilling->film, drilling->begun_ms, &report->recovery_ms))
         report->recovery_ms = DRILL_UNKNOWN;
-    find_agreement(drilling, txn, record);
     const struct drill_act act = {
         .type = DRILL_REPORT, .id = slice_from_string(drilling->id), .report = *report};
     drilling->is_asking =
@@ -270,6 +279,31 @@ static bool read_record(struct txn *txn, const char *id, struct drill_record *re
            drill_record_unpack(record.value, ret_record);
 }
 
+/* By the leader's answer or by its record, whichever comes first: a drill that cuts the
+ * leader off may do so before that has answered. */
+static void set_going(struct drilling *drilling, uint64_t at_ms)
+{
+    drilling->has_begun = true;
+    drilling->until_ms += at_ms - drilling->begun_ms;
+    drilling->begun_ms = drilling->marked_ms = at_ms;
+    if (drilling->kind == DRILL_RESTORE)
+        drilling->trial = restore_trial_start(drilling->control);
+    log_event(LOG_WARN, "drill", "drill begun", LOG_STR("id", drilling->id));
+}
+
+static void begin_if_recorded(struct drilling *drilling)
+{
+    struct drill_record record;
+    struct txn *txn;
+
+    if (drilling->has_begun || env_begin_read(drilling->control->env, &txn) != GW_OK)
+        return;
+    bool is_known = read_record(txn, drilling->id, &record);
+    txn_abort(txn);
+    if (is_known)
+        set_going(drilling, drilling->begun_ms); /* when it was sent */
+}
+
 /* False: it is over. */
 static bool step(struct drilling *drilling, uint64_t now_ms)
 {
@@ -280,6 +314,7 @@ static bool step(struct drilling *drilling, uint64_t now_ms)
 
     members_gather(control, &list);
     count(drilling, &list, now_ms);
+    begin_if_recorded(drilling);
     if (!drilling->has_begun)
         return true;
     if (drilling->is_reported || env_begin_read(control->env, &txn) != GW_OK)
@@ -288,6 +323,8 @@ static bool step(struct drilling *drilling, uint64_t now_ms)
     bool is_tried = drilling->trial != NULL &&
                     restore_trial_take(&drilling->trial, &drilling->report.restore_ms,
                                        &drilling->report.is_same);
+    if (is_known)
+        find_agreement(drilling, txn, &record, now_ms);
     if (is_known && record.end != DRILL_GOES_ON && drilling->ended_ms == 0)
         drilling->ended_ms = now_ms;
     if (drilling->ended_ms == 0) {
@@ -300,7 +337,7 @@ static bool step(struct drilling *drilling, uint64_t now_ms)
             end(drilling, why);
     } else if (is_known && !drilling->is_marking && !drilling->is_asking &&
                has_settled(drilling, &list, now_ms)) {
-        report(drilling, txn, &record);
+        report(drilling, &record);
     }
     txn_abort(txn);
     /* Its record may be gone, or no quorum there for a report. */
@@ -337,15 +374,13 @@ static void begun(struct control_call *call)
     struct slice text;
     enum result result = drill_answered(call, &text);
 
-    if (result == GW_OK && drilling != NULL) {
-        uint64_t now_ms = control_now_ms(control);
-        drilling->has_begun = true;
-        drilling->until_ms += now_ms - drilling->begun_ms;
-        drilling->begun_ms = drilling->marked_ms = now_ms;
-        drilling->operator_ms = drilling->operator_ms == 0 ? 0 : now_ms;
-        if (drilling->kind == DRILL_RESTORE)
-            drilling->trial = restore_trial_start(control);
-        log_event(LOG_WARN, "drill", "drill begun", LOG_STR("id", drilling->id));
+    if (drilling != NULL && result == GW_OK && !drilling->has_begun)
+        set_going(drilling, control_now_ms(control));
+    else if (drilling != NULL)
+        begin_if_recorded(drilling);
+    if (drilling != NULL && drilling->has_begun) {
+        drilling->is_asking = false;
+        drilling->operator_ms = drilling->operator_ms == 0 ? 0 : control_now_ms(control);
         reply_with_id(request, drilling->id);
     } else {
         forget(control);
@@ -395,6 +430,7 @@ void drill_start(struct request *request, const struct drill_plan *plan)
     drilling->control = control;
     drilling->number = ++control->drills.count;
     drilling->kind = begin->kind;
+    drilling->is_asking = true; /* so it does not end before it is answered */
     drilling->begun_ms = now_ms;
     drilling->until_ms = now_ms + begin->for_ms;
     drilling->operator_ms = plan->has_operator ? now_ms : 0;
@@ -413,12 +449,18 @@ void drill_start(struct request *request, const struct drill_plan *plan)
     }
 }
 
+bool drill_runs_here(const struct control *control, struct slice id)
+{
+    const struct drilling *drilling = control->drills.drilling;
+
+    return drilling != NULL && slice_equal(slice_from_string(drilling->id), id);
+}
+
 void drill_heard(struct control *control, struct slice id)
 {
     struct drilling *drilling = control->drills.drilling;
 
-    if (drilling != NULL && slice_equal(slice_from_string(drilling->id), id) &&
-        drilling->operator_ms != 0)
+    if (drill_runs_here(control, id) && drilling->operator_ms != 0)
         drilling->operator_ms = control_now_ms(control);
 }
 

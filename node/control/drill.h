@@ -39,6 +39,7 @@ bool drill_send(struct control *control, const struct drill_act *act,
                 void (*done)(struct control_call *call), void *owner);
 enum result drill_answered(const struct control_call *call, struct slice *ret_text);
 void drills_forwarded(struct control *control, struct member_forwarded *forwarded);
+bool drill_runs_here(const struct control *control, struct slice id);
 /* Somebody waits for the drill, and asked for it just now. */
 void drill_heard(struct control *control, struct slice id);
 

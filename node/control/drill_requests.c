@@ -67,6 +67,18 @@ static const char *state_of(const struct control *control, const struct drill_re
                : "settling";
 }
 
+/* Log time may stand still for an election; one that is over has had its time all the same.
+ */
+static uint64_t lasted_ms(const struct drill_record *drill)
+{
+    uint64_t by_log_ms = drill->ended_ms - drill->begun_ms;
+
+    return drill->end == DRILL_OVER && drill->kind != DRILL_RESTORE &&
+                   by_log_ms < drill->for_ms
+               ? drill->for_ms
+               : by_log_ms;
+}
+
 static void emit_drill(struct emit *emit, const struct control *control, struct slice id,
                        const struct drill_record *drill)
 {
@@ -96,7 +108,7 @@ static void emit_drill(struct emit *emit, const struct control *control, struct 
     if (runs)
         emit_null(emit);
     else
-        emit_u64(emit, drill->ended_ms - drill->begun_ms);
+        emit_u64(emit, lasted_ms(drill));
     emit_key(emit, "by");
     emit_string(emit, drill->actor);
     emit_report(emit, drill);
@@ -160,16 +172,25 @@ static void tell(struct request *request, struct slice only)
     }
     for (size_t i = 0; i < listing->count; i++)
         emit_drill(&emit, control, listing->items[i].id, &listing->items[i].drill);
+    /* The leader's word that it has begun may be here before its entry. */
+    bool is_early = listing->count == 0 && drill_runs_here(control, only);
     if (only.size == 0) {
         emit_array_end(&emit);
         emit_object_end(&emit);
+    } else if (is_early) {
+        emit_object(&emit);
+        emit_key(&emit, "id");
+        emit_string(&emit, only);
+        emit_key(&emit, "state");
+        emit_cstring(&emit, "running");
+        emit_object_end(&emit);
     }
     txn_abort(txn);
-    if (only.size > 0 && listing->count == 0)
+    if (only.size > 0 && listing->count == 0 && !is_early)
         request_fail(request, GW_NOT_FOUND,
                      "there is no drill '%.*s'; next: gwctl drill list", SLICE_ARG(only));
     else
-        request_reply(request, 200, buffer_slice(&request->out));
+        request_reply(request, is_early ? 202 : 200, buffer_slice(&request->out));
     free(listing);
 }
 

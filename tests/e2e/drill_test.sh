@@ -89,6 +89,7 @@ seen_by_clients() {
     for i in 1 2 3; do LOAD_TIMES="$dir/times-$i" load_start "$i" "$kind_name$i" 5000; done
     expect "$want" "drill $kind" gw "$runner" -o json drill run "$kind" "$@"
     probes=$(($(probes_sent) - probes))
+    check "$kind: no error is told meanwhile" [ "$(grep -c '"status"' "$dir/err")" = 0 ]
     touch "$dir/over"
     for i in 1 2 3; do
         answer=$(load_stop "$kind_name$i")
@@ -170,6 +171,7 @@ wait "$follower"
 check "the region takes traffic again" [ "$(region_state 1 us)" = active ]
 seen_by_clients kill-leader 0 --for 12s
 check "another one was elected, and the report says when" is_true '.report.agreementMs > 0 and .report.agreementMs < 10000' "$dir/out"
+check "the election is part of its time" is_true '.lastedMs >= 12000' "$dir/out"
 
 # The others take the runner's side, so the region that goes is one of those that it is not in.
 lead=$(leader)
