@@ -337,6 +337,15 @@ static const char *list_of(const char *words)
     return "gwctl get all";
 }
 
+static const char *way_out_of_conflict(const char *words)
+{
+    if (strncmp(words, "drill ", 6) == 0)
+        return "gwctl drill list";
+    if (strncmp(words, "region ", 7) == 0)
+        return "gwctl region list";
+    return "gwctl get the changed objects, then apply again with the new revision";
+}
+
 static void print_next(const struct invocation *invocation, struct slice code)
 {
     const struct {
@@ -345,8 +354,7 @@ static void print_next(const struct invocation *invocation, struct slice code)
         {"no_quorum",
          "gwctl cluster status; if nodes are gone for good: gwctl cluster recover "
          "--inspect --data-dir D"},
-        {"conflict",
-         "gwctl get the changed objects, then apply again with the new revision"},
+        {"conflict", way_out_of_conflict(invocation->command->words)},
         {"precondition_failed",
          "gwctl get the object, then try again with its new revision"},
         {"unauthorised", "gwctl context import D/admin.yaml"},

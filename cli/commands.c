@@ -188,7 +188,8 @@ static const struct option region_drain_options[] = {
     {0}};
 static const struct option region_options[] = {REGION_OPTIONS, {0}};
 static const struct option drill_options[] = {
-    {"--region", 0, "REGION", "Of evacuate, partition, oneway and blackhole."},
+    {"--region", 0, "REGION",
+     "Of evacuate, partition, oneway and blackhole; the smallest."},
     {"--for", 0, "DURATION", "How long at most; 1m."},
     {"--dry-run", 0, NULL, "Say whether it would be safe, and stop."},
     {"--detach", 0, NULL, "Print its id and do not wait for it."},

@@ -172,7 +172,7 @@ static int wait_for(struct invocation *invocation, const char *id)
     }
 }
 
-static int ask(struct invocation *invocation, struct answer *ret_answer)
+static int ask(struct invocation *invocation, bool is_trial, struct answer *ret_answer)
 {
     const char *region = option_value(invocation, "--region");
     const char *duration = option_value(invocation, "--for");
@@ -193,7 +193,7 @@ static int ask(struct invocation *invocation, struct answer *ret_answer)
         emit_cstring(&emit, duration);
     }
     emit_key(&emit, "dryRun");
-    emit_bool(&emit, option_value(invocation, "--dry-run") != NULL);
+    emit_bool(&emit, is_trial);
     emit_key(&emit, "detach");
     emit_bool(&emit, option_value(invocation, "--detach") != NULL);
     emit_object_end(&emit);
@@ -203,24 +203,48 @@ static int ask(struct invocation *invocation, struct answer *ret_answer)
     return exit_code;
 }
 
+/* Who runs a drill must not be the one that it hits. */
+static int hand_over(const struct invocation *invocation)
+{
+    struct invocation transfer = *invocation;
+
+    if (!invocation->quiet)
+        fprintf(stderr,
+                "this node leads: it hands that over, and the drill hits the next\n");
+    transfer.argument_count = transfer.option_count = 0;
+    transfer.output = OUTPUT_TABLE;
+    transfer.quiet = true;
+    return run_cluster_transfer(&transfer);
+}
+
 int run_drill_run(struct invocation *invocation)
 {
     struct answer answer;
-    char id[64];
-    int exit_code = ask(invocation, &answer);
+    char id[64], target[128];
+    int exit_code = ask(invocation, true, &answer);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    snprintf(id, sizeof id, "%.*s", SLICE_ARG(value_text(answer.root, "id")));
+    bool must_hand_over = is_true(answer.root, "handOver");
+    snprintf(target, sizeof target, "%.*s",
+             SLICE_ARG(must_hand_over ? SLICE("the next leader")
+                                      : value_text(answer.root, "target")));
     if (option_value(invocation, "--dry-run") != NULL) {
         if (!output_tree(invocation, answer.root))
-            printf("%s would concern %.*s for %.*s ms: it is safe now. This was a trial "
+            printf("%s would concern %s for %.*s ms: it is safe now. This was a trial "
                    "run\n",
-                   invocation->arguments[0], SLICE_ARG(value_text(answer.root, "target")),
+                   invocation->arguments[0], target,
                    SLICE_ARG(value_text(answer.root, "forMs")));
         answer_free(&answer);
         return EXIT_OK;
     }
+    answer_free(&answer);
+    if (must_hand_over && (exit_code = hand_over(invocation)) != EXIT_OK)
+        return exit_code;
+    exit_code = ask(invocation, false, &answer);
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    snprintf(id, sizeof id, "%.*s", SLICE_ARG(value_text(answer.root, "id")));
     if (option_value(invocation, "--detach") != NULL) {
         if (!output_tree(invocation, answer.root))
             printf("%s\n", id);
@@ -229,8 +253,9 @@ int run_drill_run(struct invocation *invocation)
     }
     answer_free(&answer);
     if (!invocation->quiet)
-        fprintf(stderr, "drill %s runs; whatever it breaks comes back when this ends\n",
-                id);
+        fprintf(stderr,
+                "drill %s runs on %s; whatever it breaks comes back when this ends\n", id,
+                target);
     return wait_for(invocation, id);
 }
 

@@ -26,7 +26,8 @@ struct drill_plan {
     struct drill_act act;
     uint64_t broken[NODES_LIMIT]; /* ids of the nodes that it cuts off or slows down */
     size_t broken_count;
-    bool has_operator;
+    bool has_operator, is_trial; /* given by the caller */
+    bool must_hand_over; /* of a trial: it is about the leader, and this node leads */
 };
 /* False: it is not possible, or not safe, and the request is answered. */
 bool drill_plan(struct request *request, enum drill_kind kind, struct slice region,

@@ -89,6 +89,41 @@ static bool needs_region(enum drill_kind kind)
            kind == DRILL_BLACKHOLE;
 }
 
+static bool has_endpoint_in(const struct control *control, struct slice region)
+{
+    const struct snapshot *snapshot = control->publish.current;
+
+    for (uint32_t i = 0; snapshot != NULL && i < snapshot_service_count(snapshot); i++) {
+        const struct target_service *service = snapshot_service_at(snapshot, i);
+        for (uint32_t k = 0; k < service->endpoint_count; k++)
+            if (slice_equal(service->endpoints[k].region, region))
+                return true;
+    }
+    return false;
+}
+
+/* Where none is named: the active one with the fewest gateways, this node's own last. */
+static struct slice slightest_region(const struct control *control, enum drill_kind kind)
+{
+    struct slice names[REGIONS_MAX], best = SLICE("");
+    uint32_t count = region_names(control, names);
+    size_t least = SIZE_MAX;
+
+    for (uint32_t i = 0; i < count; i++) {
+        size_t size = nodes_count_in(&control->nodes, names[i], false);
+        if (regions_phase(&control->regions.decided, names[i]) != REGION_ACTIVE ||
+            (kind == DRILL_BLACKHOLE ? !has_endpoint_in(control, names[i]) : size == 0))
+            continue;
+        if (slice_equal(names[i], slice_from_string(control->region)))
+            size += NODES_LIMIT;
+        if (size < least) {
+            least = size;
+            best = names[i];
+        }
+    }
+    return best;
+}
+
 static void choose(struct planning *planning, struct slice region)
 {
     struct drill_record *begin = &planning->plan->act.begin;
@@ -130,8 +165,9 @@ static bool check_region(struct planning *planning, struct slice region)
         return region.size == 0 ||
                refuse(planning, GW_INVALID, "region: this kind takes none");
     if (region.size == 0)
-        return refuse(planning, GW_INVALID,
-                      "region: which one is needed; next: gwctl region list");
+        return refuse(planning, GW_CONFLICT,
+                      "no active region has what this drill breaks: gateways, or endpoints "
+                      "with a 'region'; next: gwctl region list");
     for (uint32_t i = 0; i < count; i++) {
         if (slice_equal(names[i], region))
             return regions_phase(&control->regions.decided, region) == REGION_ACTIVE ||
@@ -162,7 +198,12 @@ static bool check_safety(struct planning *planning)
             return refuse(planning, GW_CONFLICT,
                           "a node is not reached already: a drill would make it worse; "
                           "next: gwctl doctor");
-        if (planning->is_out[i] && line->id == control->options.identity.node_id)
+        if (!planning->is_out[i] || line->id != control->options.identity.node_id)
+            continue;
+        planning->plan->must_hand_over = planning->plan->is_trial &&
+                                         !control->drills.is_broken &&
+                                         !needs_region(planning->plan->act.begin.kind);
+        if (!planning->plan->must_hand_over)
             return refuse(planning, GW_CONFLICT,
                           "this node would be cut off or slowed down itself, and see "
                           "nothing of it: ask another one with -e; next: gwctl cluster "
@@ -182,6 +223,8 @@ bool drill_plan(struct request *request, enum drill_kind kind, struct slice regi
     struct drill_record *begin = &ret_plan->act.begin;
     bool is_planned = true;
 
+    if (region.size == 0 && needs_region(kind))
+        region = arena_copy(&request->arena, slightest_region(request->control, kind));
     ret_plan->act.type = DRILL_BEGIN;
     *begin = (struct drill_record){.kind = kind,
                                    .region = region,

@@ -224,6 +224,8 @@ static void reply_with_plan(struct request *request, const struct drill_plan *pl
     emit_u64(&emit, plan->act.begin.for_ms);
     emit_key(&emit, "faults");
     emit_u64(&emit, plan->act.fault_count);
+    emit_key(&emit, "handOver");
+    emit_bool(&emit, plan->must_hand_over);
     emit_object_end(&emit);
     request_reply(request, 200, buffer_slice(&request->out));
 }
@@ -258,9 +260,10 @@ void drills_run(struct request *request)
         return;
     }
     plan.has_operator = !slice_equal(value_text(body, "detach"), SLICE("true"));
+    plan.is_trial = slice_equal(value_text(body, "dryRun"), SLICE("true"));
     if (!drill_plan(request, kind, value_text(body, "region"), for_ms, &plan))
         return;
-    if (slice_equal(value_text(body, "dryRun"), SLICE("true")))
+    if (plan.is_trial)
         reply_with_plan(request, &plan);
     else
         drill_start(request, &plan);

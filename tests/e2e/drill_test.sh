@@ -141,9 +141,10 @@ check "and so is one of some" [ "$({ echo 500 1 0 1 3000; seq 0 100 30000 | sed 
 lead=$(leader)
 runner=$(follower)
 expect 8 "no drill of another kind" gw 1 drill run flood
-expect 8 "a region is needed where it is one that goes" gw 1 drill run evacuate
-expect 4 "one that there is" gw 1 drill run evacuate --region mars
-expect 5 "who is cut off does not run it" gw "$lead" drill run kill-leader --for 5s
+expect 0 "where a region goes and none is named" gw 1 drill run evacuate --dry-run
+says "it is a smallest one, and not that of who asks" 'would concern ap '
+expect 4 "one that is named must be there" gw 1 drill run evacuate --region mars
+expect 5 "who is cut off does not run it" gw "$lead" drill run partition --region "${region[$lead]}" --for 5s
 expect 0 "a trial run says whether it is safe" gw "$runner" drill run kill-leader --dry-run
 says "and whom it would concern" "would concern ${name[$lead]} "
 expect 0 "nothing came of any" gw 1 drill list -o name
@@ -183,6 +184,11 @@ seen_by_clients disk-stall 0 --for 8s
 seen_by_clients blackhole 0 --region us --for 15s # a verdict on an endpoint takes some 8 s
 check "blackhole: its endpoint was let alone, by agreement" is_true '.report.agreementMs > 0 and .report.lost > 0' "$dir/out"
 
+lead=$(leader)
+expect 0 "a leader that is asked to lose the leader hands over first" gw "$lead" -o json drill run kill-leader --for 3s
+check "and another is hit" is_true --arg asked "${name[$lead]}" '.kind == "kill-leader" and .target != $asked' "$dir/out"
+check "which comes back" wait_until 20 all_well
+
 expect 0 "a snapshot is restored beside the node, and is the same" gw 3 drill run restore
 says "with the time it took" '^restored in  *[0-9]+ ms' '^result  *met'
 
@@ -191,6 +197,7 @@ runner=$(follower)
 id=$(gw "$runner" drill run evacuate --region ap --for 60s --detach)
 check "a region is away" wait_until 5 eval '[ "$(region_state 1 ap)" = evacuated ]'
 expect 5 "one drill at a time" gw 1 drill run evacuate --region us
+says "with what to do" '^next: gwctl drill list'
 expect 0 "it is aborted, from any node" gw 2 drill abort "$id"
 check "and the region back at once" wait_until 2 eval '[ "$(region_state 1 ap)" = active ]'
 is_done() { gw "$runner" drill list -o json | is_true --arg id "$1" 'any(.drills[]; .id == $id and .state == "done")'; }

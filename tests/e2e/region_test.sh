@@ -24,7 +24,7 @@ check "every node knows" wait_until 5 state_is us evacuated 3
 expect 0 "again is fine" gw 2 region evacuate us
 expect 0 "another one too" gw 1 region evacuate ap
 expect 5 "the last one never" gw 1 region evacuate eu --force
-says "and why" 'no other active region is well' 'next: '
+says "and why" 'no other active region is well' 'next: gwctl region list'
 expect 4 "none of another name" gw 1 region drain mars
 expect 0 "why it takes none is explained" gw 1 explain region us
 says "with the reason" '^reason  *operator'
