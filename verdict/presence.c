@@ -1,4 +1,5 @@
-/* Whoever is neither absent nor failing is clean, so of the three times just one runs. */
+/* Whoever is neither absent nor failing is clean, so of the three times just one runs; none
+ * for a region without a gateway. */
 #include "verdict/presence.h"
 
 #include <string.h>
@@ -19,6 +20,16 @@ static bool is_present(const struct presence_site *sites, uint32_t count,
     }
     for (uint32_t i = 0; i < count; i++) {
         if ((heard & 1u << i) != 0 && slice_equal(sites[i].region, region))
+            return true;
+    }
+    return false;
+}
+
+static bool has_gateway(const struct presence_site *sites, uint32_t count,
+                        struct slice region)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (slice_equal(sites[i].region, region))
             return true;
     }
     return false;
@@ -70,7 +81,9 @@ void presence_look(struct presence *presence, const struct presence_site *sites,
         bool is_failing = regions[i].is_failing || (item->out > item->out_before &&
                                                     regions[i].open > item->open_before);
         bool is_here = is_present(sites, site_count, regions[i].name);
-        keep(&item->absent_ms, !is_here, now_ms);
+        /* A Region is defined before its first node may join. */
+        keep(&item->absent_ms, !is_here && has_gateway(sites, site_count, regions[i].name),
+             now_ms);
         keep(&item->failing_ms, is_here && is_failing, now_ms);
         keep(&item->clean_ms, is_here && !is_failing, now_ms);
     }

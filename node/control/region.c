@@ -319,7 +319,7 @@ static void tell_workers(struct control *control, const struct region_act *act)
                 excess = (sight->load - sight->capacity) * BOARD_ALL / sight->load;
             continue;
         }
-        /* A Region of upstreams alone is absent for ever, and that says nothing of them. */
+        /* The state of a Region without gateways says nothing of its upstreams. */
         if (nodes_count_in(&control->nodes, sight->name, false) == 0)
             continue;
         stands_in |= regions_phase(&control->regions.decided, sight->name) != REGION_ACTIVE;

@@ -118,12 +118,30 @@ static void on_the_way_back_one_more_service_that_is_out_is_too_many(void **stat
     assert_false(look(&world, 1000, SLICE("us")).is_well);
 }
 
+static void who_has_no_gateway_yet_is_not_missed(void **state)
+{
+    struct world world = world_init();
+
+    (void)state;
+    world.sites[4] = (struct presence_site){SLICE("eu"), true, 31};
+    look(&world, 0, SLICE("ap"));
+    struct region_sight sight = look(&world, 60000, SLICE("ap"));
+    assert_false(sight.is_well);
+    assert_int_equal(sight.absent_ms, 0);
+    /* The first has joined, and has its time to start. */
+    world.sites[4] = (struct presence_site){SLICE("ap"), false, 0};
+    for (int i = 0; i < 4; i++)
+        world.sites[i].hears = 15;
+    assert_int_equal(look(&world, 1000, SLICE("ap")).absent_ms, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(who_is_heard_is_well),
         cmocka_unit_test(one_hop_is_enough),
         cmocka_unit_test(silence_counts_from_its_begin_and_ends_at_once),
+        cmocka_unit_test(who_has_no_gateway_yet_is_not_missed),
         cmocka_unit_test(who_fails_is_present_but_not_well),
         cmocka_unit_test(on_the_way_back_one_more_service_that_is_out_is_too_many),
     };
