@@ -278,7 +278,7 @@ uint64_t regions_next_ms(const struct regions *regions, const struct region_rule
     const struct region *region = regions_find(regions, sight->name);
 
     if (region == NULL || region->phase == REGION_ACTIVE)
-        return sight->is_well || !rules->is_auto
+        return sight->absent_ms + sight->failing_ms == 0 || !rules->is_auto
                    ? 0
                    : now_ms + rest_of(rules->evacuate_after_ms,
                                       sight->absent_ms + sight->failing_ms);
@@ -330,7 +330,7 @@ enum result regions_order(struct regions *regions, const struct region_order *or
                          SLICE_ARG(order->name));
     drop_unseen(regions, sights, count);
     if (order->type == REGION_RESTORE) {
-        if (phase == REGION_ACTIVE || phase == REGION_RECOVERING)
+        if (phase == REGION_ACTIVE || (phase == REGION_RECOVERING && !order->is_forced))
             return GW_OK;
         if (!sight->is_well && !order->is_forced)
             return error_set(err, GW_CONFLICT,

@@ -420,10 +420,26 @@ static void the_next_change_comes_when_it_was_foretold(void **state)
     assert_true(world.regions.items[0].damping.is_suppressed);
 }
 
+static void force_cuts_the_way_back_short(void **state)
+{
+    struct world world;
+    struct error err = ERROR_NONE;
+
+    (void)state;
+    world_init(&world);
+    assert_int_equal(order(&world, REGION_EVACUATE, 0, false, &err), GW_OK);
+    assert_int_equal(order(&world, REGION_RESTORE, 0, false, &err), GW_OK);
+    assert_int_equal(order(&world, REGION_RESTORE, 0, false, &err), GW_OK);
+    assert_int_equal(phase(&world, 0), REGION_RECOVERING);
+    assert_int_equal(order(&world, REGION_RESTORE, 0, true, &err), GW_OK);
+    assert_int_equal(phase(&world, 0), REGION_ACTIVE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_quiet_cluster_decides_nothing),
+        cmocka_unit_test(force_cuts_the_way_back_short),
         cmocka_unit_test(an_absent_region_is_evacuated_after_its_time),
         cmocka_unit_test(it_comes_back_by_steps_once_it_was_clean),
         cmocka_unit_test(trouble_on_the_way_back_sends_it_away_at_once),
