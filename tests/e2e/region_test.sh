@@ -78,6 +78,11 @@ expect 0 "an endpoint is held down" gw 1 health set "$endpoint" down --reason "n
 catch_up 1
 expect 0 "and listed so" gw 1 health -o json
 check "from every region" is_true '[.items[] | select(.health == "down" and .reason == "new disk")] | length == 3' "$dir/out"
+is_ejected() {
+    local labels='{service="hello",endpoint="hello-1",region="eu"}'
+    [ "$(metric 1 "gw_endpoint_up$labels")" = 0 ] && [ "$(metric 1 "gw_endpoint_ejections_total$labels")" -ge 1 ]
+}
+check "and by its name in the metrics" wait_until 10 is_ejected
 check "too few are left, and that is explained" explained breaker hello '.panic | .active and .mode == "spill" and .out[0].reason == "new disk" and .out[0].index != null'
 expect 0 "it is held up" gw 1 health set "$endpoint" up --reason "disk is in"
 check "which ends the panic" wait_until 5 explained breaker hello '.panic.active == false'
