@@ -146,7 +146,7 @@ static enum result plan_redirect(struct compile *compile, const struct redirect_
         parts[count++].variable = TEMPLATE_PORT;
     if (path == NULL)
         parts[count++].variable = TEMPLATE_PATH;
-    else if (spec->path.data[0] != '/' && spec->path.data[0] != '$')
+    else if (spec->path.data[0] != '/') /* or a variable would go on with the host */
         parts[count++].text = SLICE("/");
     for (size_t i = 0; i < path_parts; i++)
         parts[count++] = path->parts[i];

@@ -10,6 +10,7 @@
 #include "http/uri.h"
 
 struct expansion {
+    const struct template *template;
     const struct template_vars *vars;
     struct arena *arena;
     struct slice captures[PATTERN_CAPTURES]; /* of the route's own regex */
@@ -87,8 +88,20 @@ static struct slice value_of(void *context, const struct template_part *part)
     }
 }
 
-/* Percent-encoded, but for unreserved characters and the ':' of addresses. */
-static struct slice encode(struct slice text, struct arena *arena)
+/* Unreserved characters, and the ':' of addresses. */
+static bool stays_anywhere(char byte)
+{
+    return fields_is(byte, FIELDS_UNRESERVED) || byte == ':';
+}
+
+/* Of a path: all but what ends a query's value, or is a space there. */
+static bool stays_in_query(char byte)
+{
+    return byte != '&' && byte != ';' && byte != '+';
+}
+
+/* Percent-encoded, but for what stays. */
+static struct slice encode(struct slice text, bool (*stays)(char), struct arena *arena)
 {
     static const char digits[] = "0123456789ABCDEF";
     char *out = arena_alloc(arena, 3 * text.size + 1);
@@ -98,7 +111,7 @@ static struct slice encode(struct slice text, struct arena *arena)
         return (struct slice){NULL, 0};
     for (size_t i = 0; i < text.size; i++) {
         unsigned char byte = (unsigned char)text.data[i];
-        if (fields_is(text.data[i], FIELDS_UNRESERVED) || byte == ':') {
+        if (stays(text.data[i])) {
             out[size++] = (char)byte;
             continue;
         }
@@ -107,6 +120,23 @@ static struct slice encode(struct slice text, struct arena *arena)
         out[size++] = digits[byte & 15];
     }
     return slice_of(out, size);
+}
+
+static bool is_in_query(const struct template *template, const struct template_part *part)
+{
+    for (const struct template_part *at = template->parts; at < part; at++)
+        if (at->variable == TEMPLATE_LITERAL && slice_find_byte(at->text, '?') != SIZE_MAX)
+            return true;
+    return false;
+}
+
+static bool places_query(const struct template *template)
+{
+    for (uint32_t i = 0; i < template->count; i++)
+        if (template->parts[i].variable == TEMPLATE_QUERY &&
+            is_in_query(template, &template->parts[i]))
+            return true;
+    return false;
 }
 
 /* The same for a target. Path, query and captures are as a target has them already. */
@@ -123,7 +153,12 @@ static struct slice target_value_of(void *context, const struct template_part *p
     case TEMPLATE_JWT:
     case TEMPLATE_METHOD:
     case TEMPLATE_REQUEST_ID:
-        return encode(value, expansion->arena);
+        return encode(value, stays_anywhere, expansion->arena);
+    case TEMPLATE_PATH:
+    case TEMPLATE_CAPTURE:
+        return is_in_query(expansion->template, part)
+                   ? encode(value, stays_in_query, expansion->arena)
+                   : value;
     default:
         return value;
     }
@@ -133,7 +168,7 @@ static struct slice expand(const struct template *template,
                            const struct template_vars *vars, struct arena *arena,
                            template_value_fn value)
 {
-    struct expansion expansion = {.vars = vars, .arena = arena};
+    struct expansion expansion = {.template = template, .vars = vars, .arena = arena};
 
     if (template->uses_captures && vars->capture_count == 0 &&
         vars->plan->match_regex != NULL)
@@ -148,12 +183,27 @@ struct slice template_expand(const struct template *template,
     return expand(template, vars, arena, value_of);
 }
 
+/* A path that begins with a variable is given a slash, and may bring one of its own. */
+static struct slice drop_second_slash(struct slice url, struct arena *arena)
+{
+    if (url.data == NULL)
+        return url;
+    struct slice rest = slice_from(url, slice_find(url, SLICE("://")) + 3);
+    size_t slash = slice_find_byte(rest, '/');
+    if (slash == SIZE_MAX || !slice_starts_with(slice_from(rest, slash), SLICE("//")))
+        return url;
+    struct slice origin = slice_sub(url, 0, url.size - rest.size + slash);
+    struct slice path = slice_from(rest, slash + 1);
+    return arena_printf(arena, "%.*s%.*s", SLICE_ARG(origin), SLICE_ARG(path));
+}
+
 struct slice plan_redirect_location(const struct plan *plan,
                                     const struct template_vars *vars, struct arena *arena)
 {
     const struct template *template = plan->redirect_location;
     struct slice text = expand(template, vars, arena, target_value_of);
 
+    text = drop_second_slash(text, arena);
     /* "?query" stands last, or nothing without one. */
     if (template->count > 0 && text.data != NULL &&
         template->parts[template->count - 1].variable == TEMPLATE_QUERY_MARK &&
@@ -243,8 +293,11 @@ struct slice plan_rewrite_target(const struct plan *plan, struct slice path,
         return to;
     if (to.data + to.size + 1 == query.data && to.data[to.size] == '?')
         return slice_of(to.data, to.size + 1 + query.size);
-    /* A rewritten path may bring a query: both are kept. */
+    /* A rewritten path may bring a query: both are kept, each once. */
     char join = slice_find_byte(to, '?') == SIZE_MAX ? '?' : '&';
+    if (join == '&' && plan->rewrite_regex != NULL &&
+        places_query(plan->rewrite_regex->path))
+        return to;
     char *text = arena_alloc(arena, to.size + 1 + query.size);
     if (text == NULL)
         return (struct slice){NULL, 0};

@@ -469,6 +469,68 @@ static void redirects_keep_what_they_do_not_change(void **state)
     assert_text(location(w, plan, &query), "http://[::1]/moved/to");
 }
 
+/* Where the one Route of a snapshot sends a request: its Location, or its target. */
+static struct slice sent_to(struct world *w, const char *action, const char *path,
+                            struct slice query_text)
+{
+    struct compile_options options = options_of(w->board);
+    struct error err = ERROR_NONE;
+    struct catalog catalog;
+
+    catalog_read(
+        &catalog,
+        arena_printf(
+            &w->arena, "%s%s%s{match: {path: {regex: \"^/old/?(.*)\"}}, %s}\n",
+            HEAD("Listener", "http") "{bind: \":8080\"}\n",
+            HEAD("Service", "s") "{endpoints: [{name: a, address: \"127.0.0.1:1\"}]}\n",
+            HEAD("Route", "r"), action));
+    snapshot_unref(w->snapshot);
+    assert_int_equal(snapshot_compile(&catalog, &options, &w->snapshot, &err), GW_OK);
+    catalog_deinit(&w->catalog);
+    w->catalog = catalog;
+    const struct plan *plan = plan_of(w, "http", "x", path);
+    struct route_query query = ask(w, "http", "x", path);
+    struct template_vars vars = {.snapshot = w->snapshot, .plan = plan, .query = &query};
+    query.query = query_text;
+    return plan->action == PLAN_REDIRECT
+               ? location(w, plan, &query)
+               : plan_rewrite_target(plan, query.path, query_text, &vars, &w->arena);
+}
+
+static void a_path_never_goes_on_with_the_host_of_a_redirect(void **state)
+{
+    static const char bare[] = "redirect: {path: \"${capture.1}\"}";
+    struct slice none = {NULL, 0};
+
+    assert_text(sent_to(*state, bare, "/old/@evil.example", none),
+                "http://x/@evil.example");
+    assert_text(sent_to(*state, bare, "/old/.evil.example", none),
+                "http://x/.evil.example");
+    assert_text(sent_to(*state, bare, "/old", SLICE("a=//")), "http://x/?a=//");
+    assert_text(sent_to(*state, "redirect: {path: \"${path}/\"}", "/old/a", SLICE("q")),
+                "http://x/old/a/?q");
+}
+
+static void a_path_that_is_put_into_a_query_stays_one_value(void **state)
+{
+    struct slice none = {NULL, 0};
+
+    assert_text(sent_to(*state,
+                        "service: s, rewrite: {path: \"/${capture.1}?id=${capture.1}\"}",
+                        "/old/a+%20&admin=1", none),
+                "/a+%20&admin=1?id=a%2B%20%26admin=1");
+    assert_text(
+        sent_to(*state, "redirect: {path: \"/login?next=${path}\"}", "/old/a;b&c", none),
+        "http://x/login?next=/old/a%3Bb%26c");
+}
+
+static void a_query_that_a_rewrite_places_is_sent_once(void **state)
+{
+    assert_text(sent_to(*state, "service: s, rewrite: {path: \"/new?${query}&k=1\"}",
+                        "/old", SLICE("a=1&b")),
+                "/new?a=1&b&k=1");
+}
+
 static void targets_are_rewritten(void **state)
 {
     struct world *w = *state;
@@ -754,6 +816,9 @@ int main(void)
         TEST(listeners_are_those_of_this_node),
         TEST(templates_are_expanded),
         TEST(redirects_keep_what_they_do_not_change),
+        TEST(a_path_never_goes_on_with_the_host_of_a_redirect),
+        TEST(a_path_that_is_put_into_a_query_stays_one_value),
+        TEST(a_query_that_a_rewrite_places_is_sent_once),
         TEST(targets_are_rewritten),
         TEST(explain_tells_why_not),
         TEST(the_last_reference_gives_everything_back),
