@@ -259,23 +259,29 @@ static double cost_of(const struct balance_call *call, const struct balance_memb
 {
     const struct endpoint_live *live = live_of(call, member);
 
-    if (live == NULL)
-        return 0;
     if (call->method == BALANCE_LEAST_REQUEST)
-        return live->in_flight;
-    return endpoint_live_cost(live, call->now_us, call->decay_ms);
+        return live == NULL ? 1 : live->in_flight + 1.0;
+    return live == NULL ? 0 : endpoint_live_cost(live, call->now_us, call->decay_ms);
+}
+
+/* Never nothing: better the new one than none. */
+static double warm_weight_of(const struct balance_call *call,
+                             const struct balance_member *member)
+{
+    return (double)member->weight * (share_of(call, member) + 1);
 }
 
 /* What a tier's eligible members carry, their weight, and the best latency among them. */
 struct burden {
     uint64_t calls, weight;
-    double fastest_us; /* 0: nothing is known of any */
+    double warm_weight; /* each by its share of a slow start */
+    double fastest_us;  /* 0: nothing is known of any */
 };
 
 static struct burden burden_of(const struct balance_call *call,
                                const struct balance_tier *tier)
 {
-    struct burden burden = {0, 0, 0};
+    struct burden burden = {0};
 
     for (uint32_t i = tier->begin; i < tier->end; i++) {
         const struct balance_member *member = &call->set->members[i];
@@ -284,6 +290,7 @@ static struct burden burden_of(const struct balance_call *call,
         const struct endpoint_live *live = live_of(call, member);
         burden.calls += live == NULL ? 0 : live->in_flight;
         burden.weight += member->weight;
+        burden.warm_weight += warm_weight_of(call, member);
         if (live != NULL && live->has_sample &&
             (burden.fastest_us == 0 || live->ewma_us < burden.fastest_us))
             burden.fastest_us = live->ewma_us;
@@ -318,10 +325,10 @@ static double merit_of(const struct balance_call *call, const struct balance_mem
 {
     const struct endpoint_live *live = live_of(call, member);
     double calls = live == NULL ? 0 : live->in_flight;
-    double due = (double)burden->calls * member->weight / (double)burden->weight;
+    double weight = warm_weight_of(call, member);
+    double due = (double)burden->calls * weight / burden->warm_weight;
 
-    return (double)member->weight * (share_of(call, member) + 1) * (due + 1) /
-           ((calls + 1) * slowness_of(call, live, burden));
+    return weight * (due + 1) / ((calls + 1) * slowness_of(call, live, burden));
 }
 
 static const struct balance_member *pick_by_merit(const struct balance_call *call,
@@ -354,7 +361,14 @@ static const struct balance_member *pick_of_two(const struct balance_call *call,
     const struct balance_member *second = draw_eligible(call, tier, first);
     if (second == NULL)
         return first;
-    return cost_of(call, second) < cost_of(call, first) ? second : first;
+    double first_cost = cost_of(call, first), second_cost = cost_of(call, second);
+    if (second_cost >= first_cost)
+        return first;
+    /* Among few the second draw finds a new one whatever its share, and it is the idlest:
+     * it has to be cheaper by as much as its share is smaller. */
+    return second_cost * share_of(call, first) < first_cost * share_of(call, second)
+               ? second
+               : first;
 }
 
 /* Smooth weighted round robin [nginx]: every member gains its weight, the one
@@ -433,7 +447,7 @@ static const struct balance_member *pick_by_affinity(const struct balance_call *
 static const struct balance_member *pick_by_key(const struct balance_call *call,
                                                 const struct balance_tier *tier)
 {
-    struct burden burden = {0, 0, 0};
+    struct burden burden = {0};
 
     if (!call->has_key || tier->ring.count == 0)
         return pick_of_two(call, tier);

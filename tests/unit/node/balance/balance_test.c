@@ -523,6 +523,36 @@ static void a_new_endpoint_gets_its_share_in_a_straight_line(void **state)
     }
 }
 
+/* One endpoint is joined by another, as fast, and 32 calls are under way all the time. */
+static void a_new_endpoint_starts_slowly_though_it_is_the_idlest(void **state)
+{
+    (void)state;
+    static const enum balance methods[] = {BALANCE_P2C_EWMA, BALANCE_LEAST_REQUEST};
+    for (unsigned m = 0; m < 4; m++) {
+        struct scene scene;
+        uint32_t under_way[32];
+        scene_start(&scene, methods[m % 2]);
+        scene.inputs[0].weight = 1000;
+        scene.inputs[1].weight = m < 2 ? 1000 : 999;
+        scene.inputs[2].weight = scene.inputs[3].weight = 0;
+        build(&scene);
+        scene.call.slow_for_ms = 30000;
+        scene.call.slow_from = 1000;
+        scene.lives[0].since_us = scene.call.now_us = SECOND;
+        for (unsigned i = 0; i < DRAWS; i++) {
+            uint32_t *index = &under_way[i % 32];
+            if (i >= 32)
+                endpoint_live_end(&scene.lives[*index], SECOND, 1000, DECAY);
+            *index = balance_pick(&scene.call);
+            endpoint_live_begin(&scene.lives[*index]);
+            scene.hits[*index]++;
+        }
+        /* A tenth of the other's is 9 %. */
+        assert_in_range(scene.hits[0], DRAWS / 100 * 5, DRAWS / 100 * 12);
+        scene_end(&scene);
+    }
+}
+
 static void who_comes_back_starts_slowly_too(void **state)
 {
     (void)state;
@@ -906,6 +936,7 @@ int main(void)
         cmocka_unit_test(without_a_key_the_cheapest_of_two_is_taken),
         cmocka_unit_test(the_cookie_wins_while_its_endpoint_can),
         cmocka_unit_test(a_new_endpoint_gets_its_share_in_a_straight_line),
+        cmocka_unit_test(a_new_endpoint_starts_slowly_though_it_is_the_idlest),
         cmocka_unit_test(who_comes_back_starts_slowly_too),
         cmocka_unit_test(who_is_alone_and_new_gets_everything),
         cmocka_unit_test(who_recovers_takes_its_share_of_what_it_would_get),
