@@ -5,6 +5,7 @@
  * the others alone: it is `failed`, told in status and log, and tried again every
  * CONTROL_REDIAL_MS. */
 #include "base/log.h"
+#include "net/address.h"
 #include "node/control/room.h"
 
 #include <errno.h>
@@ -33,6 +34,27 @@ static bool is_ours(const struct publish *publish, const char *bind)
     return false;
 }
 
+static bool is_any(const struct address *address)
+{
+    return address->any.sa_family == AF_INET
+               ? address->ip4.sin_addr.s_addr == htonl(INADDR_ANY)
+               : IN6_IS_ADDR_UNSPECIFIED(&address->ip6.sin6_addr);
+}
+
+/* From one address of a port to all of them, or back: a plain bind would find the
+ * Listener's own sockets in its way for ever. */
+static bool is_in_own_way(const struct listener_entry *entry)
+{
+    struct error err = ERROR_NONE;
+    struct address held, wanted;
+
+    return entry->sockets != NULL &&
+           address_parse(slice_from_string(entry->held), &held, &err) == GW_OK &&
+           address_parse(slice_from_string(entry->bind), &wanted, &err) == GW_OK &&
+           address_port(&held) != 0 && address_port(&held) == address_port(&wanted) &&
+           (is_any(&held) || is_any(&wanted) || address_equal(&held, &wanted));
+}
+
 /* What cannot be served though the others can: told once. */
 static void fail_listener(struct listener_entry *entry, const char *why)
 {
@@ -54,8 +76,8 @@ static void see_to_sockets(struct control *control, struct listener_entry *entry
             log_event(LOG_ERROR, "control", "a worker has no socket of its own",
                       LOG_STR("listener", entry->name), LOG_STR("why", err.text));
     } else if (sockets_open(entry->bind, control->side.workers,
-                            is_ours(&control->publish, entry->bind), &fresh,
-                            &err) != GW_OK) {
+                            is_ours(&control->publish, entry->bind) || is_in_own_way(entry),
+                            &fresh, &err) != GW_OK) {
         fail_listener(entry, err.text);
         return;
     } else {

@@ -94,6 +94,16 @@ for i in 1 2; do
     check "one that is deleted is gone ($i)" wait_until 10 other_gone
 done
 
+# One that stays on its port goes from one address to all, and back.
+other_binds() { printf 'apiVersion: gw/v1\nkind: Listener\nmetadata: {name: other}\nspec: {bind: "%s"}\n' "$1:$other" | apply 1 >/dev/null; }
+second_serves() { curl -sf -o /dev/null --max-time 1 -H 'host: demo.example' "http://127.0.0.2:$other/hello"; }
+other_binds 127.0.0.1
+check "a Listener serves at its one address" wait_until 10 eval 'other_serves && ! second_serves'
+other_binds ''
+check "at all of them once its bind says so" wait_until 10 eval 'other_serves && second_serves'
+other_binds 127.0.0.1
+check "and at that one alone again" wait_until 10 eval 'other_serves && ! second_serves'
+
 for i in kept fresh; do
     answer=$(load_stop "$i")
     note "load $i: $answer"
