@@ -106,9 +106,27 @@ static const struct field cors_fields[] = {
     END,
 };
 
+/* As a browser sends it (RFC 6454 §6.2); anything else would never be equal to one. */
+static bool is_origin(struct slice text)
+{
+    size_t mark = slice_find(text, SLICE("://"));
+
+    if (mark == SIZE_MAX)
+        return slice_equal(text, SLICE("*")) || slice_equal(text, SLICE("null"));
+    struct slice host = slice_from(text, mark + 3);
+    return mark > 0 && host.size > 0 && slice_find_byte(host, '/') == SIZE_MAX &&
+           slice_find_byte(text, '*') == SIZE_MAX;
+}
+
 static void check_cors(struct decode *decode, const void *object, const struct value *value)
 {
     const struct cors_policy *cors = object;
+    for (size_t i = 0; i < cors->origins.count; i++)
+        if (!is_origin(cors->origins.items[i]))
+            decode_error(decode, value, "origins", "bad_value",
+                         "'%.*s' is no origin: write scheme://host[:port], without a path "
+                         "or a wildcard, or \"*\" alone",
+                         SLICE_ARG(cors->origins.items[i]));
     for (size_t i = 0; i < cors->origins.count && cors->credentials; i++)
         if (slice_equal(cors->origins.items[i], SLICE("*")))
             decode_error(decode, value, "origins", "not_allowed",
