@@ -75,6 +75,7 @@ struct field {
     bool honoured;             /* something acts on it; else using it is a warning */
     const char *honoured_only; /* the values something acts on, space between; NULL: all */
     bool is_binary;            /* of content: a file that is DER becomes base64 */
+    bool has_variables;        /* of content: {inline} is a template; files are escaped */
     const char *reserved;      /* values that are reserved, space between */
     bool (*check)(struct slice text);      /* of a string beyond its type, or of content */
     const char *expected;                  /* what `check` wants, for the message */

@@ -44,7 +44,11 @@ static bool decode_blob(struct decode *decode, const struct field *field,
                                  "{%s} is read by gwctl; send the content as {inline}",
                                  forms[i].name);
         slot->form = forms[i].form;
-        slot->value = decode_unescape(decode->arena, entry->text);
+        const bool is_template = field->has_variables && slot->form == BLOB_INLINE;
+        if (is_template && !decode_check_template(decode, entry))
+            return false;
+        slot->value = is_template ? arena_copy(decode->arena, entry->text)
+                                  : decode_unescape(decode->arena, entry->text);
         if (slot->value.data == NULL)
             slot->value = SLICE("");
         if (slot->form == BLOB_INLINE && field->check != NULL && !field->check(slot->value))

@@ -67,6 +67,8 @@ static void emit_blob(struct emit *emit, const struct field *field, const struct
         emit_key(emit, names[blob->form]);
         if (field->type == FIELD_SECRET && blob->form == BLOB_INLINE)
             emit_cstring(emit, "(secret)");
+        else if (field->has_variables && blob->form == BLOB_INLINE)
+            emit_string(emit, blob->value);
         else
             emit_escaped(emit, blob->value);
     }

@@ -37,6 +37,8 @@ const char *decode_suggestion(const char *name, char *out, size_t size);
 const char *decode_wanted(const struct field *field);
 /* Outside templates "$${" is a literal "${". */
 struct slice decode_unescape(struct arena *arena, struct slice text);
+/* Reports each variable that there is not. */
+bool decode_check_template(struct decode *decode, const struct value *value);
 struct slice decode_lower(struct arena *arena, struct slice text);
 
 /* Whether `word` is one of those in `words`, which stand with space between. */

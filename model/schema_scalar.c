@@ -154,7 +154,7 @@ static bool check_regex(struct decode *decode, const struct value *value, struct
     return true;
 }
 
-static bool check_template(struct decode *decode, const struct value *value)
+bool decode_check_template(struct decode *decode, const struct value *value)
 {
     struct slice rest = value->text, piece;
     bool is_variable, honoured, ok = true;
@@ -232,7 +232,7 @@ static bool check_text(struct decode *decode, const struct field *field,
         break;
     case FIELD_TEMPLATE:
         if (header_value_is_valid(text)) {
-            if (!check_template(decode, value))
+            if (!decode_check_template(decode, value))
                 return false;
             break;
         }

@@ -115,7 +115,7 @@ struct exchange {
     uint32_t change_count;
     uint32_t plain_changes;           /* without what tells of the compression */
     const struct plan *reply;         /* whose answer reply_plan gives; NULL: the plan's */
-    const struct slice *reply_values; /* of its headers, made early */
+    const struct slice *reply_values; /* of its headers, then its body; made early */
     uint64_t retry_after_s;           /* told with a problem; 0: not */
     struct slice reason_detail;       /* of `reason`, for the log; not owned */
     uint64_t verdict;                 /* index of what health decided; 0: none */

@@ -14,13 +14,16 @@ bool fallback_prepare(struct exchange *exchange, const struct template_vars *var
     if (fallback == NULL || fallback->respond == NULL)
         return true;
     const struct plan *respond = fallback->respond;
-    if (respond->respond_header_count == 0)
+    const uint32_t count = respond->respond_header_count;
+    if (count == 0 && respond->body_template == NULL)
         return true;
-    struct slice *values =
-        arena_alloc(&exchange->arena, respond->respond_header_count * sizeof *values);
+    struct slice *values = arena_alloc(&exchange->arena, (count + 1) * sizeof *values);
     if (values == NULL)
         return false;
-    for (uint32_t i = 0; i < respond->respond_header_count; i++) {
+    if (respond->body_template != NULL &&
+        (values[count] = plan_body(respond, vars, &exchange->arena)).data == NULL)
+        return false;
+    for (uint32_t i = 0; i < count; i++) {
         struct slice value =
             template_expand(respond->respond_headers[i].value, vars, &exchange->arena);
         if (value.data == NULL)

@@ -219,7 +219,15 @@ void reply_plan(struct exchange *exchange, const struct template_vars *vars)
     struct worker *worker = exchange->worker;
     struct h1_write out;
     bool has_body = plan->status != 204 && plan->status != 304;
+    const struct slice body = plan->body_template == NULL ? plan->body
+                              : vars == NULL
+                                  ? exchange->reply_values[plan->respond_header_count]
+                                  : plan_body(plan, vars, &exchange->arena);
 
+    if (plan->body_template != NULL && body.data == NULL) {
+        reply_problem(exchange, REASON_OVERLOADED, 0);
+        return;
+    }
     exchange->status = plan->status;
     h1_write_init(&out, worker->head, CORE_HEAD_BYTES);
     h1_write_status_line(&out, plan->status, (struct slice){NULL, 0});
@@ -240,8 +248,8 @@ void reply_plan(struct exchange *exchange, const struct template_vars *vars)
         reply_problem(exchange, REASON_BAD_REQUEST, 0);
         return;
     }
-    write_common(&out, exchange, has_body ? plan->body.size : NO_LENGTH);
-    send_answer(exchange, &out, has_body ? plan->body : (struct slice){NULL, 0});
+    write_common(&out, exchange, has_body ? body.size : NO_LENGTH);
+    send_answer(exchange, &out, has_body ? body : (struct slice){NULL, 0});
 }
 
 void reply_overloaded(struct worker *worker, int fd, bool is_plain_http)

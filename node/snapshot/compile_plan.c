@@ -181,6 +181,35 @@ static enum result respond_from_file(struct compile *compile, struct slice path,
     return GW_OK;
 }
 
+static enum body_quoting quoting_of(const struct respond_spec *spec)
+{
+    for (size_t i = 0; i < spec->headers.count; i++) {
+        if (!slice_equal(spec->headers.items[i].name, SLICE("content-type")))
+            continue;
+        struct slice type = fields_media(spec->headers.items[i].value);
+        return slice_equal_nocase(type, SLICE("text/plain")) ? BODY_PLAIN
+               : slice_ends_with(type, SLICE("json"))        ? BODY_JSON
+                                                             : BODY_MARKUP;
+    }
+    return BODY_UNTYPED;
+}
+
+static enum result respond_inline(struct arena *arena, const struct respond_spec *spec,
+                                  struct plan *plan, struct error *err)
+{
+    const struct template *template;
+    enum result result = template_compile(arena, spec->body.value, &template, err);
+
+    if (result != GW_OK || template->count == 0)
+        return result;
+    if (template->count == 1 && template->parts[0].variable == TEMPLATE_LITERAL)
+        plan->body = template->parts[0].text;
+    else
+        plan->body_template = template;
+    plan->body_quoting = (uint8_t)quoting_of(spec);
+    return GW_OK;
+}
+
 static enum result plan_respond(struct compile *compile, const struct respond_spec *spec,
                                 struct plan *plan, struct error *err)
 {
@@ -202,11 +231,11 @@ static enum result plan_respond(struct compile *compile, const struct respond_sp
     plan->respond_headers = headers;
     plan->respond_header_count = (uint32_t)spec->headers.count;
     if (spec->body.form == BLOB_INLINE)
-        plan->body = arena_copy(arena, spec->body.value);
-    else if (spec->body.form == BLOB_NODE_FILE &&
-             respond_from_file(compile, spec->body.value, plan) != GW_OK)
+        return respond_inline(arena, spec, plan, err);
+    if (spec->body.form == BLOB_NODE_FILE &&
+        respond_from_file(compile, spec->body.value, plan) != GW_OK)
         return error_set(err, GW_NO_MEMORY, "compile respond");
-    else if (spec->body.form == BLOB_SEALED)
+    if (spec->body.form == BLOB_SEALED)
         compile_warn(compile, "respond.body: what all may read needs no seal; use {file}");
     return GW_OK;
 }

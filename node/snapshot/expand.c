@@ -9,8 +9,11 @@
 #include "http/fields.h"
 #include "http/uri.h"
 
+#include <stdio.h>
+
 struct expansion {
     const struct template *template;
+    enum body_quoting quoting;
     const struct template_vars *vars;
     struct arena *arena;
     struct slice captures[PATTERN_CAPTURES]; /* of the route's own regex */
@@ -164,11 +167,38 @@ static struct slice target_value_of(void *context, const struct template_part *p
     }
 }
 
+/* The same for a body: numeric references of HTML, or escapes of RFC 8259 §7. Where no
+ * type is said it may be taken for HTML, but is more likely text: '&' does no harm. */
+static struct slice body_value_of(void *context, const struct template_part *part)
+{
+    static const char *const special[] = {[BODY_UNTYPED] = "<>\"'",
+                                          [BODY_MARKUP] = "<>\"'&",
+                                          [BODY_JSON] = "<>\"\\\t",
+                                          [BODY_PLAIN] = ""};
+    const struct expansion *expansion = context;
+    const struct slice value = value_of(context, part);
+    const struct slice quoted = slice_from_string(special[expansion->quoting]);
+    char *out = arena_alloc(expansion->arena, 6 * value.size + 1);
+    size_t size = 0;
+
+    for (size_t i = 0; i < value.size && out != NULL; i++) {
+        const unsigned byte = (unsigned char)value.data[i];
+        if (slice_find_byte(quoted, value.data[i]) == SIZE_MAX)
+            out[size++] = value.data[i];
+        else if (expansion->quoting == BODY_JSON)
+            size += (size_t)snprintf(out + size, 7, "\\u%04x", byte);
+        else
+            size += (size_t)snprintf(out + size, 7, "&#%u;", byte);
+    }
+    return slice_of(out, size);
+}
+
 static struct slice expand(const struct template *template,
                            const struct template_vars *vars, struct arena *arena,
-                           template_value_fn value)
+                           enum body_quoting quoting, template_value_fn value)
 {
-    struct expansion expansion = {.template = template, .vars = vars, .arena = arena};
+    struct expansion expansion = {
+        .template = template, .quoting = quoting, .vars = vars, .arena = arena};
 
     if (template->uses_captures && vars->capture_count == 0 &&
         vars->plan->match_regex != NULL)
@@ -180,7 +210,14 @@ static struct slice expand(const struct template *template,
 struct slice template_expand(const struct template *template,
                              const struct template_vars *vars, struct arena *arena)
 {
-    return expand(template, vars, arena, value_of);
+    return expand(template, vars, arena, BODY_PLAIN, value_of);
+}
+
+struct slice plan_body(const struct plan *plan, const struct template_vars *vars,
+                       struct arena *arena)
+{
+    return expand(plan->body_template, vars, arena, (enum body_quoting)plan->body_quoting,
+                  body_value_of);
 }
 
 /* A path that begins with a variable is given a slash, and may bring one of its own. */
@@ -201,7 +238,7 @@ struct slice plan_redirect_location(const struct plan *plan,
                                     const struct template_vars *vars, struct arena *arena)
 {
     const struct template *template = plan->redirect_location;
-    struct slice text = expand(template, vars, arena, target_value_of);
+    struct slice text = expand(template, vars, arena, BODY_PLAIN, target_value_of);
 
     text = drop_second_slash(text, arena);
     /* "?query" stands last, or nothing without one. */
@@ -277,7 +314,7 @@ static struct slice rewrite_path(const struct plan *plan, struct slice path,
     if (regex->pattern != NULL &&
         !pattern_captures(regex->pattern, path, vars->captures, &vars->capture_count))
         return path;
-    struct slice text = expand(regex->path, vars, arena, target_value_of);
+    struct slice text = expand(regex->path, vars, arena, BODY_PLAIN, target_value_of);
     if (text.size == 0 || text.data[0] != '/')
         text = arena_printf(arena, "/%.*s", SLICE_ARG(text));
     return text.data == NULL ? text : check_path(text, arena);

@@ -139,7 +139,9 @@ struct plan {
     const struct pattern *match_regex;      /* of the path match, for ${capture.N} */
     /* respond and redirect */
     uint16_t status;
+    uint8_t body_quoting; /* enum body_quoting */
     struct slice body;
+    const struct template *body_template; /* instead of `body`; NULL: it has no variables */
     const struct template *redirect_location;
     const struct header_change *respond_headers;
     uint32_t respond_header_count;
@@ -430,6 +432,11 @@ struct template_vars {
 };
 struct slice template_expand(const struct template *template,
                              const struct template_vars *vars, struct arena *arena);
+/* How values stand in a body, by its content-type, so that a client cannot write markup. */
+enum body_quoting { BODY_UNTYPED, BODY_MARKUP, BODY_JSON, BODY_PLAIN };
+/* The body of a plan that has a `body_template`, in the arena. data NULL: out of memory. */
+struct slice plan_body(const struct plan *plan, const struct template_vars *vars,
+                       struct arena *arena);
 /* Where a redirect leads. */
 struct slice plan_redirect_location(const struct plan *plan,
                                     const struct template_vars *vars, struct arena *arena);

@@ -151,7 +151,12 @@ kind: Route
 metadata: {name: teapot}
 spec:
   match: {hosts: [demo.example], path: {prefix: /teapot}, headers: [{name: x-tea, exact: "yes"}]}
-  respond: {status: 418, headers: {x-node: "\${node}"}, body: {inline: "short and stout"}}
+  respond: {status: 418, headers: {x-node: "\${node}"}, body: {inline: "short and stout in \${region}"}}
+---
+apiVersion: gw/v1
+kind: Route
+metadata: {name: script}
+spec: {match: {hosts: [demo.example], path: {prefix: /script}}, respond: {body: {file: script.js}}}
 ---
 apiVersion: gw/v1
 kind: Route
@@ -168,6 +173,7 @@ kind: Route
 metadata: {name: preferred}
 spec: {match: {hosts: [demo.example], path: {prefix: /hello/preferred}}, respond: {status: 207}}
 YAML
+echo '`${path} ${of.nobody} $${x}`' >script.js
 gw 1 apply -f all.yaml >apply.log 2>&1 || { not_ok "the configuration is applied"; cat apply.log; exit 1; }
 check "the configuration is served" wait_until 5 serves 1 /hello
 url=http://127.0.0.1:${proxy[1]}
@@ -219,7 +225,8 @@ same "of its media type" application/problem+json "$(header content-type)"
 get /hello/preferred; same "the longer prefix wins" 207 "$code"
 get /helloworld; same "a prefix ends at a slash" 404 "$code"
 get /teapot -H 'x-tea: yes'
-same "a header match wins, and respond answers with headers" "418 eu-1 short and stout" "$code $(header x-node) $(cat body)"
+same "a header match wins, and respond answers with headers" "418 eu-1 short and stout in eu" "$code $(header x-node) $(cat body)"
+get /script; same "a file is sent as it is" "$(cat script.js)" "$(cat body)"
 get /teapot; same "without the header the other route answers" 204 "$code"
 # A page on the node's own disk: missing at first, then there, another, too large, a secret.
 get /closed

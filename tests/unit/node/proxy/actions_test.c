@@ -238,10 +238,10 @@ static void a_route_has_an_answer_of_its_own(void **state)
     gateway_start(&gateway, yaml_of("  service: nobody\n"
                                     "  fallback: {respond: {status: 200, headers: "
                                     "{x-host: \"${host}\", x-plain: yes-it-is}, "
-                                    "body: {inline: \"sorry\"}}}\n"));
+                                    "body: {inline: \"sorry, ${host}\"}}}\n"));
     ask(gateway.port, GET("/"), &answer);
     assert_int_equal(answer.status, 200);
-    assert_string_equal(answer.body, "sorry");
+    assert_string_equal(answer.body, "sorry, a.example");
     assert_header(&answer, "x-host", "a.example");
     assert_header(&answer, "x-plain", "yes-it-is");
     assert_header(&answer, "gw-reason", "no_endpoint");
@@ -249,6 +249,33 @@ static void a_route_has_an_answer_of_its_own(void **state)
     eventually(gateway_metric(&gateway, "gw_http_errors_total{route=\"all\",reason=\"no_"
                                         "endpoint\"}") == 1);
     gateway_stop(&gateway);
+}
+
+static void values_in_a_body_are_quoted_by_its_type(void **state)
+{
+    static const struct {
+        const char *headers, *body;
+    } cases[] = {
+        {"", "${path} is /p: &#60;&#34;&\\"},
+        {"content-type: text/html", "${path} is /p: &#60;&#34;&#38;\\"},
+        {"content-type: application/json", "${path} is /p: \\u003c\\u0022&\\u005c"},
+        {"content-type: \"text/plain; charset=utf-8\"", "${path} is /p: <\"&\\"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct answer answer;
+        char spec[256];
+        snprintf(spec, sizeof spec,
+                 "  respond: {headers: {%s}, body: {inline: "
+                 "\"$${path} is ${path}: ${header.x-said}\"}}\n",
+                 cases[i].headers);
+        gateway_start(&gateway, yaml_of(spec));
+        ask(gateway.port, "GET /p HTTP/1.1\r\nHost: a.example\r\nX-Said: <\"&\\\r\n\r\n",
+            &answer);
+        assert_string_equal(answer.body, cases[i].body);
+        answer_free(&answer);
+        gateway_stop(&gateway);
+    }
 }
 
 /* ---- mirror ---- */
@@ -636,6 +663,7 @@ int main(void)
         cmocka_unit_test(a_closed_route_says_when_to_come_back),
         cmocka_unit_test(another_service_helps_out),
         cmocka_unit_test(a_route_has_an_answer_of_its_own),
+        cmocka_unit_test(values_in_a_body_are_quoted_by_its_type),
         cmocka_unit_test(a_copy_goes_to_the_mirror),
         cmocka_unit_test(whatever_the_mirror_does_the_client_is_served),
         cmocka_unit_test(what_is_too_large_is_not_copied),
