@@ -55,6 +55,9 @@ browse "$(gw 1 dashboard -q)"
 check "the address logs in, and the page fills" wait_until 20 shows 'return document.querySelectorAll("#members tr").length === 1'
 check "no code stays in the address" shows 'return location.hash === "" && location.pathname === "/ui/"'
 check "traffic is told as it comes" wait_until 20 shows 'return parseFloat(document.querySelector("#routes td")?.innerText) > 0'
+route unasked /unasked | sed 's/service: hello/service: sick/' | apply 1 -q
+check "a route that nobody calls is there, too" wait_until 20 shows \
+    'return [...document.querySelectorAll("#routes th")].some((name) => name.innerText === "unasked")'
 kill -9 "${upstream_pid[sick-1]}"
 check "an upstream that is cut off stands first" wait_until 40 shows \
     'return /sick: (cut off|being tried)/.test(document.querySelector("#troubles").innerText)'
@@ -111,5 +114,17 @@ browser_shot "$shots/dashboard-phone.png"
 complaints=$(browser_complaints | grep -v 'status of 401')
 check "the browser has nothing to complain of" is "$complaints" ""
 note "$complaints"
+
+is_old() { shows "return document.body.classList.contains('old') === $1 && /$2/.test(document.querySelector('#seen').innerText)"; }
+node_pause 1
+check "a node that is silent is missed" wait_until 20 is_old true 'Nothing heard from this node'
+node_resume 1
+check "and the page goes on when it is back" wait_until 20 is_old false 'eu-1 leads'
+node_kill 1
+node_start 1
+check "after a restart it asks for a new login" wait_until 30 shows 'return /session is over/.test(document.querySelector("#seen").innerText)'
+browse about:blank
+browse "$(gw 1 dashboard -q)"
+check "and with one it fills again" wait_until 20 is_old false 'eu-1 leads'
 browser_close
 tap_end

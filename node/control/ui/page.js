@@ -4,11 +4,11 @@ import { showCluster } from "/ui/cluster.js";
 import { $, say } from "/ui/dom.js";
 import { showEvents } from "/ui/events.js";
 import { listen } from "/ui/explain.js";
-import { showTraffic } from "/ui/traffic.js";
+import { ROUTES_SHOWN, showTraffic } from "/ui/traffic.js";
 import { showUpstreams } from "/ui/upstreams.js";
 
 const EVENTS_KEPT = 1000;
-const state = { live: null, breakers: [], items: [], regions: [], findings: [], events: [], isKnown: false };
+const state = { live: null, breakers: [], items: [], regions: [], findings: [], events: [], routes: { names: [] }, isKnown: false };
 let heardAt = Date.now();
 let isAsking = false;
 let lastEvent = null; // as of the newest answers
@@ -20,13 +20,20 @@ async function get(path) {
   return response.json();
 }
 
+// Traffic knows of no route that nobody has called.
+async function askRoutes() {
+  if (state.routes.revision === state.live.revision) return;
+  const list = await get(`/v1/resources/route?consistency=stale&limit=${ROUTES_SHOWN}`);
+  state.routes = { revision: list.revision, names: list.items.map(({ metadata }) => metadata.name), hasMore: list.continue !== null };
+}
+
 async function ask() {
   if (isAsking) return;
   isAsking = true;
   askedAt = Date.now();
   const wanted = state.live?.lastEvent;
   const since = state.events.at(-1)?.id ?? "24h";
-  const answers = await Promise.allSettled([get("/v1/breakers"), get("/v1/health"), get("/v1/regions"), get("/v1/doctor"), get(`/v1/events?limit=1000&since=${since}`)]);
+  const answers = await Promise.allSettled([get("/v1/breakers"), get("/v1/health"), get("/v1/regions"), get("/v1/doctor"), get(`/v1/events?limit=1000&since=${since}`), askRoutes()]);
   const [breakers, health, regions, doctor, events] = answers.map(({ value }) => value);
   // What did not answer stays as it was.
   if (breakers) state.breakers = breakers.breakers;
@@ -53,7 +60,7 @@ function hear({ data }) {
   const { clusterName, node, region, leader, revision } = state.live;
   say($("name"), clusterName || "Quorumgate");
   say($("seen"), `As ${node} in ${region} sees it. ${leader ? `${leader} leads.` : "Nobody leads."} Revision ${revision}.`);
-  showTraffic(state.live);
+  showTraffic(state.live, state.routes);
   show();
   if (state.live.lastEvent !== lastEvent || Date.now() - askedAt > 5000) ask();
 }

@@ -2,6 +2,7 @@
 import { $, el, rows, say, svg } from "/ui/dom.js";
 import { number, plural, routeName, share, time } from "/ui/words.js";
 
+export const ROUTES_SHOWN = 50;
 const SECONDS = 120;
 const past = []; // of the last two minutes, the newest last
 
@@ -30,7 +31,7 @@ const row = (route) =>
     el("td", {}, time(route.p99Ms)),
   );
 
-export function showTraffic({ traffic, routes, routesMore }) {
+export function showTraffic({ traffic, routes, routesMore }, { names, hasMore }) {
   past.push(traffic);
   if (past.length > SECONDS) past.shift();
   chart();
@@ -45,7 +46,9 @@ export function showTraffic({ traffic, routes, routesMore }) {
     { name: "99 % are answered within", value: time(traffic.p99Ms) },
   ];
   rows($("figures"), figures, ({ name }) => name, figure);
-  rows($("routes"), routes, ({ name }) => name, row);
-  $("routes-more").hidden = routesMore === 0;
-  say($("routes-more"), `and ${plural(routesMore, "route")} with less`);
+  const idle = names.filter((name) => !routes.some((route) => route.name === name)).map((name) => ({ name, rate: 0, failed: 0, p99Ms: 0 }));
+  const all = [...routes, ...idle];
+  rows($("routes"), all.slice(0, ROUTES_SHOWN), ({ name }) => name, row);
+  $("routes-more").hidden = routesMore === 0 && !hasMore && all.length <= ROUTES_SHOWN;
+  say($("routes-more"), routesMore > 0 ? `and ${plural(routesMore, "route")} with less` : "gwctl get route lists all routes");
 }
