@@ -22,6 +22,7 @@ static bool is_event(struct slice name)
                                         "divergence",
                                         "desired-nodes",
                                         "disk-low",
+                                        "webhook-failed",
                                         NULL};
 
     for (size_t i = 0; names[i] != NULL; i++) {
@@ -39,8 +40,8 @@ static const struct field fields[] = {
          .expected =
              "*, leader-change, member-change, breaker-open, breaker-closed, "
              "endpoint-down, endpoint-up, region-state, config-applied, "
-             "certificate-expiring, desired-nodes, ban, anomaly, divergence, disk-low or "
-             "drill",
+             "certificate-expiring, desired-nodes, ban, anomaly, divergence, disk-low, "
+             "webhook-failed or drill",
          .help = "Which; * is all."),
     REF_LIST(3, struct webhook_spec, regions, "regions", KIND_REGION, HONOURED,
              .help = "Of which regions; default: all, and what has none."),

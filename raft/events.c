@@ -35,7 +35,8 @@ const char *event_type_name(enum event_type type)
                                                    "disk-low",
                                                    "drill",
                                                    "anomaly",
-                                                   "audit"};
+                                                   "audit",
+                                                   "webhook-failed"};
 
     return names[type];
 }

@@ -32,8 +32,9 @@ enum event_type {
     EVENT_DIVERGENCE,
     EVENT_DISK_LOW,
     EVENT_DRILL,
-    EVENT_ANOMALY, /* from stored format 5 on */
-    EVENT_AUDIT,   /* from stored format 5 on */
+    EVENT_ANOMALY,        /* from stored format 5 on */
+    EVENT_AUDIT,          /* from stored format 5 on */
+    EVENT_WEBHOOK_FAILED, /* from stored format 5 on */
     EVENT_TYPES
 };
 

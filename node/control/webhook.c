@@ -23,6 +23,7 @@
 #define FRESH_MS      60000
 #define RETRY_MS      1000
 #define RETRY_MAX_MS  300000
+#define FORMAT_FAILED 5
 #define REQUEST_BYTES (512u << 10)
 
 struct hook {
@@ -35,6 +36,7 @@ struct hook {
     uint64_t until_ms; /* of the post */
     struct post *post;
     bool is_seen;
+    bool is_failing; /* an event has told of it, and nothing was taken since */
 };
 
 struct webhooks {
@@ -125,6 +127,24 @@ static const struct resource *object_of(const struct control *control, const cha
                                                   slice_from_string(name));
 }
 
+/* Once until it takes one again: that event may be dropped, too. */
+static void tell_failure(struct hook *hook, const char *why)
+{
+    struct control *control = hook->webhooks->control;
+    char object[80], message[EVENT_TEXT_LIMIT];
+
+    if (hook->is_failing || control->nodes.format < FORMAT_FAILED)
+        return;
+    snprintf(object, sizeof object, "webhook/%s", hook->name);
+    snprintf(message, sizeof message, "event %llu, and perhaps more: %.400s",
+             (unsigned long long)hook->next, why);
+    hook->is_failing =
+        events_tell(control, &(struct event){.type = EVENT_WEBHOOK_FAILED,
+                                             .object = slice_from_string(object),
+                                             .value = SLICE("dropped"),
+                                             .message = slice_from_string(message)});
+}
+
 static void settle(struct hook *hook, bool is_sent, const char *why)
 {
     struct webhooks *webhooks = hook->webhooks;
@@ -134,6 +154,7 @@ static void settle(struct hook *hook, bool is_sent, const char *why)
     hook->post = NULL;
     if (is_sent) {
         webhooks->counts.sent++;
+        hook->is_failing = false;
     } else if (resource != NULL && hook->tries < (unsigned)resource->webhook->retries) {
         for (unsigned i = 0; i < hook->tries && wait_ms < RETRY_MAX_MS; i++)
             wait_ms *= 2;
@@ -148,6 +169,7 @@ static void settle(struct hook *hook, bool is_sent, const char *why)
         log_event(LOG_ERROR, "control", "webhook fails, event dropped",
                   LOG_STR("name", hook->name), LOG_U64("event", hook->next),
                   LOG_STR("why", why));
+        tell_failure(hook, why);
     }
     hook->next++;
     hook->tries = 0;

@@ -136,6 +136,7 @@ check "spans are dropped and counted" wait_until 20 counts 'gw_trace_spans_total
 check "so are lines of the log" wait_until 20 counts gw_access_log_lost_lines_total
 check "and events wait" wait_until 20 counts gw_webhook_retries_total
 check "until they are dropped and counted" wait_until 20 counts gw_webhook_events_dropped_total
+check "which is an event" wait_until 20 has_event 1 webhook-failed dropped
 kill $hear_pid
 wait $hear_pid 2>/dev/null
 served=$(metric 1 gw_access_log_lost_lines_total)
@@ -143,6 +144,9 @@ goes_on() { [ "$(metric 1 gw_access_log_lost_lines_total)" -gt $((served + 1000)
 check "the same with nobody there" wait_until 20 goes_on
 load_stop broken >load.json
 check "no request was harmed" is_true '.failures == 0 and .requests > 1000' load.json
+dropped_more() { [ "$(metric 1 gw_webhook_events_dropped_total)" -ge 2 ]; }
+check "more are dropped" wait_until 20 dropped_more
+check "of which no other event tells" is_true '[.events[] | select(.type == "webhook-failed") | .object] == ["webhook/hangs"]' <(gw 1 events -o json)
 note "$(cat load.json)"
 rm heard.status
 sent=$(metric 1 'gw_trace_spans_total{result="sent"}')
