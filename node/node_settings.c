@@ -235,6 +235,8 @@ struct control_options node_control_options(struct node *node)
         .peer_advertise = node->peer_advertise,
         .admin_listen = node->admin_listen,
         .admin_advertise = node->admin_advertise,
+        .admin_names = document->admin.names.items,
+        .admin_name_count = document->admin.names.count,
         .admin_socket = node->admin_socket,
         .admin_socket_mode = node->settings.socket_mode,
         .health_listen = node->health_listen,

@@ -10,6 +10,7 @@
 #include "model/rows.h"
 #include "model/units.h"
 #include "node/cpus.h"
+#include "pki/certificate.h"
 #include "pki/keyfile.h"
 
 #define SETTINGS_BYTES_MAX (1u << 20)
@@ -56,7 +57,8 @@ SCHEMA(peer_schema, struct settings_peer, "peer", .fields = peer_fields);
 static const struct field admin_fields[] = {
     BIND(1, struct settings_admin, listen, "listen", .initial = "127.0.0.1:7001",
          .honoured = true, .help = "The admin API over TLS."),
-    LIST(HOST, 2, struct settings_admin, names, "names",
+    LIST(HOST, 2, struct settings_admin, names, "names", .honoured = true,
+         .check = certificate_name_is_fit, .expected = "a host name or an IP address",
          .help = "More names for the node's certificate."),
     STRING(3, struct settings_admin, socket, "socket", .honoured = true,
            .help = "The UNIX socket; by default admin.sock in the data directory."),
@@ -203,6 +205,11 @@ static void check_document(struct decode *decode, const struct value *root,
                      "node.name is '%.*s', but this data directory is node '%s': correct "
                      "gwd.yaml, or start with the other node's directory",
                      SLICE_ARG(document->node.name), identity->name);
+
+    if (document->admin.names.count > CERTIFICATE_MORE_NAMES_MAX)
+        decode_error(decode, value_get(root, "admin"), "names", "bad_value",
+                     "admin.names has %zu names, %d at most", document->admin.names.count,
+                     CERTIFICATE_MORE_NAMES_MAX);
 
     const struct value *backup = value_get(root, "backup");
     if (backup != NULL &&

@@ -113,6 +113,16 @@ static bool is_host_name(struct slice text)
     return true;
 }
 
+bool certificate_name_is_fit(struct slice name)
+{
+    char text[INET6_ADDRSTRLEN];
+    uint8_t ip[16];
+
+    snprintf(text, sizeof text, "%.*s", SLICE_ARG(name));
+    return is_host_name(name) ||
+           (name.size < sizeof text && inet_pton(AF_INET6, text, ip) == 1);
+}
+
 static enum result push_host(GENERAL_NAMES *list, struct slice text, struct error *err)
 {
     char string[256];

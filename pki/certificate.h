@@ -9,19 +9,23 @@
 #include "pki/identity.h"
 #include "pki/key.h"
 
-#define CERTIFICATE_SHA256_SIZE 32
-#define CERTIFICATE_CA_DAYS     3650
-#define CERTIFICATE_NODE_DAYS   365
-#define CERTIFICATE_ADMIN_DAYS  365
-#define CERTIFICATE_NAMES_MAX   32
-#define CERTIFICATE_SERIAL_SIZE 41 /* 20 bytes as hex, NUL */
-#define CERTIFICATE_BUNDLE_MAX  2
+#define CERTIFICATE_SHA256_SIZE    32
+#define CERTIFICATE_CA_DAYS        3650
+#define CERTIFICATE_NODE_DAYS      365
+#define CERTIFICATE_ADMIN_DAYS     365
+#define CERTIFICATE_NAMES_MAX      32
+#define CERTIFICATE_MORE_NAMES_MAX 24 /* that a node asks for, beside its addresses */
+#define CERTIFICATE_SERIAL_SIZE    41 /* 20 bytes as hex, NUL */
+#define CERTIFICATE_BUNDLE_MAX     2
 
 /* Host names and IP addresses for a subject alternative name: borrowed. */
 struct certificate_names {
     const struct slice *items;
     size_t count; /* at most CERTIFICATE_NAMES_MAX */
 };
+
+/* Whether a certificate can bear it. */
+bool certificate_name_is_fit(struct slice name);
 
 /* A self-signed CA for ten years. The caller owns what comes back. */
 enum result certificate_make_ca(EVP_PKEY *key, const char *cluster_id, uint64_t now_ms,
@@ -86,6 +90,8 @@ void certificate_issuer_name(X509 *certificate, char *out, size_t size);
 /* Tells each host name and IP address in the subject alternative name, as text. */
 typedef void (*certificate_name_fn)(void *owner, struct slice name);
 void certificate_each_name(X509 *certificate, certificate_name_fn fn, void *owner);
+/* Whether it is among them, in whichever spelling. */
+bool certificate_has_name(X509 *certificate, struct slice name);
 /* Both accept NULL. */
 X509 *certificate_ref(X509 *certificate);
 void certificate_free(X509 *certificate);

@@ -7,6 +7,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
+#include <stdio.h>
 
 #define PEM_LIMIT (256 * 1024)
 
@@ -86,6 +87,32 @@ void certificate_each_name(X509 *certificate, certificate_name_fn fn, void *owne
     for (int i = 0; names != NULL && i < sk_GENERAL_NAME_num(names); i++)
         tell_name(sk_GENERAL_NAME_value(names, i), fn, owner);
     GENERAL_NAMES_free(names);
+}
+
+struct name_search {
+    struct slice name;
+    bool is_found;
+};
+
+static void compare_name(void *owner, struct slice name)
+{
+    struct name_search *search = owner;
+
+    search->is_found |= slice_equal_nocase(name, search->name);
+}
+
+bool certificate_has_name(X509 *certificate, struct slice name)
+{
+    struct name_search search = {.name = name};
+    char text[INET6_ADDRSTRLEN];
+    uint8_t ip[16];
+
+    snprintf(text, sizeof text, "%.*s", SLICE_ARG(name));
+    if (inet_pton(AF_INET6, text, ip) == 1 &&
+        inet_ntop(AF_INET6, ip, text, sizeof text) != NULL)
+        search.name = slice_from_string(text);
+    certificate_each_name(certificate, compare_name, &search);
+    return search.is_found;
 }
 
 enum result certificate_bundle_from_pem(struct slice pem,

@@ -80,6 +80,10 @@ static size_t names_of(const struct authority_subject *subject, struct slice *ou
         if (!known)
             out[count++] = host;
     }
+    struct slice rest = subject->names, name;
+    while (count < CERTIFICATE_NAMES_MAX && rest.size > 0 && slice_next(&rest, ' ', &name))
+        if (name.size > 0)
+            out[count++] = name;
     return count;
 }
 
@@ -138,13 +142,20 @@ static enum result sign(struct slice ca_pem, EVP_PKEY *ca_key, EVP_PKEY *public_
     return err->code;
 }
 
+struct slice authority_names_asked(struct slice request)
+{
+    const size_t at = slice_find(request, AUTHORITY_NAMES);
+
+    return at == SIZE_MAX ? SLICE("") : slice_from(request, at + AUTHORITY_NAMES.size);
+}
+
 enum result authority_sign(const struct control *control,
                            const struct authority_subject *subject, struct slice request,
                            struct buffer *certificate_pem, struct buffer *ca_pem,
                            struct error *err)
 {
     struct identity node = {.kind = IDENTITY_NODE, .node_id = subject->id};
-    struct slice items[8];
+    struct slice items[CERTIFICATE_NAMES_MAX];
     const struct certificate_names names = {items, names_of(subject, items)};
     EVP_PKEY *public_key = NULL, *ca_key = NULL;
     struct buffer signs;

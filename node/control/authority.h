@@ -17,7 +17,13 @@
 struct authority_subject {
     uint64_t id;
     struct slice peer, admin; /* "host:port": hosts the certificate names; may be empty */
+    struct slice names;       /* more, each behind a space; may be empty */
 };
+
+/* In a member's request, behind the PEM, where a leader that does not know it does not
+ * look: then its `names`. Who holds the cluster key gains nothing by them. */
+#define AUTHORITY_NAMES SLICE("names:")
+struct slice authority_names_asked(struct slice request);
 
 /* Signs for a node's request (PEM); appends the certificate, and all authorities to be
  * believed, the one that signs first. GW_MALFORMED or GW_INVALID for a request that is

@@ -120,7 +120,9 @@ struct control_options {
     struct slice region, zone;                /* empty: as the node's record says */
     const char *peer_listen, *peer_advertise; /* advertise empty: the record's */
     const char *admin_listen, *admin_socket;
-    const char *admin_advertise; /* empty: admin_listen */
+    const char *admin_advertise;     /* empty: admin_listen */
+    const struct slice *admin_names; /* more for its certificate */
+    size_t admin_name_count;
     unsigned admin_socket_mode;
     const char *health_listen;
     const struct cidr *metrics_from;

@@ -107,7 +107,8 @@ static void welcome(struct joining *joining, uint64_t id)
     buffer_init(&certificate, 0);
     buffer_init(&ca, 0);
     buffer_init(&out, 0);
-    const struct authority_subject subject = {id, joining->peer, joining->admin};
+    const struct authority_subject subject = {
+        .id = id, .peer = joining->peer, .admin = joining->admin};
     if (authority_sign(control, &subject, joining->csr, &certificate, &ca, &err) != GW_OK) {
         refuse(joining, err.code, err.text);
     } else {

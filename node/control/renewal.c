@@ -14,14 +14,16 @@ enum renewal renewal_due(const struct renewal_facts *facts, uint64_t now_ms)
         return RENEWAL_AUTHORITY;
     if (facts->is_retired)
         return RENEWAL_RETIRED;
+    if (facts->lacks_names)
+        return RENEWAL_NAMES;
     return now_ms >= facts->from_ms + life_ms / 3 * 2 ? RENEWAL_AGE : RENEWAL_NONE;
 }
 
 const char *renewal_text(enum renewal renewal)
 {
-    static const char *const texts[] = {"none", "two thirds of its life are over",
-                                        "its rotation was asked for",
-                                        "another authority signs now"};
+    static const char *const texts[] = {
+        "none", "two thirds of its life are over", "its rotation was asked for",
+        "another authority signs now", "admin.names has more names"};
     return texts[renewal];
 }
 

@@ -8,14 +8,15 @@
 
 enum renewal {
     RENEWAL_NONE,
-    RENEWAL_AGE,      /* two thirds of its life are over */
-    RENEWAL_RETIRED,  /* somebody wants it gone */
-    RENEWAL_AUTHORITY /* another authority signs now */
+    RENEWAL_AGE,       /* two thirds of its life are over */
+    RENEWAL_RETIRED,   /* somebody wants it gone */
+    RENEWAL_AUTHORITY, /* another authority signs now */
+    RENEWAL_NAMES      /* it lacks some of admin.names */
 };
 
 struct renewal_facts {
     uint64_t from_ms, until_ms; /* its validity, wall time */
-    bool is_retired;
+    bool is_retired, lacks_names;
     bool is_signed; /* by the authority that signs now */
 };
 

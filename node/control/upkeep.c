@@ -24,6 +24,7 @@ struct upkeep {
     bool is_busy;
     uint64_t looked_index; /* at which the records were read */
     bool is_retired, is_told;
+    bool has_names; /* those of gwd.yaml; or they were asked for, of a leader too old */
     uint64_t told_revision; /* modRevision of our record; 0: none */
     uint64_t again_ms;
     unsigned failures;
@@ -104,6 +105,15 @@ static void look_at_retired(struct upkeep *upkeep, struct txn *txn)
                          retired_record_has(&retired, slice_from_string(serial));
 }
 
+static bool bears_names(const struct control *control)
+{
+    for (size_t i = 0; i < control->options.admin_name_count; i++)
+        if (!certificate_has_name(credentials_certificate(control->credentials),
+                                  control->options.admin_names[i]))
+            return false;
+    return true;
+}
+
 static bool look(struct upkeep *upkeep)
 {
     struct txn *txn;
@@ -112,6 +122,7 @@ static bool look(struct upkeep *upkeep)
         return false;
     look_at_own(upkeep, txn);
     look_at_retired(upkeep, txn);
+    upkeep->has_names = upkeep->has_names || bears_names(upkeep->control);
     buffer_reset(&upkeep->authorities);
     enum result result = authority_bundle(txn, &upkeep->authorities);
     upkeep->wish = keyring_wish(upkeep->control, txn);
@@ -123,7 +134,8 @@ static enum renewal due(const struct upkeep *upkeep, uint64_t wall_ms)
 {
     const struct credentials *credentials = upkeep->control->credentials;
     X509 *certificate = credentials_certificate(credentials);
-    struct renewal_facts facts = {.is_retired = upkeep->is_retired};
+    struct renewal_facts facts = {.is_retired = upkeep->is_retired,
+                                  .lacks_names = !upkeep->has_names};
 
     certificate_validity(certificate, &facts.from_ms, &facts.until_ms);
     facts.is_signed = certificate_is_signed_by(
@@ -227,6 +239,10 @@ static void renewed(struct control *control, const struct error *err)
     log_event(LOG_INFO, "upkeep", "certificate renewed",
               LOG_STR("because", renewal_text(upkeep->why)), LOG_STR("serial", serial),
               LOG_U64("days", (until_ms - from_ms) / 86400000));
+    upkeep->has_names = true;
+    if (!bears_names(control))
+        log_event(LOG_WARN, "upkeep", "the new certificate lacks admin.names",
+                  LOG_STR("next", "upgrade the leader, then gwctl cluster certs rotate"));
     step_done(upkeep, 0);
     if (upkeep->why == RENEWAL_AGE && due(upkeep, instant_wall_ms()) == RENEWAL_AGE) {
         log_event(LOG_ERROR, "upkeep", "the new certificate looks old already",
@@ -276,13 +292,29 @@ static enum result sign_own(struct upkeep *upkeep, struct slice request,
     const struct control *control = upkeep->control;
     const struct node_entry *self = control_self(control);
     const struct authority_subject subject = {self->id, slice_from_string(self->peer),
-                                              slice_from_string(self->admin)};
+                                              slice_from_string(self->admin),
+                                              authority_names_asked(request)};
     struct buffer authority;
 
     buffer_init(&authority, PEM_MAX);
     authority_sign(control, &subject, request, certificate, &authority, err);
     buffer_deinit(&authority);
     return err->code;
+}
+
+static enum result make_request(struct upkeep *upkeep, struct buffer *request,
+                                struct error *err)
+{
+    const struct control_options *options = &upkeep->control->options;
+
+    if (key_generate(&upkeep->key, err) != GW_OK ||
+        certificate_request_make(upkeep->key, slice_from_string(options->identity.name),
+                                 request, err) != GW_OK)
+        return err->code;
+    buffer_append_slice(request, AUTHORITY_NAMES);
+    for (size_t i = 0; i < options->admin_name_count; i++)
+        buffer_printf(request, " %.*s", SLICE_ARG(options->admin_names[i]));
+    return request->failed ? error_set(err, GW_NO_MEMORY, "ask for a certificate") : GW_OK;
 }
 
 static void renew(struct upkeep *upkeep)
@@ -297,10 +329,7 @@ static void renew(struct upkeep *upkeep)
     upkeep->key = NULL;
     upkeep->is_busy = true;
     buffer_append_byte(&request, 'C');
-    if (key_generate(&upkeep->key, &err) != GW_OK ||
-        certificate_request_make(upkeep->key,
-                                 slice_from_string(control->options.identity.name),
-                                 &request, &err) != GW_OK) {
+    if (make_request(upkeep, &request, &err) != GW_OK) {
         step_failed(upkeep, "certificate not renewed", err.text);
     } else if (!control_is_leader(control)) {
         if (!control_call(control, MEMBER_FORWARD, buffer_slice(&request), 0, NO_ANSWER_MS,

@@ -86,10 +86,11 @@ void upkeep_sign(struct control *control, struct member_forwarded *forwarded)
         error_set(&err, GW_FORBIDDEN, "node %llu is no member",
                   (unsigned long long)forwarded->from);
     } else {
+        const struct slice request = slice_from(buffer_slice(&forwarded->payload), 1);
         const struct authority_subject subject = {node->id, slice_from_string(node->peer),
-                                                  slice_from_string(node->admin)};
-        authority_sign(control, &subject, slice_from(buffer_slice(&forwarded->payload), 1),
-                       &certificate, &authority, &err);
+                                                  slice_from_string(node->admin),
+                                                  authority_names_asked(request)};
+        authority_sign(control, &subject, request, &certificate, &authority, &err);
     }
     if (err.code == GW_OK)
         log_event(LOG_INFO, "upkeep", "certificate signed", LOG_STR("name", node->name),

@@ -80,9 +80,23 @@ check "and then nothing is due" wait_until 10 known "$u" 3
 node_stop "$other"
 node_start "$other"
 check "a node starts on its renewed certificate" wait_until 20 healthy "$u"
+is_called() { # I HOST: curl believes its admin port by that name
+    curl -s -o /dev/null --max-time 5 --cacert "${data[$1]}/ca.pem" --connect-to "::127.0.0.1:${admin[$1]}" "https://$2/v1/version"
+}
+check "which is for no other name" eval '! is_called "$other" gw.example'
+node_stop "$other"
+sed -i 's/^admin: {/&names: [GW.example, "fd00:0::1"], /' "${data[$other]}/gwd.yaml"
+node_start "$other"
+check "until gwd.yaml has it" wait_until 20 is_called "$other" gw.example
+check "or an address" is_called "$other" '[fd00::1]'
+old=$(on_disk "$other")
+node_stop "$other"
+node_start "$other"
+wait_until 20 healthy "$u"
 node_join 4 && node_start 4
 nodes=4
 check "a node that joins is listed" wait_until 15 known "$u" 4
+check "who has his names keeps his certificate" [ "$(on_disk "$other")" = "$old" ]
 
 # Cut off between the certificate and its key.
 node_stop 4
