@@ -6,6 +6,16 @@ cluster_open
 upstream_start hello
 cluster_start 3 || exit 1
 basic | apply 1 >/dev/null && wait_until 5 all_serve /hello || not_ok "the configuration is served"
+consumer() { # NAME [MORE]: his key is his name
+    printf -- '---\napiVersion: gw/v1\nkind: Consumer\nmetadata: {name: %s}\n' "$1"
+    echo "spec: {apiKeys: [{id: k1, sha256: $(printf %s "$1" | sha256sum | cut -d' ' -f1)}]${2:+, $2}}"
+}
+{
+    route known /known | sed 's/hello}/hello, auth: {apiKey: {}}}/'
+    consumer plain
+    consumer wary 'failClosedAfter: 2s'
+} | apply 1 --wait all >/dev/null || not_ok "Consumers are applied"
+gets() { [ "$(fetch 2 /known -H "x-api-key: $2" -o /dev/null -w '%{http_code}')" = "$1" ]; } # STATUS KEY
 revision=$(gw 1 cluster status -o json | jq -r .revision)
 nodes_kill 1 2 3
 
@@ -39,12 +49,15 @@ expect 6 "leader exits 6" gw 2 cluster leader
 expect 0 "explain works" gw 2 explain GET http://demo.example/hello
 expect 0 "it stays ready without a leader" gw 2 ready
 check "readyz?leader fails" [ "$(curl -s -o /dev/null -w '%{http_code}' "http://127.0.0.1:${health[2]}/readyz?leader")" = 503 ]
+check "a key stops working after its failClosedAfter" wait_until 20 gets 401 wary
+check "others do not" gets 200 plain
 
 node_start 1
 node_start 3
 check "with its peers back the cluster is healthy" wait_until 20 healthy 2
 expect 0 "and takes writes" gw 2 apply -f <(route late /late)
 check "which are served by all" wait_until 5 all_serve /late
+check "and the key works again" wait_until 20 gets 200 wary
 answer=$(load_stop alone)
 note "load: $answer"
 check "no request failed at the lone node" is_true '.failures == 0 and .requests > 100' <<<"$answer"

@@ -41,7 +41,18 @@ done
 # The disk is well again: a restart brings the member back.
 trace_stop
 node_kill "$sick"
+echo 'onDiskError: exit' >>"${data[$sick]}/gwd.yaml"
 node_start "$sick"
 check "after a restart it is healthy again" wait_until 20 healthy "${left[0]}"
 check "and in sync" wait_until 10 in_sync 1 2 3
+
+trace_start "$sick" "a failing disk" $calls error=EIO || { tap_end; exit; }
+route again /again | apply "${left[0]}" >>"$dir/out" 2>&1
+has_ended() { ! kill -0 "${pid[$sick]}" 2>/dev/null; }
+check "with onDiskError: exit it ends instead" wait_until 30 has_ended
+trace_stop
+has_ended || kill -9 "${pid[$sick]}"
+wait "${pid[$sick]}"
+check "with 10" [ $? = 10 ]
+pid[sick]=
 tap_end

@@ -102,9 +102,16 @@ spec:
   respond: {body: {inline: '{"issuer":"$url/id","jwks_uri":"$url/id/keys"}'}}
 YAML
 expect 0 "an issuer says where its keys are" gw 1 apply -f discovered.yaml --wait all
-printf 'apiVersion: gw/v1\nkind: Jwks\nmetadata: {name: id}\nspec: {issuer: "%s/id"}\n' "$url" >found.yaml
+printf 'apiVersion: gw/v1\nkind: Jwks\nmetadata: {name: id}\nspec: {issuer: "%s/id", refetchEvery: 1h}\n' "$url" >found.yaml
 expect 0 "nobody else has to" gw 1 apply -f found.yaml --wait all
 check "they are found" becomes 200 /shop "$(issuer_token first "$(claims ann | sed "s|https://id.example|$url/id|")")"
+shows first second | apply 1 -q --wait all
+early=$(issuer_token second "$(claims ann | sed "s|https://id.example|$url/id|")")
+gives 401 /shop "$early"
+age() { gw 1 jwks list -o json | jq '.items[0].fetchedMs'; }
+asked=$(age)
+is_later() { [ "$(age)" -gt $((asked + 750)) ]; } # than three looks at who is wanted
+check "for an unknown key they are fetched no sooner than refetchEvery" eval 'wait_until 20 is_later && gives 401 /shop "$early"'
 slow=$(ports 1)
 echo 200 >slow.status
 tool_start count "$slow" 2000 slow.status >/dev/null

@@ -10,6 +10,17 @@ static struct gateway gateway;
 #define MEMORY  ((uint64_t)20 << 20)
 #define CLIENTS 200
 
+/* Their keys are "a" and "b". */
+static const char callers[] =
+    "---\n" AT "kind: Route\nmetadata: {name: known}\n"
+    "spec: {match: {path: {prefix: /known}}, service: one, auth: {apiKey: {query: key}}}\n"
+    "---\n" AT "kind: Consumer\nmetadata: {name: a}\n"
+    "spec: {importance: best-effort, apiKeys: [{id: k, sha256: "
+    "ca978112ca1bbdcafac231b39a23dc4da786eff8147c4e72b9807785afee48bb}]}\n"
+    "---\n" AT "kind: Consumer\nmetadata: {name: b}\n"
+    "spec: {apiKeys: [{id: k, sha256: "
+    "3e23e8160039594a33894f6564e1b1348bbd7a0088d42c4acb73eeaed59c009d}]}\n";
+
 /* Routes of all tiers, "/low" and so on. */
 static const char *yaml_of(const char *overload)
 {
@@ -26,6 +37,7 @@ static const char *yaml_of(const char *overload)
                          "spec: {match: {path: {prefix: /%s}}, service: one, "
                          "importance: %s}\n",
                          tiers[i], tiers[i], tiers[i]);
+    snprintf(yaml + size, sizeof yaml - (size_t)size, "%s", callers);
     return yaml;
 }
 
@@ -118,6 +130,9 @@ static void who_matters_least_is_refused_first(void **state)
     eventually(has_shed || (has_shed = is_shed(GET("/best-effort"))));
     assert_false(is_shed(GET("/normal")));
     assert_false(is_shed(GET("/critical")));
+    has_shed = false;
+    eventually(has_shed || (has_shed = is_shed(GET("/known?key=a"))));
+    assert_int_equal(ask_status(gateway.port, GET("/known?key=b")), 200);
     assert_true(gateway_metric(&gateway,
                                "gw_requests_shed_total{importance=\"best-effort\"}") >= 1);
 
