@@ -7,11 +7,24 @@
 
 #include "http/fields.h"
 
-static inline uint64_t load(const char *p, size_t size)
+/* Each size into a word of that size: a part of a wider one would be put together on the
+ * stack, and the load from there waits for the stores. */
+__attribute__((always_inline)) static inline uint64_t load(const char *p, size_t size)
 {
-    uint64_t word = 0;
-    memcpy(&word, p, size);
-    return word;
+    uint64_t eight;
+    uint32_t four;
+    uint16_t two;
+
+    if (size == sizeof eight) {
+        memcpy(&eight, p, sizeof eight);
+        return eight;
+    }
+    if (size == sizeof four) {
+        memcpy(&four, p, sizeof four);
+        return four;
+    }
+    memcpy(&two, p, sizeof two);
+    return two;
 }
 
 /* Letters of a token fold to lower case by their bit 5, and no other token byte
@@ -20,8 +33,7 @@ static inline uint64_t load(const char *p, size_t size)
 __attribute__((always_inline)) static inline bool same(const char *name, const char *lower,
                                                        size_t size)
 {
-    /* The last load overlaps the one before: a word put together of odd pieces would go
-     * through memory, and wait there. */
+    /* The last load overlaps the one before. */
     const size_t width = size >= 8 ? 8 : size >= 4 ? 4 : 2, last = size - width;
     const uint64_t fold = load("        ", width);
     uint64_t difference = (load(name + last, width) | fold) ^ load(lower + last, width);
