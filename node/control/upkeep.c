@@ -24,6 +24,8 @@ struct upkeep {
     bool is_busy;
     uint64_t looked_index; /* at which the records were read */
     bool is_retired, is_told;
+    bool
+        is_signed; /* by the authority that signs now; only a step of ours changes either */
     bool has_names; /* those of gwd.yaml; or they were asked for, of a leader too old */
     uint64_t told_revision; /* modRevision of our record; 0: none */
     uint64_t again_ms;
@@ -116,10 +118,15 @@ static bool bears_names(const struct control *control)
 
 static bool look(struct upkeep *upkeep)
 {
+    const struct credentials *credentials = upkeep->control->credentials;
     struct txn *txn;
 
     if (env_begin_read(upkeep->control->env, &txn) != GW_OK)
         return false;
+    if (upkeep->looked_index == 0)
+        upkeep->is_signed =
+            certificate_is_signed_by(credentials_certificate(credentials),
+                                     credentials_authorities(credentials)->items[0]);
     look_at_own(upkeep, txn);
     look_at_retired(upkeep, txn);
     upkeep->has_names = upkeep->has_names || bears_names(upkeep->control);
@@ -132,14 +139,12 @@ static bool look(struct upkeep *upkeep)
 
 static enum renewal due(const struct upkeep *upkeep, uint64_t wall_ms)
 {
-    const struct credentials *credentials = upkeep->control->credentials;
-    X509 *certificate = credentials_certificate(credentials);
+    X509 *certificate = credentials_certificate(upkeep->control->credentials);
     struct renewal_facts facts = {.is_retired = upkeep->is_retired,
+                                  .is_signed = upkeep->is_signed,
                                   .lacks_names = !upkeep->has_names};
 
     certificate_validity(certificate, &facts.from_ms, &facts.until_ms);
-    facts.is_signed = certificate_is_signed_by(
-        certificate, credentials_authorities(credentials)->items[0]);
     return renewal_due(&facts, wall_ms);
 }
 
