@@ -1,7 +1,6 @@
 /* What came back, on its way to the client. */
 #include "node/proxy/answer.h"
 
-#include "base/instant.h"
 #include "base/prefetch.h"
 #include "node/proxy/admission.h"
 #include "node/proxy/attempt.h"
@@ -47,8 +46,8 @@ static void relay_on(struct exchange *exchange, struct slice head, struct slice 
 static void took(struct exchange *exchange, unsigned status)
 {
     struct service_live *live = exchange->service->live;
-    uint64_t now_us = instant_monotonic_us();
-    exchange->took_us = now_us - exchange->attempt_us;
+    uint64_t now_us = flow_desk_now_us(&exchange->worker->flows);
+    exchange->took_us = now_us > exchange->attempt_us ? now_us - exchange->attempt_us : 1;
     gate_took(exchange, exchange->took_us, now_us);
     counts_upstream_duration(&exchange->worker->counts, &live->counts, live->name,
                              exchange->took_us);

@@ -3,7 +3,6 @@
  * again, retry.c's. */
 #include "node/proxy/attempt.h"
 
-#include "base/instant.h"
 #include "node/proxy/admission.h"
 #include "node/proxy/answer.h"
 #include "node/proxy/choice.h"
@@ -51,7 +50,7 @@ void attempt_end(struct exchange *exchange, enum outcome outcome, bool keep)
     uint32_t decay_ms = exchange->service->target->ewma_decay_ms;
     if (endpoint == NULL)
         return;
-    uint64_t at_us = instant_monotonic_us();
+    uint64_t at_us = flow_desk_now_us(&exchange->worker->flows);
     uint64_t took_us =
         exchange->took_us > 0 ? exchange->took_us : at_us - exchange->attempt_us;
     switch (outcome) {
@@ -268,7 +267,7 @@ static uint32_t enter_endpoint(struct exchange *exchange, uint64_t at_us)
 void attempt_start(struct exchange *exchange)
 {
     const struct target_service *target = exchange->service->target;
-    uint64_t at_us = instant_monotonic_us();
+    uint64_t at_us = flow_desk_now_us(&exchange->worker->flows);
     places_leave(exchange);
     if (!admission_ask(exchange))
         return;

@@ -57,7 +57,7 @@ struct exchange *exchange_take(struct caller *caller)
     exchange->grpc_due_ms = UINT64_MAX;
     exchange->phase = PHASE_WAIT;
     exchange->consumer = peer_subject(caller->peer);
-    exchange->started_us = instant_monotonic_us();
+    exchange->started_us = flow_desk_read_clock(&worker->flows);
     overload_note(&worker->overload, exchange->started_us, core_now_ms(worker));
     caller->exchange = exchange;
     worker->exchange_count++;

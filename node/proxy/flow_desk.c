@@ -47,6 +47,7 @@ static unsigned serve(struct flow_desk *desk, struct flow **flows, unsigned coun
         if (reads[i].result <= 0)
             flow_has_read(flows[i], reads[i]);
     desk->is_gathering = true;
+    desk->now_us = 0;
     for (unsigned i = 0; i < count; i++)
         if (reads[i].result > 0)
             flow_has_read(flows[i], reads[i]);

@@ -13,6 +13,7 @@
 #ifndef GW_NODE_PROXY_FLOW_DESK_H
 #define GW_NODE_PROXY_FLOW_DESK_H
 
+#include "base/instant.h"
 #include "node/proxy/blocks.h"
 #include "node/proxy/poller.h"
 #include "node/proxy/transfer.h"
@@ -59,6 +60,7 @@ struct flow_desk {
     size_t out_size;       /* of those writes */
     struct list_link loans;
     bool is_gathering; /* a batch is worked on: what is put off goes at its end */
+    uint64_t now_us;   /* as last read within that batch; 0: not yet */
     unsigned ready_count, put_off_count;
     /* Closed flows may stand here: their end is told after the check handles. */
     struct flow *ready[FLOW_BATCH], *put_off[FLOW_PUT_OFF];
@@ -77,6 +79,19 @@ void flow_desk_close(struct flow_desk *desk);
 bool flow_desk_go_on(struct flow_desk *desk);
 /* False: they are not of the batch under way, or too few to be worth it. */
 bool flow_desk_lend(struct flow_desk *desk, struct slice bytes, struct flow_loan *loan);
+
+/* Reads the monotonic clock. */
+static inline uint64_t flow_desk_read_clock(struct flow_desk *desk)
+{
+    return desk->now_us = instant_monotonic_us();
+}
+/* Within a batch what was read last: all of its answers came before it began, and its
+ * requests leave when it ends, so the clock would tell nothing truer of either. */
+static inline uint64_t flow_desk_now_us(struct flow_desk *desk)
+{
+    return desk->is_gathering && desk->now_us != 0 ? desk->now_us
+                                                   : flow_desk_read_clock(desk);
+}
 
 /* ---- between flow.c and flow_desk.c ---- */
 
