@@ -42,7 +42,7 @@ done
 trace_stop
 node_kill "$sick"
 echo 'onDiskError: exit' >>"${data[$sick]}/gwd.yaml"
-node_start "$sick"
+ASAN_OPTIONS="${ASAN_OPTIONS:-}:detect_leaks=0" node_start "$sick" # it will end under strace, where none can be looked for
 check "after a restart it is healthy again" wait_until 20 healthy "${left[0]}"
 check "and in sync" wait_until 10 in_sync 1 2 3
 
