@@ -38,10 +38,14 @@ run_all() {
     return $status
 }
 
+sum_up() { # also of a run that was interrupted
+    "$here/aims.awk" "$said"
+    grep '^RATIO ' "$said"
+    rm -f "$said"
+}
+
 said=$(mktemp)
-trap 'rm -f "$said"' EXIT
+trap sum_up EXIT
+trap 'exit 130' INT TERM
 run_all "$@" | tee "$said" | grep --line-buffered -v '^RATIO '
-status=${PIPESTATUS[0]}
-"$here/aims.awk" "$said"
-grep '^RATIO ' "$said"
-exit "$status"
+exit "${PIPESTATUS[0]}"
