@@ -382,12 +382,8 @@ static const struct board_slot *slot_of(const struct target_service *service,
 {
     if (service == NULL || parts->endpoint.size == 0)
         return service == NULL ? NULL : service->board;
-    for (uint32_t i = 0; i < service->endpoint_count; i++) {
-        const struct target_endpoint *endpoint = &service->endpoints[i];
-        if (slice_equal(slice_from(endpoint->key, service->name.size + 1), parts->endpoint))
-            return endpoint->board;
-    }
-    return NULL;
+    const struct target_endpoint *endpoint = snapshot_endpoint(service, parts->endpoint);
+    return endpoint == NULL ? NULL : endpoint->board;
 }
 
 /* What this node does about it, which may be stricter than the verdict: that stands in no

@@ -29,12 +29,9 @@ static struct slice name_of(const struct health *health, const struct verdict_ke
     const struct target_service *service =
         health->snapshot == NULL ? NULL
                                  : snapshot_service(health->snapshot, parts->service);
+    const struct target_endpoint *endpoint = snapshot_endpoint(service, parts->endpoint);
 
-    for (uint32_t i = 0; service != NULL && i < service->endpoint_count; i++)
-        if (slice_equal(slice_from(service->endpoints[i].key, service->name.size + 1),
-                        parts->endpoint))
-            return service->endpoints[i].name;
-    return SLICE("");
+    return endpoint == NULL ? SLICE("") : endpoint->name;
 }
 
 static void find_endpoint_cells(struct health *health, const struct verdict_key *parts,

@@ -237,3 +237,13 @@ const struct plan *snapshot_plan_of_name(const struct snapshot *snapshot,
                ? NULL
                : plan_found(snapshot, snapshot->names, &query, &allowed);
 }
+
+const struct target_endpoint *snapshot_endpoint(const struct target_service *service,
+                                                struct slice address)
+{
+    for (uint32_t i = 0; service != NULL && i < service->endpoint_count; i++)
+        if (slice_equal(slice_from(service->endpoints[i].key, service->name.size + 1),
+                        address))
+            return &service->endpoints[i];
+    return NULL;
+}

@@ -92,6 +92,11 @@ struct target_service {
     uint32_t number;   /* dense 0..n-1 within the snapshot */
 };
 
+/* By "address:port", as verdicts name it, one after the other. NULL: none, or no service.
+ */
+const struct target_endpoint *snapshot_endpoint(const struct target_service *service,
+                                                struct slice address);
+
 enum plan_action { PLAN_PROXY, PLAN_RESPOND, PLAN_REDIRECT };
 
 struct plan_split {
