@@ -11,15 +11,15 @@ function(gw_library name)
   endif()
 endfunction()
 
-# gw_tests(LIBRARY): every *_test.c of this folder, one cmocka program each.
-function(gw_unit_tests folder library)
+# gw_unit_tests(FOLDER LIBRARIES...): every *_test.c of that folder, one cmocka program each.
+function(gw_unit_tests folder)
   file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*_test.c")
   foreach(source ${sources})
     get_filename_component(stem ${source} NAME_WE)
     string(REPLACE "/" "_" prefix ${folder})
     set(target unit_${prefix}_${stem})
     add_executable(${target} ${source})
-    target_link_libraries(${target} PRIVATE ${library} PkgConfig::CMOCKA)
+    target_link_libraries(${target} PRIVATE ${ARGN} PkgConfig::CMOCKA)
     set_target_properties(${target} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests/unit)
     add_test(NAME ${target} COMMAND ${target})
   endforeach()

@@ -147,6 +147,16 @@ kind_unit() {
     test_build release || return 0
     one_name_each release
     run_unit release
+    walk_fields fields-planted --self-test
+    walk_fields fields ${test_plants:+--stories}
+}
+
+# Every field of the schema has a test that fails without it.
+walk_fields() { # NAME [OPTION]
+    status=0
+    tests/fields/walk.sh build/release ${2:+"$2"} >"$results/$1.log" 2>&1 || status=$?
+    sed -n "s/^\(ok\|not ok\|skip\) /\1 $1: /p" "$results/$1.log" >"$results/$1.results"
+    [ "$status" = 0 ] || grep -q '^not ok' "$results/$1.results" || result "not ok $1: ended with status $status"
 }
 
 # Two functions of one name in two libraries are no error to the linker: it takes the first that it meets.

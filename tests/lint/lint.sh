@@ -103,8 +103,6 @@ lint_all() {
     lint_step "clang-format" lint_format
     lint_step "layers" tests/lint/layers.sh
     lint_step "layers finds planted violations" tests/lint/layers.sh --self-test
-    lint_step "every field has a test" tests/lint/fields.sh
-    lint_step "a field without one is found" tests/lint/fields.sh --self-test
     lint_step "words" lint_words
     lint_step "headers" lint_headers
     lint_step "shell syntax" lint_shell

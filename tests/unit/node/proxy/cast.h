@@ -78,7 +78,7 @@ static struct snapshot *gateway_compile(struct gateway *gateway, const char *yam
                                                 .tls = gateway_tls};
         ok = snapshot_compile(&catalog, &options, &snapshot, &err) == GW_OK;
         if (!ok)
-            print_error("%s\n", err.text);
+            print_error("the configuration is refused: %s\n", err.text);
     }
     catalog_deinit(&catalog);
     catalog_deinit(&empty);

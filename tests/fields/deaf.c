@@ -1,0 +1,161 @@
+/* Makes a program deaf to one field: whatever is written there, it acts on the default. A
+ * test that still passes does not show what the field does.
+ *
+ *   GW_DEAF=Service.breaker.window    that field (paths.h)
+ *   GW_DEAF=Route.service=other       it hears that instead: for what has no default
+ *   GW_HEARD=FILE                     every field that is given is named there, as "heard
+ * NAME"
+ *
+ * The linker puts this around the two ways into a spec (--wrap), so the product has no line
+ * for it. A node is deaf only to what it reads from its store and from gwd.yaml: what it is
+ * sent is checked and stored as it is. Any thread. */
+#include "model/catalog.h"
+#include "model/schema_private.h"
+#include "tests/fields/paths.h"
+
+#include <stdlib.h>
+
+/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's */
+__typeof__(schema_decode) __real_schema_decode, __wrap_schema_decode;
+__typeof__(schema_unpack) __real_schema_unpack, __wrap_schema_unpack;
+__typeof__(catalog_check) __real_catalog_check, __wrap_catalog_check;
+/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+
+struct ear {
+    struct slice deaf;    /* empty: to nothing */
+    struct slice instead; /* YAML; empty: the default */
+    FILE *heard;          /* NULL: nobody asks */
+    struct arena *arena;  /* of the object */
+};
+
+static size_t slot_size(const struct field *field)
+{
+    if (field->shape != FIELD_ONE)
+        return sizeof(ARRAY(char));
+    switch ((enum field_type)field->type) {
+    case FIELD_BOOL:
+        return sizeof(bool);
+    case FIELD_STATUS:
+    case FIELD_PORT:
+        return sizeof(uint16_t);
+    case FIELD_SHARE:
+    case FIELD_CHOICE:
+        return sizeof(uint32_t);
+    case FIELD_NUMBER:
+    case FIELD_DURATION:
+    case FIELD_SIZE:
+        return sizeof(uint64_t);
+    case FIELD_RATE:
+        return sizeof(struct rate);
+    case FIELD_CIDR:
+        return sizeof(struct cidr);
+    case FIELD_BLOB:
+    case FIELD_SECRET:
+        return sizeof(struct blob);
+    case FIELD_STRUCT:
+        return field->schema->size;
+    case FIELD_SECTION:
+        return sizeof(void *);
+    default:
+        return sizeof(struct slice);
+    }
+}
+
+static void mishear(const struct ear *ear, const struct field *field, void *slot)
+{
+    struct problems problems;
+
+    problems_init(&problems);
+    struct decode decode = {.arena = ear->arena, .problems = &problems, .quiet = true};
+    const struct value *value = yaml_read(ear->arena, SLICE(""), ear->instead, &problems);
+    if (value == NULL || !decode_field(&decode, field, value->first, slot)) {
+        fprintf(stderr, "'%.*s' is no value for %s\n", SLICE_ARG(ear->instead),
+                field->name);
+        abort();
+    }
+    problems_deinit(&problems);
+}
+
+static void walk(const struct ear *ear, const struct schema *schema, char *object,
+                 const char *above)
+{
+    for (const struct field *field = schema->fields; field->name != NULL; field++) {
+        char path[FIELD_PATH_SIZE], *slot = object + field->offset;
+        if (!field_is_set(object, field->number))
+            continue;
+        path_of(field, above, path);
+        if (path_is_leaf(field, path)) {
+            if (ear->heard != NULL)
+                fprintf(ear->heard, "heard %s\n", path);
+            if (!slice_equal(slice_from_string(path), ear->deaf))
+                continue;
+            if (ear->instead.size > 0) {
+                mishear(ear, field, slot);
+                continue;
+            }
+            memcpy(slot, (const char *)schema_usual(schema) + field->offset,
+                   slot_size(field));
+            *(uint64_t *)(void *)object &= ~((uint64_t)1 << field->number);
+        } else if (field->shape == FIELD_LIST) {
+            ARRAY(char) *list = (void *)slot;
+            for (size_t i = 0; i < list->count; i++)
+                walk(ear, field->schema, list->items + i * field->item_size, path);
+        } else {
+            walk(ear, field->schema,
+                 field->type == FIELD_SECTION ? *(char **)(void *)slot : slot, path);
+        }
+    }
+}
+
+static void hear(struct arena *arena, const struct schema *schema, void *object,
+                 const char *name)
+{
+    const char *heard = getenv("GW_HEARD"), *deaf = getenv("GW_DEAF");
+    struct ear ear = {.instead = slice_from_string(deaf),
+                      .heard = heard == NULL ? NULL : fopen(heard, "ae"),
+                      .arena = arena};
+
+    if (deaf != NULL)
+        slice_next(&ear.instead, '=', &ear.deaf);
+    if (deaf != NULL || ear.heard != NULL)
+        walk(&ear, schema, object, name);
+    if (ear.heard != NULL)
+        fclose(ear.heard);
+}
+
+bool __wrap_schema_decode(struct decode *decode, const struct schema *schema,
+                          const struct value *value, void *object)
+{
+    if (!__real_schema_decode(decode, schema, value, object))
+        return false;
+    if (strcmp(schema->name, "gwd.yaml") == 0)
+        hear(decode->arena, schema, object, "gwd");
+    else if (!DEAF_NODE)
+        hear(decode->arena, schema, object, schema->name);
+    return true;
+}
+
+enum result __wrap_schema_unpack(struct arena *arena, const struct schema *schema,
+                                 struct slice bytes, void *object, size_t *ret_unknown,
+                                 struct error *err)
+{
+    enum result result =
+        __real_schema_unpack(arena, schema, bytes, object, ret_unknown, err);
+
+    if (result == GW_OK)
+        hear(arena, schema, object, schema->name);
+    return result;
+}
+
+/* A test that fails because nothing is served at all says nothing of the field. */
+bool __wrap_catalog_check(const struct catalog *after, const struct change *change,
+                          const struct member_region *members, size_t member_count,
+                          struct problems *problems)
+{
+    const bool is_sound =
+        __real_catalog_check(after, change, members, member_count, problems);
+
+    if (!is_sound && getenv("GW_DEAF") != NULL)
+        fputs("the configuration is refused\n", stderr);
+    return is_sound;
+}
