@@ -1,5 +1,5 @@
-/* Places and a queue. Who comes anew never overtakes who waits: after a limit was
- * raised the queue empties with the next request that ends or comes.
+/* Places and a queue. Who comes anew overtakes who waits only where the caller says so:
+ * after a limit was raised the queue empties with the next request that ends or comes.
  *
  * With places of the node no line is forgotten, by two rules. A worker says that it has a
  * line before it looks for a place for the last time, and one that gives a place back looks
@@ -67,7 +67,8 @@ enum bulkhead_result bulkhead_enter(struct bulkhead *bulkhead,
     bool has_line =
         bulkhead->queued > 0 || (is_shared && atomic_load(&bulkhead->node->lines) > 0);
 
-    if ((limits->in_flight == 0 || !has_line) && take(bulkhead, limits))
+    if ((limits->in_flight == 0 || !has_line || limits->goes_first) &&
+        take(bulkhead, limits))
         return BULKHEAD_ENTERED;
     if (limits->wait_ms == 0 || bulkhead->queued >= limits->queue)
         return BULKHEAD_FULL;

@@ -19,6 +19,7 @@ struct bulkhead_limits {
     uint32_t queue;
     uint32_t wait_ms; /* 0: nobody waits */
     uint32_t of_node; /* in flight on all workers; 0: not counted together */
+    bool goes_first;  /* who comes need not stand behind those who wait */
 };
 
 /* Of all workers. */

@@ -2,12 +2,20 @@
  *
  * The latest is the mean of a quarter of a second, not one sample: by samples any service
  * whose latency varies would look slower than usual half the time, and its limit sink. The
- * four are the queue that it may have, and how the limit finds its way up again.
+ * four are the queue that it may have, and how the limit finds its way up again. They are
+ * the node's, so that the wait at the service does not grow with the number of workers.
  *
  * It begins at the most: a node that has just started gets the traffic that the others
  * bear, and has no reason yet to refuse it. A limit of which less than half is used does
  * not fall by chance, only where answers take half as long again several times in a row: a
- * service may well be buried by fewer calls than that half. */
+ * service may well be buried by fewer calls than that half.
+ *
+ * By Gradient2 alone that queue becomes usual, four more are let in, and so on up to the
+ * most. Yet it must learn, as a service may have become slower for good. So while the limit
+ * binds it dips for a tenth of the time, far enough for the queue to be gone, and only
+ * calls that begin then tell what is usual [BBR, ProbeRTT]. All dip at once, by the clock,
+ * or each would measure the others' queue. The price: 1.5 % fewer calls while some are held
+ * back. */
 #include "node/balance/concurrency.h"
 
 #define UPDATE_US     250000u
@@ -18,7 +26,17 @@
 #define GRADIENT_MIN  0.5
 #define GRADIENT_SLOW (2.0 / 3)
 #define SLOW_UPDATES  3u
-#define PLUNGE        0.95 /* of the limit is left after an update, or less */
+#define PLUNGE        0.95     /* of the limit is left after an update, or less */
+#define BINDS         8u       /* one sample in so many with every place taken */
+#define DIP_US        1000000u /* doubled until it is as long as so many calls: */
+#define DIP_CALLS     8u
+#define DIP_EVERY     10u  /* times its length */
+#define DIP_DEPTH     0.85 /* of the limit without its queue */
+
+static double queue_of(const struct concurrency_limits *limits)
+{
+    return limits->parts > 1 ? QUEUE / limits->parts : QUEUE;
+}
 
 uint32_t concurrency_limit(const struct concurrency *concurrency,
                            const struct concurrency_limits *limits)
@@ -26,16 +44,26 @@ uint32_t concurrency_limit(const struct concurrency *concurrency,
     if (limits->least >= limits->most || concurrency->limit == 0 ||
         concurrency->limit > limits->most)
         return limits->most;
-    return concurrency->limit < limits->least ? limits->least
-                                              : (uint32_t)concurrency->limit;
+    const double limit = concurrency->dips
+                             ? (concurrency->limit - queue_of(limits)) * DIP_DEPTH
+                             : concurrency->limit;
+    return limit < limits->least ? limits->least : (uint32_t)limit;
+}
+
+uint32_t concurrency_limit_above(const struct concurrency *concurrency,
+                                 const struct concurrency_limits *limits, uint32_t lesser)
+{
+    const uint64_t limit = (uint64_t)concurrency_limit(concurrency, limits) + lesser;
+
+    return limit < limits->most ? (uint32_t)limit : limits->most;
 }
 
 static void learn(struct concurrency *concurrency, const struct concurrency_limits *limits,
-                  double latest_us)
+                  double latest_us, uint32_t updates)
 {
     /* The first alone may be far off, so at first the mean of all; but not for long, or a
      * service that sickens in its first minutes would pass for one that was always slow. */
-    double part = 2.0 / limits->window;
+    double part = 2.0 * updates / limits->window;
     if (concurrency->updates < WARM_UP && ++concurrency->updates * part < 1)
         part = 1.0 / concurrency->updates;
     concurrency->usual_us += (latest_us - concurrency->usual_us) * (part > 1 ? 1 : part);
@@ -61,27 +89,58 @@ static void update(struct concurrency *concurrency, const struct concurrency_lim
         concurrency->slow++;
     if (in_flight < limit / 2 && concurrency->slow < SLOW_UPDATES)
         gradient = 1;
-    double next = (1 - SMOOTHING) * limit + SMOOTHING * (gradient * limit + QUEUE);
+    double next =
+        (1 - SMOOTHING) * limit + SMOOTHING * (gradient * limit + queue_of(limits));
     concurrency->limit = next < limits->least  ? limits->least
                          : next > limits->most ? limits->most
                                                : next;
+    concurrency->binds =
+        concurrency->updates >= WARM_UP && concurrency->full * BINDS >= concurrency->count;
     /* While it plunges, the waiting is of our own making and must not become usual. */
-    if (concurrency->limit > limit * PLUNGE || concurrency->updates < WARM_UP)
-        learn(concurrency, limits, latest_us);
+    if (concurrency->limit <= limit * PLUNGE && concurrency->updates >= WARM_UP)
+        return;
+    if (concurrency->binds)
+        concurrency->unlearnt++;
+    else
+        learn(concurrency, limits, latest_us, 1);
+}
+
+/* True while the dip lasts: the limit itself stands still meanwhile. Its calls are given as
+ * long again to end, or the quick ones alone would count. */
+static bool dip(struct concurrency *concurrency, const struct concurrency_limits *limits,
+                uint64_t took_us, uint64_t now_us)
+{
+    uint64_t length_us = DIP_US;
+
+    while ((double)length_us < DIP_CALLS * concurrency->usual_us)
+        length_us *= 2;
+    const uint64_t into_us = now_us % (length_us * DIP_EVERY);
+    concurrency->dips = concurrency->binds && into_us < length_us;
+    if (concurrency->unlearnt > 0 && took_us <= into_us && into_us - took_us < length_us) {
+        concurrency->dip_sum_us += took_us;
+        concurrency->dip_count++;
+    }
+    if (concurrency->dip_count >= SAMPLES_MIN && into_us >= 2 * length_us) {
+        learn(concurrency, limits, (double)concurrency->dip_sum_us / concurrency->dip_count,
+              concurrency->unlearnt);
+        concurrency->dip_sum_us = concurrency->dip_count = concurrency->unlearnt = 0;
+    }
+    return concurrency->dips;
 }
 
 void concurrency_sample(struct concurrency *concurrency,
                         const struct concurrency_limits *limits, uint64_t took_us,
                         uint32_t in_flight, uint64_t now_us)
 {
-    if (limits->least >= limits->most)
+    if (limits->least >= limits->most || dip(concurrency, limits, took_us, now_us))
         return;
-    if (concurrency->count == 0)
+    if (concurrency->count == 0 || now_us < concurrency->begun_us)
         concurrency->begun_us = now_us;
     concurrency->sum_us += took_us;
     concurrency->count++;
+    concurrency->full += in_flight >= concurrency_limit(concurrency, limits);
     if (concurrency->count < SAMPLES_MIN || now_us < concurrency->begun_us + UPDATE_US)
         return;
     update(concurrency, limits, in_flight);
-    concurrency->sum_us = concurrency->count = 0;
+    concurrency->sum_us = concurrency->count = concurrency->full = 0;
 }

@@ -14,6 +14,7 @@ struct concurrency_limits {
     uint32_t most;   /* 0: no limit */
     uint32_t least;  /* as `most`: fixed */
     uint32_t window; /* updates that "as long as ever" looks back on */
+    uint32_t parts;  /* of the node's limit, of which this is one; 0 as 1 */
 };
 
 struct concurrency {
@@ -21,15 +22,27 @@ struct concurrency {
     double usual_us; /* how long it takes, over the window */
     uint32_t updates;
     uint32_t slow; /* updates in a row that found it clearly slower than usual */
+    bool binds;    /* at the last update it held requests back */
+    bool dips; /* it is lower for a moment, to see how long calls take without a queue */
     /* Since the last update. */
     uint64_t begun_us, sum_us;
-    uint32_t count;
+    uint32_t count, full; /* samples; those with every place taken */
+    /* Of the calls that began in the last dip. */
+    uint64_t dip_sum_us;
+    uint32_t dip_count;
+    uint32_t unlearnt; /* updates that they stand for */
 };
 
 /* 0: none. */
 uint32_t concurrency_limit(const struct concurrency *concurrency,
                            const struct concurrency_limits *limits);
-/* A request took so long; `in_flight` are under way, this one included. */
+/* For one who matters more than `lesser` of those under way: he need not wait until they
+ * are done, but takes one of their places in advance. Never more than limits->most. */
+uint32_t concurrency_limit_above(const struct concurrency *concurrency,
+                                 const struct concurrency_limits *limits, uint32_t lesser);
+/* A request took so long; `in_flight` are under way, this one included. `now_us` is of a
+ * clock that all who call the service share, within some tens of milliseconds; it may jump.
+ */
 void concurrency_sample(struct concurrency *concurrency,
                         const struct concurrency_limits *limits, uint64_t took_us,
                         uint32_t in_flight, uint64_t now_us);

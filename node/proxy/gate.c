@@ -79,6 +79,7 @@ static struct concurrency_limits concurrency_of(const struct worker *worker,
     } else {
         limits.most = (uint32_t)core_part(worker, limits.most);
     }
+    limits.parts = worker->count;
     limits.least = is_fixed ? limits.most : (uint32_t)worker_share(worker, limits.least);
     return limits;
 }
@@ -87,10 +88,25 @@ static struct concurrency_limits concurrency_of(const struct worker *worker,
 #define NARROWED_OWN  1u
 #define NARROWED_NODE 2u
 
-/* Both limits of a service, the lower of each. */
+static uint32_t held_below(const struct gate *gate, unsigned tier)
+{
+    uint32_t held = 0;
+
+    while (tier > 0)
+        held += gate->held[--tier];
+    return held;
+}
+
+static bool is_ahead_of_line(const struct gate *gate, unsigned tier)
+{
+    return list_is_empty(&gate->waiting) ||
+           container_of(gate->waiting.next, struct exchange, in_queue)->tier < tier;
+}
+
+/* Both limits of a service, the lower of each, for a call of that tier. */
 static struct bulkhead_limits limits_of_service(const struct worker *worker,
                                                 const struct serving_service *service,
-                                                unsigned *ret_narrowed)
+                                                unsigned tier, unsigned *ret_narrowed)
 {
     struct bulkhead_limits limits =
         part_of(worker, &service->live->gate, service->target->bulkhead);
@@ -99,7 +115,9 @@ static struct bulkhead_limits limits_of_service(const struct worker *worker,
     if (service->target->concurrency.most == 0)
         return limits;
     const struct concurrency_limits own = concurrency_of(worker, service->target);
-    uint32_t limit = concurrency_limit(&service->live->concurrency, &own);
+    const uint32_t lesser = held_below(&service->live->gate, tier);
+    uint32_t limit = concurrency_limit_above(&service->live->concurrency, &own, lesser);
+    limits.goes_first = lesser > 0 && is_ahead_of_line(&service->live->gate, tier);
     const uint32_t most = service->target->concurrency.most;
     if (is_common(worker, &service->live->gate, most) &&
         (limits.of_node == 0 || most < limits.of_node)) {
@@ -119,7 +137,8 @@ static struct bulkhead_limits limits_of(const struct exchange *exchange, unsigne
 {
     *ret_narrowed = 0;
     return nth == 0 ? part_of(exchange->worker, gate, exchange->plan->bulkhead)
-                    : limits_of_service(exchange->worker, exchange->service, ret_narrowed);
+                    : limits_of_service(exchange->worker, exchange->service, exchange->tier,
+                                        ret_narrowed);
 }
 
 /* NULL: there is no limit, or no memory for one. */
@@ -199,6 +218,14 @@ static enum bulkhead_result ask_gate(const struct exchange *exchange, struct gat
     return result;
 }
 
+/* `gate` NULL: there is no limit. */
+static void pass(struct exchange *exchange, struct gate *gate)
+{
+    exchange->gates[exchange->gate_count++] = gate;
+    if (gate != NULL)
+        gate->held[exchange->tier]++;
+}
+
 void gate_enter(struct exchange *exchange)
 {
     while (exchange->gate_count < EXCHANGE_GATES) {
@@ -226,7 +253,7 @@ void gate_enter(struct exchange *exchange)
             queue(exchange, gate, limits.wait_ms);
             return;
         }
-        exchange->gates[exchange->gate_count++] = gate;
+        pass(exchange, gate);
     }
     exchange->phase = PHASE_WAIT;
     attempt_start(exchange);
@@ -247,7 +274,7 @@ static void advance(struct worker *worker, struct gate *gate)
         if (!bulkhead_advance(&gate->bulkhead, &limits))
             break;
         list_remove(&next->in_queue);
-        next->gates[next->gate_count++] = gate;
+        pass(next, gate);
         next->waits_at = NULL;
         next->waited_us += instant_monotonic_us() - next->waits_since_us;
         next->try_due_ms = UINT64_MAX;
@@ -269,7 +296,7 @@ bool gate_try(struct worker *worker, const struct serving_service *service,
               struct gate **ret_gate)
 {
     unsigned narrowed;
-    struct bulkhead_limits limits = limits_of_service(worker, service, &narrowed);
+    struct bulkhead_limits limits = limits_of_service(worker, service, 0, &narrowed);
     struct gate *gate = &service->live->gate;
 
     *ret_gate = NULL;
@@ -286,7 +313,7 @@ uint32_t gate_limit(const struct worker *worker, const struct serving_service *s
 {
     unsigned narrowed;
 
-    return limits_of_service(worker, service, &narrowed).in_flight;
+    return limits_of_service(worker, service, 0, &narrowed).in_flight;
 }
 
 void gate_took(struct exchange *exchange, uint64_t took_us, uint64_t now_us)
@@ -300,7 +327,7 @@ void gate_took(struct exchange *exchange, uint64_t took_us, uint64_t now_us)
         return;
     const struct concurrency_limits limits = concurrency_of(worker, target);
     concurrency_sample(&live->concurrency, &limits, took_us, live->gate.bulkhead.in_flight,
-                       now_us);
+                       now_us + worker->wall_offset_ms * 1000);
     /* Of a limit that all count together each tells a part, as the metric adds them up. */
     const uint64_t most = target->concurrency.most, count = worker->count;
     const uint32_t part =
@@ -310,10 +337,19 @@ void gate_took(struct exchange *exchange, uint64_t took_us, uint64_t now_us)
                        count > 1 && limit > part ? part : limit);
 }
 
+static void give_last(struct exchange *exchange)
+{
+    struct gate *gate = exchange->gates[--exchange->gate_count];
+
+    if (gate != NULL)
+        gate->held[exchange->tier]--;
+    gate_give(exchange->worker, gate);
+}
+
 void gate_leave_service(struct exchange *exchange)
 {
     while (exchange->gate_count > 1)
-        gate_give(exchange->worker, exchange->gates[--exchange->gate_count]);
+        give_last(exchange);
 }
 
 void gate_stand_down(struct exchange *exchange)
@@ -334,7 +370,7 @@ void gate_leave(struct exchange *exchange)
 {
     gate_stand_down(exchange);
     while (exchange->gate_count > 0)
-        gate_give(exchange->worker, exchange->gates[--exchange->gate_count]);
+        give_last(exchange);
 }
 
 void gate_run(struct worker *worker)

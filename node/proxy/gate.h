@@ -3,7 +3,8 @@
  * a while, and never so long that the answer would come after its deadline.
  *
  * A service may have a limit of concurrency besides, which finds itself by how long calls
- * take: whichever is lower counts.
+ * take: whichever is lower counts. Up to its most, that one holds nobody back for the sake
+ * of who matters less: the next of those to be done makes up for it.
  *
  * Limits are the node's. Small ones are counted by all workers together, and hold exactly;
  * of large ones each worker has its part, and none asks another. The worker's thread only.
@@ -14,6 +15,7 @@
 #include "base/list.h"
 #include "base/slice.h"
 #include "node/balance/bulkhead.h"
+#include "node/policy/policy.h"
 
 struct exchange;
 struct serving_service;
@@ -23,8 +25,9 @@ struct gate {
     struct bulkhead bulkhead;
     struct list_link
         waiting; /* struct exchange, by `in_queue`: who matters most, then who came first */
-    struct list_link in_lined; /* while the bulkhead is lined */
-    struct slice name;         /* borrowed */
+    struct list_link in_lined;   /* while the bulkhead is lined */
+    uint32_t held[POLICY_TIERS]; /* places of exchanges, by their tier */
+    struct slice name;           /* borrowed */
     char kind;
 };
 

@@ -29,7 +29,7 @@ spec:
   endpoints: # one and the same: only another address is asked again
   - {name: a, address: "127.0.0.1:${upstream_port[worn]}"}
   - {name: b, address: "127.0.0.2:${upstream_port[worn]}"}
-  concurrency: {mode: gradient2, min: 4, max: 24} # calm has 14 under way
+  concurrency: {mode: gradient2, min: 4} # at half its capacity it works on 16 at once
   bulkhead: {inFlight: 200, queue: 32, wait: 100ms}
 ---
 apiVersion: gw/v1
@@ -75,7 +75,7 @@ check "nobody is refused while all is calm" [ "$(get calm failures)$(get calm-pa
 
 # Half of it is gone, and twice as many come.
 kill -USR1 "${upstream_pid[worn]}"
-ask warm /worn 80 20000 8000 # it takes a moment to see
+ask warm /worn 80 20000 8000 # it takes some seconds to see
 wait "${loads[warm]}"
 from=$(now_ms)
 ask pay /worn/pay 6 20000 1200

@@ -186,6 +186,38 @@ static void a_service_that_has_become_slower_gets_its_calls_again(void **state)
     assert_in_range(concurrency_limit(&concurrency, &usual), 50, 200);
 }
 
+static void a_limit_that_holds_nobody_back_never_dips(void **state)
+{
+    struct concurrency concurrency = {0};
+    (void)state;
+
+    for (uint64_t ms = 1; ms < 60000; ms++) {
+        concurrency_sample(&concurrency, &usual, 10000, 199, ms * 1000);
+        assert_int_equal(concurrency_limit(&concurrency, &usual), 200);
+    }
+}
+
+static void it_goes_on_when_the_clock_is_set_back(void **state)
+{
+    struct concurrency concurrency = {0};
+    uint64_t now_us = 3600000000;
+    (void)state;
+
+    crowd(&concurrency, &now_us, 14, 1600, 10);
+    now_us = 0;
+    assert_in_range(crowd(&concurrency, &now_us, 160, 800, 20), 20000, 30000);
+}
+
+static void who_matters_more_gets_no_more_than_the_most(void **state)
+{
+    const struct concurrency concurrency = {.limit = 150};
+    (void)state;
+
+    assert_int_equal(concurrency_limit_above(&concurrency, &usual, 0), 150);
+    assert_int_equal(concurrency_limit_above(&concurrency, &usual, 10), 160);
+    assert_int_equal(concurrency_limit_above(&concurrency, &usual, 150), 200);
+}
+
 static void a_fixed_limit_stays_and_none_is_none(void **state)
 {
     const struct concurrency_limits fixed = {.most = 30, .least = 30, .window = 600},
@@ -210,27 +242,9 @@ static void it_stays_within_its_bounds(void **state)
         concurrency_sample(&concurrency, &usual, i < 8000 ? 1000 : 100000, 200,
                            now_us += 20000);
     assert_int_equal(concurrency_limit(&concurrency, &usual), 20);
-    for (unsigned i = 0; i < 40000; i++)
+    for (unsigned i = 0; i < 40250; i++) /* to between two dips */
         concurrency_sample(&concurrency, &usual, 1000, 200, now_us += 20000);
     assert_int_equal(concurrency_limit(&concurrency, &usual), 200);
-}
-
-/* After a minute of 10 ms a call, and one of 100 ms. */
-static double limit_with_window(uint32_t window)
-{
-    const struct concurrency_limits limits = {.most = 200, .least = 20, .window = window};
-    struct concurrency concurrency = {0};
-
-    for (uint64_t ms = 1; ms < 120000; ms++)
-        concurrency_sample(&concurrency, &limits, ms < 60000 ? 10000 : 100000, 200,
-                           ms * 1000);
-    return concurrency.limit;
-}
-
-static void with_a_short_window_slowness_is_soon_usual(void **state)
-{
-    (void)state;
-    assert_true(limit_with_window(10) > 2 * limit_with_window(100000));
 }
 
 int main(void)
@@ -242,9 +256,11 @@ int main(void)
         cmocka_unit_test(chance_in_a_slow_service_refuses_nobody),
         cmocka_unit_test(a_brown_out_is_noticed_however_many_clients_there_are),
         cmocka_unit_test(a_service_that_has_become_slower_gets_its_calls_again),
+        cmocka_unit_test(a_limit_that_holds_nobody_back_never_dips),
+        cmocka_unit_test(it_goes_on_when_the_clock_is_set_back),
+        cmocka_unit_test(who_matters_more_gets_no_more_than_the_most),
         cmocka_unit_test(a_fixed_limit_stays_and_none_is_none),
         cmocka_unit_test(it_stays_within_its_bounds),
-        cmocka_unit_test(with_a_short_window_slowness_is_soon_usual),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -98,6 +98,10 @@ static void who_could_not_be_answered_in_time_does_not_wait_for_it(void **state)
     gateway_stop(&gateway);
 }
 
+#define CRITICAL_ROUTE                                              \
+    "---\napiVersion: gw/v1\nkind: Route\nmetadata: {name: more}\n" \
+    "spec: {match: {path: {exact: /critical}}, service: one, importance: critical}\n"
+
 static void *ask_more(void *path)
 {
     char request[64];
@@ -122,11 +126,8 @@ static void who_matters_more_gets_the_place_in_line(void **state)
     pthread_t thread;
     void *status;
     (void)state;
-    gateway_start(&gateway,
-                  yaml_of("  bulkhead: {inFlight: 1, queue: 1, wait: 60s}\n",
-                          "---\napiVersion: gw/v1\nkind: Route\nmetadata: {name: more}\n"
-                          "spec: {match: {path: {exact: /critical}}, service: one, "
-                          "importance: critical}\n"));
+    gateway_start(&gateway, yaml_of("  bulkhead: {inFlight: 1, queue: 1, wait: 60s}\n",
+                                    CRITICAL_ROUTE));
     occupy(&first);
     visitor_open(&second, gateway.port);
     write_text(second.fd, GET("/"));
@@ -252,6 +253,80 @@ static void no_line_of_two_workers_is_forgotten(void **state)
     stop_two();
 }
 
+/* Answers take ever longer, until the limit is below `most`. */
+static unsigned let_the_limit_fall(unsigned most)
+{
+    unsigned limit = most;
+
+    for (unsigned ms = 1; limit == most; ms++) {
+        char request[64];
+        assert_true(ms < 300);
+        snprintf(request, sizeof request, GET("/slow/%u"), ms);
+        assert_int_equal(ask_status(gateway.port, request), 200);
+        limit = (unsigned)gateway_metric(&gateway, "gw_concurrency_limit{service=\"one\"}");
+    }
+    return limit;
+}
+
+static void who_matters_more_waits_for_nobody_who_matters_less(void **state)
+{
+    struct visitor lesser[32], waiting;
+    struct worker_load load;
+    unsigned count = 0;
+    (void)state;
+    gateway_start(&gateway, yaml_of("  concurrency: {mode: gradient2, min: 4, max: 32}\n"
+                                    "  bulkhead: {queue: 1, wait: 60s}\n",
+                                    "  timeout: 0s\n" CRITICAL_ROUTE));
+    while (count < 16)
+        occupy(&lesser[count++]);
+    for (unsigned limit = let_the_limit_fall(32); count < limit;)
+        occupy(&lesser[count++]);
+    visitor_open(&waiting, gateway.port);
+    write_text(waiting.fd, GET("/"));
+    eventually((worker_load(gateway.worker, &load), load.in_flight == count + 1));
+    assert_refused("/", "concurrency_limit");
+
+    assert_int_equal(ask_status(gateway.port, GET("/critical")), 200);
+    /* Nor has the one in line lost his place by that. */
+    assert_refused("/", "concurrency_limit");
+    leave(&waiting);
+    while (count > 0)
+        leave(&lesser[--count]);
+    gateway_stop(&gateway);
+}
+
+/* The limit of such a Service after a minute of 10 ms a call, and one of 100 ms. */
+static uint32_t limit_after_slowness(const char *service)
+{
+    struct concurrency concurrency = {0};
+    struct snapshot *snapshot = gateway_compile(&gateway, yaml_of(service, ""), 2);
+    const struct concurrency_limits limits = snapshot_service_at(snapshot, 0)->concurrency;
+
+    snapshot_unref(snapshot);
+    for (uint64_t ms = 1; ms < 125000; ms++)
+        concurrency_sample(&concurrency, &limits, ms < 60000 ? 10000 : 100000, 200,
+                           ms * 1000);
+    return concurrency_limit(&concurrency, &limits);
+}
+
+static void the_limit_falls_no_further_than_its_least(void **state)
+{
+    (void)state;
+    gateway_start(&gateway, yaml_of("", ""));
+    assert_int_equal(limit_after_slowness("  concurrency: {mode: gradient2, min: 70}\n"),
+                     70);
+    gateway_stop(&gateway);
+}
+
+static void with_a_short_window_slowness_is_soon_usual(void **state)
+{
+    (void)state;
+    gateway_start(&gateway, yaml_of("", ""));
+    assert_true(limit_after_slowness("  concurrency: {mode: gradient2, window: 10}\n") >
+                2 * limit_after_slowness("  concurrency: {mode: gradient2}\n"));
+    gateway_stop(&gateway);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -261,6 +336,9 @@ int main(void)
         cmocka_unit_test(a_place_given_back_goes_to_the_line_of_another_worker),
         cmocka_unit_test(no_line_of_two_workers_is_forgotten),
         cmocka_unit_test(who_matters_more_gets_the_place_in_line),
+        cmocka_unit_test(who_matters_more_waits_for_nobody_who_matters_less),
+        cmocka_unit_test(the_limit_falls_no_further_than_its_least),
+        cmocka_unit_test(with_a_short_window_slowness_is_soon_usual),
         cmocka_unit_test(who_could_not_be_answered_in_time_does_not_wait_for_it),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
