@@ -1,0 +1,40 @@
+/* A spec of any kind from a line of YAML, by the decoder that `apply` uses:
+ *
+ *   const struct cluster_spec *cluster = spec_from(&cluster_schema, "fence: minority");
+ */
+#ifndef GW_TESTS_SPEC_H
+#define GW_TESTS_SPEC_H
+
+#include "model/schema.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+/* What stands between the braces of `spec: {…}`; the test fails if that is refused.
+ * Borrowed: valid until the program ends. */
+static inline const void *spec_from(const struct schema *schema, const char *fields)
+{
+    static struct arena arena;
+    struct problems problems;
+
+    if (arena.block_size == 0)
+        arena_init(&arena, 0, 0);
+    problems_init(&problems);
+    struct decode decode = {.arena = &arena, .problems = &problems, .quiet = true};
+    void *spec = arena_zalloc(&arena, schema->size);
+    const struct value *roots =
+        yaml_read(&arena, SLICE("spec"), arena_printf(&arena, "{%s}", fields), &problems);
+    const bool is_read =
+        spec != NULL && roots != NULL && schema_decode(&decode, schema, roots->first, spec);
+    if (!is_read)
+        print_message("the configuration is refused: %.*s\n",
+                      SLICE_ARG(problems_first(&problems)));
+    problems_deinit(&problems);
+    assert_true(is_read);
+    return spec;
+}
+
+#endif
