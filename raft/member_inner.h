@@ -28,6 +28,7 @@ struct member {
     struct roster roster;
     struct member_shape shape;
     struct pace pace;
+    uint64_t round_trip_ms; /* the last that was known; 0: none */
     struct fitness fitness;
     unsigned told_heartbeat_ms, told_election_ms; /* to the replica */
     struct member_node nodes[MEMBER_PEERS];

@@ -98,11 +98,12 @@ static uint64_t longest_round_trip_ms(struct member *member,
 static void keep_pace(struct member *member, const struct replica_view *view)
 {
     uint64_t round_trip_ms = longest_round_trip_ms(member, view);
-    struct pace wanted = pace_of(&member->shape.pace, round_trip_ms);
 
-    /* Cut off from all voters this node has nothing to go by but what was. */
-    if ((round_trip_ms == 0 && view->server_count > 1) ||
-        !pace_differs(&member->pace, &wanted))
+    /* Cut off from all voters, or the only one, this node goes by the last it knew. */
+    if (round_trip_ms != 0 || view->server_count <= 1)
+        member->round_trip_ms = round_trip_ms;
+    struct pace wanted = pace_of(&member->shape.pace, member->round_trip_ms);
+    if (!pace_differs(&member->pace, &wanted))
         return;
     log_event(wanted.is_stretched ? LOG_WARN : LOG_INFO, "member",
               wanted.is_stretched
@@ -111,7 +112,7 @@ static void keep_pace(struct member *member, const struct replica_view *view)
                   : "time of agreement",
               LOG_U64("heartbeat_ms", wanted.heartbeat_ms),
               LOG_U64("election_ms", wanted.election_ms),
-              LOG_U64("round_trip_ms", round_trip_ms));
+              LOG_U64("round_trip_ms", member->round_trip_ms));
     member->pace = wanted;
 }
 

@@ -16,7 +16,7 @@ static unsigned within(uint64_t value, unsigned low, unsigned high)
 
 struct pace pace_of(const struct pace_options *options, uint64_t round_trip_ms)
 {
-    struct pace pace = {LAN_HEARTBEAT_MS, LAN_ELECTION_MS, false};
+    struct pace pace = {LAN_HEARTBEAT_MS, LAN_ELECTION_MS, false, *options};
     uint64_t trips = round_trip_ms > 60000 ? 60000 : round_trip_ms;
 
     if (options->is_wan) {
@@ -47,7 +47,10 @@ static bool is_far(unsigned a, unsigned b)
 
 bool pace_differs(const struct pace *now, const struct pace *wanted)
 {
-    return now->is_stretched != wanted->is_stretched ||
+    return now->asked.is_wan != wanted->asked.is_wan ||
+           now->asked.heartbeat_ms != wanted->asked.heartbeat_ms ||
+           now->asked.election_ms != wanted->asked.election_ms ||
+           now->is_stretched != wanted->is_stretched ||
            is_far(now->heartbeat_ms, wanted->heartbeat_ms) ||
            is_far(now->election_ms, wanted->election_ms);
 }

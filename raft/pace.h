@@ -23,11 +23,13 @@ struct pace_options {
 struct pace {
     unsigned heartbeat_ms, election_ms;
     bool is_stretched; /* the round trip asks for more than what was asked for */
+    struct pace_options asked;
 };
 
 /* `round_trip_ms` 0: not known yet. */
 struct pace pace_of(const struct pace_options *options, uint64_t round_trip_ms);
-/* Whether the difference is worth a change: timers start anew with it. */
+/* Whether the difference is worth a change: timers start anew with it. What an operator
+ * asks for always is. */
 bool pace_differs(const struct pace *now, const struct pace *wanted);
 
 #endif

@@ -8,6 +8,8 @@ cluster_start 2 || exit 1
 basic | apply 1 >/dev/null || not_ok "the configuration is applied"
 has_roles() { gw 1 cluster members -o json | is_true '[.members[].role] | sort == ["standby", "voter"]'; }
 check "one of two votes" wait_until 10 has_roles
+printf 'apiVersion: gw/v1\nkind: Cluster\nmetadata: {name: story}\nspec: {raft: {heartbeat: 45ms}}\n' | apply 1 >/dev/null
+check "it follows a new heartbeat, with no other voter to measure the way to" wait_until 10 grep -aq '"heartbeat_ms":45,' "${data[1]}.log"
 
 node_kill 2
 unseen() { gw 1 cluster members -o json | is_true 'any(.members[]; .name == "us-1" and .state == "unreachable")'; }

@@ -65,6 +65,18 @@ static void small_differences_change_nothing(void **state)
     assert_true(pace_differs(&now, &(struct pace){150, 1500, false}));
 }
 
+static void a_small_change_that_is_asked_for_is_made(void **state)
+{
+    const struct pace now = pace_of(&(struct pace_options){0}, 1);
+    const struct pace beat = pace_of(&(struct pace_options){.heartbeat_ms = 55}, 1);
+    const struct pace election = pace_of(&(struct pace_options){.election_ms = 320}, 1);
+
+    (void)state;
+    assert_true(pace_differs(&now, &beat));
+    assert_true(pace_differs(&now, &election));
+    assert_false(pace_differs(&beat, &beat));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -74,6 +86,7 @@ int main(void)
         cmocka_unit_test(
             an_election_is_never_shorter_than_heartbeats_and_round_trips_allow),
         cmocka_unit_test(small_differences_change_nothing),
+        cmocka_unit_test(a_small_change_that_is_asked_for_is_made),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
