@@ -68,6 +68,7 @@ struct judge *judge_new(const struct judge_options *options)
     if (judge == NULL)
         return NULL;
     judge->options = *options;
+    judge_pace(judge, (struct rate){options->rate_per_s, 1000}, options->burst);
     table_init(&judge->subjects);
     list_init(&judge->ready);
     list_init(&judge->proposed);
@@ -205,9 +206,13 @@ void judge_record(struct judge *judge, struct slice key, const struct breaker *b
     make_ready(subject);
 }
 
-void judge_pace(struct judge *judge, uint64_t rate_per_s, uint64_t burst)
+void judge_pace(struct judge *judge, struct rate rate, uint64_t burst)
 {
-    judge->options.rate_per_s = rate_per_s;
+    if (rate.count == 0) /* what is open must be able to close */
+        rate = (struct rate){1, 1000};
+    if (rate.per_ms != judge->rate.per_ms)
+        judge->part = 0;
+    judge->rate = rate;
     judge->options.burst = burst;
     if (judge->tokens > burst)
         judge->tokens = burst;
@@ -299,13 +304,22 @@ void judge_hear(struct judge *judge, const struct message_item *item, uint64_t n
 
 static void refill(struct judge *judge, uint64_t now_ms)
 {
-    uint64_t more = (now_ms - judge->filled_ms) * judge->options.rate_per_s / 1000;
+    const uint64_t passed_ms = now_ms > judge->filled_ms ? now_ms - judge->filled_ms : 0;
+    const unsigned __int128 parts =
+        (unsigned __int128)passed_ms * judge->rate.count + judge->part;
+    const unsigned __int128 tokens = judge->tokens + parts / judge->rate.per_ms;
 
-    if (more == 0)
-        return;
-    judge->tokens = judge->tokens + more < judge->options.burst ? judge->tokens + more
-                                                                : judge->options.burst;
+    judge->tokens = tokens < judge->options.burst ? (uint64_t)tokens : judge->options.burst;
+    judge->part = (uint64_t)(parts % judge->rate.per_ms);
     judge->filled_ms = now_ms;
+}
+
+/* Until the next token is whole; a second at most, since the rate may be changed. */
+static uint64_t token_wait_ms(const struct judge *judge)
+{
+    const uint64_t wait_ms = (judge->rate.per_ms - judge->part - 1) / judge->rate.count + 1;
+
+    return wait_ms < 1000 ? wait_ms : 1000;
 }
 
 static void turn_to(struct judge *judge, struct subject *subject, uint64_t now_ms,
@@ -384,8 +398,7 @@ uint64_t judge_next_ms(const struct judge *judge, uint64_t now_ms)
     if (judge->is_tick_due)
         return now_ms;
     if (!list_is_empty(&judge->ready))
-        return judge->tokens > 0 ? now_ms
-                                 : now_ms + 1000 / (judge->options.rate_per_s + 1) + 1;
+        return judge->tokens > 0 ? now_ms : now_ms + token_wait_ms(judge);
     return wheel_next_ms(&judge->wheel);
 }
 

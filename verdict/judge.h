@@ -39,7 +39,7 @@ struct judge_options {
     /* The rules in force for a key; false: the configuration has no such thing. */
     bool (*rules)(void *owner, struct slice key, struct breaker_rules *ret_rules);
     void *owner;
-    uint64_t rate_per_s, burst; /* acts; Cluster.verdicts */
+    uint64_t rate_per_s, burst; /* acts; until judge_pace is called */
 };
 
 /* NULL without memory. */
@@ -53,8 +53,8 @@ void judge_nodes(struct judge *judge, const struct judge_node *nodes, size_t cou
 /* The committed record of a key, as it is now; NULL: there is none. All of them after
  * judge_lead, then each that changed. */
 void judge_record(struct judge *judge, struct slice key, const struct breaker *breaker);
-/* From now on so many acts a second, and so many at once. */
-void judge_pace(struct judge *judge, uint64_t rate_per_s, uint64_t burst);
+/* Cluster.verdicts: from now on acts at this rate, and so many at once. */
+void judge_pace(struct judge *judge, struct rate rate, uint64_t burst);
 /* The configuration has changed: rules are asked for again, and records that go by others
  * told. */
 void judge_revise(struct judge *judge);

@@ -60,7 +60,9 @@ struct judge {
     size_t juror_count;
     uint64_t hearing_ms; /* until then nothing is opened */
     bool is_busy, is_tick_due;
+    struct rate rate; /* of tokens; both numbers are above 0 */
     uint64_t tokens, filled_ms;
+    uint64_t part; /* of the next token, in 1/rate.per_ms */
     struct judge_counters counters;
     /* What the acts of one turn point at. */
     struct breaker_rules rules[JUDGE_ACTS];

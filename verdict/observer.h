@@ -80,8 +80,9 @@ struct observer *observer_new(const struct observer_hooks *hooks, uint64_t node,
 /* Lets go of all keys. NULL is fine. */
 void observer_free(struct observer *observer);
 
-/* So long between two batches, in the mean; OBSERVER_BATCH_MS until this was called. */
-void observer_pace(struct observer *observer, uint32_t batch_ms);
+/* Cluster.verdicts.nodeRate: of batches, in the mean; one in OBSERVER_BATCH_MS until this
+ * was called. */
+void observer_pace(struct observer *observer, struct rate rate);
 /* The configuration is another: keys that are gone are dropped. */
 void observer_configured(struct observer *observer);
 /* Whom this node hears lead, by id and term; 0: nobody. Again is fine. */

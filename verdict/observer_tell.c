@@ -7,7 +7,8 @@
  * thousand Services is agreed on within a second. */
 #include "verdict/observer_inner.h"
 
-#define BATCH_BURST 4
+#define BATCH_BURST  4
+#define BATCH_MS_MAX 5000 /* slower votes would be too old to count */
 
 void observed_tell(struct observer *observer, struct observed *observed, enum tell what)
 {
@@ -96,9 +97,12 @@ void observer_tell_again(struct observer *observer)
 
 /* ---- batches ---- */
 
-void observer_pace(struct observer *observer, uint32_t batch_ms)
+void observer_pace(struct observer *observer, struct rate rate)
 {
-    observer->batch_ms = batch_ms;
+    const uint64_t batch_ms =
+        rate.count == 0 ? BATCH_MS_MAX : (rate.per_ms + rate.count - 1) / rate.count;
+
+    observer->batch_ms = batch_ms < BATCH_MS_MAX ? (uint32_t)batch_ms : BATCH_MS_MAX;
 }
 
 static void fill_vote(const struct observer *observer, struct observed *observed,

@@ -81,7 +81,8 @@ static void begin_overlay(struct observed *observed, bool is_by_check, uint64_t 
 {
     overlay_begin(&observed->overlay, observed->config.rules, now_ms);
     observed->is_by_check = is_by_check;
-    observed->is_shut = may_shut(observed, now_ms);
+    observed->is_shut =
+        observed->config.rules->overlay_ms > 0 && may_shut(observed, now_ms);
 }
 
 static void turn_overlay(struct observed *observed, bool is_bad, uint64_t now_ms)

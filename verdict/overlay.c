@@ -4,7 +4,9 @@
 void overlay_begin(struct overlay *overlay, const struct breaker_rules *rules,
                    uint64_t now_ms)
 {
-    *overlay = (struct overlay){.until_ms = now_ms + rules->overlay_ms,
+    const uint32_t for_ms = rules->overlay_ms > 0 ? rules->overlay_ms : rules->evidence_ms;
+
+    *overlay = (struct overlay){.until_ms = now_ms + for_ms,
                                 .trial_ms = now_ms + OVERLAY_TRIAL_MS};
 }
 

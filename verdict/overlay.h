@@ -5,6 +5,8 @@
  * bad vote back, three in a row end the overlay. Calls that were under way when it began
  * say nothing: of an upstream that fails half of them, the other half would end it at once.
  *
+ * With an overlay_ms of 0 no call is kept away, and it only carries the node's bad vote.
+ *
  * Never replicated. Without a quorum verdict/alone.h is in its place. */
 #ifndef GW_VERDICT_OVERLAY_H
 #define GW_VERDICT_OVERLAY_H

@@ -19,8 +19,6 @@
 #define EAGER_MS  10
 #define EAGER_FOR 1000
 
-#define RATE_MS_MAX 5000 /* slower votes would be too old to count */
-
 /* Mail of our own; calls come back as themselves. */
 enum order_type { ORDER_SNAPSHOT = 200, ORDER_VIEW, ORDER_VISIBLE, ORDER_CLOSE };
 struct order {
@@ -108,16 +106,10 @@ static void on_turn_end(uv_check_t *check)
 static void follow_pace(struct health *health)
 {
     const struct snapshot_settings *settings = snapshot_settings(health->snapshot);
-    const struct rate *votes = &settings->vote_rate, *verdicts = &settings->verdict_rate;
-    uint64_t batch_ms = votes->count == 0 ? 0 : votes->per_ms / votes->count;
-    uint64_t per_s = verdicts->per_ms == 0 ? 0 : verdicts->count * 1000 / verdicts->per_ms;
 
     if (health->observer != NULL)
-        observer_pace(health->observer, batch_ms == 0            ? 1
-                                        : batch_ms > RATE_MS_MAX ? RATE_MS_MAX
-                                                                 : (uint32_t)batch_ms);
-    judge_pace(health->judge, per_s == 0 ? 1 : per_s,
-               settings->verdict_burst == 0 ? 1 : settings->verdict_burst);
+        observer_pace(health->observer, settings->vote_rate);
+    judge_pace(health->judge, settings->verdict_rate, settings->verdict_burst);
 }
 
 static void follow_snapshot(struct health *health)

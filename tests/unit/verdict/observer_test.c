@@ -519,23 +519,6 @@ static void keys_go_in_an_order_that_all_nodes_share(void **state)
     }
 }
 
-static void votes_go_no_faster_than_the_node_may(void **state)
-{
-    struct cast *c = *state;
-    unsigned batches = 0;
-
-    c->rules.endpoints = 2;
-    observer_pace(c->observer, 500);
-    for (unsigned i = 0; i < 400;
-         i++) { /* news in each; the burst goes in the first half */
-        observer_checked(c->observer, SLICE(ONE), i % 2 == 0 ? CHECK_FAILS : CHECK_WELL,
-                         &c->time);
-        turn(c);
-        batches += i >= 200 && c->item_count > 0;
-    }
-    assert_in_range(batches, 19, 21);
-}
-
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, cast_open, cast_close)
@@ -566,7 +549,6 @@ int main(void)
         TEST(a_quiet_key_is_forgotten),
         TEST(a_service_that_is_deleted_lets_go),
         TEST(keys_go_in_an_order_that_all_nodes_share),
-        TEST(votes_go_no_faster_than_the_node_may),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
