@@ -79,14 +79,24 @@ static const struct field failover_fields[] = {
              .help = "Healthy this long before failback."),
     LIST(SHARE, 5, struct cluster_failover, steps, "steps",
          .initial = "[10%, 25%, 50%, 100%]", .min = 1, .max = 10000, HONOURED,
-         .help = "Of traffic on the way back."),
+         .help = "Of traffic on the way back, 8 at most."),
     DURATION(6, struct cluster_failover, step_time_ms, "stepTime", .initial = "60s",
              .min = 1000, .max = 86400000, HONOURED, .help = "Between steps."),
     STRUCT(7, struct cluster_failover, damping, "damping", damping_schema, HONOURED,
            .help = "Against flapping."),
     END,
 };
-SCHEMA(failover_schema, struct cluster_failover, "failover", .fields = failover_fields);
+
+static void check_failover(struct decode *decode, const void *object,
+                           const struct value *value)
+{
+    const struct cluster_failover *failover = object;
+
+    if (failover->steps.count > 8) /* as many as an entry of the log carries */
+        decode_error(decode, value, "steps", "out_of_bounds", "has more than 8");
+}
+SCHEMA(failover_schema, struct cluster_failover, "failover", .fields = failover_fields,
+       .check = check_failover);
 
 static const struct field relay_fields[] = {
     BOOL(1, struct cluster_relay, enabled, "enabled", .initial = "true", HONOURED,
@@ -104,7 +114,8 @@ static const struct field verdicts_fields[] = {
              .max = 600000, HONOURED,
              .help = "An older bad vote counts only if that node finds the same again."),
     DURATION(3, struct cluster_verdicts, overlay_ms, "overlay", .initial = "10s", .min = 0,
-             .max = 600000, HONOURED, .help = "How long a node acts on its own view."),
+             .max = 600000, HONOURED,
+             .help = "How long a node acts on its own view; 0s: it only votes."),
     RATE(4, struct cluster_verdicts, node_rate, "nodeRate", .initial = "20/1s", HONOURED,
          .help = "Batches of up to 64 votes per node."),
     RATE(5, struct cluster_verdicts, rate, "rate", .initial = "200/1s", HONOURED,

@@ -29,7 +29,8 @@ static const struct field fields[] = {
          .help = "What the region can take; default: the sum of its nodes'."),
     SHARE(4, struct region_spec, spill, "spill", .initial = "140%", .min = 0, .max = 100000,
           HONOURED,
-          .help = "Traffic leaves when its healthy share times this is below 100 %."),
+          .help = "Traffic leaves when its healthy share times this is below 100 %; 0%: "
+                  "only when no endpoint is up."),
     CHOICE(5, struct region_spec, failback, "failback", .values = failbacks, HONOURED,
            .help = "Overrides Cluster.failover.failback."),
     SHARE(6, struct region_spec, quota_share, "quotaShare", .min = 0, .max = 10000,

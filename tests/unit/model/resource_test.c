@@ -380,6 +380,9 @@ static void errors_stand_where_they_are_and_suggest(void **state)
                 "kind: Cluster\nmetadata: {name: x}\nspec: {dns: {zone: a.b, nameservers: "
                 "[a, a, a, a, a, a, a, a, a, a, a, a, a, a]}}\n",
                 4, 25, "out_of_bounds", "more than 13", NULL);
+    check_error(GW "kind: Cluster\nmetadata: {name: x}\nspec: {failover: {steps: "
+                   "[1%, 2%, 3%, 4%, 5%, 6%, 7%, 8%, 9%]}}\n",
+                4, 19, "out_of_bounds", "more than 8", NULL);
     check_error(GW "kind: Service\nmetadata: {name: x}\nspec:\n  endpoints:\n"
                    "    - {name: a, address: b, weight: 1}\n",
                 6, 26, "bad_value", "Service/x endpoint a: address: 'b' is not host:port",
