@@ -170,7 +170,8 @@ void region_act_pack(struct buffer *out, const struct region_act *act)
         pack_u64(out, sight->clean_ms);
         pack_bool(out, sight->may_fail_back);
         pack_u64(out, sight->load);
-        pack_u64(out, sight->capacity);
+        /* More would not be read, and then nothing of the entry. */
+        pack_u64(out, sight->capacity < UINT32_MAX ? sight->capacity : UINT32_MAX);
     }
     if (!act->has_order) {
         pack_nil(out);

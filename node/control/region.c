@@ -107,9 +107,10 @@ static void name_regions(const struct control *control, struct region_act *act)
         int failback = region != NULL && region->failback >= 0 ? region->failback
                                                                : cluster->failover.failback;
         act->sights[i].may_fail_back = failback == FAILBACK_AUTO;
-        if (region != NULL && region->capacity.per_ms > 0)
+        if (region != NULL && region->capacity.per_ms > 0) /* rounded up: 0 is unknown */
             act->sights[i].capacity =
-                region->capacity.count * 1000 / region->capacity.per_ms;
+                (region->capacity.count * 1000 + region->capacity.per_ms - 1) /
+                region->capacity.per_ms;
     }
 }
 
