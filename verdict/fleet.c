@@ -3,7 +3,21 @@
  * by what it caused. */
 #include "verdict/fleet.h"
 
+#include "model/kind_region.h"
+#include "model/schema.h"
+
 #define BAND_PERCENT 10u
+
+struct fleet_rules fleet_rules_of(const struct region_spec *region)
+{
+    if (region == NULL)
+        region = schema_usual(&region_schema);
+    return (struct fleet_rules){.min = (uint32_t)region->nodes.min,
+                                .max =
+                                    region->nodes.max > 0 ? (uint32_t)region->nodes.max : 0,
+                                .target = region->nodes.target,
+                                .cool_down_ms = region->nodes.cool_down_ms};
+}
 
 static uint32_t bound(const struct fleet_rules *rules, uint64_t count)
 {

@@ -23,6 +23,10 @@ struct fleet_rules {
     uint64_t cool_down_ms;
 };
 
+struct region_spec;
+/* NULL: the defaults. */
+struct fleet_rules fleet_rules_of(const struct region_spec *region);
+
 struct fleet_sight {
     uint32_t nodes;   /* that belong to the region, there or not; above 0 */
     uint32_t serving; /* that take traffic now */

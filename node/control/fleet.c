@@ -20,16 +20,6 @@ static const struct region_spec *spec_of(const struct control *control, struct s
     return resource == NULL ? NULL : resource->region;
 }
 
-static struct fleet_rules rules_of(const struct region_spec *region)
-{
-    if (region == NULL)
-        return (struct fleet_rules){.min = 1, .target = 6000, .cool_down_ms = 300000};
-    return (struct fleet_rules){.min = (uint32_t)region->nodes.min,
-                                .max = (uint32_t)region->nodes.max,
-                                .target = region->nodes.target,
-                                .cool_down_ms = region->nodes.cool_down_ms};
-}
-
 static struct fleet_item *item_of(struct fleet_desk *desk, struct slice name)
 {
     for (uint32_t i = 0; i < desk->count; i++) {
@@ -104,7 +94,7 @@ static void lead(struct control *control)
         if (item == NULL)
             continue;
         const struct region_spec *spec = spec_of(control, names[i]);
-        const struct fleet_rules rules = rules_of(spec);
+        const struct fleet_rules rules = fleet_rules_of(spec);
         const struct fleet_sight sight = see(control, &list, names[i]);
         uint32_t before = item->fleet.desired;
         if (sight.nodes == 0) /* a witness's place, perhaps */

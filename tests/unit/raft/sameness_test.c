@@ -1,12 +1,10 @@
 /* Which node is wrong, in simulated time. */
 #include "raft/sameness.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <string.h>
+#include "model/kind_cluster.h"
+#include "tests/unit/spec.h"
 
-#include <cmocka.h>
+#include <string.h>
 
 /* A cluster as one node sees it: each state is the index, times the same for all, plus
  * what is wrong with that node. */
@@ -17,7 +15,8 @@ struct world {
     uint64_t id;
     uint64_t wrong;           /* with this node */
     uint64_t oldest, visible; /* of this node's ring */
-    uint64_t commit, now_ms, interval_ms;
+    uint64_t commit, now_ms;
+    struct cluster_proof proof;
 };
 
 static uint64_t right(uint64_t index)
@@ -46,6 +45,13 @@ static void world_init(struct world *world, size_t peers)
         world->peers[i] = (struct sameness_peer){.id = 2 + i, .is_voter = true};
 }
 
+static void configure(struct world *world, const char *fields)
+{
+    const struct cluster_spec *cluster = spec_from(&cluster_schema, fields);
+
+    world->proof = cluster->proof;
+}
+
 static void told(struct world *world, size_t peer, uint64_t index, uint64_t wrong)
 {
     world->peers[peer].has_told = true;
@@ -64,7 +70,8 @@ static void look(struct world *world)
                                        .owner = world,
                                        .commit = world->commit,
                                        .visible = world->visible,
-                                       .interval_ms = world->interval_ms};
+                                       .interval_ms = world->proof.interval_ms,
+                                       .lag_ms = world->proof.lag_warning_ms};
 
     world->now_ms += SAMENESS_LOOK_MS;
     sameness_look(&world->sameness, &news, world->now_ms);
@@ -294,7 +301,7 @@ static void it_looks_as_often_as_the_cluster_says(void **state)
 
     (void)state;
     world_init(&world, 2);
-    world.interval_ms = 60000;
+    configure(&world, "proof: {interval: 1m}");
     world.wrong = 7;
     told(&world, 0, 100, 0);
     told(&world, 1, 100, 0);
@@ -304,6 +311,20 @@ static void it_looks_as_often_as_the_cluster_says(void **state)
     told(&world, 1, 100, 0);
     looks(&world, 30);
     assert_true(world.sameness.is_quarantined);
+}
+
+static void the_cluster_says_how_far_behind_is_too_far(void **state)
+{
+    struct world world;
+
+    (void)state;
+    world_init(&world, 2);
+    configure(&world, "proof: {interval: 2s, lagWarning: 20s}");
+    world.commit = 200;
+    looks(&world, 21);
+    assert_false(world.sameness.is_lagging);
+    look(&world);
+    assert_true(world.sameness.is_lagging);
 }
 
 int main(void)
@@ -322,6 +343,7 @@ int main(void)
         cmocka_unit_test(quarantine_ends_with_agreement_and_not_with_silence),
         cmocka_unit_test(who_is_slow_to_apply_is_warned_of),
         cmocka_unit_test(it_looks_as_often_as_the_cluster_says),
+        cmocka_unit_test(the_cluster_says_how_far_behind_is_too_far),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

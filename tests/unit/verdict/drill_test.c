@@ -1,13 +1,11 @@
 /* What a drill has shown, from what all nodes answered; and when one must end. */
 #include "verdict/drill.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
+#include "model/kind_cluster.h"
+#include "tests/unit/spec.h"
+
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 static struct drill_film film;
 
@@ -166,6 +164,20 @@ static void kinds_have_names(void **state)
     assert_int_equal(drill_kind_of(SLICE("flood")), 0);
 }
 
+static void the_cluster_says_how_many_errors_end_it(void **state)
+{
+    const struct cluster_spec *cluster =
+        spec_from(&cluster_schema, "drills: {abortErrors: 20%}");
+    struct drill_scene scene = calm(30000);
+
+    (void)state;
+    scene.abort_errors = cluster->drills.abort_errors;
+    scene.lately.failures = 200;
+    assert_int_equal(drill_judge(&scene), DRILL_GOES_ON);
+    scene.lately.failures = 201;
+    assert_int_equal(drill_judge(&scene), DRILL_ERRORS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -179,6 +191,7 @@ int main(void)
         cmocka_unit_test(an_operator_who_is_silent_is_lost_but_none_need_be_there),
         cmocka_unit_test(objectives_are_met_or_named),
         cmocka_unit_test(kinds_have_names),
+        cmocka_unit_test(the_cluster_says_how_many_errors_end_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,11 +1,8 @@
 /* How many nodes are wanted, over minutes of load. */
 #include "verdict/fleet.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "model/kind_region.h"
+#include "tests/unit/spec.h"
 
 /* A region whose load spreads evenly over the nodes that serve. */
 struct world {
@@ -20,10 +17,15 @@ struct world {
 static struct world world_init(uint32_t nodes)
 {
     return (struct world){
-        .rules = {.min = 1, .target = 6000, .cool_down_ms = 300000},
+        .rules = fleet_rules_of(NULL),
         .sight = {.nodes = nodes, .serving = nodes, .may_shrink = true},
         .now_ms = 1000,
     };
+}
+
+static void configure(struct world *world, const char *region)
+{
+    world->rules = fleet_rules_of(spec_from(&region_schema, region));
 }
 
 static uint32_t after(struct world *world, uint32_t seconds)
@@ -136,10 +138,9 @@ static void bounds_hold_at_once(void **state)
     (void)state;
     world.load = 170;
     after(&world, 5);
-    world.rules.min = 4;
+    configure(&world, "nodes: {min: 4}");
     assert_int_equal(after(&world, 1), 4);
-    world.rules.min = 1;
-    world.rules.max = 2;
+    configure(&world, "nodes: {max: 2}");
     assert_int_equal(after(&world, 1), 2);
     assert_int_equal(after(&world, 3600), 2);
     assert_int_equal(world.changes, 2);
@@ -187,6 +188,27 @@ static void a_dead_node_is_not_one_wanted_less(void **state)
     assert_int_equal(after(&world, 3600), 3);
 }
 
+static void as_many_are_wanted_as_bring_each_to_the_target(void **state)
+{
+    struct world world = world_init(3);
+
+    (void)state;
+    configure(&world, "nodes: {target: 25%}");
+    world.load = 170;
+    assert_int_equal(after(&world, 16), 7);
+}
+
+static void the_region_says_how_long_the_cool_down_is(void **state)
+{
+    struct world world = world_init(5);
+
+    (void)state;
+    configure(&world, "nodes: {coolDown: 40s}");
+    world.load = 60;
+    assert_int_equal(after(&world, 40), 5);
+    assert_int_equal(after(&world, 1), 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -199,6 +221,8 @@ int main(void)
         cmocka_unit_test(silence_and_an_evacuated_region_change_nothing),
         cmocka_unit_test(who_adds_nodes_is_not_told_to_take_them_away),
         cmocka_unit_test(a_dead_node_is_not_one_wanted_less),
+        cmocka_unit_test(as_many_are_wanted_as_bring_each_to_the_target),
+        cmocka_unit_test(the_region_says_how_long_the_cool_down_is),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

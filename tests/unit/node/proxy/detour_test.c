@@ -131,8 +131,6 @@ static void without_a_gateway_it_says_why(void **state)
     say("@us-1", BOARD_ALL);
     expect_answer(GET("/reset"), 503, "gw-reason", "region_path");
     expect_answer(GET("/no-room"), 503, "gw-reason", "region_path");
-    gateway_publish(&gateway, yaml_of("relay: {enabled: false}", ""), 2);
-    expect_answer(GET("/"), 503, "gw-reason", "breaker_open");
     gateway_stop(&gateway);
 }
 
@@ -329,6 +327,31 @@ static void a_region_that_relays_counts_as_one_client(void **state)
     gateway_stop(&gateway);
 }
 
+static void the_cluster_says_how_much_of_the_room_is_for_guests(void **state)
+{
+    char answer[8192];
+    (void)state;
+    gateway_start(&gateway, yaml_of("relay: {spare: 50%}", ""));
+    say("@eu-1", BOARD_ALL / 10 * 6);
+    relay(RELAYED("/", "one"), answer, sizeof answer);
+    assert_non_null(strstr(answer, "HTTP/1.1 200 "));
+    say("@eu-1", BOARD_ALL / 10 * 4);
+    relay(RELAYED("/", "one"), answer, sizeof answer);
+    assert_non_null(strcasestr(answer, "\r\ngw-relay: region_path\r\n"));
+    gateway_stop(&gateway);
+}
+
+static void nothing_is_relayed_where_the_cluster_says_so(void **state)
+{
+    (void)state;
+    gateway_start(&gateway, yaml_of("", ""));
+    say("one", 0);
+    expect_answer(GET("/"), 200, "x-upstream", "peer");
+    gateway_publish(&gateway, yaml_of("relay: {enabled: false}", ""), 2);
+    expect_answer(GET("/"), 503, "gw-reason", "breaker_open");
+    gateway_stop(&gateway);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -342,6 +365,8 @@ int main(void)
         cmocka_unit_test(who_was_removed_relays_nothing),
         cmocka_unit_test(a_region_that_relays_counts_as_one_client),
         cmocka_unit_test(it_gets_a_share_of_the_room_that_is_left),
+        cmocka_unit_test(the_cluster_says_how_much_of_the_room_is_for_guests),
+        cmocka_unit_test(nothing_is_relayed_where_the_cluster_says_so),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
