@@ -89,10 +89,18 @@ static void print_list(const struct answer *answer, bool is_health)
 
 static int list(struct invocation *invocation, bool is_health)
 {
+    const char *selector = is_health ? option_value(invocation, "--selector") : NULL;
     struct answer answer;
-    int exit_code = client_get(
-        invocation, is_health ? SLICE("/v1/health") : SLICE("/v1/breakers"), &answer);
+    struct buffer target;
 
+    buffer_init(&target, 0);
+    buffer_append_slice(&target, is_health ? SLICE("/v1/health") : SLICE("/v1/breakers"));
+    if (selector != NULL) {
+        buffer_append_slice(&target, SLICE("?selector="));
+        target_encode(&target, slice_from_string(selector));
+    }
+    int exit_code = client_get(invocation, buffer_slice(&target), &answer);
+    buffer_deinit(&target);
     if (exit_code != EXIT_OK)
         return exit_code;
     if (invocation->output == OUTPUT_NAME) {

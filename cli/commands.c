@@ -201,6 +201,7 @@ static const struct option certificates_set_options[] = {
     {"--key", 0, "FILE", "Its private key, PEM: sealed before it is sent."},
     CHANGES,
     {0}};
+static const struct option health_options[] = {SELECTOR, {0}};
 static const struct option drain_options[] = {
     {"--wait", 0, NULL, "Until clients have gone elsewhere; 2m at most."}, {0}};
 static const struct option log_options[] = {
@@ -360,10 +361,10 @@ const struct command commands[] = {
      limit_options, run_limits_list},
     {"limits list", "", 0, 0, "List the rate limits, their owners and the nodes' parts.",
      limit_options, run_limits_list},
-    {"health", "", 0, 0, "List the endpoints, and what was decided of them.", NULL,
-     run_health_list},
-    {"health list", "", 0, 0, "List the endpoints, and what was decided of them.", NULL,
-     run_health_list},
+    {"health", "", 0, 0, "List the endpoints, and what was decided of them.",
+     health_options, run_health_list},
+    {"health list", "", 0, 0, "List the endpoints, and what was decided of them.",
+     health_options, run_health_list},
     {"health set", "SERVICE/NAME up|down|drain|auto", 2, 2,
      "Say what an endpoint shall count as, for a while.", hold_options, run_health_set},
     {"dashboard", "", 0, 0, "Print an address that shows the node's dashboard, once.", NULL,

@@ -31,7 +31,7 @@ static const struct field endpoint_fields[] = {
     NUMBER(5, struct endpoint_spec, weight, "weight", .initial = "1", .min = 0, .max = 1000,
            HONOURED, .help = "0: no new requests."),
     MAP(STRING, 6, struct endpoint_spec, labels, "labels", HONOURED,
-        .help = "For people and selectors."),
+        .help = "Shown and selected by `gwctl health`."),
     END,
 };
 SCHEMA(endpoint_schema, struct endpoint_spec, "endpoint", .noun = "endpoint",

@@ -567,15 +567,15 @@ bool selector_is_valid(struct slice selector)
     return true;
 }
 
-bool selector_matches(struct slice selector, const struct resource *resource)
+bool selector_matches_labels(struct slice selector, const struct pair *labels, size_t count)
 {
     struct slice name, value;
     while (selector.size > 0) {
         enum term type = next_term(&selector, &name, &value);
         const struct pair *label = NULL;
-        for (size_t i = 0; i < resource->labels.count; i++)
-            if (slice_equal(resource->labels.items[i].name, name))
-                label = &resource->labels.items[i];
+        for (size_t i = 0; i < count; i++)
+            if (slice_equal(labels[i].name, name))
+                label = &labels[i];
         bool equal = label != NULL && slice_equal(label->value, value);
         bool holds = type == TERM_EQUAL       ? equal
                      : type == TERM_DIFFERENT ? !equal
@@ -586,4 +586,10 @@ bool selector_matches(struct slice selector, const struct resource *resource)
             return false;
     }
     return true;
+}
+
+bool selector_matches(struct slice selector, const struct resource *resource)
+{
+    return selector_matches_labels(selector, resource->labels.items,
+                                   resource->labels.count);
 }

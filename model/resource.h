@@ -106,5 +106,7 @@ bool resource_key_parse(struct slice key, enum kind *ret_kind, struct slice *ret
 /* Labels against "team=apps,tier!=web,env": all must hold. */
 bool selector_is_valid(struct slice selector);
 bool selector_matches(struct slice selector, const struct resource *resource);
+bool selector_matches_labels(struct slice selector, const struct pair *labels,
+                             size_t count);
 
 #endif

@@ -202,6 +202,13 @@ static void emit_endpoint(struct listing *listing, struct slice service,
         emit_string(emit, address);
         emit_key(emit, "region");
         emit_string(emit, endpoint->region);
+        emit_key(emit, "labels");
+        emit_object(emit);
+        for (size_t k = 0; k < endpoint->label_count; k++) {
+            emit_key_slice(emit, endpoint->labels[k].name);
+            emit_string(emit, endpoint->labels[k].value);
+        }
+        emit_object_end(emit);
         emit_key(emit, "health");
         emit_cstring(emit, endpoint_state(&breaker));
         emit_key(emit, "seenFrom");
@@ -219,8 +226,12 @@ static void list_endpoints(struct listing *listing)
     for (uint32_t i = 0;
          listing->snapshot != NULL && i < snapshot_service_count(listing->snapshot); i++) {
         const struct target_service *service = snapshot_service_at(listing->snapshot, i);
-        for (uint32_t k = 0; k < service->endpoint_count; k++)
-            emit_endpoint(listing, service->name, &service->endpoints[k]);
+        for (uint32_t k = 0; k < service->endpoint_count; k++) {
+            const struct target_endpoint *endpoint = &service->endpoints[k];
+            if (selector_matches_labels(listing->request->selector, endpoint->labels,
+                                        endpoint->label_count))
+                emit_endpoint(listing, service->name, endpoint);
+        }
     }
 }
 
@@ -603,5 +614,6 @@ void breakers_get(struct request *request)
 
 void health_list(struct request *request)
 {
-    start(request, SLICE(""));
+    if (request_selector(request))
+        start(request, SLICE(""));
 }

@@ -166,6 +166,16 @@ bool request_query(struct request *request, const char *name, struct slice *ret_
     return false;
 }
 
+bool request_selector(struct request *request)
+{
+    if (!request_query(request, "selector", &request->selector) ||
+        selector_is_valid(request->selector))
+        return true;
+    request_fail(request, GW_MALFORMED, "'%.*s' is no selector, as team=apps,tier!=web",
+                 SLICE_ARG(request->selector));
+    return false;
+}
+
 bool request_flag(struct request *request, const char *name)
 {
     struct slice value;

@@ -75,6 +75,8 @@ struct request *request_from_forwarded(struct control *control,
                                        struct member_forwarded *forwarded);
 /* A query parameter, decoded into the arena; false when absent. A bare name is "". */
 bool request_query(struct request *request, const char *name, struct slice *ret_value);
+/* Reads `selector`, if it is given. False: it is none, and that is answered. */
+bool request_selector(struct request *request);
 bool request_flag(struct request *request, const char *name);
 /* The body of a request that is read by hand, as `form` says; NULL: answered already. */
 const struct value *request_form(struct request *request, const struct form *form);

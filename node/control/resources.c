@@ -185,13 +185,8 @@ void resources_list(struct request *request)
         request->kind = KIND_NONE;
     else if (!kind_of(request))
         return;
-    if (request_query(request, "selector", &request->selector) &&
-        !selector_is_valid(request->selector)) {
-        request_fail(request, GW_MALFORMED, "'%.*s' is no selector, as team=apps,tier!=web",
-                     SLICE_ARG(request->selector));
-        return;
-    }
-    request_linearize(request, list);
+    if (request_selector(request))
+        request_linearize(request, list);
 }
 
 /* ---- one object ---- */

@@ -129,6 +129,25 @@ enum result compile_slot(struct compile *compile, struct slice key,
     return GW_OK;
 }
 
+static bool compile_labels(struct arena *arena, const struct endpoint_spec *spec,
+                           struct target_endpoint *ret_endpoint)
+{
+    if (spec->labels.count == 0)
+        return true;
+    struct pair *labels = arena_alloc(arena, spec->labels.count * sizeof *labels);
+    if (labels == NULL)
+        return false;
+    for (size_t i = 0; i < spec->labels.count; i++) {
+        labels[i] = (struct pair){.name = arena_copy(arena, spec->labels.items[i].name),
+                                  .value = arena_copy(arena, spec->labels.items[i].value)};
+        if (labels[i].name.data == NULL || labels[i].value.data == NULL)
+            return false;
+    }
+    ret_endpoint->labels = labels;
+    ret_endpoint->label_count = spec->labels.count;
+    return true;
+}
+
 static enum result compile_endpoint(struct compile *compile, struct slice service,
                                     const struct endpoint_spec *spec,
                                     struct target_endpoint *ret_endpoint, struct error *err)
@@ -147,7 +166,7 @@ static enum result compile_endpoint(struct compile *compile, struct slice servic
     ret_endpoint->zone = arena_copy(arena, spec->zone);
     ret_endpoint->id = hash_stable(ret_endpoint->key);
     ret_endpoint->weight = (unsigned)(spec->weight < 0 ? 0 : spec->weight);
-    if (ret_endpoint->zone.data == NULL)
+    if (ret_endpoint->zone.data == NULL || !compile_labels(arena, spec, ret_endpoint))
         return error_set(err, GW_NO_MEMORY, "compile endpoint");
     return compile_slot(compile, ret_endpoint->key, &ret_endpoint->board, err);
 }

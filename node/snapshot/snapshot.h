@@ -39,6 +39,8 @@ struct target_endpoint {
     struct slice host; /* to resolve or parse */
     uint16_t port;
     struct slice region, zone;
+    const struct pair *labels; /* of DNS: none */
+    size_t label_count;
     unsigned weight;          /* 0: no new requests */
     struct board_slot *board; /* borrowed from the snapshot's reference */
     uint32_t index;           /* within the service */

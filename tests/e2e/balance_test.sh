@@ -22,8 +22,8 @@ kind: Service
 metadata: {name: main}
 spec:
   endpoints:
-    - {name: a, address: "127.0.0.1:${upstream_port[a]}", weight: ${weight:-1}}
-    - {name: b, address: "127.0.0.1:${upstream_port[b]}", weight: ${weight:-1}}
+    - {name: a, address: "127.0.0.1:${upstream_port[a]}", weight: ${weight:-1}, labels: {rack: r1, disk: ssd}}
+    - {name: b, address: "127.0.0.1:${upstream_port[b]}", weight: ${weight:-1}, labels: {rack: r2, disk: ssd}}
   balance: hash
   hash: {by: header, name: x-user}
   sticky: {cookie: seat, ttl: 1h}
@@ -59,6 +59,11 @@ same() {
     check "$1" test "$2" = "$3"
     [ "$2" = "$3" ] || note "wanted '$2', got '$3'"
 }
+
+labelled() { gw 1 health -l "$1" -o json | jq -r '[.items[].endpoint] | join(" ")'; }
+same "endpoints are selected by their labels" "a b, b, c" "$(labelled disk=ssd), $(labelled 'disk,rack!=r1'), $(labelled '!rack')"
+same "and listed with them" r1 "$(gw 1 health -o json | jq -r '.items[] | select(.endpoint == "a") | .labels.rack')"
+expect 8 "what is no selector is refused" gw 1 health -l =r1
 
 for user in 1 2 3 4 5 6 7 8; do
     for _ in 1 2 3; do who -H "x-user: $user"; done | sort -u | tr -d '\n'
