@@ -17,7 +17,8 @@ static const char *const panic_modes[] = {"spill", "all", "none", NULL};
 static const struct field health_fields[] = {
     CHOICE(1, struct service_health, type, "type", .values = health_types,
            .initial = "auto", HONOURED,
-           .help = "auto: http if path is given, else tcp; https with tls."),
+           .help = "auto: tcp without path, else https with tls, else http. https without "
+                   "tls believes any certificate; grpc goes by tls."),
     PATH(2, struct service_health, path, "path", .check = target_is_valid, HONOURED,
          .help = "What is asked for."),
     HOST(3, struct service_health, host, "host", HONOURED,

@@ -260,15 +260,23 @@ static void shake_hands(struct check *check)
         fail_tls(check);
 }
 
+/* NULL: it is asked in plain text. */
+static struct tls_dial *dial_of(const struct target_service *service)
+{
+    if (service->watch->type == HEALTH_HTTP)
+        return NULL;
+    return service->tls != NULL ? service->tls : service->check_tls;
+}
+
 static void begin_tls(struct check *check)
 {
-    const char *failure = tls_dial_failure(check->service->tls);
+    const char *failure = tls_dial_failure(dial_of(check->service));
 
     if (failure != NULL) {
         end(check, false, failure);
         return;
     }
-    check->ssl = tls_dial_session(check->service->tls, check->endpoint->host);
+    check->ssl = tls_dial_session(dial_of(check->service), check->endpoint->host);
     if (check->ssl == NULL || SSL_set_fd(check->ssl, check->fd) != 1) {
         end(check, false, "out of memory");
         return;
@@ -326,7 +334,7 @@ static void connected(struct check *check)
         end(check, true, "");
     else if (!introduce(check))
         end(check, false, "the connection broke");
-    else if (check->service->tls != NULL)
+    else if (dial_of(check->service) != NULL)
         begin_tls(check);
     else
         ask(check);

@@ -191,14 +191,28 @@ static struct concurrency_limits compile_concurrency(const struct service_concur
 }
 
 static enum result compile_dial(struct compile *compile, const struct resource *resource,
-                                const struct service_spec *spec,
-                                struct target_service *ret_service, struct error *err)
+                                const struct service_spec *spec, struct tls_dial **ret_dial,
+                                struct error *err)
 {
     const struct compile_tls *tls = compile->options->tls;
 
     return tls == NULL ? GW_OK
                        : tls->dial(tls->owner, compile->catalog, resource->name, spec,
-                                   &ret_service->tls, err);
+                                   ret_dial, err);
+}
+
+/* A Service without `tls` has nowhere to say whom to believe, and its calls believe
+ * anybody: so do its checks. */
+static enum result compile_check_dial(struct compile *compile,
+                                      const struct resource *resource,
+                                      const struct service_spec *spec,
+                                      struct tls_dial **ret_dial, struct error *err)
+{
+    struct service_tls any = {.verify = VERIFY_NONE, .sni = spec->health.host};
+    struct service_spec checked = *spec;
+
+    checked.tls = &any;
+    return compile_dial(compile, resource, &checked, ret_dial, err);
 }
 
 /* Of the Service's choices, none, v1 and v2. */
@@ -283,8 +297,11 @@ static enum result compile_service(struct compile *compile, const struct resourc
         return error_set(err, GW_NO_MEMORY, "compile service");
     if (spec->tls != NULL && compile->options->tls == NULL)
         compile_warn(compile, "tls: upstreams are called in plain text");
-    return spec->tls == NULL ? GW_OK
-                             : compile_dial(compile, resource, spec, ret_service, err);
+    if (spec->tls != NULL)
+        return compile_dial(compile, resource, spec, &ret_service->tls, err);
+    if (spec->health.type == HEALTH_HTTPS)
+        return compile_check_dial(compile, resource, spec, &ret_service->check_tls, err);
+    return GW_OK;
 }
 
 enum result compile_services(struct compile *compile, struct error *err)

@@ -8,15 +8,11 @@
 
 static enum health_type type_of(const struct service_spec *spec)
 {
-    bool has_tls = spec->tls != NULL;
-
-    if (spec->health.type == HEALTH_HTTP || spec->health.type == HEALTH_HTTPS)
-        return has_tls ? HEALTH_HTTPS : HEALTH_HTTP;
     if (spec->health.type != HEALTH_AUTO)
         return (enum health_type)spec->health.type;
     if (spec->health.path.size == 0)
         return HEALTH_TCP;
-    return has_tls ? HEALTH_HTTPS : HEALTH_HTTP;
+    return spec->tls != NULL ? HEALTH_HTTPS : HEALTH_HTTP;
 }
 
 static bool is_same(const struct target_watch *a, const struct target_watch *b)

@@ -46,8 +46,10 @@ void snapshot_dispose(struct snapshot *snapshot)
     if (snapshot->tls != NULL) {
         for (uint32_t i = 0; i < snapshot->listener_count; i++)
             snapshot->tls->unserve(snapshot->listeners[i].tls);
-        for (uint32_t i = 0; i < snapshot->service_count; i++)
+        for (uint32_t i = 0; i < snapshot->service_count; i++) {
             snapshot->tls->undial(snapshot->services[i].tls);
+            snapshot->tls->undial(snapshot->services[i].check_tls);
+        }
         if (snapshot->relay != NULL) {
             snapshot->tls->unserve(snapshot->relay->listener.tls);
             snapshot->tls->undial(snapshot->relay->service.tls);

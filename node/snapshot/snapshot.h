@@ -89,6 +89,7 @@ struct target_service {
     uint32_t endpoint_in_flight; /* per endpoint and node; 0: unlimited */
     uint32_t pool_connections;   /* per endpoint and node; 0: unlimited */
     struct tls_dial *tls;        /* how it is called; NULL: in plain text */
+    struct tls_dial *check_tls;  /* for checks by https of one that has no `tls`; or NULL */
     const struct target_watch *watch;
     uint64_t revision; /* of its last change */
     uint32_t number;   /* dense 0..n-1 within the snapshot */

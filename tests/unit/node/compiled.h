@@ -1,0 +1,54 @@
+/* A snapshot from YAML, for tests of what goes by one without a worker around it. */
+#ifndef GW_TESTS_COMPILED_H
+#define GW_TESTS_COMPILED_H
+
+#include "node/snapshot/snapshot.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#define OBJECT(kind, name, fields)                                                        \
+    "---\n{apiVersion: gw/v1, kind: " kind ", metadata: {name: " name "}, spec: {" fields \
+    "}}\n"
+
+/* One reference; the test fails if it is refused. */
+__attribute__((format(printf, 2, 3))) static inline struct snapshot *
+compiled(const struct compile_options *options, const char *format, ...)
+{
+    static char text[16384];
+    struct snapshot *snapshot = NULL;
+    struct error err = ERROR_NONE;
+    struct problems problems;
+    struct catalog catalog;
+    struct arena arena;
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    catalog_init(&catalog);
+    problems_init(&problems);
+    arena_init(&arena, 0, 0);
+    struct value *roots =
+        yaml_read(&arena, SLICE("test"), slice_from_string(text), &problems);
+    for (struct value *root = roots == NULL ? NULL : roots->first; root != NULL;
+         root = root->next) {
+        struct resource *resource = resource_decode(root, SLICE("test"), 0, &problems);
+        assert_true(resource == NULL || catalog_put(&catalog, resource));
+        resource_unref(resource);
+    }
+    if (problems_failed(&problems))
+        fail_msg("the configuration is refused: %.*s",
+                 SLICE_ARG(problems_first(&problems)));
+    if (snapshot_compile(&catalog, options, &snapshot, &err) != GW_OK)
+        fail_msg("the configuration is refused: %s", err.text);
+    arena_deinit(&arena);
+    problems_deinit(&problems);
+    catalog_deinit(&catalog);
+    return snapshot;
+}
+
+#endif
