@@ -77,6 +77,11 @@ static bool may_shut(const struct observed *observed, uint64_t now_ms)
     return out * GW_SHARE_ALL <= (uint64_t)rules->endpoints * rules->ejected_max;
 }
 
+static bool has_fallen(const struct observed *observed, uint64_t now_ms)
+{
+    return observed->check == CHECK_FAILS && now_ms < observed->check_until_ms;
+}
+
 static void begin_overlay(struct observed *observed, bool is_by_check, uint64_t now_ms)
 {
     overlay_begin(&observed->overlay, observed->config.rules, now_ms);
@@ -89,7 +94,6 @@ static void turn_overlay(struct observed *observed, bool is_bad, uint64_t now_ms
 {
     enum breaker_state state = observed_state(observed);
     bool is_on = overlay_is_on(&observed->overlay, now_ms);
-    bool has_fallen = observed->check == CHECK_FAILS && now_ms < observed->check_until_ms;
 
     if (state != BREAKER_CLOSED && state != BREAKER_RECOVERING)
         return;
@@ -98,13 +102,13 @@ static void turn_overlay(struct observed *observed, bool is_bad, uint64_t now_ms
         observed->overlay.until_ms =
             now_ms + OVERLAY_TRIAL_MS; /* till it says how it went */
     if (is_on && observed->is_by_check) {
-        if (!has_fallen)
+        if (!has_fallen(observed, now_ms))
             observed->overlay = (struct overlay){0};
         else
             observed->overlay.until_ms = observed->check_until_ms;
     } else if (is_bad && (!is_on || !observed->is_shut)) {
         begin_overlay(observed, false, now_ms);
-    } else if (!is_on && has_fallen) {
+    } else if (!is_on && has_fallen(observed, now_ms)) {
         begin_overlay(observed, true, now_ms);
     } else if (is_on && !observed->is_shut && observed->good + observed->bad > 0) {
         observed->overlay = (struct overlay){0}; /* calls went on, and are well enough */
@@ -116,10 +120,13 @@ static void turn_alone(struct observer *observer, struct observed *observed, boo
 {
     const struct breaker_rules *rules = observed->config.rules;
     enum alone_state before = observed->alone.state;
+    /* As in a verdict, what checks find down is down, however many that are. */
+    bool is_down = observed_is_endpoint(observed) && has_fallen(observed, time->now_ms);
 
     alone_count(&observed->alone, observed->good, observed->bad);
-    alone_turn(&observed->alone, rules, is_bad && may_shut(observed, time->now_ms),
-               &observer->rng, time->now_ms);
+    alone_turn(&observed->alone, rules,
+               is_down || (is_bad && may_shut(observed, time->now_ms)), &observer->rng,
+               time->now_ms);
     if (observed->alone.state != before)
         observed_begin_anew(observed);
 }

@@ -136,6 +136,16 @@ static void begin_waiting(struct rounds *rounds)
         begin(container_of(list_take_first(&rounds->waiting), struct round, waiting));
 }
 
+/* Who goes by itself has no use for what others find. */
+static bool is_ours(const struct round *round)
+{
+    const struct health *health = round->rounds->health;
+    const struct target_watch *watch = round->service->watch;
+
+    return health->leader == 0 || !watch->rules.is_shared ||
+           scene_is_prober(health, round->endpoint->key, watch->probers);
+}
+
 static void on_time(struct wheel_timer *timer, uint64_t now_ms)
 {
     struct round *round = container_of(timer, struct round, timer);
@@ -144,8 +154,7 @@ static void on_time(struct wheel_timer *timer, uint64_t now_ms)
 
     (void)now_ms;
     if (health->observer == NULL || !observer_may_check(health->observer, key) ||
-        (health->leader != 0 &&
-         !scene_is_prober(health, key, round->service->watch->probers))) {
+        !is_ours(round)) {
         round->streak = (struct interval_streak){0};
         wait(round, next_in_ms(round, 0));
         return;

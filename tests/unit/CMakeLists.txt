@@ -48,4 +48,5 @@ endif()
 
 if(TARGET unit_node_health_check_h2_test)
   target_link_libraries(unit_node_health_check_h2_test PRIVATE PkgConfig::NGHTTP2)
+  target_link_libraries(unit_node_health_rounds_test PRIVATE gw_observe)
 endif()
