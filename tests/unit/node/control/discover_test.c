@@ -206,6 +206,45 @@ static void the_same_in_another_order_is_no_news(void **state)
     assert_int_equal(discover_version(w->discover), version);
 }
 
+/* Both names change, with this TTL; soon.test is asked for again, late.test is not. */
+static void assert_only_one_is_asked_again(struct world *w, unsigned ttl_s,
+                                           const char *service)
+{
+    char zone[128];
+
+    for (unsigned host = 2; host <= 4; host++) {
+        snprintf(zone, sizeof zone,
+                 "soon.test A %u 127.0.0.%u\nlate.test A %u 127.0.0.%u\n", ttl_s, host,
+                 ttl_s, host);
+        say(w, zone);
+        if (host == 2) {
+            follow(w, service);
+            comes_to(w, "late.test", false, "127.0.0.2");
+        }
+        snprintf(zone, sizeof zone, "127.0.0.%u", host);
+        comes_to(w, "soon.test", false, zone);
+    }
+    passes(w, DISCOVER_OK, 2);
+    known(w, "late.test", false, zone, sizeof zone);
+    assert_string_equal(zone, "127.0.0.2");
+}
+
+static void a_name_is_asked_again_no_sooner_than_its_least_time(void **state)
+{
+    assert_only_one_is_asked_again(
+        *state, 0,
+        SERVICE("{name: soon.test, port: 80, minTtl: 100ms}, "
+                "{name: late.test, port: 80, minTtl: 1h, maxTtl: 1h}"));
+}
+
+static void and_no_later_than_its_longest(void **state)
+{
+    assert_only_one_is_asked_again(
+        *state, 86400,
+        SERVICE("{name: soon.test, port: 80, minTtl: 100ms, maxTtl: 100ms}, "
+                "{name: late.test, port: 80, minTtl: 100ms, maxTtl: 1h}"));
+}
+
 static void a_failure_keeps_the_last_answer(void **state)
 {
     struct world *w = *state;
@@ -395,6 +434,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(addresses_of_both_families_come_and_go),
         TEST(the_same_in_another_order_is_no_news),
+        TEST(a_name_is_asked_again_no_sooner_than_its_least_time),
+        TEST(and_no_later_than_its_longest),
         TEST(a_failure_keeps_the_last_answer),
         TEST(an_address_stands_for_itself),
         TEST(silence_is_a_timeout_and_holds_nothing_up_for_long),

@@ -262,6 +262,8 @@ static void a_service_says_what_counts_as_a_failure(void **state)
     (void)state;
     gateway_start(&gateway, yaml_of("  breaker: {failures: [\"500\"]}\n", NO_RETRY));
     assert_int_equal(ask_status(gateway.port, GET("/status/503")), 503);
+    eventually(has_heard(1, 0) || heard.bad > 0);
+    assert_int_equal(heard.bad, 0);
     assert_int_equal(ask_status(gateway.port, GET("/status/500")), 500);
     assert_int_equal(ask_status(gateway.port, GET("/reset")), 502);
     eventually(has_heard(1, 1));

@@ -105,6 +105,27 @@ static void a_refused_connection_costs_nothing_of_the_budget(void **state)
     service_more = "";
 }
 
+/* How often the only call under way is sent, which is reset each time. */
+static unsigned tries_within(const char *budget)
+{
+    const unsigned before = one.requests + two.requests;
+
+    service_more = budget;
+    gateway_start(&gateway, yaml_of(one.port, two.port, ""));
+    service_more = "";
+    assert_int_equal(ask_status(gateway.port, GET("/reset")), 502);
+    gateway_stop(&gateway);
+    return one.requests + two.requests - before;
+}
+
+static void retries_are_a_share_of_the_calls_under_way_or_the_floor(void **state)
+{
+    (void)state;
+    assert_int_equal(tries_within("  retryBudget: {ratio: 99%, floor: 0}\n"), 1);
+    assert_int_equal(tries_within("  retryBudget: {ratio: 100%, floor: 0}\n"), 2);
+    assert_int_equal(tries_within("  retryBudget: {ratio: 0%, floor: 1}\n"), 2);
+}
+
 static void with_no_endpoint_alive_the_answer_is_upstream_connect(void **state)
 {
     struct answer answer;
@@ -448,6 +469,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_refused_connection_is_retried_elsewhere_for_any_method),
         cmocka_unit_test(a_refused_connection_costs_nothing_of_the_budget),
+        cmocka_unit_test(retries_are_a_share_of_the_calls_under_way_or_the_floor),
         cmocka_unit_test(with_no_endpoint_alive_the_answer_is_upstream_connect),
         cmocka_unit_test(a_reset_before_the_answer_is_retried_for_idempotent_methods),
         cmocka_unit_test(a_method_is_retried_if_it_is_named),
