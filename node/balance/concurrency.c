@@ -2,8 +2,9 @@
  *
  * The latest is the mean of a quarter of a second, not one sample: by samples any service
  * whose latency varies would look slower than usual half the time, and its limit sink. The
- * four are the queue that it may have, and how the limit finds its way up again. They are
- * the node's, so that the wait at the service does not grow with the number of workers.
+ * four are the queue that it may have, and how the limit finds its way up again. Below a
+ * limit of 24 they are a sixth of it, so that with any number of workers and nodes a call
+ * waits for no more than a fifth of its time.
  *
  * It begins at the most: a node that has just started gets the traffic that the others
  * bear, and has no reason yet to refuse it. A limit of which less than half is used does
@@ -26,16 +27,28 @@
 #define GRADIENT_MIN  0.5
 #define GRADIENT_SLOW (2.0 / 3)
 #define SLOW_UPDATES  3u
-#define PLUNGE        0.95     /* of the limit is left after an update, or less */
-#define BINDS         8u       /* one sample in so many with every place taken */
+#define PLUNGE        0.95      /* of the limit is left after an update, or less */
+#define QUEUE_MAX     (1.0 / 6) /* of the limit */
+#define PLACES_ABOVE  4u /* with fewer, a few calls that matter wait for each other */
+#define BINDS         8u /* it binds where it holds back one request for so many samples */
 #define DIP_US        1000000u /* doubled until it is as long as so many calls: */
 #define DIP_CALLS     8u
 #define DIP_EVERY     10u  /* times its length */
 #define DIP_DEPTH     0.85 /* of the limit without its queue */
+#define DIP_MISSED    3u   /* so many in a row: traffic that comes only between them */
 
-static double queue_of(const struct concurrency_limits *limits)
+static double queue_of(double limit)
 {
-    return limits->parts > 1 ? QUEUE / limits->parts : QUEUE;
+    return QUEUE < limit * QUEUE_MAX ? QUEUE : limit * QUEUE_MAX;
+}
+
+static uint64_t dip_length_us(const struct concurrency *concurrency)
+{
+    uint64_t length_us = DIP_US;
+
+    while ((double)length_us < DIP_CALLS * concurrency->usual_us)
+        length_us *= 2;
+    return length_us;
 }
 
 uint32_t concurrency_limit(const struct concurrency *concurrency,
@@ -44,22 +57,24 @@ uint32_t concurrency_limit(const struct concurrency *concurrency,
     if (limits->least >= limits->most || concurrency->limit == 0 ||
         concurrency->limit > limits->most)
         return limits->most;
-    const double limit = concurrency->dips
-                             ? (concurrency->limit - queue_of(limits)) * DIP_DEPTH
-                             : concurrency->limit;
+    const double limit =
+        concurrency->dip.is_on
+            ? (concurrency->limit - queue_of(concurrency->limit)) * DIP_DEPTH
+            : concurrency->limit;
     return limit < limits->least ? limits->least : (uint32_t)limit;
 }
 
 uint32_t concurrency_limit_above(const struct concurrency *concurrency,
                                  const struct concurrency_limits *limits, uint32_t lesser)
 {
-    const uint64_t limit = (uint64_t)concurrency_limit(concurrency, limits) + lesser;
+    const uint32_t own = concurrency_limit(concurrency, limits);
+    const uint64_t limit = (uint64_t)(own < PLACES_ABOVE ? PLACES_ABOVE : own) + lesser;
 
     return limit < limits->most ? (uint32_t)limit : limits->most;
 }
 
 static void learn(struct concurrency *concurrency, const struct concurrency_limits *limits,
-                  double latest_us, uint32_t updates)
+                  double latest_us, double updates)
 {
     /* The first alone may be far off, so at first the mean of all; but not for long, or a
      * service that sickens in its first minutes would pass for one that was always slow. */
@@ -74,7 +89,7 @@ static void learn(struct concurrency *concurrency, const struct concurrency_limi
 }
 
 static void update(struct concurrency *concurrency, const struct concurrency_limits *limits,
-                   uint32_t in_flight)
+                   uint32_t in_flight, uint64_t now_us)
 {
     double latest_us = (double)concurrency->sum_us / concurrency->count;
     double limit = concurrency->limit == 0 ? limits->most : concurrency->limit;
@@ -90,57 +105,71 @@ static void update(struct concurrency *concurrency, const struct concurrency_lim
     if (in_flight < limit / 2 && concurrency->slow < SLOW_UPDATES)
         gradient = 1;
     double next =
-        (1 - SMOOTHING) * limit + SMOOTHING * (gradient * limit + queue_of(limits));
+        (1 - SMOOTHING) * limit + SMOOTHING * (gradient * limit + queue_of(limit));
     concurrency->limit = next < limits->least  ? limits->least
                          : next > limits->most ? limits->most
                                                : next;
-    concurrency->binds =
-        concurrency->updates >= WARM_UP && concurrency->full * BINDS >= concurrency->count;
+    const bool is_warm = concurrency->updates >= WARM_UP;
+    const bool binds = is_warm && concurrency->held_back >= concurrency->count / BINDS;
+    concurrency->bound_us = binds ? now_us : 0;
     /* While it plunges, the waiting is of our own making and must not become usual. */
-    if (concurrency->limit <= limit * PLUNGE && concurrency->updates >= WARM_UP)
+    if (is_warm && concurrency->limit <= limit * PLUNGE)
         return;
-    if (concurrency->binds)
-        concurrency->unlearnt++;
+    struct concurrency_dip *dip = &concurrency->dip;
+    if (binds && dip->unlearnt_us < dip_length_us(concurrency) * DIP_EVERY * DIP_MISSED)
+        dip->unlearnt_us += now_us - concurrency->begun_us;
     else
         learn(concurrency, limits, latest_us, 1);
 }
 
-/* True while the dip lasts: the limit itself stands still meanwhile. Its calls are given as
- * long again to end, or the quick ones alone would count. */
-static bool dip(struct concurrency *concurrency, const struct concurrency_limits *limits,
-                uint64_t took_us, uint64_t now_us)
+/* A dip begins where the limit has bound since the one before. Its calls are given as long
+ * again to end, or the quick ones alone would count. */
+static void follow_dip(struct concurrency *concurrency,
+                       const struct concurrency_limits *limits, uint64_t took_us,
+                       uint64_t now_us)
 {
-    uint64_t length_us = DIP_US;
+    struct concurrency_dip *dip = &concurrency->dip;
+    const uint64_t length_us = dip_length_us(concurrency),
+                   period_us = length_us * DIP_EVERY;
+    const uint64_t from_us = now_us - now_us % period_us, bound_us = concurrency->bound_us;
 
-    while ((double)length_us < DIP_CALLS * concurrency->usual_us)
-        length_us *= 2;
-    const uint64_t into_us = now_us % (length_us * DIP_EVERY);
-    concurrency->dips = concurrency->binds && into_us < length_us;
-    if (concurrency->unlearnt > 0 && took_us <= into_us && into_us - took_us < length_us) {
-        concurrency->dip_sum_us += took_us;
-        concurrency->dip_count++;
+    dip->is_on = now_us < from_us + length_us && bound_us != 0 && bound_us < from_us &&
+                 from_us - bound_us < period_us;
+    if (dip->is_on)
+        dip->from_us = from_us;
+    if (dip->from_us != 0 && now_us - took_us - dip->from_us < length_us) {
+        dip->sum_us += took_us;
+        dip->count++;
     }
-    if (concurrency->dip_count >= SAMPLES_MIN && into_us >= 2 * length_us) {
-        learn(concurrency, limits, (double)concurrency->dip_sum_us / concurrency->dip_count,
-              concurrency->unlearnt);
-        concurrency->dip_sum_us = concurrency->dip_count = concurrency->unlearnt = 0;
-    }
-    return concurrency->dips;
+    if (dip->count < SAMPLES_MIN || now_us - dip->from_us < 2 * length_us)
+        return;
+    const uint64_t for_us = dip->unlearnt_us < period_us ? dip->unlearnt_us : period_us;
+    learn(concurrency, limits, (double)dip->sum_us / dip->count,
+          (double)for_us / UPDATE_US);
+    *dip = (struct concurrency_dip){0};
+}
+
+void concurrency_holds_back(struct concurrency *concurrency)
+{
+    if (!concurrency->dip.is_on && concurrency->held_back < UINT32_MAX)
+        concurrency->held_back++;
 }
 
 void concurrency_sample(struct concurrency *concurrency,
                         const struct concurrency_limits *limits, uint64_t took_us,
                         uint32_t in_flight, uint64_t now_us)
 {
-    if (limits->least >= limits->most || dip(concurrency, limits, took_us, now_us))
+    if (limits->least >= limits->most)
+        return;
+    follow_dip(concurrency, limits, took_us, now_us);
+    if (concurrency->dip.is_on) /* the limit itself stands still meanwhile */
         return;
     if (concurrency->count == 0 || now_us < concurrency->begun_us)
         concurrency->begun_us = now_us;
     concurrency->sum_us += took_us;
     concurrency->count++;
-    concurrency->full += in_flight >= concurrency_limit(concurrency, limits);
     if (concurrency->count < SAMPLES_MIN || now_us < concurrency->begun_us + UPDATE_US)
         return;
-    update(concurrency, limits, in_flight);
-    concurrency->sum_us = concurrency->count = concurrency->full = 0;
+    update(concurrency, limits, in_flight, now_us);
+    concurrency->sum_us = concurrency->count = concurrency->held_back = 0;
 }

@@ -79,7 +79,6 @@ static struct concurrency_limits concurrency_of(const struct worker *worker,
     } else {
         limits.most = (uint32_t)core_part(worker, limits.most);
     }
-    limits.parts = worker->count;
     limits.least = is_fixed ? limits.most : (uint32_t)worker_share(worker, limits.least);
     return limits;
 }
@@ -88,13 +87,20 @@ static struct concurrency_limits concurrency_of(const struct worker *worker,
 #define NARROWED_OWN  1u
 #define NARROWED_NODE 2u
 
+/* What is no exchange matters least. */
 static uint32_t held_below(const struct gate *gate, unsigned tier)
 {
-    uint32_t held = 0;
+    uint32_t held = tier == 0 ? 0 : gate->bulkhead.in_flight;
 
-    while (tier > 0)
-        held += gate->held[--tier];
+    for (unsigned above = tier; tier > 0 && above < POLICY_TIERS; above++)
+        held -= gate->held[above];
     return held;
+}
+
+static bool is_ahead_of_last(const struct gate *gate, unsigned tier)
+{
+    return !list_is_empty(&gate->waiting) &&
+           container_of(gate->waiting.prev, struct exchange, in_queue)->tier < tier;
 }
 
 static bool is_ahead_of_line(const struct gate *gate, unsigned tier)
@@ -116,8 +122,10 @@ static struct bulkhead_limits limits_of_service(const struct worker *worker,
         return limits;
     const struct concurrency_limits own = concurrency_of(worker, service->target);
     const uint32_t lesser = held_below(&service->live->gate, tier);
-    uint32_t limit = concurrency_limit_above(&service->live->concurrency, &own, lesser);
-    limits.goes_first = lesser > 0 && is_ahead_of_line(&service->live->gate, tier);
+    const uint32_t limit =
+        lesser > 0 || is_ahead_of_last(&service->live->gate, tier)
+            ? concurrency_limit_above(&service->live->concurrency, &own, lesser)
+            : concurrency_limit(&service->live->concurrency, &own);
     const uint32_t most = service->target->concurrency.most;
     if (is_common(worker, &service->live->gate, most) &&
         (limits.of_node == 0 || most < limits.of_node)) {
@@ -128,6 +136,10 @@ static struct bulkhead_limits limits_of_service(const struct worker *worker,
         limits.in_flight = limit;
         *ret_narrowed |= NARROWED_OWN;
     }
+    /* Other workers' lines wait for limits of their own, unless all share a bulkhead. */
+    limits.goes_first = own.least < own.most &&
+                        (limits.of_node == 0 || (*ret_narrowed & NARROWED_NODE) != 0) &&
+                        is_ahead_of_line(&service->live->gate, tier);
     return limits;
 }
 
@@ -245,6 +257,9 @@ void gate_enter(struct exchange *exchange)
             gate = NULL;
         enum bulkhead_result result =
             gate == NULL ? BULKHEAD_ENTERED : ask_gate(exchange, gate, &limits, narrowed);
+        if (result != BULKHEAD_ENTERED &&
+            full_reason(gate, &limits, narrowed) == REASON_CONCURRENCY_LIMIT)
+            concurrency_holds_back(&exchange->service->live->concurrency);
         if (result == BULKHEAD_FULL) {
             exchange_fail(exchange, full_reason(gate, &limits, narrowed));
             return;

@@ -1,6 +1,6 @@
 /* An upstream loses half of what it can do, for half an hour of simulated time: the workers
- * of a node, each with a limit that finds itself, and a few callers who matter among many.
- */
+ * of a cluster, each with a limit that finds itself, and a few callers who matter among
+ * many. */
 #include "node/balance/concurrency.h"
 
 #include "base/rng.h"
@@ -13,9 +13,9 @@
 
 #include <cmocka.h>
 
-#define WORKERS_MAX 4
-#define JOBS_MAX    256
-#define TENTHS      10000 /* of a millisecond */
+#define PARTS_MAX 32
+#define JOBS_MAX  256
+#define TENTHS    10000 /* of a millisecond */
 
 struct part {
     struct concurrency concurrency;
@@ -29,7 +29,8 @@ struct part {
  */
 static struct scene {
     struct concurrency_limits limits;
-    struct part parts[WORKERS_MAX];
+    struct part parts[PARTS_MAX]; /* the workers of all nodes */
+    uint32_t part_count;
     struct rng rng;
     double per_second, work_us, spread; /* work takes up to `spread` of it more or less */
     uint32_t crowd;                     /* callers who do not matter, on each worker */
@@ -72,6 +73,8 @@ static void let_in(struct part *part)
     while (part->lesser < scene.crowd &&
            part->in_flight < concurrency_limit(&part->concurrency, &scene.limits))
         begin(part, false, scene.now_us);
+    if (part->lesser < scene.crowd)
+        concurrency_holds_back(&part->concurrency);
 }
 
 static struct part *end(struct job *at)
@@ -93,7 +96,7 @@ static struct part *end(struct job *at)
 
 static struct part *one_who_matters_comes(void)
 {
-    struct part *part = &scene.parts[rng_below(&scene.rng, scene.limits.parts)];
+    struct part *part = &scene.parts[rng_below(&scene.rng, scene.part_count)];
 
     scene.now_us = scene.next_critical_us;
     scene.next_critical_us -= 1e6 / 140 * log(chance());
@@ -127,39 +130,41 @@ static struct outcome run(double seconds)
     return (struct outcome){scene.done / seconds, tenths / 10.0};
 }
 
-/* With the limits of `{mode: gradient2, min: 4}`. */
-static struct outcome calm(uint32_t workers, double spread)
+/* With the limits of `{mode: gradient2, min: 1}`. */
+static struct outcome calm(uint32_t nodes, uint32_t workers, double spread)
 {
-    scene = (struct scene){.limits = {.most = 200 / workers,
-                                      .least = 4 / workers,
-                                      .window = 600,
-                                      .parts = workers},
+    scene = (struct scene){.limits = {.most = 200 / workers, .least = 1, .window = 600},
+                           .part_count = nodes * workers,
                            .per_second = 1600,
                            .work_us = 20000,
                            .spread = spread,
-                           .crowd = 12 / workers};
+                           .crowd = (12 + nodes * workers - 1) / (nodes * workers)};
     rng_init(&scene.rng, workers);
     return run(60);
 }
 
 static void who_matters_hardly_notices_however_long_it_lasts(void **state)
 {
+    static const struct {
+        uint32_t nodes, workers;
+    } shapes[] = {{1, 1}, {1, 2}, {1, 4}, {3, 1}, {5, 1}, {3, 2}};
     (void)state;
 
-    for (uint32_t workers = 1; workers <= WORKERS_MAX; workers *= 2) {
-        const struct outcome before = calm(workers, 0.1);
+    for (size_t i = 0; i < sizeof shapes / sizeof *shapes; i++) {
+        const struct outcome before = calm(shapes[i].nodes, shapes[i].workers, 0.1);
         double worst_ms = 0;
 
         scene.per_second /= 2;
-        scene.crowd = 80 / workers;
-        run(10); /* it finds out */
+        scene.crowd = 80 / scene.part_count;
+        run(15); /* it finds out */
         for (unsigned minute = 0; minute < 30; minute++) {
             const struct outcome during = run(60);
             assert_true(during.per_second >= 0.9 * scene.per_second);
             worst_ms = fmax(worst_ms, during.critical_p99_ms);
         }
-        print_message("%u workers: p99 %.1f ms, in the worst minute %.2f times that\n",
-                      workers, before.critical_p99_ms, worst_ms / before.critical_p99_ms);
+        print_message("%u nodes of %u workers: in the worst minute %.2f times the p99\n",
+                      shapes[i].nodes, shapes[i].workers,
+                      worst_ms / before.critical_p99_ms);
         assert_true(worst_ms <= 1.5 * before.critical_p99_ms);
     }
 }
@@ -167,7 +172,7 @@ static void who_matters_hardly_notices_however_long_it_lasts(void **state)
 static void all_are_served_again_when_it_is_over(void **state)
 {
     (void)state;
-    calm(2, 0.1);
+    calm(1, 2, 0.1);
     scene.per_second /= 2;
     scene.crowd = 40;
     run(600);
@@ -182,9 +187,9 @@ static void a_service_that_grows_slower_meanwhile_is_not_held_down(void **state)
     static const double factors[] = {1.1, 1.5, 4};
     (void)state;
 
-    for (uint32_t workers = 1; workers <= WORKERS_MAX; workers *= 4)
+    for (uint32_t workers = 1; workers <= 16; workers *= 4)
         for (size_t i = 0; i < sizeof factors / sizeof *factors; i++) {
-            calm(workers, 1);
+            calm(1, workers, 1);
             scene.crowd = 160 / workers;
             run(120);
             scene.work_us *= factors[i];

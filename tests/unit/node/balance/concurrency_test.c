@@ -68,6 +68,7 @@ static void run(struct scene *scene, double per_second, double seconds)
         finish_until(scene, scene->now_us);
         if (scene->count >= concurrency_limit(&scene->concurrency, &usual)) {
             scene->refused++;
+            concurrency_holds_back(&scene->concurrency);
             continue;
         }
         unsigned place = 0;
@@ -152,6 +153,8 @@ static double crowd(struct concurrency *concurrency, uint64_t *now_us, uint32_t 
     while (*now_us < until_us) {
         uint32_t limit = concurrency_limit(concurrency, &usual);
         uint32_t in_flight = clients < limit ? clients : limit;
+        if (clients > limit)
+            concurrency_holds_back(concurrency);
         took_us = fmax(20000, in_flight * 1e6 / per_second);
         *now_us += (uint64_t)(took_us / in_flight);
         concurrency_sample(concurrency, &usual, (uint64_t)took_us, in_flight, *now_us);
@@ -180,6 +183,8 @@ static void a_service_that_has_become_slower_gets_its_calls_again(void **state)
 
     for (; ms < 300000; ms++) {
         uint32_t limit = concurrency_limit(&concurrency, &usual);
+        if (limit < 50)
+            concurrency_holds_back(&concurrency);
         concurrency_sample(&concurrency, &usual, ms < 10000 ? 10000 : 50000,
                            limit < 50 ? limit : 50, ms * 1000);
     }
@@ -192,8 +197,32 @@ static void a_limit_that_holds_nobody_back_never_dips(void **state)
     (void)state;
 
     for (uint64_t ms = 1; ms < 60000; ms++) {
-        concurrency_sample(&concurrency, &usual, 10000, 199, ms * 1000);
+        concurrency_sample(&concurrency, &usual, 10000, 200, ms * 1000);
         assert_int_equal(concurrency_limit(&concurrency, &usual), 200);
+    }
+}
+
+/* Each minute 60 calls at once, as a scheduler sends them, at a dip's time or not; they
+ * take longer than calls used to. */
+static void bursts_by_the_clock_get_their_places_again(void **state)
+{
+    (void)state;
+
+    for (uint64_t second = 0; second <= 5; second += 5) {
+        struct concurrency concurrency = {0};
+        uint64_t now_us = 0;
+
+        crowd(&concurrency, &now_us, 14, 1600, 10);
+        crowd(&concurrency, &now_us, 160, 800, 49);
+        for (uint64_t minute = 1; minute < 1440; minute++) {
+            const uint32_t limit = concurrency_limit(&concurrency, &usual);
+            for (uint32_t i = limit; i < 60; i++)
+                concurrency_holds_back(&concurrency);
+            for (uint32_t left = limit < 60 ? limit : 60; left > 0; left--)
+                concurrency_sample(&concurrency, &usual, 40000, left,
+                                   (minute * 60 + second) * 1000000 + 40000);
+        }
+        assert_in_range(concurrency_limit(&concurrency, &usual), 60, 200);
     }
 }
 
@@ -242,7 +271,7 @@ static void it_stays_within_its_bounds(void **state)
         concurrency_sample(&concurrency, &usual, i < 8000 ? 1000 : 100000, 200,
                            now_us += 20000);
     assert_int_equal(concurrency_limit(&concurrency, &usual), 20);
-    for (unsigned i = 0; i < 40250; i++) /* to between two dips */
+    for (unsigned i = 0; i < 40000; i++)
         concurrency_sample(&concurrency, &usual, 1000, 200, now_us += 20000);
     assert_int_equal(concurrency_limit(&concurrency, &usual), 200);
 }
@@ -257,6 +286,7 @@ int main(void)
         cmocka_unit_test(a_brown_out_is_noticed_however_many_clients_there_are),
         cmocka_unit_test(a_service_that_has_become_slower_gets_its_calls_again),
         cmocka_unit_test(a_limit_that_holds_nobody_back_never_dips),
+        cmocka_unit_test(bursts_by_the_clock_get_their_places_again),
         cmocka_unit_test(it_goes_on_when_the_clock_is_set_back),
         cmocka_unit_test(who_matters_more_gets_no_more_than_the_most),
         cmocka_unit_test(a_fixed_limit_stays_and_none_is_none),

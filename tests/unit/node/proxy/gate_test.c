@@ -295,6 +295,29 @@ static void who_matters_more_waits_for_nobody_who_matters_less(void **state)
     gateway_stop(&gateway);
 }
 
+/* One worker has a line for a limit of its own, while the node has places to spare. */
+static void no_worker_waits_for_the_limit_of_another(void **state)
+{
+    struct visitor calls[8], waiting;
+    struct worker_load load;
+    (void)state;
+    start_two(yaml_of("  concurrency: {mode: gradient2, min: 2, max: 16}\n"
+                      "  bulkhead: {queue: 2, wait: 60s}\n",
+                      "  timeout: 0s\n"));
+    for (unsigned i = 0; i < 8; i++)
+        occupy(&calls[i]);
+    visitor_open(&waiting, gateway.port);
+    write_text(waiting.fd, GET("/"));
+    eventually((worker_load(gateway.worker, &load), load.in_flight == 9));
+    assert_refused("/", "concurrency_limit");
+
+    assert_int_equal(ask_status(other.port, GET("/")), 200);
+    leave(&waiting);
+    for (unsigned i = 0; i < 8; i++)
+        leave(&calls[i]);
+    stop_two();
+}
+
 /* The limit of such a Service after a minute of 10 ms a call, and one of 100 ms. */
 static uint32_t limit_after_slowness(const char *service)
 {
@@ -337,6 +360,7 @@ int main(void)
         cmocka_unit_test(no_line_of_two_workers_is_forgotten),
         cmocka_unit_test(who_matters_more_gets_the_place_in_line),
         cmocka_unit_test(who_matters_more_waits_for_nobody_who_matters_less),
+        cmocka_unit_test(no_worker_waits_for_the_limit_of_another),
         cmocka_unit_test(the_limit_falls_no_further_than_its_least),
         cmocka_unit_test(with_a_short_window_slowness_is_soon_usual),
         cmocka_unit_test(who_could_not_be_answered_in_time_does_not_wait_for_it),
