@@ -92,6 +92,14 @@ static struct batch *open_batch(struct traces *traces)
     return batch;
 }
 
+/* Where so many spans end that begin at `at`: each is a line. */
+static size_t end_of(const struct buffer *spans, size_t at, size_t count)
+{
+    for (; count > 0; count--)
+        at += slice_find_byte(slice_from(buffer_slice(spans), at), '\n') + 1;
+    return at;
+}
+
 static void gather(struct traces *traces, uint64_t queue)
 {
     const struct control_side *side = &traces->control->side;
@@ -100,15 +108,17 @@ static void gather(struct traces *traces, uint64_t queue)
     while ((batch = open_batch(traces)) != NULL) {
         size_t before = batch->spans.size;
         size_t count = side->spans(side->owner, &batch->spans);
-        bool fits = traces->counts.waiting + count <= queue && !batch->spans.failed;
-        if (fits) {
-            batch->count += count;
-            traces->counts.waiting += count;
-        } else {
-            batch->spans.size = before;
-            batch->spans.failed = false;
-            traces->counts.dropped += count;
-        }
+        size_t kept = batch->spans.failed || traces->counts.waiting >= queue
+                          ? 0
+                          : (size_t)(queue - traces->counts.waiting);
+        batch->spans.failed = false;
+        if (kept < count)
+            batch->spans.size = end_of(&batch->spans, before, kept);
+        else
+            kept = count;
+        batch->count += kept;
+        traces->counts.waiting += kept;
+        traces->counts.dropped += count - kept;
         if (batch->count == 0)
             forget(traces, batch);
         if (count == 0)
