@@ -11,6 +11,16 @@ foreach(folder board observe policy balance snapshot steer proxy control health)
   endif()
 endforeach()
 
+# These have a clock of their own, and play whoever is called outside of the cluster.
+if(TARGET gw_control)
+  foreach(test webhook_send traces)
+    target_link_options(unit_node_control_${test}_test PRIVATE
+      LINKER:--wrap=instant_monotonic_ms,--wrap=post_start,--wrap=post_cancel)
+  endforeach()
+  target_link_options(unit_node_control_issuers_test PRIVATE
+    LINKER:--wrap=instant_monotonic_ms,--wrap=uv_timer_start,--wrap=fetch_start,--wrap=fetch_cancel)
+endif()
+
 # model/work_test.c counts the steps of its own copy of what it tests.
 file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/base/*.c ${PROJECT_SOURCE_DIR}/model/*.c)
 add_library(gw_counted OBJECT EXCLUDE_FROM_ALL ${sources})

@@ -1,0 +1,202 @@
+/* What a Webhook's receiver is sent, and when, in simulated time. */
+#include "node/control/webhook.h"
+
+#include "outside.h"
+#include "raft/events.h"
+#include "tests/unit/raft/machine.h"
+
+#include "base/instant.h"
+
+#define URL     "url: 'http://hooks.example:8080/in?from=gw'"
+#define TICK_MS 200
+
+static struct machine machine;
+static struct webhooks *webhooks;
+
+static void begin(const char *spec)
+{
+    outside_open("Webhook", spec);
+    m_init(&machine);
+    assert_int_equal(format_put(machine.txn, 1, FORMAT_NEWEST), GW_OK);
+    assert_int_equal(txn_commit(machine.txn), GW_OK);
+    control.env = machine.s.env;
+    webhooks = webhooks_new(&control);
+}
+
+static int end(void **state)
+{
+    (void)state;
+    webhooks_stop(webhooks);
+    webhooks_free(webhooks);
+    assert_int_equal(env_begin_write(machine.s.env, &machine.txn), GW_OK);
+    m_deinit(&machine);
+    outside_close();
+    return 0;
+}
+
+static void happens(enum event_type type, const char *region, const char *value)
+{
+    struct buffer command;
+
+    buffer_init(&command, 0);
+    assert_true(event_encode(&command,
+                             &(struct command_header){.wall_ms = instant_wall_ms()},
+                             &(struct event){.type = type,
+                                             .region = slice_from_string(region),
+                                             .value = slice_from_string(value)}));
+    assert_int_equal(env_begin_write(machine.s.env, &machine.txn), GW_OK);
+    assert_int_equal(m_apply(&machine, &command), GW_OK);
+    assert_int_equal(txn_commit(machine.txn), GW_OK);
+}
+
+/* How long it is until the next post; 0: there is none in an hour. */
+static uint64_t next_post_ms(void)
+{
+    const unsigned count = posted.count;
+
+    for (uint64_t waited_ms = TICK_MS; waited_ms <= 3600000; waited_ms += TICK_MS) {
+        now_ms += TICK_MS;
+        webhooks_tick(webhooks, now_ms);
+        if (posted.count != count)
+            return waited_ms;
+    }
+    return 0;
+}
+
+/* The values of all events that are posted from now on; each is taken. */
+static const char *all_told(void)
+{
+    static char values[128];
+    size_t size = 0;
+
+    while (next_post_ms() != 0) {
+        const char *value = strstr(posted.request, "\"value\":\"");
+        assert_non_null(value);
+        values[size++] = value[9];
+        outside_answers(200);
+    }
+    values[size] = '\0';
+    return values;
+}
+
+static void an_event_is_posted_to_the_url(void **state)
+{
+    (void)state;
+    begin(URL);
+    happens(EVENT_DRILL, "", "a");
+    assert_string_equal(all_told(), "a");
+    assert_string_equal(posted.to, "hooks.example:8080");
+    assert_non_null(strstr(posted.request,
+                           "POST /in?from=gw HTTP/1.1\r\nhost: hooks.example:8080\r\n"));
+    assert_null(strstr(posted.request, "gw-signature"));
+}
+
+static void only_the_events_that_are_named_are_posted(void **state)
+{
+    (void)state;
+    begin(URL ", events: [drill, desired-nodes]");
+    happens(EVENT_DRILL, "", "a");
+    happens(EVENT_BAN, "", "b");
+    happens(EVENT_DESIRED_NODES, "us", "c");
+    assert_string_equal(all_told(), "ac");
+}
+
+static void only_events_of_its_regions_are_posted(void **state)
+{
+    (void)state;
+    begin(URL ", regions: [eu, ap]");
+    happens(EVENT_DRILL, "eu", "a");
+    happens(EVENT_DRILL, "us", "b");
+    happens(EVENT_DRILL, "", "c");
+    happens(EVENT_BAN, "ap", "d");
+    assert_string_equal(all_told(), "ad");
+}
+
+static void its_headers_go_along(void **state)
+{
+    (void)state;
+    begin(URL ", headers: {authorization: {inline: Bearer 123}, x-team: {inline: ops}}");
+    happens(EVENT_DRILL, "", "a");
+    assert_string_equal(all_told(), "a");
+    assert_non_null(strstr(posted.request, "\r\nauthorization: Bearer 123\r\n"));
+    assert_non_null(strstr(posted.request, "\r\nx-team: ops\r\n"));
+}
+
+static void time_and_body_are_signed_with_its_secret(void **state)
+{
+    struct buffer ours;
+
+    (void)state;
+    begin(URL ", secret: {inline: a word}");
+    happens(EVENT_DRILL, "", "a");
+    assert_string_equal(all_told(), "a");
+    const char *theirs = strstr(posted.request, "\r\ngw-signature: t=");
+    assert_non_null(theirs);
+    theirs = strstr(theirs, "t=");
+    buffer_init(&ours, 0);
+    webhook_sign(SLICE("a word"), strtoull(theirs + 2, NULL, 10),
+                 slice_from_string(strstr(theirs, "\r\n\r\n") + 4), &ours);
+    assert_memory_equal(theirs, ours.data, ours.size);
+    buffer_deinit(&ours);
+}
+
+static void who_does_not_answer_within_the_timeout_is_tried_again(void **state)
+{
+    (void)state;
+    begin(URL ", timeout: 20s");
+    happens(EVENT_DRILL, "", "a");
+    assert_int_equal(next_post_ms(), TICK_MS);
+    assert_int_equal(next_post_ms(), 20000 + 1000);
+}
+
+static void the_wait_doubles_from_a_second_to_five_minutes(void **state)
+{
+    static const uint64_t waits_s[] = {1, 2, 4, 8, 16, 32, 64, 128, 256};
+
+    (void)state;
+    begin(URL ", retries: 100");
+    happens(EVENT_DRILL, "", "a");
+    happens(EVENT_DRILL, "", "b");
+    assert_int_equal(next_post_ms(), TICK_MS);
+    for (size_t i = 0; i < 100; i++) {
+        outside_answers(503);
+        assert_int_equal(next_post_ms(), 1000 * (i < 9 ? waits_s[i] : 300));
+    }
+    outside_answers(200);
+    assert_int_equal(next_post_ms(), TICK_MS); /* the next one begins anew */
+    outside_answers(503);
+    assert_int_equal(next_post_ms(), 1000);
+}
+
+static void after_its_retries_an_event_is_dropped_and_counted(void **state)
+{
+    (void)state;
+    begin(URL ", retries: 2");
+    happens(EVENT_DRILL, "", "a");
+    happens(EVENT_DRILL, "", "b");
+    for (int i = 0; i < 3; i++) {
+        assert_int_not_equal(next_post_ms(), 0);
+        assert_non_null(strstr(posted.request, "\"value\":\"a\""));
+        outside_answers(500);
+    }
+    assert_string_equal(all_told(), "b");
+    assert_int_equal(webhooks_counts(webhooks)->retried, 2);
+    assert_int_equal(webhooks_counts(webhooks)->dropped, 1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(an_event_is_posted_to_the_url, end),
+        cmocka_unit_test_teardown(only_the_events_that_are_named_are_posted, end),
+        cmocka_unit_test_teardown(only_events_of_its_regions_are_posted, end),
+        cmocka_unit_test_teardown(its_headers_go_along, end),
+        cmocka_unit_test_teardown(time_and_body_are_signed_with_its_secret, end),
+        cmocka_unit_test_teardown(who_does_not_answer_within_the_timeout_is_tried_again,
+                                  end),
+        cmocka_unit_test_teardown(the_wait_doubles_from_a_second_to_five_minutes, end),
+        cmocka_unit_test_teardown(after_its_retries_an_event_is_dropped_and_counted, end),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

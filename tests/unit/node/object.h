@@ -1,0 +1,30 @@
+/* Objects of YAML for a catalog, without what checks them against each other. */
+#ifndef GW_TESTS_NODE_OBJECT_H
+#define GW_TESTS_NODE_OBJECT_H
+
+#include "model/catalog.h"
+#include "tests/unit/model/fixture.h"
+
+/* The one resource of a text, as the API takes it: secrets may stand in it. The test fails
+ * if it is refused. */
+static inline void put_object(struct catalog *catalog, const char *text)
+{
+    struct problems problems;
+    struct arena arena;
+
+    problems_init(&problems);
+    arena_init(&arena, 0, 0);
+    struct value *roots = yaml_read(&arena, SLICE(""), slice_from_string(text), &problems);
+    struct resource *resource =
+        roots == NULL ? NULL : resource_decode(roots->first, SLICE(""), 0, &problems);
+    if (resource == NULL)
+        print_message("the configuration is refused: %.*s\n",
+                      SLICE_ARG(problems_first(&problems)));
+    arena_deinit(&arena);
+    problems_deinit(&problems);
+    assert_non_null(resource);
+    assert_true(catalog_put(catalog, resource));
+    resource_unref(resource);
+}
+
+#endif
