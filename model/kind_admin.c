@@ -21,7 +21,7 @@ static bool is_kind(struct slice text)
 
 static const struct field token_fields[] = {
     STRING(1, struct admin_token, id, "id", .required = true, HONOURED,
-           .help = "By which it is told from his others."),
+           .help = "By which it is told from his others, as in the log."),
     STRING(2, struct admin_token, sha256, "sha256", .required = true, .check = is_sha256,
            .expected = "64 hex digits: printf %s TOKEN | sha256sum", HONOURED,
            .help = "SHA-256 of the token, in hex."),

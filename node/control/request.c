@@ -207,7 +207,7 @@ static void tell_write(const struct request *request, unsigned status)
               LOG_SLICE("actor", request->actor), LOG_SLICE("from", request->source),
               LOG_SLICE("method", request->method),
               LOG_SLICE("path", slice_sub(request->path, 0, AUDIT_PATH_MAX)),
-              LOG_U64("status", status));
+              LOG_U64("status", status), LOG_STR("token_id", request->rights.token_id));
 }
 
 uint64_t request_left_ms(const struct request *request)

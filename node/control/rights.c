@@ -10,27 +10,26 @@
 #include <openssl/sha.h>
 #include <stdio.h>
 
-static bool has_token(const struct admin_spec *spec, const uint8_t *hash, uint64_t wall_ms,
-                      uint64_t *ret_expires_ms)
+/* NULL: none of his is good and has that hash. */
+static const struct admin_token *token_of(const struct admin_spec *spec,
+                                          const uint8_t *hash, uint64_t wall_ms)
 {
-    bool has = false;
+    const struct admin_token *found = NULL;
 
     for (size_t i = 0; i < spec->tokens.count; i++) {
         uint8_t stored[SHA256_DIGEST_LENGTH];
         bool is_same =
             slice_from_hex(spec->tokens.items[i].sha256, stored, sizeof stored) &&
             CRYPTO_memcmp(stored, hash, sizeof stored) == 0;
-        if (!is_same || !admin_token_is_good(&spec->tokens.items[i], wall_ms))
-            continue;
-        has = true;
-        if (spec->tokens.items[i].expires.size > 0)
-            instant_parse(spec->tokens.items[i].expires, ret_expires_ms);
+        if (is_same && admin_token_is_good(&spec->tokens.items[i], wall_ms))
+            found = &spec->tokens.items[i];
     }
-    return has;
+    return found;
 }
 
 static const struct resource *find_token(const struct catalog *catalog, struct slice token,
-                                         uint64_t wall_ms, uint64_t *ret_expires_ms)
+                                         uint64_t wall_ms,
+                                         const struct admin_token **ret_token)
 {
     const struct resource *resource, *found = NULL;
     uint8_t hash[SHA256_DIGEST_LENGTH];
@@ -40,8 +39,11 @@ static const struct resource *find_token(const struct catalog *catalog, struct s
     SHA256((const unsigned char *)token.data, token.size, hash);
     catalog_each(catalog, KIND_ADMIN, resource)
     {
-        if (has_token(resource->admin, hash, wall_ms, ret_expires_ms))
+        const struct admin_token *his = token_of(resource->admin, hash, wall_ms);
+        if (his != NULL) {
             found = resource;
+            *ret_token = his;
+        }
     }
     return found;
 }
@@ -101,16 +103,23 @@ static uint32_t kinds_of(const struct admin_spec *spec)
     return spec->kinds.count == 0 ? RIGHTS_ALL_KINDS : kinds;
 }
 
+/* `token` NULL: he came by a certificate. */
 static enum result grant(const struct resource *resource, const struct visitor *visitor,
-                         uint64_t expires_ms, struct rights *ret_rights, struct error *err)
+                         const struct admin_token *token, struct rights *ret_rights,
+                         struct error *err)
 {
     if (!rights_may_come_from(resource->admin, visitor->address))
         return error_set(err, GW_FORBIDDEN,
                          "Admin/%.*s may not come from this address: see its sources",
                          SLICE_ARG(resource->name));
     *ret_rights = (struct rights){.role = (enum admin_role)resource->admin->role,
-                                  .kinds = kinds_of(resource->admin),
-                                  .expires_ms = expires_ms};
+                                  .kinds = kinds_of(resource->admin)};
+    if (token != NULL) {
+        snprintf(ret_rights->token_id, sizeof ret_rights->token_id, "%.*s",
+                 SLICE_ARG(token->id));
+        if (token->expires.size > 0)
+            instant_parse(token->expires, &ret_rights->expires_ms);
+    }
     snprintf(ret_rights->actor, sizeof ret_rights->actor, "admin:%.*s",
              SLICE_ARG(resource->name));
     return GW_OK;
@@ -126,18 +135,17 @@ enum result rights_find(const struct catalog *catalog, const struct visitor *vis
         return GW_OK;
     }
     if (visitor->token.data != NULL) {
-        uint64_t expires_ms = 0;
-        const struct resource *owner =
-            find_token(catalog, visitor->token, wall_ms, &expires_ms);
+        const struct admin_token *token = NULL;
+        const struct resource *owner = find_token(catalog, visitor->token, wall_ms, &token);
         if (owner != NULL)
-            return grant(owner, visitor, expires_ms, ret_rights, err);
+            return grant(owner, visitor, token, ret_rights, err);
         return error_set(
             err, GW_UNAUTHORISED,
             "the token is no Admin's, or has expired: gwctl admins rotate NAME");
     }
     const struct resource *owner = find_certificate(catalog, visitor);
     if (owner != NULL)
-        return grant(owner, visitor, 0, ret_rights, err);
+        return grant(owner, visitor, NULL, ret_rights, err);
     if (name.size == 0)
         return error_set(err, GW_UNAUTHORISED,
                          "a token or a client certificate of an admin of this cluster is "

@@ -28,6 +28,7 @@ struct rights {
     uint32_t kinds;                /* that he may write, a bit each */
     char actor[RIGHTS_ACTOR_SIZE]; /* "admin:ann", "socket" */
     uint64_t expires_ms;           /* of his token, by the wall clock; 0: never */
+    char token_id[64]; /* for the log of the node that is asked; empty: he sent none */
 };
 
 #define RIGHTS_ALL_KINDS ((1u << KIND_COUNT) - 1)

@@ -156,6 +156,16 @@ check "events say who changed what, and from where" tells '.type == "config-appl
 check "and who had what else done" tells '.type == "audit" and .by == "admin:boss" and .object == "POST /v1/cluster/tokens"'
 check "the log says who was refused" grep -q 'refused to an administrator.*admin:vera' "${data[$far]}.log"
 check "also a snapshot" grep -q 'refused to an administrator.*admin:vera.*/v1/snapshot' "${data[$far]}.log"
+hash_of() { printf %s "$1" | sha256sum | cut -d' ' -f1; }
+apply 1 -q <<YAML
+apiVersion: gw/v1
+kind: Admin
+metadata: {name: tom}
+spec: {tokens: [{id: laptop, sha256: $(hash_of one)}, {id: robot, sha256: $(hash_of two)}, {id: phone, sha256: $(hash_of three)}]}
+YAML
+catch_up "$far"
+wait_until 20 gives 403 two GET /v1/snapshot
+check "and by which of his tokens" wait_until 10 grep -q 'refused to an administrator.*admin:tom.*"token_id":"robot"' "${data[$far]}.log"
 
 apply 1 >/dev/null <<'YAML'
 apiVersion: gw/v1
