@@ -28,6 +28,7 @@
 
 #include <signal.h>
 #include <stdlib.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 /* By so much the loop's time may be behind and still serve: its clock can be a coarse one.
@@ -252,6 +253,7 @@ static void run(void *argument)
 {
     struct worker *worker = argument;
     sigset_t pipe;
+    prctl(PR_SET_NAME, "gw-worker");
     /* A write to a closed connection is an error of that connection only. */
     sigemptyset(&pipe);
     sigaddset(&pipe, SIGPIPE);
