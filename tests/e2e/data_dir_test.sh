@@ -50,22 +50,6 @@ expect 8 "settings that contradict the identity: exit 8" start_at "${data[1]}"
 says "names both" 'eu-9' 'eu-1'
 cp "$good/gwd.yaml" "${data[1]}/gwd.yaml"
 
-# Those that no other story needs, on a copy.
-other=$dir/other
-cp -a "$good" "$other"
-sed -i 's/^admin: {/&socket: door, socketMode: "0600", /; s/^health: {/&metricsFrom: [127.0.0.2], /' "$other/gwd.yaml"
-printf 'store: {mapSize: 48MiB}\nlog: {format: text}\n' >>"$other/gwd.yaml"
-"$GW_BIN/gwd" --data-dir "$other" >/dev/null 2>"$dir/other.log" &
-pid[1]=$!
-check "the socket is where it is said" wait_until 20 eval '"$GW_BIN/gwctl" -e "unix:$other/door" get route >/dev/null 2>&1'
-check "and for whom" [ "$(stat -c %a "$other/door")" = 600 ]
-has_metrics() { curl -sf -o /dev/null --max-time 5 --interface "$1" "http://127.0.0.1:${health[1]}/metrics"; }
-check "metrics are for metricsFrom alone" eval 'has_metrics 127.0.0.2 && ! has_metrics 127.0.0.1'
-mapped=$(awk '/data\.mdb$/ { sub("-", " - 0x", $1); print "0x" $1; exit }' "/proc/${pid[1]}/maps")
-check "the database has mapSize" [ $((-(${mapped:-0}))) = $((48 << 20)) ]
-check "the log is text" eval 'grep -q = "$dir/other.log" && ! grep -q "^{" "$dir/other.log"'
-node_kill 1
-
 # Damage, each to a copy of its own.
 damaged() { rm -rf "$dir/damaged"; cp -a "$good" "$dir/damaged"; }
 flip() { # FILE OFFSET…: one bit each

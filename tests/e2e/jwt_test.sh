@@ -3,6 +3,7 @@
 # threads: workers share an issuer's keys, which change under them.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
+. "$GW_ROOT/tests/lib/certs.sh"
 . "$GW_ROOT/tests/lib/issuer.sh"
 cluster_open
 cd "$dir" || exit 1
@@ -63,6 +64,20 @@ gives 200 /shop "$(issuer_token first "$(claims ann)")"
 expect 0 "the issuer has another key" gw 1 apply -f shop.yaml --wait all
 check "tokens of the old one are good no more" gives 401 /shop "$(issuer_token first "$(claims ann)")"
 check "those of the new one are" gives 200 /shop "$(issuer_token second "$(claims ann)")"
+
+# Keys that are fetched by https, from an issuer with an authority of its own.
+certificate id IP:127.0.0.1
+issuer_jwks third >third.json
+secure=$(ports 1)
+"$GW_BIN/upstream" --listen "127.0.0.1:$secure" --tls-cert id.pem --tls-key id.key --file third.json >/dev/null 2>&1 &
+wait_until 10 curl -sfk -o /dev/null "https://127.0.0.1:$secure/"
+jwks "url: \"https://127.0.0.1:$secure/\"" | apply 1 -q --wait all
+check "an issuer that nobody vouches for is not believed" wait_until 20 eval \
+    'gw 1 jwks list -o json | is_true ".items[0] | .state == \"none\" and (.why | test(\"certificate\"))"'
+jwks "url: \"https://127.0.0.1:$secure/\", ca: {file: id.pem}" >vouched.yaml
+gw 1 -q apply -f vouched.yaml --wait all
+check "it is once ca does" wait_until 20 gives 200 /shop "$(issuer_token third "$(claims ann)")"
+
 # Keys that are fetched: from a route of the gateway's own, which is an issuer as good as any.
 shows() { # KEY… [-- STATUS]
     issuer_jwks "$@" >shown.json

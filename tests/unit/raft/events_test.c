@@ -3,6 +3,7 @@
 #include "raft/keeping.h"
 
 #include "machine.h"
+#include "tests/unit/model/fixture.h"
 
 static void begin(struct machine *m)
 {
@@ -97,6 +98,33 @@ static void the_oldest_go_when_there_are_enough(void **state)
     m_deinit(&m);
 }
 
+static void as_many_are_kept_as_the_cluster_says(void **state)
+{
+    struct problems problems;
+    struct buffer packed;
+    struct machine m;
+
+    (void)state;
+    begin(&m);
+    problems_init(&problems);
+    buffer_init(&packed, 0);
+    struct resource *cluster = decode_text(
+        GW "kind: Cluster\nmetadata: {name: c}\nspec: {events: {keep: 100}}\n", &problems);
+    assert_non_null(cluster);
+    resource_pack(&packed, cluster);
+    const struct transaction_item item = {.key = SLICE("cluster/c"),
+                                          .value = buffer_slice(&packed)};
+    assert_int_equal(m_put(&m, "route/a", "one"), GW_OK);
+    assert_int_equal(m_change(&m, &item, 1, ANY_REVISION, &plain), GW_OK);
+    for (int i = 2; i < 130; i++)
+        assert_int_equal(tell(&m, &(struct event){.type = EVENT_BAN}), GW_OK);
+    range_is(&m, 31, 130);
+    resource_unref(cluster);
+    buffer_deinit(&packed);
+    problems_deinit(&problems);
+    m_deinit(&m);
+}
+
 static void a_long_text_is_cut_between_characters(void **state)
 {
     struct machine m;
@@ -122,6 +150,7 @@ int main(void)
         cmocka_unit_test(a_change_of_the_configuration_notes_one),
         cmocka_unit_test(before_its_stored_format_nothing_is_noted),
         cmocka_unit_test(the_oldest_go_when_there_are_enough),
+        cmocka_unit_test(as_many_are_kept_as_the_cluster_says),
         cmocka_unit_test(a_long_text_is_cut_between_characters),
     };
 

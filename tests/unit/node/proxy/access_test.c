@@ -246,6 +246,7 @@ static void values_named_in_redact_are_hidden(void **state)
     assert_null(strstr(text, "secret"));
     assert_string_equal(member(json, "path"),
                         "/hide?a=1&token=***&b=2&t%6fken=***&Token=***");
+    assert_non_null(member(json, "header_x_key"));
     assert_string_equal(member(json, "header_x_key"), "***");
     assert_string_equal(member(json, "header_x_open"), "said");
     assert_string_equal(member(json, "header_cookie"), "session=***; theme=dark");
@@ -260,9 +261,26 @@ static void a_sample_leaves_lines_out_but_not_those_of_failures(void **state)
     assert_int_equal(ask_status(gateway.port, GET("/bad")), 502);
     line_with("upstream_invalid");
     assert_null(strstr(all_lines(), "/unsampled"));
-    gateway_publish(&gateway, yaml_with("{enabled: false}"), 4);
-    assert_int_equal(ask_status(gateway.port, GET("/disabled")), 200);
+}
+
+static void failures_have_a_share_of_their_own(void **state)
+{
+    (void)state;
+    forget_lines();
+    gateway_publish(&gateway, yaml_with("{sample: \"0%\", errors: \"0%\"}"), 4);
+    assert_int_equal(ask_status(gateway.port, GET("/bad")), 502);
     gateway_publish(&gateway, yaml_with("{}"), 5);
+    assert_int_equal(ask_status(gateway.port, GET("/after")), 200);
+    line_with("/after");
+    assert_null(strstr(all_lines(), "upstream_invalid"));
+}
+
+static void a_log_that_is_not_enabled_has_no_lines(void **state)
+{
+    (void)state;
+    gateway_publish(&gateway, yaml_with("{enabled: false}"), 6);
+    assert_int_equal(ask_status(gateway.port, GET("/disabled")), 200);
+    gateway_publish(&gateway, yaml_with("{}"), 7);
     assert_int_equal(ask_status(gateway.port, GET("/enabled")), 200);
     line_with("/enabled");
     assert_null(strstr(all_lines(), "/disabled"));
@@ -285,24 +303,24 @@ static void a_route_may_have_a_sample_of_its_own(void **state)
     (void)state;
     forget_lines();
     gateway_publish(&gateway, yaml_with_route("{sample: \"0%\", errors: \"0%\"}", "100%"),
-                    7);
+                    9);
     assert_int_equal(ask_status(gateway.port, GET("/quiet")), 200);
     assert_int_equal(ask_status(gateway.port, GET("/own/loud")), 200);
     line_with("/own/loud");
     assert_null(strstr(all_lines(), "/quiet"));
-    gateway_publish(&gateway, yaml_with_route("{}", "0%"), 8);
+    gateway_publish(&gateway, yaml_with_route("{}", "0%"), 10);
     assert_int_equal(ask_status(gateway.port, GET("/own/hidden")), 200);
     assert_int_equal(ask_status(gateway.port, GET("/plain")), 200);
     line_with("/plain");
     assert_null(strstr(all_lines(), "/own/hidden"));
-    gateway_publish(&gateway, yaml_with("{}"), 9);
+    gateway_publish(&gateway, yaml_with("{}"), 11);
 }
 
 static void text_has_the_same_fields(void **state)
 {
     (void)state;
     forget_lines();
-    gateway_publish(&gateway, yaml_with("{format: text}"), 10);
+    gateway_publish(&gateway, yaml_with("{format: text}"), 12);
     ask_status(gateway.port, "GET /in-text?a=b HTTP/1.1\r\nHost: a.example\r\n"
                              "User-Agent: a b\r\n\r\n");
     const char *line = line_with("/in-text");
@@ -376,6 +394,8 @@ int main(void)
         cmocka_unit_test(the_longest_request_still_makes_a_line),
         cmocka_unit_test(values_named_in_redact_are_hidden),
         cmocka_unit_test(a_sample_leaves_lines_out_but_not_those_of_failures),
+        cmocka_unit_test(failures_have_a_share_of_their_own),
+        cmocka_unit_test(a_log_that_is_not_enabled_has_no_lines),
         cmocka_unit_test(a_route_may_have_a_sample_of_its_own),
         cmocka_unit_test(text_has_the_same_fields),
         cmocka_unit_test(lines_are_counted),

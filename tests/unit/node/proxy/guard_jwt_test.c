@@ -6,6 +6,7 @@
 static struct origin origin;
 static struct gateway gateway;
 static struct issuer issuer, other;
+static const char *jwks_more = ""; /* fields of the Jwks */
 
 static int set_up(void **state)
 {
@@ -33,7 +34,7 @@ static const char *yaml_of(const struct issuer *of, const char *route)
              "apiVersion: gw/v1\nkind: Listener\nmetadata: {name: http}\n"
              "spec: {bind: \"127.0.0.1:8080\", protocols: [http/1.1]}\n---\n"
              "apiVersion: gw/v1\nkind: Jwks\nmetadata: {name: id}\n"
-             "spec: {issuer: \"https://id\", keys: {inline: '%s'}}\n---\n"
+             "spec: {issuer: \"https://id\", keys: {inline: '%s'}, %s}\n---\n"
              "apiVersion: gw/v1\nkind: Consumer\nmetadata: {name: ann}\n"
              "spec: {groups: [staff], jwtSubjects: [\"https://id|a-1\"]}\n---\n"
              "apiVersion: gw/v1\nkind: Consumer\nmetadata: {name: gone}\n"
@@ -44,7 +45,7 @@ static const char *yaml_of(const struct issuer *of, const char *route)
              "spec: {match: {path: {prefix: /head/open}}, service: one}\n---\n"
              "apiVersion: gw/v1\nkind: Route\nmetadata: {name: all}\n"
              "spec:\n  match: {path: {prefix: /}}\n  service: one\n%s",
-             of->jwks, (unsigned)origin.port, route);
+             of->jwks, jwks_more, (unsigned)origin.port, route);
     return yaml;
 }
 
@@ -139,6 +140,58 @@ static void other_keys_make_old_tokens_bad(void **state)
     gateway_stop(&gateway);
 }
 
+/* What a token gets that is signed by ES256 and ends in so many seconds. */
+static unsigned status_of(const char *iss, int64_t left_s)
+{
+    char payload[256], request[2048];
+    snprintf(payload, sizeof payload,
+             "{\"iss\":\"%s\",\"aud\":\"shop\",\"sub\":\"bob\",\"exp\":%lld}", iss,
+             (long long)(instant_wall_ms() / 1000) + left_s);
+    char *token = issuer_token(issuer.ec, SLICE(""), EVP_sha256(), false,
+                               "{\"alg\":\"ES256\",\"kid\":\"ec\"}", payload);
+    snprintf(request, sizeof request,
+             "GET /head HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer %s\r\n\r\n", token);
+    free(token);
+    return ask_status(gateway.port, request);
+}
+
+static const char *yaml_with_jwks(const char *more)
+{
+    jwks_more = more;
+    const char *yaml = yaml_of(&issuer, PLAIN);
+    jwks_more = "";
+    return yaml;
+}
+
+static void a_token_has_to_name_the_issuer_to_the_letter(void **state)
+{
+    (void)state;
+    gateway_start(&gateway, yaml_with_jwks(""));
+    assert_int_equal(status_of("https://other", 3600), 401);
+    assert_int_equal(status_of("https://id/", 3600), 401);
+    assert_int_equal(status_of("https://id", 3600), 200);
+    gateway_stop(&gateway);
+}
+
+static void only_the_algorithms_that_are_listed_count(void **state)
+{
+    (void)state;
+    gateway_start(&gateway, yaml_with_jwks("algorithms: [RS256, EdDSA]"));
+    assert_int_equal(status_of("https://id", 3600), 401);
+    gateway_publish(&gateway, yaml_with_jwks("algorithms: [ES256]"), 2);
+    assert_int_equal(status_of("https://id", 3600), 200);
+    gateway_stop(&gateway);
+}
+
+static void a_token_that_has_expired_passes_within_the_leeway(void **state)
+{
+    (void)state;
+    gateway_start(&gateway, yaml_with_jwks("leeway: 30m"));
+    assert_int_equal(status_of("https://id", -600), 200);
+    assert_int_equal(status_of("https://id", -1802), 401);
+    gateway_stop(&gateway);
+}
+
 static void claims_become_headers_that_nobody_else_sends(void **state)
 {
     char spoofed[4096];
@@ -196,6 +249,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_token_lets_its_bearer_pass),
         cmocka_unit_test(other_keys_make_old_tokens_bad),
+        cmocka_unit_test(a_token_has_to_name_the_issuer_to_the_letter),
+        cmocka_unit_test(only_the_algorithms_that_are_listed_count),
+        cmocka_unit_test(a_token_that_has_expired_passes_within_the_leeway),
         cmocka_unit_test(claims_become_headers_that_nobody_else_sends),
         cmocka_unit_test(scopes_and_claims_say_who_may),
         cmocka_unit_test(a_token_is_looked_for_where_the_policy_says),

@@ -140,6 +140,29 @@ static void a_policy_has_the_last_word_on_the_header(void **state)
     gateway_stop(&gateway);
 }
 
+static void the_sample_says_how_many_calls_are_traced(void **state)
+{
+    (void)state;
+    gateway_start(&gateway, yaml_of("sample: \"100%\"", "service: good"));
+    for (int i = 0; i < 20; i++)
+        assert_string_equal(ask_with("") + 53, "01");
+    take_spans(40);
+    gateway_publish(&gateway, yaml_of("sample: \"0%\"", "service: good"), 2);
+    for (int i = 0; i < 20; i++)
+        assert_string_equal(ask_with("") + 53, "00");
+    gateway_stop(&gateway);
+}
+
+static void where_parents_are_ignored_every_trace_begins_here(void **state)
+{
+    (void)state;
+    gateway_start(&gateway, yaml_of("parent: ignore, sample: \"0%\"", "service: good"));
+    const char *parent = ask_with("traceparent: 00-" TRACE "-" PARENT "-01\r\n");
+    assert_null(strstr(parent, TRACE));
+    assert_string_equal(parent + 53, "00");
+    gateway_stop(&gateway);
+}
+
 static void strangers_get_so_many_traces_and_no_more(void **state)
 {
     unsigned followed = 0;
@@ -165,6 +188,8 @@ int main(void)
         cmocka_unit_test(a_hedge_is_a_span_and_a_parent_of_its_own),
         cmocka_unit_test(a_doubtful_parent_is_none),
         cmocka_unit_test(a_policy_has_the_last_word_on_the_header),
+        cmocka_unit_test(the_sample_says_how_many_calls_are_traced),
+        cmocka_unit_test(where_parents_are_ignored_every_trace_begins_here),
         cmocka_unit_test(strangers_get_so_many_traces_and_no_more),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);

@@ -251,6 +251,26 @@ static void a_flood_is_limited_and_counted(void **state)
     close(fd);
 }
 
+static void a_network_gets_as_many_answers_as_the_cluster_says(void **state)
+{
+    const struct responder_counts *counts = responder_counts(responder);
+    int fd = dial(SOCK_DGRAM, dns_port);
+    unsigned whole = 0;
+    (void)state;
+
+    tell("up");
+    assert_true(responder_set_atlas(
+        responder, cast_atlas("apiVersion: gw/v1\nkind: Cluster\nmetadata: {name: shop}\n"
+                              "spec: {dns: {zone: gw.test, rate: 5/1h}}\n")));
+    for (int i = 0; i < 20 && atomic_load(&counts->shortened) == 0; i++) {
+        ask(fd);
+        whole += reading.counts[0] > 0;
+    }
+    assert_true(atomic_load(&counts->shortened) > 0);
+    assert_in_range(whole, 1, 5);
+    close(fd);
+}
+
 static void a_port_in_use_is_said_so(void **state)
 {
     struct responder *second = NULL;
@@ -278,6 +298,7 @@ int main(void)
         T(who_holds_connections_open_shuts_nobody_out),
         T(tells_load_balancers_a_line),
         T(a_flood_is_limited_and_counted),
+        T(a_network_gets_as_many_answers_as_the_cluster_says),
         T(a_port_in_use_is_said_so),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

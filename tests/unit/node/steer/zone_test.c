@@ -155,6 +155,50 @@ static void nameservers_within_the_zone_have_addresses(void **state)
     assert_non_null(strstr(reading.sections[0], "SOA ns1.gw.test ops.other.test 7"));
 }
 
+static void go_by(const char *dns)
+{
+    char yaml[256];
+
+    snprintf(
+        yaml, sizeof yaml,
+        "apiVersion: gw/v1\nkind: Cluster\nmetadata: {name: shop}\nspec: {dns: {%s}}\n",
+        dns);
+    atlas_free(atlas);
+    atlas = cast_atlas(yaml);
+}
+
+static void the_zone_is_the_one_that_the_cluster_names(void **state)
+{
+    (void)state;
+    go_by("zone: door.example");
+    ask("us-1.door.example", "A");
+    assert_string_equal(reading.sections[0], "us-1.door.example 20 A 10.2.0.1\n");
+    ask("us-1.gw.test", "A");
+    assert_int_equal(reading.code, 5);
+}
+
+static void answers_may_be_kept_for_the_ttl(void **state)
+{
+    (void)state;
+    go_by("zone: gw.test, ttl: 12s");
+    ask("gw.test", "A");
+    assert_memory_equal(reading.sections[0], "gw.test 12 A ", 13);
+    ask("nobody.gw.test", "A");
+    assert_memory_equal(reading.sections[1], "gw.test 12 SOA ", 15);
+}
+
+static void an_answer_has_as_many_addresses_as_the_cluster_says(void **state)
+{
+    (void)state;
+    cast_nodes(&chart, "eu-1 eu-2 eu-3 eu-4 us-1 us-2 us-3 us-4");
+    go_by("zone: gw.test, answers: 2");
+    ask("gw.test", "A");
+    assert_int_equal(reading.counts[0], 2);
+    go_by("zone: gw.test, answers: 6");
+    ask("gw.test", "A");
+    assert_int_equal(reading.counts[0], 6);
+}
+
 static void a_listener_is_a_service(void **state)
 {
     (void)state;
@@ -367,6 +411,9 @@ int main(void)
         T(letters_come_back_as_they_were_sent),
         T(a_zone_says_who_serves_it),
         T(nameservers_within_the_zone_have_addresses),
+        T(the_zone_is_the_one_that_the_cluster_names),
+        T(answers_may_be_kept_for_the_ttl),
+        T(an_answer_has_as_many_addresses_as_the_cluster_says),
         T(a_listener_is_a_service),
         T(what_is_not_there_may_be_remembered_so),
         T(who_asks_for_everything_gets_little),
