@@ -1,6 +1,6 @@
 /* An upstream that counts who is there at once: to tell a single probe from two.
  *
- *   count PORT LATENCY_MS STATUS_FILE
+ *   count PORT LATENCY_MS STATUS_FILE [ADDRESS]      (default: 127.0.0.1)
  *
  * Every request gets, so much later, the status that the file says, and its connection
  * ends. So each connection is one call, or one check that only connects. When it is over a
@@ -116,12 +116,13 @@ int main(int argc, char **argv)
     const int one = 1;
 
     signal(SIGPIPE, SIG_IGN);
-    if (argc != 4)
+    if (argc != 4 && argc != 5)
         return 2;
     const uint64_t latency_ms = strtoull(argv[2], NULL, 10);
     status_file = argv[3];
     address.sin_port = htons((uint16_t)strtoul(argv[1], NULL, 10));
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    if (inet_pton(AF_INET, argc == 5 ? argv[4] : "127.0.0.1", &address.sin_addr) != 1)
+        return 2;
     fds[0] = (struct pollfd){.fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0),
                              .events = POLLIN};
     setsockopt(fds[0].fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
