@@ -1,7 +1,11 @@
 #!/usr/bin/env bash
-# Five nodes in three regions, 40 to 100 ms apart, and clients in all of them that go where DNS sends them. A region dies
-# with the leader in it, is paused, hears but is not heard, flaps: its clients are served by the others within seconds,
-# without an operator, and go back without noticing.
+# Five nodes in three regions, 40 to 100 ms apart, and clients in all of them that go where DNS sends them. A region
+# vanishes with the leader in it, is paused, hears but is not heard, flaps: its clients are served within seconds, without
+# an operator, and go back without noticing.
+#
+# Shortened throughout, and only of the way back: cleanFor (5 s for 5 min), steps (two of 3 s for four of a minute), the
+# half-life of damping (10 s for 15 min). evacuateAfter is the default of 15 s where the region vanishes; it is 1 s where it
+# flaps, and then 8 s: more than clients may take, so that no evacuation helps them.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lab/cluster.sh"
@@ -115,6 +119,7 @@ roam_stop() { # NAME
 }
 worst_ms() { local r; for r in 1 2 3; do recovery_ms "$2" "$dir/roam-$1-$r"; done | sort -n | tail -n 1; }
 failed_in() { grep -hv '^#' "$dir/roam-$1"-* | awk -v from="$2" -v to="${3:-9e15}" '$1 >= from && $1 < to { n += $3 } END { print n + 0 }'; }
+have_waited() { awk '!/^#/ && $5 >= 1000 { is = 1 } END { exit !is }' "$dir/roam-$1-1"; }
 state_of() { gw "$1" region list -o json 2>/dev/null | jq -r ".regions[] | select(.name == \"$2\") | .state"; }
 is() { [ "$(state_of "$1" "$2")" = "$3" ]; }
 changes() { metric 3 gw_region_changes_total; }
@@ -127,22 +132,27 @@ check "answers name two regions" names_two_regions 1
 check "the leader is in the region" wait_until 20 hand_to 1
 roam_start dies
 killed=$(wall_ms)
+# No host is left to refuse a connection, or to end one: nobody learns of it but by waiting.
+lab partition n1,n2 rest,c1,c2,c3
 nodes_kill 1 2
 check "the dead region is evacuated" wait_until 40 is 3 eu evacuated
 within "time to that" 25000 $(($(wall_ms) - killed)) ms
 check "answers name both that are left" names_two_regions 3
 returned=$(wall_ms)
+lab heal
 node_start 1
 node_start 2
 check "it comes back by itself" wait_until 90 is 3 eu active
 check "and so do its clients" eu_has_clients
 roam_stop dies
+check "its clients had to wait to find it gone" have_waited dies
 within "time until its clients are served" 5000 "$(worst_ms dies "$killed")" ms
 note "requests that failed when it died: $(failed_in dies "$killed" "$returned")"
 check "none failed on the way back" [ "$(failed_in dies "$returned")" = 0 ]
 
 # --- it flaps ---
-# How soon it is noticed by default was shown. Each cut is long enough to evacuate it.
+# How soon it is noticed by default was shown. Each cut is long enough to evacuate it. It is the link to the other regions
+# that flaps: its own clients still reach it, and it serves them without a quorum.
 gw 3 -q set cluster story spec.failover.evacuateAfter=1s spec.failover.cleanFor=20s || not_ok "a region is evacuated sooner"
 before=$(changes)
 roam_start flaps
@@ -167,6 +177,7 @@ node_pause 1
 node_pause 2
 check "a region that stands still is evacuated" wait_until 40 is 3 eu evacuated
 resumed=$(wall_ms)
+note "time to that: $((resumed - paused)) ms"
 node_resume 1
 node_resume 2
 check "and takes traffic again" wait_until 90 is 3 eu active
@@ -177,12 +188,14 @@ within "time until its clients are served" 5000 "$(worst_ms pauses "$paused")" m
 # --- it hears, and is not heard ---
 roam_start mute
 cut=$(wall_ms)
-lab oneway n1,n2 n3,n4,n5
+lab oneway n1,n2 rest,c1,c2,c3
 check "a region that nobody hears is evacuated" wait_until 60 is 3 eu evacuated
 healed=$(wall_ms)
+note "time to that: $((healed - cut)) ms"
 lab heal
 check "until it is heard again" wait_until 90 is 3 eu active
 roam_stop mute
+check "its clients did not hear it either" have_waited mute
 check "no request fails on its way back" [ "$(failed_in mute "$healed")" = 0 ]
 within "time until all clients are served" 5000 "$(worst_ms mute "$cut")" ms
 check "all five hold the same" wait_until 20 in_sync 1 2 3 4 5

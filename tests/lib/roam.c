@@ -5,9 +5,11 @@
  *
  * SERVERs are name servers, ADDRESS:PORT, asked in turn. A client keeps its connection and
  * what it was told for the time that the answer says, and beyond it until a new answer is
- * there (RFC 8767). A connect takes a second at most, and so does an answer. SIGTERM ends
- * it; then there is a line per tenth of a second in which a request began, "MS OK FAILED
- * RETRIED LONGEST_MS", MS since 1970, and last a line for people. */
+ * there (RFC 8767). First answers are of all ages, as from a cache, so that whatever
+ * happens finds some client about to ask anew. A connect takes a second at most, and so
+ * does an answer. SIGTERM ends it; then there is a line per tenth of a second in which a
+ * request began, "MS OK FAILED RETRIED LONGEST_MS", MS since 1970, and last a line for
+ * people. */
 #include "tests/lib/dns_reader.h"
 
 #include <errno.h>
@@ -34,6 +36,7 @@ struct client {
     struct in_addr addresses[ADDRESSES_MAX];
     unsigned count, at; /* of `addresses`: the one in use */
     uint64_t ask_ms;    /* when what it was told is too old */
+    unsigned aged;      /* percent of the next answer's time that is over when it comes */
     int fd;             /* -1: no connection */
     unsigned server;
     int question_fd; /* -1: none is under way */
@@ -85,7 +88,8 @@ static void take_addresses(struct client *client, char *lines)
         client->count++;
         least = ttl < least ? ttl : least;
     }
-    client->ask_ms = wall_ms() + 1000 * least;
+    client->ask_ms = wall_ms() + 10ull * (100 - client->aged) * least;
+    client->aged = 0;
 }
 
 static void ask(struct client *client)
@@ -180,7 +184,7 @@ static bool dial(struct client *client)
 static bool reach(struct client *client)
 {
     for (unsigned round = 0; round < 2; round++) {
-        if (wall_ms() >= client->ask_ms || round > 0)
+        if (client->count == 0 || round > 0)
             resolve(client);
         for (unsigned tries = 0; tries < client->count; tries++) {
             if (dial(client))
@@ -227,22 +231,24 @@ static bool exchange(struct client *client)
     return atoi(in + 9) < 500 || fail("status", in + 9);
 }
 
-static void *run(void *unused)
+/* After a failure the next try goes elsewhere, be it of this request or of the next. */
+static bool try_once(struct client *client)
 {
-    struct client client = {.fd = -1, .question_fd = -1};
+    if (exchange(client))
+        return true;
+    hang_up(client);
+    client->at = client->count == 0 ? 0 : (client->at + 1) % client->count;
+    return false;
+}
 
-    (void)unused;
+static void *run(void *aged)
+{
+    struct client client = {.fd = -1, .question_fd = -1, .aged = *(unsigned *)aged};
+
     while (!atomic_load(&is_over)) {
         refresh(&client);
         uint64_t started_ms = wall_ms();
-        bool is_retried = !exchange(&client), is_ok = !is_retried;
-        if (is_retried) {
-            hang_up(&client);
-            client.at = client.count == 0 ? 0 : (client.at + 1) % client.count;
-            is_ok = exchange(&client);
-            if (!is_ok)
-                hang_up(&client);
-        }
+        bool is_retried = !try_once(&client), is_ok = !is_retried || try_once(&client);
         uint64_t took_ms = wall_ms() - started_ms, place = (started_ms - begun_ms) / 100;
         pthread_mutex_lock(&lock);
         struct slot *slot = &slots[place < SLOTS ? place : SLOTS - 1];
@@ -279,6 +285,7 @@ int main(int argc, char **argv)
     int clients = argc > 5 ? atoi(argv[5]) : 8, signal_number;
     struct slot all = {0};
     pthread_t threads[64];
+    unsigned aged[64];
     sigset_t set;
 
     if (argc < 5 || !take_servers(argv[1]) || clients < 1 || clients > 64) {
@@ -297,8 +304,10 @@ int main(int argc, char **argv)
     sigaddset(&set, SIGTERM);
     sigaddset(&set, SIGINT);
     pthread_sigmask(SIG_BLOCK, &set, NULL);
-    for (int i = 0; i < clients; i++)
-        pthread_create(&threads[i], NULL, run, NULL);
+    for (int i = 0; i < clients; i++) {
+        aged[i] = (unsigned)(100 * i / clients);
+        pthread_create(&threads[i], NULL, run, &aged[i]);
+    }
     sigwait(&set, &signal_number);
     atomic_store(&is_over, true);
     for (int i = 0; i < clients; i++)
