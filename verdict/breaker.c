@@ -491,6 +491,12 @@ bool breaker_is_out(const struct breaker *breaker)
     return breaker_share(breaker) == 0;
 }
 
+bool breaker_is_found_out(const struct breaker *breaker)
+{
+    return breaker_is_out(breaker) && breaker->reason != BREAKER_BY_OPERATOR &&
+           breaker->reason != BREAKER_BY_EXPIRY;
+}
+
 const char *breaker_state_name(enum breaker_state state)
 {
     static const char *const names[] = {"closed",     "open",        "half-open",

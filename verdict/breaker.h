@@ -151,6 +151,9 @@ bool breaker_is_suspect(const struct breaker *breaker, uint64_t node, uint64_t n
 uint32_t breaker_share(const struct breaker *breaker);
 /* Requests are kept away, but for probes and the ramp. */
 bool breaker_is_out(const struct breaker *breaker);
+/* Out by what nodes found: not held so by an operator, nor only waiting for probes after
+ * that. */
+bool breaker_is_found_out(const struct breaker *breaker);
 /* "closed", "open", "half-open", "recovering", "forced-open", "forced-closed". */
 const char *breaker_state_name(enum breaker_state state);
 const char *breaker_reason_name(enum breaker_reason reason);

@@ -130,6 +130,9 @@ uint32_t region_names(const struct control *control, struct slice names[REGIONS_
 struct outage {
     struct outage *next;
     uint32_t regions;
+    /* Those of them whose own nodes found it so. What an operator holds open speaks against
+     * no region (VERDICTS §5), but neither does that region reach it. */
+    uint32_t found;
 };
 
 struct outages {
@@ -172,6 +175,8 @@ static bool take_breaker(void *owner, struct slice key, const struct record *rec
             outages->first = outage;
         }
         outage->regions |= 1u << i;
+        if (breaker_is_found_out(&breaker))
+            outage->found |= 1u << i;
     }
     return true;
 }
@@ -200,7 +205,7 @@ static void look_for_outages(struct control *control, const struct region_act *a
     for (const struct outage *outage = outages.first; outage != NULL;
          outage = outage->next) {
         for (uint32_t i = 0; i < act->sight_count; i++) {
-            if ((outage->regions & 1u << i) == 0)
+            if ((outage->found & 1u << i) == 0)
                 continue;
             regions[i].open++;
             out[i] += (active & ~outage->regions & ~(1u << i)) != 0;

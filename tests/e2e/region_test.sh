@@ -55,6 +55,7 @@ catch_up 1
 catch_up 2
 expect 0 "and listed so" gw 2 breakers
 says "in its region alone" '^hello  *us  *forced-open  *-  *maintenance' '^hello  *eu  *closed'
+check "which does not speak against the region" explained region us '.evidence | .servicesOut == 0 and .failingMs == 0'
 expect 0 "and explained" gw 1 explain breaker hello@us
 says "by whom, and until when" '^state  *forced-open' '^reason  *maintenance' '^outlook .*operator'
 check "a node tells what it does itself, in its own region" explained breaker hello '.local == {node: "eu-1", passPercent: 100, by: "cluster"}'

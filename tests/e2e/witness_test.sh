@@ -54,11 +54,16 @@ check "it sheds what is beyond its capacity" wait_until 20 eval '[ "$(shed)" -gt
 check "but nothing critical" [ "$(for _ in $(seq 20); do status_of 1 /pay; echo; done | sort -u)" = 200 ]
 load_stop much >/dev/null
 
-# Of three Services one goes out in a region that is on its way back.
-for one in two three; do object Service $one "{endpoints: [{name: a, region: eu, address: '127.0.0.1:${upstream_port[hello]}'}]}"; done >more.yaml
-gw 1 -q apply -f more.yaml --wait all && gw 1 -q region restore us && gw 1 -q breakers trip two@us --reason test --for 1h || not_ok "it recovers"
-check "one Service that goes out ends a way back" wait_until 20 explained region us '.state == "evacuated" and .reason == "failing"'
-gw 1 -q delete service two && gw 1 -q delete service three || not_ok "one Service is left"
+# Of three Services one goes out in a region that is on its way back: nothing listens for it, and only there is it called.
+{
+    object Service two "{health: {type: none}, endpoints: [{name: a, region: us, address: '127.0.0.1:$(ports 1)'}]}"
+    object Service three "{endpoints: [{name: a, region: eu, address: '127.0.0.1:${upstream_port[hello]}'}]}"
+    object Route two '{match: {path: {prefix: /two}}, service: two}'
+} >more.yaml
+gw 1 -q apply -f more.yaml --wait all && gw 1 -q region restore us || not_ok "it recovers"
+is_sent_away() { ! serves 2 /two && explained region us '.state == "evacuated" and .reason == "failing"'; }
+check "one Service that goes out ends a way back" wait_until 20 is_sent_away
+gw 1 -q delete route two && gw 1 -q delete service two && gw 1 -q delete service three || not_ok "one Service is left"
 
 node_kill 1
 is_rescued() { gw 2 -o json explain region us | is_true '.state == "active" and .reason == "rescued"'; }

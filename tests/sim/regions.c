@@ -57,14 +57,14 @@ static uint32_t sites_of(const struct sim_node *leader,
     return count;
 }
 
-/* A Service that is out here, and not in another region that takes traffic. */
+/* A Service that is found out here, and not in another region that takes traffic. */
 static bool is_failing(const struct sim *sim, const struct regions *regions, int region)
 {
     const struct health_key *keys = sim->upstreams->keys;
 
     for (int name = 0; name < health_names(sim); name += 1 + HEALTH_ENDPOINTS) {
         const int first = name * HEALTH_REGIONS;
-        if (!breaker_is_out(&keys[first + region].seen))
+        if (!breaker_is_found_out(&keys[first + region].seen))
             continue;
         for (int other = 0; other < (int)sim->schedule->regions; other++)
             if (other != region && !breaker_is_out(&keys[first + other].seen) &&

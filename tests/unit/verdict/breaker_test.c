@@ -365,6 +365,36 @@ static void what_an_operator_forces_ends_by_itself(void **state)
     assert_int_equal(breaker_expire(&life.breaker, &life.scene), BREAKER_GONE);
 }
 
+static void what_an_operator_holds_open_is_no_finding_until_a_probe_fails(void **state)
+{
+    (void)state;
+    for (int is_reset = 0; is_reset < 2; is_reset++) {
+        struct life life = life_new();
+
+        trip(&life, 0, 2, 0);
+        assert_true(breaker_is_found_out(&life.breaker));
+        act(&life, 0,
+            (struct breaker_act){.type = ACT_FORCE, .for_ms = 1000, .rules = &life.rules});
+        assert_false(breaker_is_found_out(&life.breaker));
+
+        life.scene.now_ms += 1000;
+        if (is_reset)
+            act(&life, 0, (struct breaker_act){.type = ACT_RESET});
+        else
+            breaker_expire(&life.breaker, &life.scene);
+        assert_int_equal(claim(&life, 0, 1), BREAKER_CHANGED);
+        assert_true(breaker_is_out(&life.breaker));
+        assert_false(breaker_is_found_out(&life.breaker));
+
+        act(&life, 0,
+            (struct breaker_act){.type = ACT_PROBED,
+                                 .node = 1,
+                                 .epoch = life.breaker.lease.epoch,
+                                 .is_alone = true});
+        assert_true(breaker_is_found_out(&life.breaker));
+    }
+}
+
 static void forcing_editing_and_deleting_make_the_lease_void(void **state)
 {
     (void)state;
@@ -580,6 +610,7 @@ int main(void)
         cmocka_unit_test(a_ramp_ends_by_the_same_evidence_only),
         cmocka_unit_test(doublings_are_forgotten_by_minutes_with_successes),
         cmocka_unit_test(what_an_operator_forces_ends_by_itself),
+        cmocka_unit_test(what_an_operator_holds_open_is_no_finding_until_a_probe_fails),
         cmocka_unit_test(forcing_editing_and_deleting_make_the_lease_void),
         cmocka_unit_test(what_is_left_of_a_deleted_service_goes_with_its_probe),
         cmocka_unit_test(an_edit_makes_the_next_probe_due_every_five_seconds_at_most),
