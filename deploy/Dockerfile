@@ -1,4 +1,5 @@
-# One image for nodes (`gw-node`), the command line (`gwctl`) and sample upstreams (`upstream`). Debian 13.
+# One image for nodes (`gw-node`), the command line (`gwctl`), sample upstreams (`upstream`) and the links between
+# sample regions (`gw-link`, with iproute2). Debian 13.
 #
 #   docker build -f deploy/Dockerfile -t quorumgate:dev .       or deploy/image.sh, where no image can be pulled
 #
@@ -15,12 +16,13 @@ COPY deploy/libraft.sh deploy/
 RUN ./run setup demo
 COPY . .
 RUN cmake --preset release -DGW_TESTS=OFF && \
-    cmake --build build/release --target gwd gwctl upstream wan && \
-    strip build/release/bin/gwd build/release/bin/gwctl build/release/bin/upstream build/release/bin/wan
+    cmake --build build/release --target gwd gwctl upstream && \
+    cc -O2 -D_GNU_SOURCE -o build/release/bin/gw-link tests/lab/link.c && \
+    strip build/release/bin/gwd build/release/bin/gwctl build/release/bin/upstream build/release/bin/gw-link
 
 FROM ${RUNTIME}
 RUN set -e; missing=; \
-    for package in libcares2 libjansson4 liblmdb0 libnghttp2-14 libpcre2-8-0 libssl3t64 libuv1t64 libxxhash0 libyaml-0-2 zlib1g; do \
+    for package in iproute2 libcares2 libjansson4 liblmdb0 libnghttp2-14 libpcre2-8-0 libssl3t64 libuv1t64 libxxhash0 libyaml-0-2 zlib1g; do \
         dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q ' installed$' || missing="$missing $package"; \
     done; \
     if [ -n "$missing" ]; then \
@@ -33,10 +35,10 @@ RUN groupadd -g 10001 gw && \
     useradd -u 10001 -g gw -M -d /var/lib/quorumgate -s /usr/sbin/nologin gw && \
     install -d -o gw -g gw -m 0700 /var/lib/quorumgate /shared
 COPY --from=builder /src/build/release/bin/gwd /src/build/release/bin/gwctl /src/build/release/bin/upstream \
-    /src/build/release/bin/wan /usr/local/bin/
+    /src/build/release/bin/gw-link /usr/local/bin/
 COPY deploy/node.sh /usr/local/bin/gw-node
 COPY examples/compose.yaml /usr/share/quorumgate/
-RUN ! ldd /usr/local/bin/gwd /usr/local/bin/gwctl /usr/local/bin/upstream /usr/local/bin/wan | grep 'not found'
+RUN ! ldd /usr/local/bin/gwd /usr/local/bin/gwctl /usr/local/bin/upstream | grep 'not found'
 
 USER 10001:10001
 WORKDIR /var/lib/quorumgate

@@ -1,11 +1,12 @@
 # Five nodes in three regions (2 + 2 + 1), each region a network of its own with a sample upstream. Between two regions
-# everything goes through a `wan-…`, which makes the distance. docs/CONTAINERS.md says more.
+# every packet goes through `wan`, the lab's link emulator, which makes the distance. docs/CONTAINERS.md says more.
 #
 #   docker compose -f deploy/compose/three-region.yaml up -d
 #   curl -H 'host: demo.example' http://127.0.0.1:8080/hello               (eu-1; 8081 eu-2, 8082 us-1, 8083 us-2, 8084 ap-1)
-#   docker compose -f deploy/compose/three-region.yaml pause wan-eu-us     (cut; unpause mends it)
+#   docker compose -f deploy/compose/three-region.yaml exec wan gw-wan cut eu us          (gw-wan heal mends it)
 #
 # GW_DELAY_EU_US, GW_DELAY_EU_AP, GW_DELAY_US_AP: milliseconds one way; GW_JITTER: so many more at most; GW_LOSS: percent.
+# GW_NET: how the addresses begin, where 10.87 is taken.
 
 x-image: &image
   image: ${GW_IMAGE:-quorumgate:dev}
@@ -18,6 +19,9 @@ x-image: &image
 x-node: &node
   <<: *image
   command: [gw-node, join]
+  depends_on: [wan]
+  # The engine tells names only within a network.
+  extra_hosts: ["hello-eu:${GW_NET:-10.87}.1.100", "hello-us:${GW_NET:-10.87}.2.100", "hello-ap:${GW_NET:-10.87}.3.100"]
   restart: unless-stopped
   # A drain takes 5 s, and up to 30 s more where calls are long.
   stop_grace_period: 45s
@@ -31,64 +35,68 @@ x-upstream: &upstream
   mem_limit: 128m
   pids_limit: 32
 
-x-wan: &wan
-  <<: *image
-  restart: unless-stopped
-  healthcheck: {disable: true}
-  stop_grace_period: 1s
-  mem_limit: 256m
-  pids_limit: 32
-
 services:
   eu-1:
     <<: *node
     command: [gw-node, found]
-    environment: {GW_NODE: eu-1, GW_REGION: eu, GW_PEER: "eu-1.peers:7101", GW_METRICS_FROM: "172.16.0.0/12, 192.168.0.0/16", GW_REPLACE: "${GW_REPLACE:-}"}
-    networks: {eu: {aliases: [eu-1.peers]}}
+    environment: {GW_NODE: eu-1, GW_REGION: eu, GW_PEER: "${GW_NET:-10.87}.1.11:7000", GW_METRICS_FROM: "${GW_NET:-10.87}.0.0/16", GW_REPLACE: "${GW_REPLACE:-}"}
+    networks: {eu: {ipv4_address: "${GW_NET:-10.87}.1.11"}}
     volumes: ["eu-1:/var/lib/quorumgate", "shared:/shared"]
     ports: ["127.0.0.1:8080:8080", "127.0.0.1:7001:7001", "127.0.0.1:7002:7002"]
   eu-2:
     <<: *node
-    environment: {GW_NODE: eu-2, GW_REGION: eu, GW_PEER: "eu-2.peers:7102", GW_METRICS_FROM: "172.16.0.0/12, 192.168.0.0/16", GW_REPLACE: "${GW_REPLACE:-}"}
-    networks: {eu: {aliases: [eu-2.peers]}}
+    environment: {GW_NODE: eu-2, GW_REGION: eu, GW_PEER: "${GW_NET:-10.87}.1.12:7000", GW_METRICS_FROM: "${GW_NET:-10.87}.0.0/16", GW_REPLACE: "${GW_REPLACE:-}"}
+    networks: {eu: {ipv4_address: "${GW_NET:-10.87}.1.12"}}
     volumes: ["eu-2:/var/lib/quorumgate", "shared:/shared"]
     ports: ["127.0.0.1:8081:8080", "127.0.0.1:7011:7001", "127.0.0.1:7012:7002"]
   us-1:
     <<: *node
-    environment: {GW_NODE: us-1, GW_REGION: us, GW_PEER: "us-1.peers:7201", GW_METRICS_FROM: "172.16.0.0/12, 192.168.0.0/16", GW_REPLACE: "${GW_REPLACE:-}"}
-    networks: {us: {aliases: [us-1.peers]}}
+    environment: {GW_NODE: us-1, GW_REGION: us, GW_PEER: "${GW_NET:-10.87}.2.11:7000", GW_METRICS_FROM: "${GW_NET:-10.87}.0.0/16", GW_REPLACE: "${GW_REPLACE:-}"}
+    networks: {us: {ipv4_address: "${GW_NET:-10.87}.2.11"}}
     volumes: ["us-1:/var/lib/quorumgate", "shared:/shared"]
     ports: ["127.0.0.1:8082:8080", "127.0.0.1:7021:7001", "127.0.0.1:7022:7002"]
   us-2:
     <<: *node
-    environment: {GW_NODE: us-2, GW_REGION: us, GW_PEER: "us-2.peers:7202", GW_METRICS_FROM: "172.16.0.0/12, 192.168.0.0/16", GW_REPLACE: "${GW_REPLACE:-}"}
-    networks: {us: {aliases: [us-2.peers]}}
+    environment: {GW_NODE: us-2, GW_REGION: us, GW_PEER: "${GW_NET:-10.87}.2.12:7000", GW_METRICS_FROM: "${GW_NET:-10.87}.0.0/16", GW_REPLACE: "${GW_REPLACE:-}"}
+    networks: {us: {ipv4_address: "${GW_NET:-10.87}.2.12"}}
     volumes: ["us-2:/var/lib/quorumgate", "shared:/shared"]
     ports: ["127.0.0.1:8083:8080", "127.0.0.1:7031:7001", "127.0.0.1:7032:7002"]
   ap-1:
     <<: *node
-    environment: {GW_NODE: ap-1, GW_REGION: ap, GW_PEER: "ap-1.peers:7301", GW_METRICS_FROM: "172.16.0.0/12, 192.168.0.0/16", GW_REPLACE: "${GW_REPLACE:-}"}
-    networks: {ap: {aliases: [ap-1.peers]}}
+    environment: {GW_NODE: ap-1, GW_REGION: ap, GW_PEER: "${GW_NET:-10.87}.3.11:7000", GW_METRICS_FROM: "${GW_NET:-10.87}.0.0/16", GW_REPLACE: "${GW_REPLACE:-}"}
+    networks: {ap: {ipv4_address: "${GW_NET:-10.87}.3.11"}}
     volumes: ["ap-1:/var/lib/quorumgate", "shared:/shared"]
     ports: ["127.0.0.1:8084:8080", "127.0.0.1:7041:7001", "127.0.0.1:7042:7002"]
 
-  upstream-eu: {<<: *upstream, command: [upstream, --listen, "0.0.0.0:9001", --name, hello-eu], networks: {eu: {aliases: [hello-eu]}}}
-  upstream-us: {<<: *upstream, command: [upstream, --listen, "0.0.0.0:9002", --name, hello-us], networks: {us: {aliases: [hello-us]}}}
-  upstream-ap: {<<: *upstream, command: [upstream, --listen, "0.0.0.0:9003", --name, hello-ap], networks: {ap: {aliases: [hello-ap]}}}
+  upstream-eu: {<<: *upstream, command: [upstream, --listen, "0.0.0.0:9001", --name, hello-eu], networks: {eu: {ipv4_address: "${GW_NET:-10.87}.1.100"}}}
+  upstream-us: {<<: *upstream, command: [upstream, --listen, "0.0.0.0:9002", --name, hello-us], networks: {us: {ipv4_address: "${GW_NET:-10.87}.2.100"}}}
+  upstream-ap: {<<: *upstream, command: [upstream, --listen, "0.0.0.0:9003", --name, hello-ap], networks: {ap: {ipv4_address: "${GW_NET:-10.87}.3.100"}}}
 
-  # Names of the other side lead here; what comes to a port goes on to the host that has it.
-  wan-eu-us:
-    <<: *wan
-    command: [wan, --delay, "${GW_DELAY_EU_US:-40}", --jitter, "${GW_JITTER:-3}", --loss, "${GW_LOSS:-0}", "eu-1:7101", "eu-2:7102", "upstream-eu:9001", "us-1:7201", "us-2:7202", "upstream-us:9002"]
-    networks: {eu: {aliases: [us-1.peers, us-2.peers, hello-us]}, us: {aliases: [eu-1.peers, eu-2.peers, hello-eu]}}
-  wan-eu-ap:
-    <<: *wan
-    command: [wan, --delay, "${GW_DELAY_EU_AP:-80}", --jitter, "${GW_JITTER:-3}", --loss, "${GW_LOSS:-0}", "eu-1:7101", "eu-2:7102", "upstream-eu:9001", "ap-1:7301", "upstream-ap:9003"]
-    networks: {eu: {aliases: [ap-1.peers, hello-ap]}, ap: {aliases: [eu-1.peers, eu-2.peers, hello-eu]}}
-  wan-us-ap:
-    <<: *wan
-    command: [wan, --delay, "${GW_DELAY_US_AP:-60}", --jitter, "${GW_JITTER:-3}", --loss, "${GW_LOSS:-0}", "us-1:7201", "us-2:7202", "upstream-us:9002", "ap-1:7301", "upstream-ap:9003"]
-    networks: {us: {aliases: [ap-1.peers, hello-ap]}, ap: {aliases: [us-1.peers, us-2.peers, hello-us]}}
+  # The router of every region, and the links between them. The only one with a right: that over its own network.
+  wan:
+    <<: *image
+    command: [gw-wan, route]
+    environment:
+      GW_REGIONS: "eu=${GW_NET:-10.87}.1 us=${GW_NET:-10.87}.2 ap=${GW_NET:-10.87}.3"
+      GW_LINKS: "eu-us=${GW_DELAY_EU_US:-40} eu-ap=${GW_DELAY_EU_AP:-80} us-ap=${GW_DELAY_US_AP:-60}"
+      GW_JITTER: "${GW_JITTER:-3}"
+      GW_LOSS: "${GW_LOSS:-0}"
+    user: "0:0"
+    cap_add: [NET_ADMIN]
+    devices: [/dev/net/tun]
+    sysctls: {net.ipv4.ip_forward: 1, net.ipv4.conf.all.rp_filter: 0, net.ipv4.conf.default.rp_filter: 0}
+    working_dir: /run
+    tmpfs: [/run]
+    volumes: ["./wan.sh:/usr/local/bin/gw-wan:ro"]
+    networks:
+      eu: {ipv4_address: "${GW_NET:-10.87}.1.253"}
+      us: {ipv4_address: "${GW_NET:-10.87}.2.253"}
+      ap: {ipv4_address: "${GW_NET:-10.87}.3.253"}
+    restart: unless-stopped
+    healthcheck: {disable: true}
+    stop_signal: SIGKILL
+    mem_limit: 256m
+    pids_limit: 32
 
   # Applies three-region.config.yaml once, if nothing is configured, through the socket of eu-1; then it ends.
   example:
@@ -99,5 +107,10 @@ services:
     network_mode: none
     volumes: ["eu-1:/var/lib/quorumgate:ro", "./three-region.config.yaml:/usr/share/quorumgate/compose.yaml:ro"]
 
-networks: {eu: {}, us: {}, ap: {}}
+# DefaultGatewayIPv4 is the engine's word for where containers send what is for another network: so no node needs a
+# right to set routes.
+networks:
+  eu: {ipam: {config: [{subnet: "${GW_NET:-10.87}.1.0/24", aux_addresses: {DefaultGatewayIPv4: "${GW_NET:-10.87}.1.254"}}]}}
+  us: {ipam: {config: [{subnet: "${GW_NET:-10.87}.2.0/24", aux_addresses: {DefaultGatewayIPv4: "${GW_NET:-10.87}.2.254"}}]}}
+  ap: {ipam: {config: [{subnet: "${GW_NET:-10.87}.3.0/24", aux_addresses: {DefaultGatewayIPv4: "${GW_NET:-10.87}.3.254"}}]}}
 volumes: {shared: {}, eu-1: {}, eu-2: {}, us-1: {}, us-2: {}, ap-1: {}}

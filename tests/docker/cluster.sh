@@ -24,6 +24,12 @@ docker_open() {
     place=${file%/*}
     sed 's/"127\.0\.0\.1:[0-9]*:/"127.0.0.1::/g' "$file" >"$dir/compose.yml"
     nodes=3
+    # The files of regions have fixed addresses: some that nothing on this machine has.
+    local second
+    for second in $(seq 100 250 | shuf); do
+        export GW_NET=10.$second
+        [ -n "$(ip route show root "$GW_NET.0.0/16" 2>/dev/null)" ] || break
+    done
 }
 made() { docker "$@" -q --filter "label=com.docker.compose.project=$project"; }
 docker_close() {

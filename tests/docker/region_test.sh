@@ -16,9 +16,11 @@ check "all five vote" wait_until 60 gw 1 -q cluster wait --healthy --voters 5
 expect 0 "regions are listed" gw 5 region list
 says "with their nodes" '^eu  *active  *100%  *2/2 ' '^us  *active  *100%  *2/2 ' '^ap  *active  *100%  *1/1 '
 
-# The way between eu and ap takes 80 ms: an upstream over there is that far.
-far() { fetch 5 /hello -o /dev/null -w '%{time_total}'; }
-note "a call at ap-1 takes $(far) s"
+# The way between eu and ap takes 80 ms, for packets: a relay would answer a connect at once. A busy machine only adds to it.
+connects() { docker exec "${container[$1]}" timeout "$3" bash -c "TIMEFORMAT=%R; time : </dev/tcp/hello-$2" 2>&1; } # I REGION/PORT SECONDS
+took=$(connects 5 eu/9001 10)
+note "a connect from ap to eu takes $took s"
+check "packets take the way there and back" awk -v took="$took" 'BEGIN { exit !(took + 0 >= 0.16) }'
 
 # Any node, one after the other, by the engine's own kill. It stays down, so that nobody waits for a policy.
 serve_without() { # I
@@ -39,9 +41,11 @@ for i in 1 2 3 4 5; do
 done
 
 # A cut between two regions: the third still hears both, so no region is given up, and everybody serves.
-dc pause wan-eu-us >/dev/null
+wan() { docker exec "$(service wan)" gw-wan "$@"; }
+wan cut eu us
+expect 124 "a cut lets nothing through, and says nothing" connects 1 us/9002 0.5
 check "with eu and us cut from each other everybody serves" wait_until 10 all_serve /hello
-dc unpause wan-eu-us >/dev/null
+wan heal
 check "all are in sync again" wait_until 30 in_sync 1 2 3 4 5
 
 # Rehearsed, with calls coming in everywhere: a region's traffic moves away and comes back, and the leader is lost.

@@ -5,6 +5,9 @@
  *
  *   link SETTINGS STATE NS_A/IF_A/NS_B/IF_B...
  *
+ * NS names a network namespace, or is "." for this process's own, which takes no right
+ * but that over the network: so deploy/compose/wan.sh runs it in a container.
+ *
  * SETTINGS is read at the start and on SIGHUP. Its first line is a number, which is
  * then written into STATE: what it asks for is in force. Each further line is
  *
@@ -84,24 +87,33 @@ static uint64_t draw(void)
     return chance;
 }
 
-/* Opens a TAP device inside a namespace and comes back. */
-static int tap_open(const char *namespace, const char *name)
+static int tap_open(const char *name)
 {
-    char path[128];
     struct ifreq request = {0};
-    int home = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
-
-    snprintf(path, sizeof path, "/run/netns/%s", namespace);
-    int there = open(path, O_RDONLY | O_CLOEXEC);
-    if (home < 0 || there < 0 || setns(there, CLONE_NEWNET) != 0)
-        die(path);
     int tap = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC);
+
     if (tap < 0)
         die("/dev/net/tun");
     request.ifr_flags = IFF_TAP | IFF_NO_PI;
     snprintf(request.ifr_name, IFNAMSIZ, "%s", name);
     if (ioctl(tap, TUNSETIFF, &request) != 0)
         die(name);
+    return tap;
+}
+
+/* Opens a TAP device inside a namespace and comes back. */
+static int tap_open_in(const char *namespace, const char *name)
+{
+    char path[128];
+
+    if (strcmp(namespace, ".") == 0)
+        return tap_open(name);
+    snprintf(path, sizeof path, "/run/netns/%s", namespace);
+    int home = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
+    int there = open(path, O_RDONLY | O_CLOEXEC);
+    if (home < 0 || there < 0 || setns(there, CLONE_NEWNET) != 0)
+        die(path);
+    int tap = tap_open(name);
     if (setns(home, CLONE_NEWNET) != 0)
         die("go back to the first namespace");
     close(home);
@@ -250,8 +262,8 @@ static void link_open(int epoll, char *text)
             fprintf(stderr, "link: want NS_A/IF_A/NS_B/IF_B\n");
             exit(2);
         }
-    ends[0] = tap_open(part[0], part[1]);
-    ends[1] = tap_open(part[2], part[3]);
+    ends[0] = tap_open_in(part[0], part[1]);
+    ends[1] = tap_open_in(part[2], part[3]);
     for (unsigned i = 0; i < 2; i++) {
         ways[way_count] = (struct way){.from = ends[i], .to = ends[1 - i]};
         watch(epoll, ends[i], TAG_ENDS + way_count);

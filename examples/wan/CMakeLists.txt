@@ -1,2 +1,0 @@
-add_executable(wan wan.c)
-target_link_libraries(wan PRIVATE PkgConfig::LIBUV)
