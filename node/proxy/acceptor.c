@@ -26,6 +26,7 @@ static void acceptor_free_if_done(struct acceptor *acceptor)
     if (acceptor->socket_count > 0 || acceptor->client_count > 0 ||
         !list_is_empty(&acceptor->sockets))
         return;
+    deadline_stop(&acceptor->drained);
     list_remove(&acceptor->link);
     serving_unpin(acceptor->serving);
     free(acceptor);
@@ -48,6 +49,26 @@ static void on_closed(struct listener *listener, void *owner)
     acceptor_free_if_done(acceptor);
 }
 
+/* The time of a Listener that is gone is over. Its clients go with a later turn of the
+ * loop, and it with the last. */
+static void on_drained(struct deadline *deadline, uint64_t now_ms)
+{
+    struct acceptor *acceptor = container_of(deadline, struct acceptor, drained);
+    (void)now_ms;
+    list_each (&acceptor->worker->clients, link) {
+        struct client *client = container_of(link, struct client, link);
+        if (client->peer.acceptor != acceptor)
+            continue;
+        if (client->session == NULL && !flow_is_writing(&client->flow) &&
+            (client->state == CLIENT_IDLE || client->state == CLIENT_LINGER)) {
+            client_close(client);
+            continue;
+        }
+        door_count(acceptor, DOOR_DRAIN);
+        client_abort(client);
+    }
+}
+
 static struct acceptor *acceptor_new(struct worker *worker, const char *name,
                                      const struct snapshot_listener *config)
 {
@@ -57,6 +78,7 @@ static struct acceptor *acceptor_new(struct worker *worker, const char *name,
     acceptor->worker = worker;
     snprintf(acceptor->name, sizeof acceptor->name, "%s", name);
     list_init(&acceptor->sockets);
+    deadline_init(&acceptor->drained, &worker->loop, on_drained);
     acceptor->active =
         counts_connections(&worker->counts, slice_from_string(name), SLICE("http/1.1"));
     acceptor->active_h2 =
@@ -134,20 +156,16 @@ void acceptor_hand_over(struct acceptor *acceptor)
     sockets_close(acceptor, false);
 }
 
-/* Its Listener is gone: idle clients may stay for `drain`, no longer. */
+/* Its Listener is gone: clients may stay for `drain`, no longer. */
 static void retire(struct acceptor *acceptor)
 {
     struct worker *worker = acceptor->worker;
-    uint64_t due_ms = core_now_ms(worker) + acceptor->config->drain_ms;
+    deadline_set(&acceptor->drained, core_now_ms(worker) + acceptor->config->drain_ms);
     acceptor_close(acceptor);
     list_each (&worker->clients, link) {
         struct client *client = container_of(link, struct client, link);
-        if (client->peer.acceptor != acceptor)
-            continue;
-        if (client->session != NULL)
+        if (client->peer.acceptor == acceptor && client->session != NULL)
             h2_session_drain(client->session);
-        if (client->state == CLIENT_IDLE && client->deadline.due_ms > due_ms)
-            deadline_set(&client->deadline, due_ms);
     }
 }
 

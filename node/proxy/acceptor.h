@@ -3,11 +3,12 @@
  * Lives as long as it listens or has clients. It pins the serving that its
  * clients' calls go by: the newest that still has this Listener. When a Listener
  * goes away, what the kernel's queue holds is accepted, the socket closed, and
- * its clients finish by the last configuration that knew it. */
+ * its clients finish by the last configuration that knew it, within its `drain`. */
 #ifndef GW_NODE_PROXY_ACCEPTOR_H
 #define GW_NODE_PROXY_ACCEPTOR_H
 
 #include "net/listener.h"
+#include "node/proxy/deadline.h"
 #include "node/proxy/serving.h"
 
 struct acceptor {
@@ -24,7 +25,8 @@ struct acceptor {
     struct metric_cell *handshakes[COUNTS_HANDSHAKES]; /* NULL before the first */
     struct metric_cell *limited[DOOR_LIMIT_COUNT];     /* NULL before the first (door.c) */
     struct metric_cell *hellos_refused[HELLO_REFUSAL_COUNT]; /* the same */
-    bool is_closing; /* accepts no more; clients are told to go */
+    struct deadline drained; /* set once its Listener is gone */
+    bool is_closing;         /* accepts no more; clients are told to go */
 };
 
 /* After worker->serving changed: moves the acceptors to it, opens and closes

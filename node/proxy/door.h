@@ -24,7 +24,8 @@ struct worker;
     X(HEADER_TIMEOUT, "header_timeout")           \
     X(BODY_RATE, "body_rate")                     \
     X(WRITE_STALL, "write_stall")                 \
-    X(IDLE, "idle")
+    X(IDLE, "idle")                               \
+    X(DRAIN, "drain")
 
 enum door_limit {
 #define NAME(name, word) DOOR_##name,

@@ -462,6 +462,50 @@ static void a_warm_worker_allocates_nothing_per_request(void **state)
     close(listen_fd);
 }
 
+/* With a Route that waits for ever. */
+static const char *listener_yaml(const char *name)
+{
+    static char yaml[2048];
+    snprintf(yaml, sizeof yaml,
+             "apiVersion: gw/v1\nkind: Listener\nmetadata: {name: %s}\n"
+             "spec: {bind: \"127.0.0.1:8080\", drain: 200ms}\n---\n"
+             "apiVersion: gw/v1\nkind: Service\nmetadata: {name: one}\n"
+             "spec: {endpoints: [{name: a, address: \"127.0.0.1:%u\"}]}\n---\n"
+             "apiVersion: gw/v1\nkind: Route\nmetadata: {name: all}\n"
+             "spec: {service: one, timeout: 0s}\n",
+             name, (unsigned)one.port);
+    return yaml;
+}
+
+static void
+the_clients_of_a_listener_that_is_gone_stay_no_longer_than_its_drain(void **state)
+{
+    struct visitor idle, busy;
+    struct answer answer;
+    (void)state;
+    gateway_start(&gateway, listener_yaml("http"));
+    visitor_open(&idle, gateway.port);
+    write_text(idle.fd, GET("/"));
+    visitor_read(&idle, false, &answer);
+    assert_int_equal(answer.status, 200);
+    answer_free(&answer);
+    unsigned before = one.requests;
+    visitor_open(&busy, gateway.port);
+    write_text(busy.fd, GET("/hang"));
+    eventually(one.requests > before);
+
+    gateway_publish(&gateway, listener_yaml("web"), 2);
+    assert_true(visitor_is_closed(&busy));
+    assert_true(visitor_is_closed(&idle));
+    assert_int_equal(
+        gateway_metric(&gateway,
+                       "gw_connections_limited_total{listener=\"http\",limit=\"drain\"}"),
+        1);
+    visitor_close(&idle);
+    visitor_close(&busy);
+    gateway_stop(&gateway);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -475,6 +519,8 @@ int main(void)
         cmocka_unit_test(who_is_handed_over_accepts_no_more_and_tells_its_clients),
         cmocka_unit_test(a_stop_in_the_middle_of_everything_leaves_nothing),
         cmocka_unit_test(a_warm_worker_allocates_nothing_per_request),
+        cmocka_unit_test(
+            the_clients_of_a_listener_that_is_gone_stay_no_longer_than_its_drain),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -193,10 +193,11 @@ static void visitor_read(struct visitor *visitor, bool is_head, struct answer *a
     }
 }
 
-/* Whether the other side has ended the connection. */
+/* Whether the other side has ended the connection; that it is silent is not enough. */
 static bool UNUSED visitor_is_closed(struct visitor *visitor)
 {
-    return visitor->size == 0 && !visitor_fill(visitor);
+    errno = 0;
+    return visitor->size == 0 && !visitor_fill(visitor) && errno != EAGAIN;
 }
 
 /* One request on a connection of its own. */
