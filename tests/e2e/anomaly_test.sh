@@ -50,6 +50,7 @@ check "and tells why and for how long" sh -c 'grep -qi "^gw-reason: rate_limited
 check "he may call routes that do not throttle" gets 200 3 127.0.0.16 /told
 check "and others that one" gets 200 3 127.0.0.20 /mild
 check "where the route says ban, he is out everywhere" wait_until 30 gets 403 3 127.0.0.15 /hello
+check "but not where he stays below minRate" gets 200 3 127.0.0.12 /lenient
 gw 3 bans -o json >bans.json
 check "both stand in the list, with what two nodes saw" is_true '[.bans[] | [.action, .reason, (.evidence | length)]] ==
     [["ban", "anomaly on Route/harsh", 2], ["throttle", "anomaly on Route/mild", 2]]' bans.json

@@ -85,6 +85,10 @@ check "as is the first" gives 200 /partners -H 'x-api-key: k1-of-a-long-secret'
 expect 0 "until it is taken away" gw 1 apply -f second.yaml --wait all
 check "it is good no more" gives 401 /partners -H 'x-api-key: k1-of-a-long-secret'
 check "the second stays" gives 200 /partners -H 'x-api-key: k2-of-a-long-secret'
+expect 0 "he has both again" gw 1 apply -f both.yaml --wait all
+revoke_first() { gw 1 -q consumers revoke-key mobile k1 && wait_until 10 gives 401 /partners -H 'x-api-key: k1-of-a-long-secret'; }
+check "a key is revoked by its id" revoke_first
+check "and no other with it" gives 200 /partners -H 'x-api-key: k2-of-a-long-secret'
 
 guarded dry /dry 'authorize: {mode: dry-run, rules: [{methods: [POST]}]}' >dry.yaml
 expect 0 "a rule is tried out" gw 1 apply -f dry.yaml --wait all

@@ -51,6 +51,8 @@ spec: {match: {path: {prefix: /small}}, service: hello, bodyBytes: 1KiB}
 YAML
 gw 1 apply -f all.yaml >apply.log 2>&1 || { not_ok "the configuration is applied"; cat apply.log; exit 1; }
 check "HTTP/1.1 is served" wait_until 5 serves 1 /hello
+check "a Listener is at the address that it binds" wait_until 10 \
+    curl -sf --max-time 5 --http2-prior-knowledge -o /dev/null "http://127.0.0.1:$spec/hello"
 url=http://127.0.0.1:${proxy[1]}
 # get PATH [curl options]: version and status in $code, the body in $dir/body.
 get() {

@@ -616,6 +616,7 @@ static void the_policy_says_what_is_compressed_and_how(void **state)
     (void)state;
     assert_int_equal(size_sent(COMPRESS("algorithms: []")), 500000);
     assert_int_equal(size_sent(COMPRESS("types: [text/css]")), 500000);
+    assert_int_equal(size_sent(COMPRESS("minBytes: 1MiB")), 500000);
     assert_true(size_sent(COMPRESS("algorithms: [gzip], types: [text/html]")) < 10000);
     assert_true(size_sent(COMPRESS("level: 9")) < size_sent(COMPRESS("level: 1")));
 }

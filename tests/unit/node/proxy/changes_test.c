@@ -132,6 +132,18 @@ static void what_cors_says_is_said_once(void **state)
     gateway_stop(&gateway);
 }
 
+static void what_is_added_to_an_answer_stands_beside_the_upstream_s(void **state)
+{
+    struct answer answer;
+    (void)state;
+    begin("{}", "{response: {add: {x-upstream: more}}}");
+    ask(gateway.port, GET("/head"), &answer);
+    assert_non_null(strstr(answer.head, "\r\nx-upstream: one\r\n"));
+    assert_non_null(strstr(answer.head, "\r\nx-upstream: more\r\n"));
+    answer_free(&answer);
+    gateway_stop(&gateway);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -139,6 +151,7 @@ int main(void)
         cmocka_unit_test(so_can_what_it_tells_clients),
         cmocka_unit_test(the_later_section_has_the_last_word),
         cmocka_unit_test(what_cors_says_is_said_once),
+        cmocka_unit_test(what_is_added_to_an_answer_stands_beside_the_upstream_s),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

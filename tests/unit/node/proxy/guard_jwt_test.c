@@ -244,6 +244,19 @@ static void a_token_is_looked_for_where_the_policy_says(void **state)
     gateway_stop(&gateway);
 }
 
+static void a_token_for_another_audience_is_refused(void **state)
+{
+    (void)state;
+    gateway_start(&gateway,
+                  yaml_of(&issuer, "  auth: {jwt: {jwks: id, audience: [bank]}}\n"));
+    assert_refused(bearer(&issuer, "\"sub\":\"bob\""), 401);
+    gateway_publish(&gateway,
+                    yaml_of(&issuer, "  auth: {jwt: {jwks: id, audience: [bank, shop]}}\n"),
+                    2);
+    assert_upstream("/head", bearer(&issuer, "\"sub\":\"bob\""), NULL, NULL);
+    gateway_stop(&gateway);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -255,6 +268,7 @@ int main(void)
         cmocka_unit_test(claims_become_headers_that_nobody_else_sends),
         cmocka_unit_test(scopes_and_claims_say_who_may),
         cmocka_unit_test(a_token_is_looked_for_where_the_policy_says),
+        cmocka_unit_test(a_token_for_another_audience_is_refused),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

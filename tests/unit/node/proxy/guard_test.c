@@ -258,6 +258,14 @@ static void a_service_says_who_may(void **state)
     eventually(origin.open == 0); /* questions that were given up are counted by now */
 }
 
+static void a_service_has_as_long_to_say_it_as_the_policy_gives(void **state)
+{
+    (void)state;
+    gateway_start(&gateway, yaml_of(FORWARD("/slow/800", ", timeout: 10s")));
+    assert_upstream(WITH("/head", ""), NULL, NULL);
+    gateway_stop(&gateway);
+}
+
 static void its_word_is_kept_and_its_headers_go_on(void **state)
 {
     (void)state;
@@ -525,6 +533,17 @@ static void where_some_addresses_are_allowed_no_other_is(void **state)
     gateway_stop(&gateway);
 }
 
+static void who_is_denied_or_on_the_list_is_refused(void **state)
+{
+    (void)state;
+    gateway_start(&gateway, yaml_of("  addresses: {deny: [10.0.0.0/8], denyList: {inline: "
+                                    "\"192.0.2.0/24\\n\"}}\n"));
+    assert_refused(FROM("10.1.0.1"), 403, "address_denied");
+    assert_refused(FROM("192.0.2.1"), 403, "address_denied");
+    assert_upstream(FROM("198.51.100.1"), NULL, NULL);
+    gateway_stop(&gateway);
+}
+
 static void a_call_costs_its_whole_network_what_the_limit_says(void **state)
 {
     (void)state;
@@ -581,6 +600,8 @@ int main(void)
         cmocka_unit_test(where_some_addresses_are_allowed_no_other_is),
         cmocka_unit_test(a_call_costs_its_whole_network_what_the_limit_says),
         cmocka_unit_test(a_consumer_has_his_own_burst),
+        cmocka_unit_test(a_service_has_as_long_to_say_it_as_the_policy_gives),
+        cmocka_unit_test(who_is_denied_or_on_the_list_is_refused),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

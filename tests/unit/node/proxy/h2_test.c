@@ -434,6 +434,23 @@ static void a_listener_has_its_own_limits(void **state)
     expect_calm("control_frames");
 }
 
+static void a_listener_says_how_many_streams_may_be_reset(void **state)
+{
+    const char *usual = http2;
+    (void)state;
+    http2 = "resets: 3/1h";
+    guest_close(&guest);
+    gateway_publish(&gateway, yaml_of(origin.port), 2);
+    http2 = usual;
+    guest_open(&guest, gateway.port);
+    for (unsigned i = 1; i <= 4; i++) {
+        struct guest_call *call = guest_ask(&guest, "GET", "/hang");
+        GUEST_WAIT(&guest, origin.requests == i); /* so far he is served */
+        nghttp2_submit_rst_stream(guest.session, 0, call->id, NGHTTP2_CANCEL);
+    }
+    expect_calm("resets");
+}
+
 static void resets_that_are_provoked_count_too(void **state)
 {
     (void)state;
@@ -613,6 +630,7 @@ int main(void)
         TEST(so_does_the_end_behind_the_last_goaway),
         TEST(a_listener_that_goes_says_so),
         TEST(a_warm_worker_allocates_nothing),
+        TEST(a_listener_says_how_many_streams_may_be_reset),
     };
     return cmocka_run_group_tests_name("h2", tests, NULL, NULL);
 }

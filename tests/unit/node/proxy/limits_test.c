@@ -5,6 +5,7 @@
 #include "node/proxy/client.h"
 #include "tests/unit/node/proxy/h2_guest.h"
 
+#include <poll.h>
 #include <sys/resource.h>
 
 static struct origin origin;
@@ -57,7 +58,8 @@ static double limited(const char *limit)
 static bool is_ended(int fd)
 {
     char byte;
-    return TEMP_FAILURE_RETRY(recv(fd, &byte, 1, 0)) <= 0;
+    ssize_t got = TEMP_FAILURE_RETRY(recv(fd, &byte, 1, 0));
+    return got == 0 || (got < 0 && errno != EAGAIN);
 }
 
 static bool is_served(int fd)
@@ -136,10 +138,16 @@ static void a_body_must_come_as_fast_as_the_listener_says(void **state)
     struct visitor visitor;
     struct answer answer;
     (void)state;
-    gateway_start(&gateway, yaml_of(", limits: {bodyRate: 1KiB}", ""));
+    gateway_start(&gateway, yaml_of(", limits: {bodyRate: 1MiB}", ""));
     visitor_open(&visitor, gateway.port);
+    unsigned before = origin.requests;
     write_text(visitor.fd, "POST /count HTTP/1.1\r\nHost: a\r\n"
-                           "Content-Length: 100000\r\n\r\nbegun");
+                           "Content-Length: 120000\r\n\r\n");
+    eventually(origin.requests > before);
+    /* Ten times what is asked for by default, until there is an answer. */
+    struct pollfd answered = {.fd = visitor.fd, .events = POLLIN};
+    for (int i = 0; i < 120 && TEMP_FAILURE_RETRY(poll(&answered, 1, 100)) == 0; i++)
+        write_filler(visitor.fd, 1000);
     visitor_read(&visitor, false, &answer);
     assert_int_equal(answer.status, 408);
     assert_string_equal(header_of(&answer, "gw-reason"), "request_timeout");
@@ -236,6 +244,41 @@ static void a_client_that_does_not_read_is_ended(void **state)
     gateway_stop(&gateway);
 }
 
+static void a_connection_may_be_idle_for_so_long(void **state)
+{
+    struct visitor visitor;
+    struct answer answer;
+    (void)state;
+    gateway_start(&gateway, yaml_of(", limits: {idle: 50ms}", ""));
+    visitor_open(&visitor, gateway.port);
+    write_text(visitor.fd, GET("/"));
+    visitor_read(&visitor, false, &answer);
+    assert_int_equal(answer.status, 200);
+    assert_header(&answer, "connection", NULL);
+    answer_free(&answer);
+    assert_true(visitor_is_closed(&visitor));
+    assert_int_equal(limited("idle"), 1);
+    visitor_close(&visitor);
+    gateway_stop(&gateway);
+}
+
+#define FIVE_BYTES(path) \
+    "POST " path " HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\nhello"
+
+static void a_route_may_take_a_larger_body_than_its_listener(void **state)
+{
+    char yaml[8192];
+    (void)state;
+    snprintf(yaml, sizeof yaml,
+             "%s---\napiVersion: gw/v1\nkind: Route\nmetadata: {name: large}\n"
+             "spec: {match: {path: {prefix: /echo}}, service: one, bodyBytes: 5B}\n",
+             yaml_of(", limits: {bodyBytes: 4B}", ""));
+    gateway_start(&gateway, yaml);
+    assert_int_equal(ask_status(gateway.port, FIVE_BYTES("/count")), 413);
+    assert_int_equal(ask_status(gateway.port, FIVE_BYTES("/echo")), 200);
+    gateway_stop(&gateway);
+}
+
 #define IDLE 1000
 
 static void idle_connections_hold_no_buffers(void **state)
@@ -290,6 +333,8 @@ int main(void)
         cmocka_unit_test(a_client_that_does_not_read_is_ended),
         cmocka_unit_test(the_largest_head_that_a_listener_may_take_goes_through),
         cmocka_unit_test(idle_connections_hold_no_buffers),
+        cmocka_unit_test(a_connection_may_be_idle_for_so_long),
+        cmocka_unit_test(a_route_may_take_a_larger_body_than_its_listener),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

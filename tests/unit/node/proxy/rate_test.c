@@ -247,6 +247,84 @@ static void what_is_refused_for_another_reason_costs_no_rate(void **state)
     gateway_stop(&gateway);
 }
 
+static void calls_at_once_are_counted_by_a_header(void **state)
+{
+    struct visitor first;
+    (void)state;
+    gateway_start(&gateway,
+                  yaml_of("", "  inFlight: {max: 1, key: header, header: x-key}\n"));
+    unsigned before = origin.requests;
+    visitor_open(&first, gateway.port);
+    write_text(first.fd, "GET /hang HTTP/1.1\r\nHost: a\r\nx-key: a\r\n\r\n");
+    eventually(origin.requests > before);
+    assert_int_equal(ask_status(gateway.port, WITH("a")), 429);
+    assert_int_equal(ask_status(gateway.port, WITH("b")), 200);
+    give_up_call(&first);
+    gateway_stop(&gateway);
+}
+
+static void as_many_pass_at_once_as_the_burst_says(void **state)
+{
+    (void)state;
+    gateway_start(&gateway,
+                  yaml_of("", "  rateLimit: {rate: 1/1h, burst: 3, scope: node}\n"));
+    for (int i = 0; i < 4; i++)
+        assert_int_equal(ask_status(gateway.port, GET("/")), i < 3 ? 200 : 429);
+    gateway_stop(&gateway);
+}
+
+#define LIMITED(name, fields)                                \
+    "apiVersion: gw/v1\nkind: Route\nmetadata: {name: " name \
+    "}\nspec: {match: {path: {prefix: /" name                \
+    "}}, service: one, rateLimit: {rate: 100/1s, " fields "}}\n---\n"
+
+/* A node of a cluster in which nobody grants anything: it has its floors, of limits of the
+ * cluster and of its region. */
+static void begin_without_grants(uint32_t floor_parts, uint32_t regional_parts)
+{
+    gateway_ledger = ledger_new();
+    assert_non_null(gateway_ledger);
+    gateway_ledger->quotas.is_on = true;
+    gateway_ledger->quotas.start_ms = 0;
+    gateway_ledger->quotas.floor = floor_parts;
+    gateway_ledger->quotas.regional = regional_parts;
+    gateway_start(&gateway,
+                  yaml_of(LIMITED("node", "scope: node") LIMITED("region", "scope: region")
+                              LIMITED("cluster", "scope: cluster")
+                                  LIMITED("strict", "strict: true"),
+                          ""));
+}
+
+static void end_without_grants(void)
+{
+    gateway_stop(&gateway);
+    ledger_free(gateway_ledger);
+    gateway_ledger = NULL;
+}
+
+static void the_scope_says_with_whom_a_limit_is_shared(void **state)
+{
+    (void)state;
+    begin_without_grants(0, 0);
+    assert_int_equal(ask_status(gateway.port, GET("/node")), 200);
+    assert_int_equal(ask_status(gateway.port, GET("/region")), 429);
+    assert_int_equal(ask_status(gateway.port, GET("/cluster")), 429);
+    gateway_ledger->quotas.regional = QUOTA_WHOLE;
+    eventually(ask_status(gateway.port, GET("/region")) == 200);
+    assert_int_equal(ask_status(gateway.port, GET("/cluster")), 429);
+    end_without_grants();
+}
+
+static void of_a_strict_limit_nothing_passes_without_a_grant(void **state)
+{
+    (void)state;
+    begin_without_grants(QUOTA_WHOLE, QUOTA_WHOLE);
+    assert_int_equal(ask_status(gateway.port, GET("/strict")), 429);
+    eventually(ask_status(gateway.port, GET("/cluster")) == 200);
+    assert_int_equal(ask_status(gateway.port, GET("/strict")), 429);
+    end_without_grants();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -260,6 +338,10 @@ int main(void)
         cmocka_unit_test(a_limit_is_the_node_s_whichever_worker_is_asked),
         cmocka_unit_test(a_caller_has_so_many_calls_at_once),
         cmocka_unit_test(what_is_refused_for_another_reason_costs_no_rate),
+        cmocka_unit_test(calls_at_once_are_counted_by_a_header),
+        cmocka_unit_test(as_many_pass_at_once_as_the_burst_says),
+        cmocka_unit_test(the_scope_says_with_whom_a_limit_is_shared),
+        cmocka_unit_test(of_a_strict_limit_nothing_passes_without_a_grant),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

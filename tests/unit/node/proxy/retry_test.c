@@ -464,6 +464,46 @@ static void a_wait_has_a_top_and_need_not_be_the_upstream_s(void **state)
     gateway_stop(&gateway);
 }
 
+static void there_are_as_many_more_tries_as_the_policy_says(void **state)
+{
+    static struct origin three;
+    char rest[64], yaml[8192];
+    (void)state;
+    origin_start(&three, "three");
+    gateway_start(&gateway, plain_yaml(one.port));
+    for (unsigned max = 0; max <= 2; max++) {
+        snprintf(rest, sizeof rest, "  retry: {max: %u}\n", max);
+        const char *pair = yaml_of(one.port, two.port, rest);
+        const char *at = strstr(pair, "    - {name: second");
+        snprintf(yaml, sizeof yaml,
+                 "%.*s    - {name: third, address: \"127.0.0.1:%u\"}\n%s", (int)(at - pair),
+                 pair, (unsigned)three.port, at);
+        gateway_publish(&gateway, yaml, 2 + max);
+        unsigned before = three.requests;
+        unsigned tries = tries_of("GET");
+        assert_int_equal(tries + three.requests - before, 1 + max);
+    }
+    gateway_stop(&gateway);
+    origin_stop(&three);
+}
+
+/* A wait is drawn between none and its bound, and one that would end behind the deadline is
+ * not begun: of these 59 in 60. That more than 8 of 20 are shorter happens once in 10^10.
+ */
+static void a_wait_is_as_long_as_backoff_and_its_top_allow(void **state)
+{
+    (void)state;
+    gateway_start(
+        &gateway,
+        yaml_of(one.port, two.port,
+                "  timeout: 1s\n  retry: {when: [503], backoff: 1m, backoffMax: 1m}\n"));
+    unsigned before = one.requests + two.requests;
+    for (int i = 0; i < 20; i++)
+        assert_in_range(ask_status(gateway.port, GET("/status/503")), 503, 504);
+    assert_true(one.requests + two.requests - before <= 20 + 8);
+    gateway_stop(&gateway);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -484,6 +524,8 @@ int main(void)
         cmocka_unit_test(a_name_is_resolved_and_its_address_kept),
         cmocka_unit_test(a_split_goes_by_header_and_by_weight),
         cmocka_unit_test(a_wait_has_a_top_and_need_not_be_the_upstream_s),
+        cmocka_unit_test(there_are_as_many_more_tries_as_the_policy_says),
+        cmocka_unit_test(a_wait_is_as_long_as_backoff_and_its_top_allow),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

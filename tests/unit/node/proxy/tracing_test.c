@@ -163,6 +163,20 @@ static void where_parents_are_ignored_every_trace_begins_here(void **state)
     gateway_stop(&gateway);
 }
 
+static void a_route_may_have_a_sample_of_its_own(void **state)
+{
+    (void)state;
+    gateway_start(&gateway,
+                  yaml_of("sample: \"0%\"", "service: good, trace: {sample: \"100%\"}"));
+    assert_string_equal(ask_with("") + 53, "01");
+    take_spans(2);
+    gateway_publish(
+        &gateway, yaml_of("sample: \"100%\"", "service: good, trace: {sample: \"0%\"}"), 2);
+    assert_string_equal(ask_with("") + 53, "00");
+    gateway_stop(&gateway);
+    assert_int_equal(spans_take(gateway_spans, &told), 0);
+}
+
 static void strangers_get_so_many_traces_and_no_more(void **state)
 {
     unsigned followed = 0;
@@ -190,6 +204,7 @@ int main(void)
         cmocka_unit_test(a_policy_has_the_last_word_on_the_header),
         cmocka_unit_test(the_sample_says_how_many_calls_are_traced),
         cmocka_unit_test(where_parents_are_ignored_every_trace_begins_here),
+        cmocka_unit_test(a_route_may_have_a_sample_of_its_own),
         cmocka_unit_test(strangers_get_so_many_traces_and_no_more),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);

@@ -1,0 +1,108 @@
+/* Whom a worker hands over to be banned. What control makes of it: e2e/bans_test.sh. */
+#include "cast.h"
+
+#include "node/policy/ledger.h"
+
+static struct gateway gateway;
+
+/* A Route that answers 418, with this ban section. */
+static const char *yaml_of(const char *ban)
+{
+    static char yaml[1024];
+    snprintf(yaml, sizeof yaml,
+             "apiVersion: gw/v1\nkind: Listener\nmetadata: {name: http}\n"
+             "spec: {bind: \"127.0.0.1:8080\", trustedProxies: [127.0.0.0/8]}\n---\n"
+             "apiVersion: gw/v1\nkind: Route\nmetadata: {name: all}\n"
+             "spec: {respond: {status: 418}, ban: {%s}}\n",
+             ban);
+    return yaml;
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    gateway_ledger = ledger_new();
+    assert_non_null(gateway_ledger);
+    gateway_start(&gateway, yaml_of("after: 1"));
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    gateway_stop(&gateway);
+    ledger_free(gateway_ledger);
+    return 0;
+}
+
+static bool is_anybody_handed_over(void)
+{
+    struct strike strike;
+    return strikes_take(&gateway_ledger->strikes, &strike);
+}
+
+/* One call of his. It is booked behind its answer, and before the connection ends. */
+static bool is_one_too_many(const char *client)
+{
+    struct visitor visitor;
+    struct answer answer;
+    visitor_open(&visitor, gateway.port);
+    write_text(
+        visitor.fd,
+        "GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\nX-Forwarded-For: %s\r\n\r\n",
+        client);
+    visitor_read(&visitor, false, &answer);
+    assert_int_equal(answer.status, 418);
+    answer_free(&answer);
+    assert_true(visitor_is_closed(&visitor));
+    visitor_close(&visitor);
+    return is_anybody_handed_over();
+}
+
+static void so_many_answers_of_the_named_statuses_are_too_many(void **state)
+{
+    (void)state;
+    assert_false(is_one_too_many("192.0.2.1")); /* 418 is no failure by default */
+    gateway_publish(&gateway, yaml_of("after: 3, status: [418]"), 2);
+    assert_false(is_one_too_many("192.0.2.1"));
+    assert_false(is_one_too_many("192.0.2.1"));
+    assert_false(is_one_too_many("192.0.2.2"));
+    assert_true(is_one_too_many("192.0.2.1"));
+}
+
+static void a_network_as_wide_as_the_prefix_says_is_one_client(void **state)
+{
+    (void)state;
+    gateway_publish(&gateway, yaml_of("after: 2, status: [4xx], ipv6Prefix: 48"), 2);
+    assert_false(is_one_too_many("2001:db8:1:1::1"));
+    assert_false(is_one_too_many("2001:db8:2:1::1"));
+    assert_true(is_one_too_many("2001:db8:1:2::1"));
+}
+
+static void failures_add_up_within_the_window(void **state)
+{
+    static const uint8_t client[4] = {192, 0, 2, 1};
+    const uint64_t minute_ms = 60000;
+    (void)state;
+    struct snapshot *snapshot =
+        gateway_compile(&gateway, yaml_of("after: 2, window: 1h"), 2);
+    const struct ban_plan *ban = snapshot_plan_at(snapshot, 0)->bans;
+    strikes_add(&gateway_ledger->strikes, ban, client, false, 100 * minute_ms);
+    strikes_add(&gateway_ledger->strikes, ban, client, false, 161 * minute_ms);
+    assert_false(is_anybody_handed_over());
+    strikes_add(&gateway_ledger->strikes, ban, client, false, 191 * minute_ms);
+    assert_true(is_anybody_handed_over());
+    snapshot_unref(snapshot);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(so_many_answers_of_the_named_statuses_are_too_many),
+        TEST(a_network_as_wide_as_the_prefix_says_is_one_client),
+        TEST(failures_add_up_within_the_window),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
