@@ -5,7 +5,7 @@
  *
  * An act that its evidence does not bear out, or that came too late, changes nothing; the
  * others of its entry are applied all the same. No verdict moves the revision. Written from
- * stored format 3 on. */
+ * stored format 3 on, ACT_DRAIN from DRAIN_FORMAT on. */
 #ifndef GW_RAFT_VERDICTS_H
 #define GW_RAFT_VERDICTS_H
 
@@ -16,6 +16,7 @@
 #define VERDICTS_KEY     SLICE("_verdicts")
 #define BREAKER_KEY_SIZE (VERDICT_KEY_MAX + 16)
 #define VERDICTS_MAX     64 /* acts of an entry */
+#define DRAIN_FORMAT     6
 
 /* Pure, any thread. False: none, too many, or memory ran out. */
 bool verdicts_encode(struct buffer *out, const struct command_header *header,

@@ -67,7 +67,8 @@ const char *format_brings(uint64_t format)
               "rotated, exports of the key remembered",
         [3] = "breakers that the cluster agrees on",
         [4] = "Consumers, authentication and authorisation",
-        [5] = "rates that the cluster shares, bans, administrators"};
+        [5] = "rates that the cluster shares, bans, administrators",
+        [6] = "endpoints that are drained"};
 
     return format >= FORMAT_OLDEST && format <= FORMAT_NEWEST ? texts[format] : NULL;
 }

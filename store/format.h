@@ -9,6 +9,7 @@
  *      drills
  *   4  Consumers, and Policies that ask who calls: a program of before lets all pass
  *   5  COMMAND_QUOTA, COMMAND_BAN: rates that the cluster shares, bans; Admins
+ *   6  ACT_DRAIN, and the records it leaves: endpoints that are drained
  *
  * A data directory bears it too, so that an older program ends at its start. */
 #ifndef GW_STORE_FORMAT_H
@@ -17,7 +18,7 @@
 #include "store/env.h"
 
 #define FORMAT_OLDEST 1
-#define FORMAT_NEWEST 5
+#define FORMAT_NEWEST 6
 #define FORMAT_KEY    SLICE("_format")
 
 /* The newest this program reads and writes: FORMAT_NEWEST, but in programs that tests

@@ -319,11 +319,15 @@ static void sign(struct breaker *breaker, const struct breaker_act *act)
 static enum breaker_outcome force(struct breaker *breaker, const struct breaker_act *act,
                                   const struct breaker_scene *scene)
 {
+    const bool is_drain = act->type == ACT_DRAIN;
+
     if (act->for_ms == 0 || act->for_ms > BREAKER_FORCE_MAX_MS)
+        return BREAKER_SAME;
+    if (is_drain && (act->is_good || slice_find_byte(scene->key, '/') == SIZE_MAX))
         return BREAKER_SAME;
     make_void(breaker);
     move(breaker, act->is_good ? BREAKER_FORCED_CLOSED : BREAKER_FORCED_OPEN, scene);
-    breaker->reason = BREAKER_BY_OPERATOR;
+    breaker->reason = is_drain ? BREAKER_BY_DRAIN : BREAKER_BY_OPERATOR;
     breaker->next_ms = scene->now_ms + act->for_ms;
     breaker->rules = *act->rules;
     breaker->vote_count = 0;
@@ -384,6 +388,7 @@ enum breaker_outcome breaker_apply(struct breaker *breaker, const struct breaker
     case ACT_SUSPECT:
         return dissent(breaker, act, scene);
     case ACT_FORCE:
+    case ACT_DRAIN:
         return force(breaker, act, scene);
     case ACT_RESET:
         return reset(breaker, act, scene);
@@ -494,7 +499,12 @@ bool breaker_is_out(const struct breaker *breaker)
 bool breaker_is_found_out(const struct breaker *breaker)
 {
     return breaker_is_out(breaker) && breaker->reason != BREAKER_BY_OPERATOR &&
-           breaker->reason != BREAKER_BY_EXPIRY;
+           breaker->reason != BREAKER_BY_DRAIN && breaker->reason != BREAKER_BY_EXPIRY;
+}
+
+bool breaker_is_drained(const struct breaker *breaker)
+{
+    return breaker->state == BREAKER_FORCED_OPEN && breaker->reason == BREAKER_BY_DRAIN;
 }
 
 const char *breaker_state_name(enum breaker_state state)
@@ -507,6 +517,6 @@ const char *breaker_state_name(enum breaker_state state)
 const char *breaker_reason_name(enum breaker_reason reason)
 {
     static const char *const names[] = {"",     "requests", "checks", "probe",
-                                        "ramp", "operator", "expiry"};
+                                        "ramp", "operator", "expiry", "drain"};
     return names[reason];
 }

@@ -30,7 +30,7 @@ enum breaker_state {
     BREAKER_FORCED_CLOSED
 };
 /* Why it is in this state; half-open and recovering, why it opened. EXPIRY: what an
- * operator had forced was over. */
+ * operator had forced was over. DRAIN: of FORCED_OPEN alone, see breaker_is_drained. */
 enum breaker_reason {
     BREAKER_BY_NOTHING,
     BREAKER_BY_REQUESTS,
@@ -38,7 +38,8 @@ enum breaker_reason {
     BREAKER_BY_PROBE,
     BREAKER_BY_RAMP,
     BREAKER_BY_OPERATOR,
-    BREAKER_BY_EXPIRY
+    BREAKER_BY_EXPIRY,
+    BREAKER_BY_DRAIN
 };
 
 /* One probe at a time. The epoch is the index of the entry that granted it. */
@@ -88,7 +89,8 @@ struct breaker {
  *  RESET    actor, note: ends what is forced, forgets doublings and suspects, makes
  *           the next probe due; closes nothing by itself
  *  RULES    rules: the configuration says otherwise now
- *  FORGET   the configuration has no such endpoint or region any more */
+ *  FORGET   the configuration has no such endpoint or region any more
+ *  DRAIN    for_ms, rules, actor, note: FORCE open, of an endpoint, which is drained */
 enum breaker_act_type {
     ACT_TRIP = 1,
     ACT_CLAIM = 2,
@@ -98,7 +100,8 @@ enum breaker_act_type {
     ACT_FORCE = 6,
     ACT_RESET = 7,
     ACT_RULES = 8,
-    ACT_FORGET = 9
+    ACT_FORGET = 9,
+    ACT_DRAIN = 10
 };
 struct breaker_act {
     enum breaker_act_type type;
@@ -154,6 +157,9 @@ bool breaker_is_out(const struct breaker *breaker);
 /* Out by what nodes found: not held so by an operator, nor only waiting for probes after
  * that. */
 bool breaker_is_found_out(const struct breaker *breaker);
+/* An endpoint that is forced open, and more: no panic calls it, what is under way there has
+ * Service.drain to finish, and how that goes says nothing of its Service. */
+bool breaker_is_drained(const struct breaker *breaker);
 /* "closed", "open", "half-open", "recovering", "forced-open", "forced-closed". */
 const char *breaker_state_name(enum breaker_state state);
 const char *breaker_reason_name(enum breaker_reason reason);

@@ -82,7 +82,7 @@ bool breaker_unpack(struct slice bytes, struct breaker *ret_breaker)
     wire_init(&in, bytes);
     if (!wire_open_array(&in, 18) || !wire_read_u32(&in, &version) || version != VERSION ||
         !wire_read_u32(&in, &state) || state > BREAKER_FORCED_CLOSED ||
-        !wire_read_u32(&in, &reason) || reason > BREAKER_BY_EXPIRY ||
+        !wire_read_u32(&in, &reason) || reason > BREAKER_BY_DRAIN ||
         !wire_read_u64(&in, &breaker.since_ms) || !wire_read_u64(&in, &breaker.index) ||
         !wire_read_u32(&in, &breaker.level) || !wire_read_u64(&in, &breaker.next_ms) ||
         !read_lease(&in, &breaker.lease) || !wire_read_u32(&in, &breaker.successes) ||
@@ -134,6 +134,7 @@ static bool is_whole(const struct breaker_act *act)
     case ACT_TRIP:
     case ACT_SUSPECT:
     case ACT_FORCE:
+    case ACT_DRAIN:
     case ACT_RULES:
         return act->rules != NULL && act->rules->step_count > 0;
     default:
@@ -149,7 +150,7 @@ bool breaker_act_unpack(struct wire *in, struct breaker_act *ret_act,
     uint32_t type;
 
     if (!wire_open_array(in, 15) || !wire_read_u32(in, &type) || type < ACT_TRIP ||
-        type > ACT_FORGET || !wire_read_string(in, &act.key) ||
+        type > ACT_DRAIN || !wire_read_string(in, &act.key) ||
         !verdict_key_parse(act.key, &parts) || !wire_read_u64(in, &act.basis) ||
         !wire_read_u64(in, &act.node) || !wire_read_u64(in, &act.epoch) ||
         !wire_read_u64(in, &act.number) || !wire_read_u64(in, &act.timeout_ms) ||

@@ -535,16 +535,20 @@ static void force(struct health_node *health)
     const int key = (int)(amount % (sim->schedule->services * (1 + HEALTH_ENDPOINTS))) *
                         HEALTH_REGIONS +
                     (int)(amount / 8) % regions;
-    const struct breaker_act act = {.type = amount / 64 % 4 == 0 ? ACT_RESET : ACT_FORCE,
-                                    .key = health_key(key, space),
-                                    .is_good = amount / 256 % 2 == 1,
-                                    .for_ms = 100 + amount % 8000,
-                                    .rules = &health_rules,
-                                    .actor = SLICE("ann")};
+    static const enum breaker_act_type types[] = {ACT_RESET, ACT_FORCE, ACT_FORCE,
+                                                  ACT_DRAIN};
+    struct breaker_act act = {.type = types[amount / 64 % 4],
+                              .key = health_key(key, space),
+                              .is_good = amount / 256 % 2 == 1,
+                              .for_ms = 100 + amount % 8000,
+                              .rules = &health_rules,
+                              .actor = SLICE("ann")};
     struct buffer command;
 
     if (!sim->upstreams->is_force_wanted || health->is_forcing)
         return;
+    if (act.type == ACT_DRAIN && (act.is_good || slice_find_byte(act.key, '/') == SIZE_MAX))
+        act.type = ACT_FORCE;
     buffer_init(&command, 0);
     if (!verdicts_encode(&command, &(struct command_header){.actor = SLICE("ann")}, &act,
                          1))

@@ -181,6 +181,62 @@ static void what_is_new_in_format_3_waits_for_it(void **state)
     m_deinit(&m);
 }
 
+#define ENDPOINT "shop/10.0.0.1:80@eu"
+
+static enum result hold(struct machine *m, uint64_t stamp_ms, enum breaker_act_type type)
+{
+    return act(m, stamp_ms,
+               (struct breaker_act){
+                   .type = type, .key = SLICE(ENDPOINT), .for_ms = 5000, .rules = &rules});
+}
+
+static bool is_drained(struct machine *m)
+{
+    struct breaker breaker;
+
+    return get(m, ENDPOINT, &breaker) && breaker_is_drained(&breaker);
+}
+
+static void a_drain_is_held_until_an_operator_says_otherwise(void **state)
+{
+    struct machine m;
+
+    (void)state;
+    start(&m);
+    assert_int_equal(hold(&m, 1000, ACT_DRAIN), GW_OK);
+    put_service(&m, 20);
+    assert_true(is_drained(&m));
+    assert_int_equal(hold(&m, 1100, ACT_FORCE), GW_OK);
+    assert_false(is_drained(&m));
+    assert_int_equal(hold(&m, 1200, ACT_DRAIN), GW_OK);
+    assert_true(is_drained(&m));
+    assert_int_equal(hold(&m, 1300, ACT_RESET), GW_OK);
+    assert_false(is_drained(&m));
+    m_deinit(&m);
+}
+
+/* As a program that knows no drain answers it, which applies none of the entry. */
+static void an_entry_with_a_drain_is_malformed_before_its_format(void **state)
+{
+    const struct breaker_act acts[] = {
+        {.type = ACT_FORCE, .key = KEY, .for_ms = 5000, .rules = &rules},
+        {.type = ACT_DRAIN, .key = SLICE(ENDPOINT), .for_ms = 5000, .rules = &rules}};
+    struct machine m;
+    struct breaker breaker;
+    struct buffer command;
+
+    (void)state;
+    start(&m);
+    assert_int_equal(format_put(m.txn, 1, DRAIN_FORMAT - 1), GW_OK);
+    buffer_init(&command, 0);
+    assert_true(verdicts_encode(&command, &plain, acts, 2));
+    assert_int_equal(m_apply(&m, &command), GW_MALFORMED);
+    assert_false(get(&m, "shop@eu", &breaker));
+    assert_false(get(&m, ENDPOINT, &breaker));
+    assert_int_equal(hold(&m, 1000, ACT_FORCE), GW_OK);
+    m_deinit(&m);
+}
+
 static void a_deleted_service_takes_its_verdicts_along(void **state)
 {
     struct machine m;
@@ -314,6 +370,8 @@ int main(void)
         cmocka_unit_test(only_nodes_that_serve_the_region_may_vote),
         cmocka_unit_test(there_are_no_verdicts_on_what_is_not_configured),
         cmocka_unit_test(what_is_new_in_format_3_waits_for_it),
+        cmocka_unit_test(a_drain_is_held_until_an_operator_says_otherwise),
+        cmocka_unit_test(an_entry_with_a_drain_is_malformed_before_its_format),
         cmocka_unit_test(a_deleted_service_takes_its_verdicts_along),
         cmocka_unit_test(an_edited_service_is_probed_at_once),
         cmocka_unit_test(a_tick_ends_what_was_forced_for_a_time),

@@ -336,6 +336,27 @@ static void doublings_are_forgotten_by_minutes_with_successes(void **state)
     assert_int_equal(life.breaker.level, 0);
 }
 
+static void only_an_endpoint_is_drained_and_only_for_its_time(void **state)
+{
+    const struct breaker_rules rules = {.step_count = 1};
+    const struct breaker_act drain = {.type = ACT_DRAIN, .for_ms = 5000, .rules = &rules};
+    struct breaker_scene scene = {.key = SLICE("shop@eu"), .now_ms = 1000, .index = 7};
+    struct breaker breaker = {.state = BREAKER_CLOSED};
+
+    (void)state;
+    assert_int_equal(breaker_apply(&breaker, &drain, &scene), BREAKER_SAME);
+    scene.key = SLICE("shop/10.0.0.1:80@eu");
+    assert_int_equal(breaker_apply(&breaker, &drain, &scene), BREAKER_CHANGED);
+    assert_true(breaker_is_drained(&breaker));
+    assert_true(breaker_is_out(&breaker));
+    scene.now_ms = 5999;
+    assert_int_equal(breaker_expire(&breaker, &scene), BREAKER_SAME);
+    scene.now_ms = 6000;
+    assert_int_equal(breaker_expire(&breaker, &scene), BREAKER_CHANGED);
+    assert_false(breaker_is_drained(&breaker));
+    assert_int_equal(breaker.state, BREAKER_HALF_OPEN);
+}
+
 static void what_an_operator_forces_ends_by_itself(void **state)
 {
     (void)state;
@@ -609,6 +630,7 @@ int main(void)
         cmocka_unit_test(a_ramp_holds_without_requests_and_goes_on_with_few),
         cmocka_unit_test(a_ramp_ends_by_the_same_evidence_only),
         cmocka_unit_test(doublings_are_forgotten_by_minutes_with_successes),
+        cmocka_unit_test(only_an_endpoint_is_drained_and_only_for_its_time),
         cmocka_unit_test(what_an_operator_forces_ends_by_itself),
         cmocka_unit_test(what_an_operator_holds_open_is_no_finding_until_a_probe_fails),
         cmocka_unit_test(forcing_editing_and_deleting_make_the_lease_void),
