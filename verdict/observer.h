@@ -40,8 +40,9 @@ struct observer_service {
 enum observer_by { OBSERVER_BY_CLUSTER, OBSERVER_BY_NODE, OBSERVER_BY_OPERATOR };
 /* What workers are to be told. */
 struct observer_word {
-    uint32_t share; /* of calls let through, in 1/10,000 */
-    bool is_panic;  /* a Service with too few endpoints left */
+    uint32_t share;  /* of calls let through, in 1/10,000 */
+    bool is_panic;   /* a Service with too few endpoints left */
+    bool is_drained; /* an endpoint: see breaker_is_drained */
     enum observer_by by;
     uint64_t verdict; /* index of its entry; 0: none */
     uint64_t next_ms; /* monotonic: when it may change at the earliest; 0: not known */

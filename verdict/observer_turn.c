@@ -12,12 +12,20 @@
 #define FORGET_MS \
     600000 /* a few failures in a row, and then nothing: forgotten after this */
 
+/* A node that is alone ends it by its own clock. */
+static bool is_drained(const struct observed *observed)
+{
+    return observed->record != NULL && breaker_is_drained(observed->record) &&
+           (!observed->is_alone || observed->alone.state == ALONE_FORCED_OPEN);
+}
+
 void observer_hear(struct observer *observer, const struct observer_news *news,
                    const struct observer_time *time)
 {
     struct observed *observed = observed_get(observer, news->name);
 
-    if (observed == NULL || (news->good == 0 && news->bad == 0))
+    /* One is drained to be stopped: what fails by that says nothing of its Service. */
+    if (observed == NULL || (news->good == 0 && news->bad == 0) || is_drained(observed))
         return;
     const struct breaker_rules *rules = observed->config.rules;
     window_good(&observed->window, rules, news->good, news->well, time->now_ms);
@@ -164,7 +172,7 @@ static size_t gather(struct observer *observer, struct observed *service, bool i
 {
     list_each (&service->endpoints, link) {
         const struct observed *endpoint = container_of(link, struct observed, sibling);
-        if (is_kept_away(endpoint, now_ms) == is_away)
+        if (!is_drained(endpoint) && is_kept_away(endpoint, now_ms) == is_away)
             observer->scratch[from++] = &endpoint->window;
     }
     return from;
@@ -172,15 +180,18 @@ static size_t gather(struct observer *observer, struct observed *service, bool i
 
 /* The better half of all endpoints speaks for the Service; of those, the ones that nobody
  * calls have nothing to say. Who is kept away is the worse half: heard where there are too
- * few others, since in a panic they are called all the same. */
+ * few others, since in a panic they are called all the same. Who is drained is in
+ * neither half. */
 static struct window_sum sum_service(struct observer *observer, struct observed *service,
                                      uint64_t now_ms)
 {
     const struct breaker_rules *rules = service->config.rules;
-    size_t known = 0;
+    size_t known = 0, drained = 0;
 
-    list_each (&service->endpoints, link)
+    list_each (&service->endpoints, link) {
         known++;
+        drained += is_drained(container_of(link, struct observed, sibling));
+    }
     if (known > observer->scratch_count) {
         const struct window **more =
             realloc(observer->scratch, known * sizeof(const struct window *));
@@ -190,7 +201,8 @@ static struct window_sum sum_service(struct observer *observer, struct observed 
         observer->scratch_count = known;
     }
     size_t all = rules->endpoints > known ? rules->endpoints : known;
-    size_t half = all < 2 ? all : all / 2, silent = all - known;
+    size_t left = all - drained;
+    size_t half = left < 2 ? left : left / 2, silent = all - known;
     size_t wanted = half > silent ? half - silent : 0;
     size_t called = gather(observer, service, false, 0, now_ms);
     size_t count = window_better(observer->scratch, called, wanted, now_ms);
@@ -232,7 +244,9 @@ static struct observer_word word_of(const struct observer *observer,
                                     const struct observer_time *time)
 {
     const struct breaker *record = observed->record;
-    struct observer_word word = {.share = GW_SHARE_ALL, .is_panic = is_panic(observed)};
+    struct observer_word word = {.share = GW_SHARE_ALL,
+                                 .is_panic = is_panic(observed),
+                                 .is_drained = is_drained(observed)};
 
     if (record != NULL) {
         word.verdict = record->index;
@@ -270,7 +284,8 @@ static bool is_same_word(const struct observer_word *a, const struct observer_wo
         a->next_ms > b->next_ms ? a->next_ms - b->next_ms : b->next_ms - a->next_ms;
 
     return a->share == b->share && a->is_panic == b->is_panic && a->by == b->by &&
-           a->verdict == b->verdict && (apart_ms < 1000 || a->share == GW_SHARE_ALL);
+           a->is_drained == b->is_drained && a->verdict == b->verdict &&
+           (apart_ms < 1000 || a->share == GW_SHARE_ALL);
 }
 
 static void say(struct observer *observer, struct observed *observed,

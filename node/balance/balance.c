@@ -577,6 +577,18 @@ uint32_t balance_available(const struct balance_set *set)
     return count;
 }
 
+bool balance_is_down(const struct balance_set *set)
+{
+    bool is_any_down = false;
+
+    for (uint32_t i = 0; i < set->member_count; i++) {
+        if (is_available(&set->members[i]))
+            return false;
+        is_any_down |= board_slot_state(set->members[i].board) == BOARD_DOWN;
+    }
+    return is_any_down;
+}
+
 bool balance_has_untried(const struct balance_set *set, const uint32_t *tried,
                          uint32_t tried_count)
 {

@@ -97,6 +97,8 @@ struct balance_call {
 uint32_t balance_pick(const struct balance_call *call);
 /* How many could take a call that has tried none: 0 means 503. */
 uint32_t balance_available(const struct balance_set *set);
+/* None is available, and not just because all are drained. */
+bool balance_is_down(const struct balance_set *set);
 /* Whether one that is up has not been tried. */
 bool balance_has_untried(const struct balance_set *set, const uint32_t *tried,
                          uint32_t tried_count);

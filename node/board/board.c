@@ -214,6 +214,10 @@ void board_slot_say(struct board_slot *slot, const struct board_word *word)
     atomic_store_explicit(&slot->by, (uint8_t)word->by, memory_order_relaxed);
     store(&slot->verdict, word->verdict);
     store(&slot->next_ms, word->next_ms);
+    if (!word->is_draining)
+        store(&slot->drained_ms, 0);
+    else if (load(&slot->drained_ms) == 0)
+        store(&slot->drained_ms, word->said_ms);
     atomic_store_explicit(&slot->word,
                           share | (word->is_draining ? WORD_DRAINING : 0) |
                               (word->is_panic ? WORD_PANIC : 0),
@@ -262,6 +266,11 @@ uint32_t board_slot_share(const struct board_slot *slot)
     uint32_t word = word_of(slot);
 
     return (word & WORD_DRAINING) != 0 ? 0 : word & WORD_SHARE;
+}
+
+uint64_t board_slot_drained_ms(const struct board_slot *slot)
+{
+    return load(&slot->drained_ms);
 }
 
 bool board_slot_is_panic(const struct board_slot *slot)

@@ -72,6 +72,7 @@ struct board_word {
     enum board_by by;
     uint64_t verdict; /* index of its log entry; 0: none */
     uint64_t next_ms; /* when it may change at the earliest; 0: unknown */
+    uint64_t said_ms; /* now; needed with `is_draining` alone */
 };
 
 /* Each field is for itself: who reads at that moment may see some of the word before. The
@@ -144,6 +145,8 @@ struct board_shard *board_shard(struct board *board, unsigned number);
 enum board_state board_slot_state(const struct board_slot *slot);
 /* Of calls let through: BOARD_ALL, 0, or between. */
 uint32_t board_slot_share(const struct board_slot *slot);
+/* When it began to drain, however often that was said since; 0: it does not. */
+uint64_t board_slot_drained_ms(const struct board_slot *slot);
 bool board_slot_is_panic(const struct board_slot *slot);
 /* For a service: in another region, by its number. */
 bool board_slot_is_well_in(const struct board_slot *slot, unsigned region);

@@ -27,6 +27,7 @@ struct board_slot {
     _Atomic uint8_t by;
     _Atomic uint64_t ill_in; /* of a service: bits of regions where it is out */
     _Atomic uint64_t asked_ms;
+    _Atomic uint64_t drained_ms; /* read by each worker once a second */
     /* The trial, see trial.c. */
     _Atomic uint64_t trial, barred, trial_until_ms;
     _Atomic uint64_t trial_client, trial_at_ms;

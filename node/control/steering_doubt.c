@@ -68,9 +68,8 @@ static bool is_stranded(const struct control *control)
         return false;
     for (uint32_t i = 0; i < snapshot_service_count(snapshot); i++) {
         const struct target_service *service = snapshot_service_at(snapshot, i);
-        out += board_slot_share(service->board) == 0 ||
-               (service->balance_set.member_count > 0 &&
-                balance_available(&service->balance_set) == 0);
+        out +=
+            board_slot_share(service->board) == 0 || balance_is_down(&service->balance_set);
     }
     return out > 0 && out * 2 >= snapshot_service_count(snapshot);
 }

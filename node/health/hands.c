@@ -110,13 +110,14 @@ static void hook_say(void *owner, void *tag, const struct observer_word *word)
                                        [OBSERVER_BY_OPERATOR] = BOARD_BY_OPERATOR};
     struct hand *hand = tag;
 
-    (void)owner;
     log_word(hand, word);
     board_slot_say(hand->slot, &(struct board_word){.share = word->share,
+                                                    .is_draining = word->is_drained,
                                                     .is_panic = word->is_panic,
                                                     .by = by[word->by],
                                                     .verdict = word->verdict,
-                                                    .next_ms = word->next_ms});
+                                                    .next_ms = word->next_ms,
+                                                    .said_ms = health_time(owner).now_ms});
 }
 
 /* Of those that can tell whether the way is still broken the one that was asked for last,
@@ -224,6 +225,14 @@ static bool is_at(const struct target_endpoint *endpoint, struct slice name)
     return slice_equal(endpoint->key, name);
 }
 
+/* What a check of it says of its Service: one that is drained may well be stopped. */
+static int worth_of(const struct target_endpoint *endpoint)
+{
+    static const int worths[] = {[BOARD_DRAINING] = 0, [BOARD_DOWN] = 1, [BOARD_UP] = 2};
+
+    return worths[board_slot_state(endpoint->board)];
+}
+
 /* A Service is checked at one of its endpoints, another each time, and not at one that is
  * out while there are others. */
 static const struct target_endpoint *
@@ -239,8 +248,7 @@ choose(struct health *health, const struct target_service *service, struct slice
             &service->endpoints[(from + i) % service->endpoint_count];
         if (is_at(endpoint, name))
             return endpoint;
-        if (chosen == NULL ||
-            (board_slot_share(chosen->board) == 0 && board_slot_share(endpoint->board) > 0))
+        if (chosen == NULL || worth_of(endpoint) > worth_of(chosen))
             chosen = endpoint;
     }
     return slice_find_byte(name, '/') == SIZE_MAX ? chosen : NULL;

@@ -475,6 +475,68 @@ static void a_breaker_of_scope_node_is_always_alone(void **state)
 
 /* ---- keys come and go ---- */
 
+static void hold(struct cast *c, const char *key, enum breaker_reason reason)
+{
+    record(c, key,
+           &(struct breaker){.state = BREAKER_FORCED_OPEN,
+                             .reason = reason,
+                             .index = 9,
+                             .next_ms = c->time.log_ms + 10000,
+                             .rules = c->rules});
+    turn(c);
+}
+
+static void workers_hear_of_a_drain_and_of_its_end(void **state)
+{
+    struct cast *c = *state;
+
+    hold(c, ONE "@eu", BREAKER_BY_DRAIN);
+    assert_true(tag_of(c, ONE)->word.is_drained);
+    hold(c, ONE "@eu", BREAKER_BY_OPERATOR);
+    assert_false(tag_of(c, ONE)->word.is_drained);
+    assert_int_equal(tag_of(c, ONE)->word.share, 0);
+    hold(c, ONE "@eu", BREAKER_BY_DRAIN);
+    snprintf(c->gone, sizeof c->gone, ONE);
+    observer_configured(c->observer);
+    assert_false(tag_of(c, ONE)->word.is_drained);
+}
+
+static void without_a_leader_a_drain_holds_to_its_end(void **state)
+{
+    struct cast *c = *state;
+
+    hold(c, ONE "@eu", BREAKER_BY_DRAIN);
+    observer_led(c->observer, 0, 1, &c->time);
+    turns(c, 190);
+    assert_int_equal(tag_of(c, ONE)->word.by, OBSERVER_BY_NODE);
+    assert_true(tag_of(c, ONE)->word.is_drained);
+    turns(c, 20);
+    assert_false(tag_of(c, ONE)->word.is_drained);
+}
+
+static void what_fails_at_a_drained_endpoint_says_nothing_of_its_service(void **state)
+{
+    struct cast *c = *state;
+
+    hold(c, ONE "@eu", BREAKER_BY_DRAIN);
+    fails(c, ONE);
+    turn(c);
+    assert_null(told(c, MESSAGE_VOTE, "shop@eu"));
+    assert_int_equal(tag_of(c, "shop")->word.share, GW_SHARE_ALL);
+}
+
+static void a_drained_endpoint_is_not_the_better_half(void **state)
+{
+    struct cast *c = *state;
+
+    c->rules.endpoints = 2;
+    hold(c, ONE "@eu", BREAKER_BY_DRAIN);
+    hold(c, TWO "@eu", BREAKER_BY_OPERATOR);
+    fails(c, TWO); /* called in the panic */
+    turn(c);
+    assert_int_equal(tag_of(c, "shop")->word.share, 0);
+}
+
 static void a_quiet_key_is_forgotten(void **state)
 {
     struct cast *c = *state;
@@ -546,6 +608,10 @@ int main(void)
         TEST(who_is_called_in_a_panic_speaks_for_the_service),
         TEST(without_a_leader_a_node_goes_by_itself_after_three_seconds),
         TEST(a_breaker_of_scope_node_is_always_alone),
+        TEST(workers_hear_of_a_drain_and_of_its_end),
+        TEST(without_a_leader_a_drain_holds_to_its_end),
+        TEST(what_fails_at_a_drained_endpoint_says_nothing_of_its_service),
+        TEST(a_drained_endpoint_is_not_the_better_half),
         TEST(a_quiet_key_is_forgotten),
         TEST(a_service_that_is_deleted_lets_go),
         TEST(keys_go_in_an_order_that_all_nodes_share),

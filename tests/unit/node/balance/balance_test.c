@@ -639,6 +639,23 @@ static void of_keys_the_same_stay_away_while_an_endpoint_recovers(void **state)
     scene_end(&scene);
 }
 
+static void a_set_that_is_drained_is_not_down(void **state)
+{
+    struct scene scene;
+    (void)state;
+
+    scene_start(&scene, BALANCE_P2C_EWMA);
+    build(&scene);
+    board_slot_set(scene.slots[0], BOARD_DOWN);
+    assert_false(balance_is_down(&scene.set));
+    for (uint32_t i = 1; i < scene.set.member_count; i++)
+        board_slot_set(scene.slots[i], BOARD_DRAINING);
+    assert_true(balance_is_down(&scene.set));
+    board_slot_set(scene.slots[0], BOARD_DRAINING);
+    assert_false(balance_is_down(&scene.set));
+    scene_end(&scene);
+}
+
 static void in_a_panic_other_regions_are_asked_or_those_that_are_down(void **state)
 {
     struct scene scene;
@@ -941,6 +958,7 @@ int main(void)
         cmocka_unit_test(who_is_alone_and_new_gets_everything),
         cmocka_unit_test(who_recovers_takes_its_share_of_what_it_would_get),
         cmocka_unit_test(of_keys_the_same_stay_away_while_an_endpoint_recovers),
+        cmocka_unit_test(a_set_that_is_drained_is_not_down),
         cmocka_unit_test(in_a_panic_other_regions_are_asked_or_those_that_are_down),
         cmocka_unit_test(what_is_left_nearby_is_not_buried),
         cmocka_unit_test(load_follows_speed),

@@ -188,6 +188,23 @@ static void a_refusal_says_why_and_for_how_long(void **state)
     board_free(board);
 }
 
+static void a_drain_begins_when_it_is_first_said(void **state)
+{
+    struct board *board = board_new();
+    struct board_slot *slot = board_slot_ref(board, SLICE("shop/10.0.0.1:80"));
+
+    (void)state;
+    board_slot_say(slot, &(struct board_word){.is_draining = true, .said_ms = 1000});
+    board_slot_say(slot, &(struct board_word){.is_draining = true, .said_ms = 2000});
+    assert_int_equal(board_slot_drained_ms(slot), 1000);
+    board_slot_say(slot, &(struct board_word){.said_ms = 3000});
+    assert_int_equal(board_slot_drained_ms(slot), 0);
+    board_slot_say(slot, &(struct board_word){.is_draining = true, .said_ms = 4000});
+    assert_int_equal(board_slot_drained_ms(slot), 4000);
+    board_slot_unref(board, slot);
+    board_free(board);
+}
+
 int main(void)
 {
     rng_init(&chance, 1);
@@ -199,6 +216,7 @@ int main(void)
         cmocka_unit_test(an_endpoint_holds_the_slot_of_its_service),
         cmocka_unit_test(a_share_of_the_calls_gets_through),
         cmocka_unit_test(a_refusal_says_why_and_for_how_long),
+        cmocka_unit_test(a_drain_begins_when_it_is_first_said),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
