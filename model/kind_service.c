@@ -206,7 +206,8 @@ SCHEMA(tls_schema, struct service_tls, "tls", .fields = tls_fields);
                  .initial = "1s", .min = 1, .max = 600000, HONOURED,                       \
                  .help = "Until connected."),                                              \
         DURATION(20, struct service_spec, drain_ms, "drain", .initial = "30s", .min = 0,   \
-                 .max = 86400000, HONOURED, .help = "Removed endpoints finish."),          \
+                 .max = 86400000, HONOURED,                                                \
+                 .help = "Removed or drained endpoints finish."),                          \
         CHOICE(21, struct service_spec, proxy_protocol, "proxyProtocol",                   \
                .values = proxy_protocols, .initial = "none", HONOURED,                     \
                .help = "The PROXY protocol's header, sent first on each connection."),     \

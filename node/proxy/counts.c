@@ -277,10 +277,10 @@ void counts_drain_cut(struct counts *counts, struct service_counts *service,
         struct buffer labels;
         buffer_init(&labels, 0);
         metric_label(&labels, "service", name);
-        service->drain_cuts = metrics_counter(
-            counts->metrics, "gw_drain_cuts_total",
-            "Requests cut at endpoints that were removed, as their time was over.",
-            labels_of(&labels), counts->shard);
+        service->drain_cuts = metrics_counter(counts->metrics, "gw_drain_cuts_total",
+                                              "Requests cut at endpoints that were removed "
+                                              "or drained, as their time was over.",
+                                              labels_of(&labels), counts->shard);
         buffer_deinit(&labels);
     }
     metric_add(service->drain_cuts, 1);

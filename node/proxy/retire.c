@@ -1,8 +1,10 @@
 /* Each joining of a snapshot has a number, which the endpoints named by it carry. The
- * price of a look at all endpoints is paid per publish, and when some time is over. */
+ * price of a look at all endpoints is paid per publish, and when some time is over; a drain
+ * comes by no message, and costs a load for each endpoint and second. */
 #include "node/proxy/retire.h"
 
 #include "node/proxy/exchange.h"
+#include "node/proxy/serving.h"
 
 void retire_named(struct endpoint *endpoint, const struct target_service *target)
 {
@@ -46,12 +48,26 @@ static void cut(struct endpoint *endpoint)
     }
 }
 
+static void cut_drained(const struct serving_service *service, uint64_t now_ms)
+{
+    const struct target_service *target = service->target;
+
+    for (uint32_t i = 0; i < target->endpoint_count; i++) {
+        const struct board_slot *slot = target->endpoints[i].board;
+        uint64_t drained_ms = slot == NULL ? 0 : board_slot_drained_ms(slot);
+        if (drained_ms != 0 && now_ms >= drained_ms + target->drain_ms)
+            cut(service->endpoints[i]);
+    }
+}
+
 void retire_sweep(struct worker *worker)
 {
     uint64_t now_ms = core_now_ms(worker);
     struct table_slot *slot;
     size_t position = 0;
 
+    for (uint32_t i = 0; worker->serving != NULL && i < worker->serving->service_count; i++)
+        cut_drained(&worker->serving->services[i], now_ms);
     if (worker->retire_ms == 0 || now_ms < worker->retire_ms)
         return;
     worker->retire_ms = 0;

@@ -1,8 +1,9 @@
-/* Endpoints that the newest configuration names no more: what is under way there may
- * finish for as long as `Service.drain` said, and is then cut, tunnels included.
+/* Endpoints that the newest configuration names no more, or that are drained: what is under
+ * way there may finish for as long as `Service.drain` said, and is then cut, tunnels
+ * included.
  *
- * Noticed when a snapshot is joined to the worker's endpoints, looked after once a
- * second. The worker's thread only. */
+ * The first are noticed when a snapshot is joined to the worker's endpoints, the others on
+ * the board; both are looked after once a second. The worker's thread only. */
 #ifndef GW_NODE_PROXY_RETIRE_H
 #define GW_NODE_PROXY_RETIRE_H
 

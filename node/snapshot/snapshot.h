@@ -69,7 +69,7 @@ struct target_service {
     uint8_t panic;              /* enum panic_mode */
     uint32_t connect_timeout_ms, idle_ms;
     uint8_t protocol;   /* enum service_protocol */
-    uint32_t drain_ms;  /* for what is under way at endpoints that are removed */
+    uint32_t drain_ms;  /* for what is under way at removed or drained endpoints */
     uint8_t introduces; /* enum proxy_header_versions; 0: connections say nothing first */
     uint32_t pool_requests;            /* per connection; 0: unlimited */
     uint32_t retry_ratio, retry_floor; /* retry budget */

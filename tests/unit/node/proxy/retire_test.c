@@ -1,5 +1,8 @@
-/* Endpoints that a configuration no longer names, with requests under way. */
+/* Endpoints that a configuration no longer names, or that are drained, with requests under
+ * way. */
 #include "cast.h"
+
+#include "base/instant.h"
 
 static struct origin one, two;
 static struct gateway gateway;
@@ -98,6 +101,54 @@ static void one_that_comes_back_goes_on(void **state)
     gateway_stop(&gateway);
 }
 
+static void drain(uint16_t port)
+{
+    char key[32];
+    snprintf(key, sizeof key, "main/127.0.0.1:%u", (unsigned)port);
+    struct board_slot *slot = board_slot_find(gateway.board, slice_from_string(key));
+    assert_non_null(slot);
+    board_slot_say(slot, &(struct board_word){.is_draining = true,
+                                              .said_ms = instant_monotonic_us() / 1000});
+    board_slot_unref(gateway.board, slot);
+}
+
+static void a_request_at_a_drained_endpoint_may_finish(void **state)
+{
+    struct call call;
+    (void)state;
+    gateway_start(&gateway, yaml_of(one.port, "1h"));
+    call_start(&call, GET("/slow/1200")); /* the worker looks once meanwhile */
+    drain(one.port);
+    assert_int_equal(ask_status(gateway.port, GET("/head")), 503);
+    pthread_join(call.thread, NULL);
+    assert_int_equal(call.status, 200);
+    gateway_stop(&gateway);
+}
+
+static void and_is_cut_and_counted_after_its_time(void **state)
+{
+    struct call call;
+    struct visitor tunnel;
+    struct answer answer;
+    (void)state;
+    gateway_start(&gateway, yaml_of(one.port, "100ms"));
+    visitor_open(&tunnel, gateway.port);
+    write_text(tunnel.fd, "GET /tunnel/echo HTTP/1.1\r\nHost: a.example\r\n"
+                          "Connection: upgrade\r\nUpgrade: websocket\r\n\r\n");
+    visitor_read(&tunnel, false, &answer);
+    assert_int_equal(answer.status, 101);
+    answer_free(&answer);
+    call_start(&call, GET("/hang"));
+    drain(one.port);
+    gateway_publish(&gateway, yaml_of(one.port, "100ms"), 2); /* names it, ends nothing */
+    pthread_join(call.thread, NULL);
+    assert_int_equal(call.status, 504);
+    eventually(gateway_metric(&gateway, "gw_drain_cuts_total{service=\"main\"}") == 2);
+    eventually(gateway_metric(&gateway, "gw_tunnels_active{route=\"all\"}") == 0);
+    visitor_close(&tunnel);
+    gateway_stop(&gateway);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -105,6 +156,10 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(but_no_longer_than_its_time, set_up, tear_down),
         cmocka_unit_test_setup_teardown(one_that_comes_back_goes_on, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_request_at_a_drained_endpoint_may_finish, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(and_is_cut_and_counted_after_its_time, set_up,
+                                        tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
