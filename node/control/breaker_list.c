@@ -168,7 +168,7 @@ static const char *endpoint_state(const struct breaker *breaker)
     case BREAKER_RECOVERING:
         return "recovering";
     default:
-        return "down";
+        return breaker_is_drained(breaker) ? "draining" : "down";
     }
 }
 
@@ -316,6 +316,13 @@ static void emit_outlook(struct listing *listing, const struct verdict_key *part
                  breaker_share(breaker) / 100, rules->step_ms / 1000, rules->step_requests);
         break;
     default:
+        if (breaker_is_drained(breaker)) {
+            snprintf(text, sizeof text,
+                     "an operator drains it until nextAt: no new calls, and what is under "
+                     "way is cut after the service's drain; to end it: gwctl health set "
+                     "SERVICE/NAME auto");
+            break;
+        }
         snprintf(text, sizeof text,
                  "an operator holds it until nextAt; to end it: gwctl "
                  "breakers reset");
@@ -473,6 +480,10 @@ static void tell_one(struct listing *listing)
         emit_null(emit);
     emit_key(emit, "region");
     emit_string(emit, parts.region);
+    if (parts.endpoint.size > 0) {
+        emit_key(emit, "health");
+        emit_cstring(emit, endpoint_state(&breaker));
+    }
     emit_verdict(listing, &breaker, path_is_key(parts.service));
     emit_key(emit, "doublings");
     emit_u64(emit, breaker.level);

@@ -136,7 +136,8 @@ struct slice breaker_address(const struct control *control, struct slice service
     return SLICE("");
 }
 
-/* Down and drain both keep new requests away and let what is under way finish. */
+/* Down and drain both keep new requests away; drain also in a panic, and it sets an end to
+ * what is under way. */
 static void set_health(struct request *request)
 {
     static const struct form form = {.fields = {{"service", FORM_TEXT},
@@ -159,10 +160,15 @@ static void set_health(struct request *request)
                      SLICE_ARG(order.service), SLICE_ARG(name));
         return;
     }
+    if (slice_equal(state, SLICE("drain"))) {
+        if (!upgrade_allows(request, DRAIN_FORMAT, "a drain, unlike 'down',"))
+            return;
+        order.type = ACT_DRAIN;
+    }
     if (slice_equal(state, SLICE("auto"))) {
         order.type = ACT_RESET;
     } else if (!order.is_closed && !slice_equal(state, SLICE("down")) &&
-               !slice_equal(state, SLICE("drain"))) {
+               order.type != ACT_DRAIN) {
         request_fail(request, GW_INVALID, "state: up, down, drain or auto");
         return;
     } else if (!read_hold(request, body, &order, false)) {

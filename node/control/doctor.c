@@ -290,7 +290,8 @@ static bool take_breaker(void *owner, struct slice key, const struct record *rec
     snprintf(next, sizeof next, "gwctl explain breaker %.*s", SLICE_ARG(name));
     if (is_held)
         find(findings, SEVERITY_NOTICE, object, next, "%s by an operator: %s",
-             breaker_state_name(breaker.state), breaker.note);
+             breaker_is_drained(&breaker) ? "drained" : breaker_state_name(breaker.state),
+             breaker.note);
     else
         find(findings, parts.endpoint.size > 0 ? SEVERITY_NOTICE : SEVERITY_WARNING, object,
              next, "%s, by %zu votes", breaker_state_name(breaker.state),

@@ -87,9 +87,21 @@ check "and by its name in the metrics" wait_until 10 is_ejected
 check "too few are left, and that is explained" explained breaker hello '.panic | .active and .mode == "spill" and .out[0].reason == "new disk" and .out[0].index != null'
 expect 0 "it is held up" gw 1 health set "$endpoint" up --reason "disk is in"
 check "which ends the panic" wait_until 5 explained breaker hello '.panic.active == false'
+gw 1 -q set service hello drain=100ms --wait all
+wait_until 10 all_serve /hello
+exec {download}<>"/dev/tcp/127.0.0.1/${proxy[2]}" # an answer that has begun, and that nobody reads
+printf 'GET /hello?size=64000000 HTTP/1.1\r\nhost: demo.example\r\n\r\n' >&"$download"
+read -r -t 20 _ <&"$download"
 expect 0 "it is drained" gw 1 health set "$endpoint" drain --reason "once more"
-check "and so kept away" wait_until 5 explained endpoint "$endpoint" '.state == "forced-open" and .reason == "once more"'
+check "and so kept away" wait_until 5 explained endpoint "$endpoint" '.state == "forced-open" and .reason == "once more" and .health == "draining"'
+expect 0 "which the list tells from down" gw 1 health
+says "as draining" '^hello .* draining .*once more'
+check "no node calls it, though that is a panic" wait_until 10 all_serve /hello 503
+is_cut() { [ "$(metric 2 'gw_drain_cuts_total{service="hello"}')" = 1 ]; }
+check "what was under way is cut" wait_until 20 is_cut
+exec {download}>&-
 expect 0 "and left to its checks again" gw 1 health set "$endpoint" auto
+check "which ends the drain" wait_until 10 all_serve /hello
 
 # Who brings traffic back.
 failback() { # OF THE CLUSTER, FIELDS OF US
