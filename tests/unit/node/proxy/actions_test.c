@@ -609,6 +609,20 @@ static size_t size_sent(const char *route)
     return size;
 }
 
+/* RFC 1952 2.3.1, XFL: 2 the most, 4 the least. Sizes would depend on the pieces that the
+ * answer came in. */
+static int effort_told(const char *route)
+{
+    struct answer answer;
+    gateway_start(&gateway, yaml_of(route));
+    ask_gzip("GET", "/text/500000", &answer);
+    assert_true(answer.body_size > 8);
+    int effort = answer.body[8];
+    answer_free(&answer);
+    gateway_stop(&gateway);
+    return effort;
+}
+
 #define COMPRESS(fields) "  service: first\n  compress: {" fields "}\n"
 
 static void the_policy_says_what_is_compressed_and_how(void **state)
@@ -618,7 +632,8 @@ static void the_policy_says_what_is_compressed_and_how(void **state)
     assert_int_equal(size_sent(COMPRESS("types: [text/css]")), 500000);
     assert_int_equal(size_sent(COMPRESS("minBytes: 1MiB")), 500000);
     assert_true(size_sent(COMPRESS("algorithms: [gzip], types: [text/html]")) < 10000);
-    assert_true(size_sent(COMPRESS("level: 9")) < size_sent(COMPRESS("level: 1")));
+    assert_int_equal(effort_told(COMPRESS("level: 9")), 2);
+    assert_int_equal(effort_told(COMPRESS("level: 1")), 4);
 }
 
 static void a_route_may_go_by_a_pattern_in_the_query(void **state)
