@@ -115,6 +115,9 @@ static void update(struct concurrency *concurrency, const struct concurrency_lim
     /* While it plunges, the waiting is of our own making and must not become usual. */
     if (is_warm && concurrency->limit <= limit * PLUNGE)
         return;
+    /* Nor that of the updates before, which would stay for minutes. */
+    if (is_warm && latest_us * GRADIENT_MIN > concurrency->usual_us)
+        latest_us = concurrency->usual_us / GRADIENT_MIN;
     struct concurrency_dip *dip = &concurrency->dip;
     if (binds && dip->unlearnt_us < dip_length_us(concurrency) * DIP_EVERY * DIP_MISSED)
         dip->unlearnt_us += now_us - concurrency->begun_us;
