@@ -75,8 +75,13 @@ check "nobody is refused while all is calm" [ "$(get calm failures)$(get calm-pa
 
 # Half of it is gone, and twice as many come.
 kill -USR1 "${upstream_pid[worn]}"
-ask warm /worn 80 20000 8000 # it takes some seconds to see
-wait "${loads[warm]}"
+# The limit takes eight seconds to come down from 200: those are told apart.
+ask onset-pay /worn/pay 6 20000 1000000
+ask onset /worn 80 20000 12000
+wait "${loads[onset]}"
+kill -TERM "${loads[onset-pay]}"
+wait "${loads[onset-pay]}"
+note "while the limit falls: $(get onset-pay failures) of $(get onset-pay requests) critical failed, p99 $(get onset-pay p99Ms) ms"
 from=$(now_ms)
 ask pay /worn/pay 6 20000 1200
 ask rest /worn 80 20000 1000000
@@ -88,7 +93,7 @@ wait "${loads[rest]}"
 goodput=$((($(get rest requests) - $(get rest failures) + $(get pay requests) - $(get pay failures)) * 1000 / took))
 note "half capacity (800/s): $goodput/s served of $((($(get rest requests) + $(get pay requests)) * 1000 / took))/s"
 note "critical: $(get pay failures) of $(get pay requests) failed, first: $(get pay firstFailure)"
-awk -v p99="$(get pay p99Ms)" -v calm="$(get calm-pay p99Ms)" 'BEGIN { printf "# critical: p99 %d ms, %.2f of calm\n", p99, p99 / (calm + !calm) }'
+awk -v p99="$(get pay p99Us)" -v calm="$(get calm-pay p99Us)" 'BEGIN { printf "# critical: p99 %.1f ms, %.2f of calm\n", p99 / 1000, p99 / (calm + !calm) }'
 note "the neighbour's p99: $(get near p99Ms) ms; calm $(get calm-well p99Ms) ms"
 check "nine tenths of what it can do are done, and more" [ "$goodput" -ge 720 ]
 check "of a thousand who matter at most one is not served" [ $(($(get pay failures) * 1000)) -le "$(get pay requests)" ]
