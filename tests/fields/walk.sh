@@ -7,7 +7,7 @@
 # shown/KIND.txt has a line "FIELD[=VALUE] FILE NAME" for each: a case of a unit test, or a check of a story. That it
 # shows the field is tried, not believed. With the product deaf to that one field (deaf.c), or hearing VALUE there, the
 # case must fail by one of its assertions, and pass otherwise; of a story, that check must be the first to fail.
-# Stories take a quarter of an hour so: without --stories it is only looked up that they have the check. What each run
+# Stories take seven minutes so: without --stories it is only looked up that they have the check. What each run
 # printed is in BUILD/fields/FIELD.log.
 set -u
 export LC_ALL=C

@@ -158,7 +158,7 @@ static void listen_with(const char *fields)
 static bool shakes_again(const char *name, SSL_SESSION *session)
 {
     SSL *server = tls_serve_session(serve);
-    BIO *near, *far;
+    BIO *near = NULL, *far = NULL;
     char text[64];
 
     SSL_free(client);
