@@ -8,6 +8,9 @@
 
 static enum health_type type_of(const struct service_spec *spec)
 {
+    /* Where calls go by TLS, a plain check could only fail. */
+    if (spec->health.type == HEALTH_HTTP && spec->tls != NULL && spec->health.port == 0)
+        return HEALTH_HTTPS;
     if (spec->health.type != HEALTH_AUTO)
         return (enum health_type)spec->health.type;
     if (spec->health.path.size == 0)

@@ -220,13 +220,13 @@ static void by_https_tls_is_spoken_though_calls_are_plain(void **state)
     assert_null(service_named("shop")->tls);
 }
 
-static void by_http_none_is_spoken_though_calls_go_by_tls(void **state)
+static void by_http_none_is_spoken_at_a_port_of_its_own(void **state)
 {
     (void)state;
     start(1, compiled(&options,
-                      SERVICE("shop", "tls: {}, health: {type: http, " OFTEN "}")
-                          SERVICE("auto", "tls: {}, health: {path: /, " OFTEN "}"),
-                      one.port, two.port));
+                      SERVICE("shop", "tls: {}, health: {type: http, port: %u, " OFTEN "}")
+                          SERVICE("same", "tls: {}, health: {type: http, " OFTEN "}"),
+                      one.port, one.port, two.port));
     eventually((turn(), one.visits > 0 && two.visits > 0));
     assert_non_null(strstr(one.heard, "GET / HTTP/1.1\r\n"));
     assert_true(has_heard_tls(&two));
@@ -376,7 +376,7 @@ int main(void)
         TEST(only_what_is_expected_passes),
         TEST(by_tcp_a_connection_is_enough_though_there_is_a_path),
         TEST(by_https_tls_is_spoken_though_calls_are_plain),
-        TEST(by_http_none_is_spoken_though_calls_go_by_tls),
+        TEST(by_http_none_is_spoken_at_a_port_of_its_own),
         TEST(by_grpc_http2_is_spoken_and_by_none_nothing),
         TEST(each_service_is_checked_at_its_own_interval),
         TEST(silence_is_borne_for_as_long_as_the_service_says),
