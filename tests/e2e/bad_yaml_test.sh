@@ -117,4 +117,13 @@ check "the problem lists the changed keys" is_true '.code == "conflict" and (.ch
 new=$(gw 1 cluster status -o json | jq -r .revision)
 expect 5 "revision 0 is for what was never there" gw 1 apply -f <(basic) --if-revision 0
 expect 0 "with the right revision it is applied" gw 1 apply -f <(basic) --if-revision "$new"
+
+# Nothing is decompressed, so what is small on the wire stays small.
+head -c 100M /dev/zero | gzip >bomb.gz
+code=$(curl -s --max-time 20 --unix-socket "${data[1]}/admin.sock" -o out -w '%{http_code}' -H 'content-encoding: gzip' \
+    -H 'content-type: application/json' --data-binary @bomb.gz http://gw/v1/apply)
+check "a compressed bomb is no document" [ "$code" = 400 ]
+curl -s --max-time 20 -o echoed -H 'host: demo.example' -H 'content-encoding: gzip' --data-binary @bomb.gz \
+    "http://127.0.0.1:${proxy[1]}/hello?echo=1"
+check "and passes the proxy unopened, both ways" cmp bomb.gz echoed
 tap_end

@@ -96,7 +96,8 @@ note "critical: $(get pay failures) of $(get pay requests) failed, first: $(get 
 awk -v p99="$(get pay p99Us)" -v calm="$(get calm-pay p99Us)" 'BEGIN { printf "# critical: p99 %.1f ms, %.2f of calm\n", p99 / 1000, p99 / (calm + !calm) }'
 note "the neighbour's p99: $(get near p99Ms) ms; calm $(get calm-well p99Ms) ms"
 check "nine tenths of what it can do are done, and more" [ "$goodput" -ge 720 ]
-check "of a thousand who matter at most one is not served" [ $(($(get pay failures) * 1000)) -le "$(get pay requests)" ]
+check "of a thousand who matter at most one is not served" \
+    [ $((($(get onset-pay failures) + $(get pay failures)) * 1000)) -le $(($(get onset-pay requests) + $(get pay requests))) ]
 check "the neighbour notices nothing" [ "$(get near failures)" = 0 ]
 
 # Now it also answers some with 503, which the route would have asked again, each of them.
