@@ -65,13 +65,17 @@ static double metric(const char *series)
     return gateway_metric(&gateway, series);
 }
 
+static void fill_one(size_t i)
+{
+    fillers[i] = dial(gateway.port);
+    write_text(fillers[i], "GET / HTTP/1.1\r\nHost: a\r\nX: %0*d", (int)BLOCK_TINY, 0);
+}
+
 /* Heads that do not end take all there is, and stay. */
 static void fill(void)
 {
-    for (size_t i = 0; i < FILLERS; i++) {
-        fillers[i] = dial(gateway.port);
-        write_text(fillers[i], "GET / HTTP/1.1\r\nHost: a\r\nX: %0*d", (int)BLOCK_TINY, 0);
-    }
+    for (size_t i = 0; i < FILLERS; i++)
+        fill_one(i);
     eventually(metric("gw_buffer_bytes") > metric("gw_buffer_limit_bytes"));
 }
 
@@ -238,7 +242,15 @@ static void an_answer_is_not_read_while_memory_is_used_up(const char *protocol,
     write_all(fd, request, strlen(request));
     take(fd, 4096, NULL);
     fill();
-    take(fd, SIZE_MAX, "gw_reads_waited_total");
+    /* Fillers are refused for what the answer holds, and that is free when it next asks. */
+    for (size_t i = 0; metric("gw_reads_waited_total") == 0; i = (i + 1) % FILLERS) {
+        char byte;
+        if (recv(fillers[i], &byte, 1, MSG_DONTWAIT) >= 0 || errno != EAGAIN) {
+            close(fillers[i]);
+            fill_one(i);
+        }
+        take(fd, 65536, "gw_reads_waited_total");
+    }
     take(fd, SIZE_MAX, "gw_reads_in_turn_total");
     empty();
     double turns = metric("gw_reads_in_turn_total");
