@@ -57,7 +57,7 @@ bool wire_dump_decode(struct slice bytes, struct wire_dump *ret_message)
 
     if (unpack_u64(&in) != FORMAT)
         return false;
-    message.type = (enum wire_dump_type)unpack_u64(&in);
+    message.type = (enum wire_dump_type)unpack_u64_max(&in, WIRE_DUMP_ACK);
     message.term = unpack_u64_max(&in, INDEX_LIMIT);
     message.id = unpack_fixed_u64(&in);
     message.number = unpack_u64_max(&in, WIRE_DUMP_COUNT);

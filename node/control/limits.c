@@ -234,7 +234,8 @@ void limits_asked(struct control *control, struct member_forwarded *forwarded)
     buffer_init(&out, 0);
     for (uint32_t left = unpack_array_max(&in, ROWS_MAX * 3) / 3; left > 0; left--) {
         uint64_t key = unpack_u64(&in), burst = unpack_u64_max(&in, UINT32_MAX);
-        pack_u64(&out, part_here(control, key, burst, (uint32_t)unpack_u64(&in)));
+        uint32_t kind = (uint32_t)unpack_u64_max(&in, UINT32_MAX);
+        pack_u64(&out, part_here(control, key, burst, kind));
     }
     control_answer(control, forwarded, unpack_done(&in) ? buffer_slice(&out) : SLICE(""));
     buffer_deinit(&out);

@@ -143,6 +143,19 @@ static void nothing_may_be_cut_lengthened_or_changed(void **state)
     buffer_deinit(&bytes);
 }
 
+/* An enum has 32 bits; what is above them must not be dropped. */
+static void a_type_is_all_of_its_number(void **state)
+{
+    /* An acknowledgement, but that its type is 2^32 + 33. */
+    const struct slice bytes = SLICE("\x98\x01\xcf\0\0\0\x01\0\0\0\x21\x03"
+                                     "\xcf\0\0\0\0\0\0\0\x01\x05\x05\xc2\xc3");
+    struct wire_dump dump;
+
+    (void)state;
+    assert_false(wire_is_dump(bytes));
+    assert_false(wire_dump_decode(bytes, &dump));
+}
+
 static void a_raft_message_is_none_of_them(void **state)
 {
     struct wire_message message = {.raft.type = RAFT_TIMEOUT_NOW,
@@ -166,6 +179,7 @@ int main(void)
         cmocka_unit_test(the_bytes_are_those_of_the_protocol),
         cmocka_unit_test(what_cannot_be_is_malformed),
         cmocka_unit_test(nothing_may_be_cut_lengthened_or_changed),
+        cmocka_unit_test(a_type_is_all_of_its_number),
         cmocka_unit_test(a_raft_message_is_none_of_them),
     };
 
