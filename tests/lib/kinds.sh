@@ -225,8 +225,11 @@ run_fuzzers() { # their programs on stdin
         name=$(basename "$program")
         corpus=tests/fuzz/corpus/${name#fuzz_}
         mkdir -p "$results/found/$name"
-        status=0
-        timeout -k 5 3600 "$program" -artifact_prefix="$results/$name." -max_total_time=$((${test_minutes:-0} * 60 + 10)) \
+        status=0 words=
+        case ${name#fuzz_} in
+        backup | discover_record | dump* | raft_* | verdict | yaml_record) words=-dict=tests/fuzz/msgpack.dict ;;
+        esac
+        timeout -k 5 3600 "$program" $words -artifact_prefix="$results/$name." -max_total_time=$((${test_minutes:-0} * 60 + 10)) \
             "$results/found/$name" $([ ! -d "$corpus" ] || echo "$corpus") >"$results/$name.log" 2>&1 </dev/null || status=$?
         if [ "$status" = 0 ]; then echo "ok $name"; else echo "not ok $name: status $status"; fi >"$results/$name.results"
     done
