@@ -242,16 +242,17 @@ static void an_answer_is_not_read_while_memory_is_used_up(const char *protocol,
     write_all(fd, request, strlen(request));
     take(fd, 4096, NULL);
     fill();
-    /* Fillers are refused for what the answer holds, and that is free when it next asks. */
-    for (size_t i = 0; metric("gw_reads_waited_total") == 0; i = (i + 1) % FILLERS) {
+    /* Fillers are refused for what the answer holds, and that is free when it next asks, or
+     * while it waits. Only when they alone take all there is does it come to a turn. */
+    for (size_t i = 0; metric("gw_reads_in_turn_total") == 0; i = (i + 1) % FILLERS) {
         char byte;
         if (recv(fillers[i], &byte, 1, MSG_DONTWAIT) >= 0 || errno != EAGAIN) {
             close(fillers[i]);
             fill_one(i);
         }
-        take(fd, 65536, "gw_reads_waited_total");
+        take(fd, 65536, "gw_reads_in_turn_total");
     }
-    take(fd, SIZE_MAX, "gw_reads_in_turn_total");
+    assert_true(metric("gw_reads_waited_total") > 0);
     empty();
     double turns = metric("gw_reads_in_turn_total");
     take(fd, 16 * HALF, NULL);
