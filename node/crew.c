@@ -12,7 +12,17 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <unistd.h>
+
+static uint64_t most_descriptors(void)
+{
+    struct rlimit limit;
+
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY)
+        return 0;
+    return limit.rlim_cur;
+}
 
 static unsigned free_number(const struct crew *crew)
 {
@@ -79,6 +89,7 @@ enum result crew_grow(struct crew *crew, unsigned count, struct error *err)
                                                .access_log = crew->access_log,
                                                .recall = crew->recall,
                                                .spans = crew->spans,
+                                               .descriptors = most_descriptors(),
                                                .memory_bytes = memory_available_bytes(),
                                                .memory_used_bytes = memory_used_bytes,
                                                .node_name =

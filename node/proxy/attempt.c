@@ -185,7 +185,15 @@ static void connect_to(struct exchange *exchange, const struct address *address)
 {
     await_connection(exchange);
     const struct pool_call call = call_of(exchange);
+    const uint64_t denied_total = exchange->worker->flows.denied_total;
     struct upstream *upstream = pool_connect(exchange->endpoint, address, &call);
+    /* This node's own want. As a failure it would let a flood of clients open breakers. */
+    if (upstream == NULL && exchange->worker->flows.denied_total != denied_total) {
+        attempt_cancel(exchange);
+        if (!hedge_take_over(exchange))
+            exchange_fail(exchange, REASON_OVERLOADED);
+        return;
+    }
     if (upstream == NULL && !places_is_free(exchange->endpoint)) {
         find_none(exchange);
         return;

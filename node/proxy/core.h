@@ -17,6 +17,7 @@
 #include "node/proxy/h2_memory.h"
 #include "node/proxy/intake.h"
 #include "node/proxy/overload.h"
+#include "node/proxy/sockets.h"
 #include "node/proxy/valve.h"
 #include "node/proxy/worker.h"
 
@@ -66,6 +67,7 @@ struct worker {
     struct rng rng;
     struct blocks blocks;
     struct budget budget;
+    struct sockets sockets;
     struct valve valve;
     struct overload overload;
     struct door door;

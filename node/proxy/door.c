@@ -151,7 +151,7 @@ static bool has_handshake(struct acceptor *acceptor, uint64_t client)
 static bool refuse(struct acceptor *acceptor, int fd, enum door_limit limit)
 {
     door_count(acceptor, limit);
-    if (limit == DOOR_CONNECTIONS || limit == DOOR_MEMORY)
+    if (limit == DOOR_CONNECTIONS || limit == DOOR_MEMORY || limit == DOOR_SOCKETS)
         reply_overloaded(acceptor->worker, fd,
                          acceptor->config->tls == NULL &&
                              acceptor->config->mode == LISTENER_HTTP);
@@ -160,7 +160,8 @@ static bool refuse(struct acceptor *acceptor, int fd, enum door_limit limit)
     return false;
 }
 
-bool door_admits(struct acceptor *acceptor, int fd, struct door_place **ret_place)
+static bool is_within_limits(struct acceptor *acceptor, int fd,
+                             struct door_place **ret_place)
 {
     struct worker *worker = acceptor->worker;
     const struct snapshot_listener *config = acceptor->config;
@@ -195,4 +196,16 @@ bool door_admits(struct acceptor *acceptor, int fd, struct door_place **ret_plac
         return refuse(acceptor, fd, DOOR_ADDRESS_HANDSHAKES);
     }
     return true;
+}
+
+bool door_admits(struct acceptor *acceptor, int fd, struct door_place **ret_place)
+{
+    if (!is_within_limits(acceptor, fd, ret_place))
+        return false;
+    /* Last: nobody makes way for one who is kept out anyway. */
+    if (sockets_make_room(acceptor->worker))
+        return true;
+    door_leave(acceptor->worker, *ret_place);
+    *ret_place = NULL;
+    return refuse(acceptor, fd, DOOR_SOCKETS);
 }

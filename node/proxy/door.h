@@ -18,6 +18,8 @@ struct worker;
 #define DOOR_LIMITS(X)                            \
     X(CONNECTIONS, "connections")                 \
     X(MEMORY, "memory")                           \
+    X(SOCKETS, "sockets")                         \
+    X(DISPLACED, "displaced")                     \
     X(ADDRESS_CONNECTIONS, "address_connections") \
     X(ADDRESS_HANDSHAKES, "address_handshakes")   \
     X(BANNED, "banned")                           \

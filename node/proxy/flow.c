@@ -44,6 +44,7 @@ void flow_uncork(struct flow *flow)
 void flow_adopt(struct flow *flow, int fd)
 {
     flow->fd = fd;
+    flow->desk->socket_count++;
     flow->desk->others_count +=
         FLOW_LANE_OTHERS; /* those who expire leave as fast as new ones come */
     flow_uncork(flow);
@@ -74,12 +75,23 @@ static bool poll_again(struct flow *flow)
     return poll_on(flow);
 }
 
+static int open_socket(struct flow_desk *desk, int family)
+{
+    const bool has_room = desk->socket_count < desk->socket_limit;
+    const int fd =
+        has_room ? socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) : -1;
+
+    if (fd < 0 && (!has_room || errno != EAFNOSUPPORT))
+        desk->denied_total++;
+    return fd;
+}
+
 bool flow_connect(struct flow *flow, const struct address *address)
 {
     int family = address->any.sa_family;
     socklen_t size =
         family == AF_INET6 ? sizeof(struct sockaddr_in6) : sizeof(struct sockaddr_in);
-    int fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    int fd = open_socket(flow->desk, family);
     if (fd < 0)
         return false;
     flow_adopt(flow, fd);
@@ -494,8 +506,10 @@ static void end(struct flow *flow)
         valve_leave(flow->desk->valve, &flow->turn);
     if (flow->is_watched)
         poller_remove(&flow->desk->poller, flow->fd);
-    if (flow->fd >= 0)
+    if (flow->fd >= 0) {
         close(flow->fd);
+        flow->desk->socket_count--;
+    }
     flow->fd = -1;
 }
 

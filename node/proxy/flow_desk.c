@@ -204,7 +204,8 @@ bool flow_desk_put_off(struct flow_desk *desk, struct flow *flow, const uv_buf_t
 
 bool flow_desk_init(struct flow_desk *desk, struct blocks *blocks, struct valve *valve)
 {
-    *desk = (struct flow_desk){.blocks = blocks, .valve = valve};
+    *desk =
+        (struct flow_desk){.blocks = blocks, .valve = valve, .socket_limit = UINT64_MAX};
     list_init(&desk->loans);
     list_init(&desk->lane);
     list_init(&desk->ended);

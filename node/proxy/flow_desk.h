@@ -54,6 +54,9 @@ struct flow_desk {
     unsigned misses;       /* of flow_desk_go_on, in a row */
     unsigned others_count; /* of this turn, not in the lane */
     uint64_t lane_total;   /* who joined it; its owner takes the number away */
+    uint64_t socket_count; /* that flows have open */
+    uint64_t socket_limit; /* with so many none connects */
+    uint64_t denied_total; /* connects for which there was no socket: no fault of a peer */
     struct blocks *blocks; /* borrowed */
     struct valve *valve;   /* borrowed; NULL: nothing waits */
     char *bytes;           /* owned: a read by itself, those of a batch, its writes */

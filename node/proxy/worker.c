@@ -109,6 +109,7 @@ static void publish(struct worker *worker, struct command *command)
         acceptor_update_all(worker, command->sockets, command->socket_count);
     }
     budget_update(worker);
+    sockets_update(worker);
     worker->board = snapshot_board(worker->serving->snapshot);
     overload_set(worker);
     say_serves(worker);
@@ -171,6 +172,8 @@ static void deliver(struct mail *mail, void *owner)
 /* Each may leave something to do for the others, which is not to wait for the next turn. */
 static void settle(struct worker *worker)
 {
+    if (worker->flows.socket_count > worker->sockets.full) /* by those to endpoints */
+        sockets_make_room(worker);
     valve_run(worker);
     overload_turn(worker, &worker->overload, core_now_ms(worker));
     flow_tls_desk_run(&worker->tls);
@@ -239,6 +242,7 @@ static void on_sweep(struct wheel_timer *timer, uint64_t now_ms)
     access_sweep(worker);
     tracing_sweep(worker);
     budget_sweep(worker);
+    sockets_sweep(worker);
     metric_add(worker->slow_lane, worker->flows.lane_total);
     worker->flows.lane_total = 0;
     overload_sweep(worker);
@@ -349,6 +353,7 @@ enum result worker_start(const struct worker_options *options, struct worker **r
         return error_set(err, GW_NO_MEMORY, "start worker %u", options->number);
     }
     budget_init(worker, options->metrics, options->memory_bytes);
+    sockets_init(worker, options->metrics, options->descriptors);
     valve_init(worker, options->metrics);
     overload_init(worker, options->metrics, options->memory_used_bytes);
     worker->log_written = metrics_counter(options->metrics, "gw_access_log_lines_total",

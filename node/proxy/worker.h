@@ -29,6 +29,7 @@ struct worker_options {
     struct recall *recall;         /* borrowed; NULL: failed answers are forgotten */
     struct spans *spans;           /* borrowed; NULL: traces are not told of */
     struct slice node_name;        /* copied; in request ids */
+    uint64_t descriptors;  /* that the process may have: sockets get most; 0: no limit */
     uint64_t memory_bytes; /* that the node may use: buffers get a share; 0: no limit */
     uint64_t (*memory_used_bytes)(void); /* of it; any thread. NULL: not known */
 };

@@ -17,10 +17,9 @@ export GW_BIN=${GW_BIN:?GW_BIN names the directory of gwd and gwctl} GW_ROOT=${h
 . "$here/../lib/cluster.sh"
 rounds=${GW_ROUNDS:-5} seconds=${GW_SECONDS:-12} slow=${GW_SLOW:-20000}
 ulimit -n 65536 2>/dev/null || ulimit -n "$(ulimit -Hn)"
-if [ "$slow" -gt $(($(ulimit -n) - 800)) ]; then
-    slow=$(($(ulimit -n) - 800))
-    echo "flood: $slow slow connections, as a process may have $(ulimit -n) files here"
-fi
+# Where the node may not hold them all, they displace each other and come again.
+held=$(($(ulimit -n) - 2048))
+[ "$held" -ge "$slow" ] && held=$slow || echo "flood: a process may have $(ulimit -n) files here: the node holds $held of $slow slow connections"
 
 cluster_open
 trap 'exec 2>/dev/null; cluster_close' EXIT
@@ -55,7 +54,7 @@ good() { # FILE
     wait $pid
 }
 open_now() { metrics | awk '/^gw_connections_active/ { sum += $2 } END { print sum + 0 }'; }
-many() { [ "$(open_now)" -ge $((slow * 9 / 10)) ]; }
+many() { [ "$(open_now)" -ge $((held * 9 / 10)) ]; }
 few() { [ "$(open_now)" -lt 500 ]; }
 
 for ((round = 1; round <= rounds; round++)); do

@@ -112,6 +112,7 @@ static void UNUSED gateway_publish(struct gateway *gateway, const char *yaml,
 static struct access_log *gateway_access_log UNUSED; /* for gateway_start; NULL: none */
 static struct spans *gateway_spans UNUSED;           /* the same */
 static uint64_t gateway_memory_bytes UNUSED;         /* the same; 0: no limit */
+static uint64_t gateway_descriptors UNUSED;          /* the same; 0: no limit */
 /* The same: what the kernel takes of an answer that is not read; 0: megabytes, at its will.
  */
 static int gateway_unread_bytes UNUSED;
@@ -140,6 +141,7 @@ static void gateway_start(struct gateway *gateway, const char *yaml)
                                            .control = &gateway->control,
                                            .access_log = gateway_access_log,
                                            .spans = gateway_spans,
+                                           .descriptors = gateway_descriptors,
                                            .memory_bytes = gateway_memory_bytes,
                                            .memory_used_bytes = gateway_memory_used,
                                            .node_name = SLICE("eu-1")};
