@@ -437,13 +437,18 @@ struct check *check_start(struct loop *loop, struct snapshot *snapshot,
 
     if (check == NULL)
         return NULL;
+    /* Holds a descriptor for dial. That this node has none says nothing of the endpoint. */
+    check->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (check->fd < 0 && (errno == EMFILE || errno == ENFILE)) {
+        free(check);
+        return NULL;
+    }
     check->loop = loop;
     check->snapshot = snapshot_ref(snapshot);
     check->service = service;
     check->endpoint = endpoint;
     check->done = done;
     check->owner = owner;
-    check->fd = -1;
     check->timer.fire = on_timeout;
     buffer_init(&check->out, 65536);
     buffer_init(&check->in, CHECK_ANSWER_MAX + 4096);

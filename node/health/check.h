@@ -14,7 +14,8 @@ struct check;
 typedef void (*check_done_fn)(void *owner, bool is_well, const char *why);
 
 /* The Service and its endpoint are of `snapshot`, which is shared until the end. NULL: out
- * of memory. `done` runs in a later turn of the loop, once, unless it is cancelled. */
+ * of memory or of descriptors. `done` runs in a later turn of the loop, once, unless it is
+ * cancelled. */
 struct check *check_start(struct loop *loop, struct snapshot *snapshot,
                           const struct target_service *service,
                           const struct target_endpoint *endpoint, check_done_fn done,

@@ -166,7 +166,8 @@ void figures_tick(struct health *health, uint64_t now_ms)
     count(health, "gw_health_checks_failed_total", "Those that failed.",
           health->checks_failed);
     count(health, "gw_health_checks_late_total",
-          "Those that had to wait for others to end.", health->checks_late);
+          "Those that had to wait for others to end, or for a descriptor.",
+          health->checks_late);
     if (health->observer != NULL) {
         struct observer_counters seen = observer_counters(health->observer);
         count(health, "gw_breaker_votes_total", "Votes that this node told the leader.",

@@ -123,6 +123,7 @@ static void begin(struct round *round)
     round->check = check_start(&rounds->health->loop, rounds->snapshot, round->service,
                                round->endpoint, on_checked, round);
     if (round->check == NULL) {
+        rounds->health->checks_late++;
         wait(round, next_in_ms(round, 0));
         return;
     }

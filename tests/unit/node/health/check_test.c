@@ -17,6 +17,7 @@
 #include <openssl/ssl.h>
 #include <pthread.h>
 #include <stdio.h>
+#include <sys/resource.h>
 
 /* A server that says one thing to everybody. */
 struct server {
@@ -254,6 +255,28 @@ static void a_cancelled_check_says_nothing(void **state)
     server_close(&server);
 }
 
+static void without_a_descriptor_nothing_is_said(void **state)
+{
+    struct verdict verdict = {.is_told = false};
+    struct rlimit old;
+    struct error err;
+    struct loop loop;
+    uv_loop_t uv;
+    (void)state;
+
+    uv_loop_init(&uv);
+    assert_int_equal(loop_open(&loop, &uv, &err), GW_OK);
+    getrlimit(RLIMIT_NOFILE, &old);
+    setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, old.rlim_max});
+    struct check *begun = check_start(&loop, NULL, &service, &endpoint, on_done, &verdict);
+    setrlimit(RLIMIT_NOFILE, &old);
+    assert_null(begun);
+    loop_close(&loop, NULL, NULL);
+    uv_run(&uv, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&uv), 0);
+    assert_false(verdict.is_told);
+}
+
 static void an_endpoint_that_wants_to_know_who_calls_hears_it(void **state)
 {
     struct server server;
@@ -309,6 +332,7 @@ int main(void)
         TEST(a_name_is_well_while_one_of_its_addresses_is),
         TEST(silence_has_an_end),
         TEST(a_cancelled_check_says_nothing),
+        TEST(without_a_descriptor_nothing_is_said),
         TEST(an_endpoint_that_wants_to_know_who_calls_hears_it),
         TEST(tls_is_spoken_and_believed_as_configured),
     };
