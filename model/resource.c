@@ -436,7 +436,7 @@ static void emit_pairs(struct emit *emit, const char *key, const struct pair *pa
     emit_object(emit);
     for (size_t i = 0; i < count; i++) {
         emit_key_slice(emit, pairs[i].name);
-        emit_string(emit, pairs[i].value);
+        schema_emit_text(emit, pairs[i].value);
     }
     emit_object_end(emit);
 }

@@ -147,6 +147,8 @@ const void *schema_usual(const struct schema *schema);
  * `effective` those with a default too. Secrets are never printed. */
 void schema_emit(struct emit *emit, const struct schema *schema, const void *object,
                  bool effective);
+/* Text that is no template: a literal "${" is written "$${", as it was read. */
+void schema_emit_text(struct emit *emit, struct slice text);
 /* One field's value, as schema_emit prints it. */
 void schema_emit_field(struct emit *emit, const struct field *field, const void *object,
                        bool effective);

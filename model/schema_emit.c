@@ -36,8 +36,7 @@ struct slice scalar_text(const struct field *field, const void *slot, char *out)
     return slice_from_string(out);
 }
 
-/* Outside templates a literal "${" is written "$${", as it was read. */
-static void emit_escaped(struct emit *emit, struct slice text)
+void schema_emit_text(struct emit *emit, struct slice text)
 {
     if (slice_find(text, SLICE("${")) == SIZE_MAX) {
         emit_string(emit, text);
@@ -70,7 +69,7 @@ static void emit_blob(struct emit *emit, const struct field *field, const struct
         else if (field->has_variables && blob->form == BLOB_INLINE)
             emit_string(emit, blob->value);
         else
-            emit_escaped(emit, blob->value);
+            schema_emit_text(emit, blob->value);
     }
     emit_object_end(emit);
 }
@@ -117,7 +116,7 @@ static void emit_one(struct emit *emit, const struct field *field, const void *s
         emit_string(emit, scalar_text(field, slot, text));
         break;
     default:
-        emit_escaped(emit, *(const struct slice *)slot);
+        schema_emit_text(emit, *(const struct slice *)slot);
         break;
     }
 }

@@ -200,6 +200,14 @@ static void every_kind_with_every_field_comes_back_as_it_went(void **state)
         check_round_trip(whole[i]);
 }
 
+static void a_label_that_looks_like_a_variable_comes_back(void **state)
+{
+    (void)state;
+    check_round_trip("apiVersion: gw/v1\nkind: Policy\nmetadata: {name: p, "
+                     "labels: {a: \"$$${x}\"}, annotations: {b: \"$$${x}\"}}\n"
+                     "spec: {importance: high}\n");
+}
+
 /* Fields of a table that a struct leaves unset, with what lies in its sections. */
 static void collect_unset(const struct schema *schema, const void *object,
                           struct buffer *out)
@@ -562,6 +570,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_kind_with_every_field_comes_back_as_it_went),
+        cmocka_unit_test(a_label_that_looks_like_a_variable_comes_back),
         cmocka_unit_test(the_round_trip_leaves_out_only_what_excludes_something_else),
         cmocka_unit_test(defaults_are_there_without_being_set),
         cmocka_unit_test(errors_stand_where_they_are_and_suggest),
