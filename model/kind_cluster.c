@@ -68,7 +68,8 @@ SCHEMA(damping_schema, struct cluster_damping, "damping", .fields = damping_fiel
 
 static const struct field failover_fields[] = {
     CHOICE(1, struct cluster_failover, mode, "mode", .values = modes, HONOURED,
-           .help = "Default auto, but manual while voters stand in exactly two regions."),
+           .help = "Default auto, but manual while the nodes that may vote stand in "
+                   "exactly two regions."),
     DURATION(2, struct cluster_failover, evacuate_after_ms, "evacuateAfter",
              .initial = "15s", .min = 1000, .max = 86400000, HONOURED,
              .help = "A region lost for this long."),

@@ -222,7 +222,7 @@ static void look_at_regions(struct findings *findings)
     if (act == NULL)
         return;
     region_act_of(control, act);
-    if (act->sight_count > 1 && region_lacks_witness(control))
+    if (act->sight_count > 1 && region_lacks_witness(control, control->view))
         find(findings, SEVERITY_WARNING, "cluster",
              "gwctl cluster token create --role witness, and join a node at a third site",
              "two regions and no witness: %s",

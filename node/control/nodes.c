@@ -173,8 +173,10 @@ size_t nodes_regions(const struct nodes *nodes, const struct member_view *view,
 
     for (size_t i = 0; i < nodes->count && count < max; i++) {
         const struct node_entry *node = &nodes->items[i];
-        out[count] = (struct member_region){.node = slice_from_string(node->name),
-                                            .region = slice_from_string(node->region)};
+        out[count] = (struct member_region){
+            .node = slice_from_string(node->name),
+            .region = slice_from_string(node->region),
+            .is_voter = view == NULL && wish_of(node->role) != ROSTER_STANDBY};
         for (unsigned k = 0; view != NULL && k < view->replica.server_count; k++)
             out[count].is_voter |= view->replica.servers[k].id == node->id &&
                                    view->replica.servers[k].role == REPLICA_VOTER;

@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# Five nodes and three votes. A region is lost, and a stand-by elsewhere gets its vote before it is missed for long enough.
+# Voters stand in two regions then; it is evacuated all the same.
+. "$GW_ROOT/tests/lib/tap.sh"
+. "$GW_ROOT/tests/lib/cluster.sh"
+cluster_open
+cluster_start 5 || exit 1
+vote_in() { gw 1 -o json cluster members | is_true --arg all "$1" '[.members[] | select(.role == "voter") | .region] | unique | join(" ") == $all'; }
+is() { gw 1 -o json explain region "$1" | is_true --arg state "$2" '.state == $state'; }
+
+expect 0 "there are to be three votes" gw 1 apply -f - <<'YAML'
+apiVersion: gw/v1
+kind: Cluster
+metadata: {name: story}
+spec: {raft: {voters: 3, replaceAfter: 2s}, failover: {evacuateAfter: 1h}}
+YAML
+check "there are" gw 1 -q cluster wait --healthy --voters 3 --timeout 60s
+check "one in each region" wait_until 60 vote_in "ap eu us"
+
+node_kill 3
+check "the lost region's vote goes to another" wait_until 60 vote_in "eu us"
+check "its time is up" wait_until 20 gw 1 -q set cluster story spec.failover.evacuateAfter=2s
+check "it is evacuated" wait_until 30 is ap evacuated
+check "and what was the default may be said" wait_until 20 gw 1 -q set cluster story spec.failover.mode=auto
+tap_end
