@@ -430,12 +430,12 @@ void h2_outlet_leave_all(struct endpoint *endpoint)
         h2_outlet_leave(container_of(endpoint->h2.next, struct h2_outlet, in_endpoint));
 }
 
-void h2_outlet_sweep(struct worker *worker)
+void h2_outlet_sweep(struct worker *worker, uint32_t most_ms)
 {
     uint64_t now_ms = core_now_ms(worker);
     list_each (&worker->h2_outlets, link) {
         struct h2_outlet *h2 = container_of(link, struct h2_outlet, in_worker);
-        uint32_t idle_ms = h2->outlet->upstream.endpoint->idle_ms;
+        uint32_t idle_ms = pool_idle_ms(h2->outlet->upstream.endpoint, most_ms);
         if (h2->call_count == 0 && idle_ms > 0 && now_ms - h2->idle_since_ms >= idle_ms)
             h2_outlet_leave(h2);
     }

@@ -57,8 +57,8 @@ bool h2_outlet_flush_all(struct worker *worker);
 
 /* The endpoint is not called any more. */
 void h2_outlet_leave_all(struct endpoint *endpoint);
-/* Closes those idle for too long. */
-void h2_outlet_sweep(struct worker *worker);
+/* Closes those idle for too long, by pool_idle_ms. */
+void h2_outlet_sweep(struct worker *worker, uint32_t most_ms);
 bool h2_outlet_start_worker(struct worker *worker);
 /* At the end of the worker: closes all. */
 void h2_outlet_stop(struct worker *worker);

@@ -597,6 +597,7 @@ bool h2_session_open(struct client *client)
         (struct h2_session){.client = client,
                             .window_grants = GRANTS_DATA * 64,
                             .frame_left = (uint32_t)H2_PREFACE.size,
+                            .ended_ms = core_now_ms(worker),
                             .head_due_ms = core_after(worker, config->header_timeout_ms)};
     list_init(&session->streams);
     list_init(&session->waiting);

@@ -55,6 +55,7 @@ struct h2_session {
     unsigned reset_count;
     int32_t reset_ids[H2_RESETS_KEPT]; /* reset by us, the last ones */
     uint64_t head_due_ms;              /* when the one that comes, or the first, is late */
+    uint64_t ended_ms;                 /* when a stream last did, or it began */
     uint64_t stall_due_ms;             /* 0: nothing waits to be sent */
     uint64_t shut_ms;   /* when its window was last seen used up: no stream could send */
     uint8_t going;      /* enum h2_going */

@@ -627,6 +627,7 @@ void h2_stream_close(struct h2_stream *stream)
     list_remove(&stream->in_waiting);
     list_remove(&stream->link);
     session->stream_count--;
+    session->ended_ms = core_now_ms(worker);
     if (session->in_head == stream)
         session->in_head = NULL;
     stream->next_free = worker->free_h2_streams;

@@ -23,7 +23,8 @@ struct inquiry {
     uint8_t hash[GUARD_HASH];
     bool has_hash;
     struct upstream *upstream;
-    bool has_begun; /* at an endpoint */
+    bool has_begun;  /* at an endpoint */
+    bool was_denied; /* a socket, and has had none since */
     uint32_t endpoint_index;
     uint64_t until_ms, started_us;
     unsigned status;
@@ -64,7 +65,9 @@ static void finish(struct inquiry *inquiry, enum outcome outcome, bool keep)
     deadline_stop(&inquiry->deadline);
     inquiry->answer.state =
         (uint8_t)(outcome == OUTCOME_SUCCESS ? state_of(inquiry->status) : INQUIRY_FAILED);
-    if (inquiry->has_hash && inquiry->answer.state != INQUIRY_FAILED)
+    if (inquiry->was_denied)
+        inquiry->answer.state = INQUIRY_UNASKED;
+    else if (inquiry->has_hash && inquiry->answer.state != INQUIRY_FAILED)
         guard_remember(exchange->worker, inquiry->hash, &inquiry->answer,
                        core_now_ms(exchange->worker) + inquiry->plan->cache_ms);
     exchange_resume(exchange);
@@ -199,13 +202,16 @@ static bool connect_to(struct inquiry *inquiry)
     struct exchange *exchange = inquiry->exchange;
     struct worker *worker = exchange->worker;
     const struct pool_call call = {.peer = exchange->caller->peer};
+    const uint64_t denied_total = worker->flows.denied_total;
     uint32_t index = choice_for_inquiry(worker, inquiry->service, instant_monotonic_us());
     struct upstream *upstream =
         index == BALANCE_NONE ? NULL
                               : choice_connect(worker, inquiry->service, index, &call);
 
+    inquiry->was_denied |= worker->flows.denied_total != denied_total;
     if (upstream == NULL)
         return false;
+    inquiry->was_denied = false;
     upstream_use(upstream, &events, inquiry, HTTP_METHOD_GET);
     inquiry->started_us = instant_monotonic_us();
     inquiry->upstream = upstream;

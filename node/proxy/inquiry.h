@@ -14,7 +14,8 @@ enum inquiry_state {
     INQUIRY_GOOD,    /* 2xx */
     INQUIRY_UNKNOWN, /* 401, or sent elsewhere to log in */
     INQUIRY_FORBIDDEN,
-    INQUIRY_FAILED /* no answer in time, or none of these */
+    INQUIRY_UNASKED, /* this node had no socket for it */
+    INQUIRY_FAILED   /* no answer in time, or none of these */
 };
 
 /* What it says, also from the cache. */

@@ -204,15 +204,29 @@ static void service_free(struct worker *worker, struct service_live *service)
     free(service);
 }
 
-void pool_sweep(struct worker *worker)
+uint32_t pool_idle_ms(const struct endpoint *endpoint, uint32_t most_ms)
+{
+    const uint32_t own_ms = endpoint->idle_ms;
+
+    return most_ms == 0 || (own_ms > 0 && own_ms < most_ms) ? own_ms : most_ms;
+}
+
+void pool_close_rested(struct worker *worker, uint32_t most_ms)
 {
     uint64_t now_ms = core_now_ms(worker);
     list_each (&worker->with_idle, link) {
         struct endpoint *endpoint = container_of(link, struct endpoint, in_idle);
-        if (endpoint->idle_ms > 0 && now_ms >= endpoint->idle_ms)
-            outlet_close_idle(endpoint, now_ms - endpoint->idle_ms);
+        const uint32_t idle_ms = pool_idle_ms(endpoint, most_ms);
+        if (idle_ms > 0 && now_ms >= idle_ms)
+            outlet_close_idle(endpoint, now_ms - idle_ms);
     }
-    h2_outlet_sweep(worker);
+    h2_outlet_sweep(worker, most_ms);
+}
+
+void pool_sweep(struct worker *worker)
+{
+    uint64_t now_ms = core_now_ms(worker);
+    pool_close_rested(worker, 0);
     list_each (&worker->unused, link) {
         struct endpoint *endpoint = container_of(link, struct endpoint, in_unused);
         if (now_ms - endpoint->unused_since_ms < UNUSED_MS)

@@ -93,6 +93,11 @@ struct upstream *pool_take(struct endpoint *endpoint, const struct pool_call *ca
 struct upstream *pool_connect(struct endpoint *endpoint, const struct address *address,
                               const struct pool_call *call);
 
+/* How long its connections may be idle: `pool.idle`, but no more than `most_ms`. Of each,
+ * 0: for ever. */
+uint32_t pool_idle_ms(const struct endpoint *endpoint, uint32_t most_ms);
+/* Closes those that have been idle for longer than that. */
+void pool_close_rested(struct worker *worker, uint32_t most_ms);
 /* Closes what has been idle too long, frees what nobody names. */
 void pool_sweep(struct worker *worker);
 /* At the end of the worker: closes all idle connections. */

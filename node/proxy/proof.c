@@ -428,6 +428,9 @@ enum proof proof_by_service(struct hearing *hearing)
         for (uint32_t i = 0; i < plan->send.count; i++)
             shows_any |= message_find(message, plan->send.items[i], NULL) != NULL;
         return shows_any ? PROOF_BAD : PROOF_NONE;
+    case INQUIRY_UNASKED: /* never let through: clients can bring that about */
+        *hearing->detail = SLICE("there was no socket to ask about it");
+        break;
     case INQUIRY_FAILED:
         if (plan->allows_failure)
             return PROOF_GOOD;

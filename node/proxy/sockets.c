@@ -4,6 +4,8 @@
 
 #include "node/proxy/client.h"
 #include "node/proxy/h2_session.h"
+#include "node/proxy/h2_stream.h"
+#include "node/proxy/pool.h"
 
 /* One in so many goes at once: a walk's steps for each new client, at worst. */
 #define BATCH_PART 512u
@@ -57,6 +59,14 @@ void sockets_sweep(struct worker *worker)
 
 /* ---- who makes way ---- */
 
+/* Trailers are no head: they are of a call. */
+static bool is_in_head(const struct client *client)
+{
+    if (client->session == NULL)
+        return client->state == CLIENT_HEAD;
+    return client->session->in_head != NULL && !client->session->in_head->has_head;
+}
+
 static bool has_call(const struct client *client)
 {
     const struct h2_session *session = client->session;
@@ -65,28 +75,39 @@ static bool has_call(const struct client *client)
         return true;
     if (session == NULL)
         return client->state == CLIENT_EXCHANGE;
-    return session->pending_count > 0 || session->stream_count > (session->in_head != NULL);
+    return session->pending_count > 0 || session->stream_count > is_in_head(client);
+}
+
+/* Of HTTP/1 the deadline tells since when; who has none may have rested for ever. That of
+ * HTTP/2 moves with any byte. */
+static bool has_rested(const struct client *client)
+{
+    const struct snapshot_listener *config = client->peer.acceptor->config;
+    const uint64_t now_ms = core_now_ms(client->caller.worker);
+
+    if (client->flow.is_ready && !client->flow.is_suspect)
+        return false; /* his next request is about to be read */
+    if (client->session != NULL)
+        return client->session->ended_ms + SOCKETS_REST_MS <= now_ms;
+    uint64_t allowed_ms = config->idle_ms;
+    if (client->state == CLIENT_LINGER)
+        allowed_ms = CLIENT_LINGER_MS;
+    else if (client->served == 0 || is_in_head(client))
+        allowed_ms = config->header_timeout_ms;
+    return client->deadline.due_ms == UINT64_MAX ||
+           client->deadline.due_ms + SOCKETS_REST_MS <= now_ms + allowed_ms;
+}
+
+static bool is_new(const struct client *client)
+{
+    return client->served == 0 && client->state != CLIENT_LINGER;
 }
 
 static bool is_suspect(const struct client *client)
 {
-    return client->state != CLIENT_LINGER &&
-           (client->served == 0 || client->flow.is_suspect);
-}
-
-/* Since when is told by its deadline; who has none may have rested for ever. */
-static bool has_rested(const struct client *client)
-{
-    const struct snapshot_listener *config = client->peer.acceptor->config;
-    const bool is_in_head = client->session == NULL ? client->state == CLIENT_HEAD
-                                                    : client->session->in_head != NULL;
-    const uint64_t allowed_ms = client->state == CLIENT_LINGER ? CLIENT_LINGER_MS
-                                : is_in_head                   ? config->header_timeout_ms
-                                                               : config->idle_ms;
-
-    return client->deadline.due_ms == UINT64_MAX ||
-           client->deadline.due_ms + SOCKETS_REST_MS <=
-               core_now_ms(client->caller.worker) + allowed_ms;
+    if (client->flow.is_suspect && client->state != CLIENT_LINGER)
+        return true;
+    return is_new(client) && (is_in_head(client) || has_rested(client));
 }
 
 /* Until no more than `most` sockets are open. */
@@ -95,6 +116,8 @@ static void displace(struct worker *worker, bool (*may_go)(const struct client *
 {
     const struct list_link *spared = &worker->clients;
 
+    if (worker->flows.socket_count <= most)
+        return;
     for (uint64_t i = worker->client_count / SPARED_PART + 1; i > 0; i--)
         if (spared->prev != &worker->clients)
             spared = spared->prev;
@@ -103,6 +126,9 @@ static void displace(struct worker *worker, bool (*may_go)(const struct client *
         if (link == spared || worker->flows.socket_count <= most)
             return;
         if (has_call(client) || !may_go(client))
+            continue;
+        /* A closed socket answers what comes by a reset, and drops the end of an answer. */
+        if (client->served > 0 && flow_unsent_bytes(&client->flow) > 0)
             continue;
         door_count(client->peer.acceptor, DOOR_DISPLACED);
         client_close(client);
@@ -120,7 +146,9 @@ bool sockets_make_room(struct worker *worker)
     const uint64_t most = sockets->full - 1 - sockets->full / BATCH_PART;
     displace(worker, is_suspect, most);
     if (worker->flows.socket_count > most)
-        displace(worker, has_rested, most);
+        pool_close_rested(worker, SOCKETS_REST_MS);
+    displace(worker, has_rested, most);
+    displace(worker, is_new, most);
     if (worker->flows.socket_count > most)
         sockets->next_look_ms = core_now_ms(worker) + LOOK_MS;
     return worker->flows.socket_count < sockets->full;

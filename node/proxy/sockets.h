@@ -1,12 +1,11 @@
 /* How many sockets a worker may have open: its part of the descriptors that the process may
- * have (RLIMIT_NOFILE), less a reserve for the log, peers, checks and the admin API. So no
- * number of clients cuts a node off from its cluster or its operator.
+ * have (RLIMIT_NOFILE), less a reserve for the log, peers, checks and the admin API.
  *
- * Near the limit, connections without a call make way, the oldest first: those that have
- * never sent a whole head or drip one, then those that have rested for a second. (nginx's
- * reusable connections, without their order of kinds.) Where all are at work, new clients
- * are told 503. A second reserve is for connections to endpoints alone. The worker's
- * thread only. */
+ * Near the limit, connections without a call make way, the oldest first: clients that owe a
+ * head; idle ones to endpoints; clients that rest; last those who have just come and said
+ * nothing yet. (nginx's reusable connections, with an order of kinds.) Where all are at
+ * work, new clients are refused. A second reserve is for connections to endpoints alone.
+ * The worker's thread only. */
 #ifndef GW_NODE_PROXY_SOCKETS_H
 #define GW_NODE_PROXY_SOCKETS_H
 
@@ -14,7 +13,7 @@
 
 /* Each reserve is a quarter, and no more than this. */
 #define SOCKETS_RESERVE 1024u
-/* Who has had a call keeps his connection for at least so long without another. */
+/* A connection that has had a call is kept for at least so long without another. */
 #define SOCKETS_REST_MS 1000u
 
 struct worker;

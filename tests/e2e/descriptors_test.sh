@@ -31,6 +31,9 @@ for i in 1 2; do
     done
 done
 for i in 1 2; do check "on node $i the slow make way" wait_until 30 displaced $i 1000; done
+# They keep their connections, and open no more: whoever stands still between his connect and his request while a hundred
+# others come is displaced like them, and on a busy machine curl may.
+kill -STOP "${slow[@]}"
 
 # Each on a connection of its own.
 all_are_served() { # I
@@ -38,11 +41,12 @@ all_are_served() { # I
     for n in $(seq 30); do serves "$1" /hello || return 1; done
 }
 for i in 1 2; do
+    wait_until 20 serves $i /hello # behind those who were in the queue
     check "node $i serves new clients among them" all_are_served $i
     check "and takes a write" gw $i -q patch route hello -p "{\"metadata\": {\"labels\": {\"by\": \"n$i\"}}}" --timeout 20s
 done
 is_blamed() { grep -h 'endpoint is down\|calls are kept away' "${data[1]}.log" "${data[2]}.log"; }
 check "nobody blames the upstream" eval '! is_blamed'
-kill -TERM "${slow[@]}"
+kill -KILL "${slow[@]}"
 wait "${slow[@]}" 2>/dev/null
 tap_end
