@@ -1,5 +1,6 @@
 /* Nothing is kept in order for this, as that would cost every request. The clients are
- * walked, and to make up for the walk several go at once. */
+ * walked. After a short walk one goes, so that nobody waits for many closes; after a long
+ * one several, to make up for it. */
 #include "node/proxy/sockets.h"
 
 #include "node/proxy/client.h"
@@ -7,8 +8,8 @@
 #include "node/proxy/h2_stream.h"
 #include "node/proxy/pool.h"
 
-/* One in so many goes at once: a walk's steps for each new client, at worst. */
-#define BATCH_PART 512u
+/* For so many who were looked at one more goes: a walk's steps for each new client. */
+#define STEPS_EACH 512u
 /* The newest stay, one in so many: they have had no time to say anything. */
 #define SPARED_PART 8u
 #define LOOK_MS     100u
@@ -110,20 +111,23 @@ static bool is_suspect(const struct client *client)
     return is_new(client) && (is_in_head(client) || has_rested(client));
 }
 
-/* Until no more than `most` sockets are open. */
-static void displace(struct worker *worker, bool (*may_go)(const struct client *),
-                     uint64_t most)
+/* `steps`: clients that were looked at for it. */
+static bool is_enough(const struct worker *worker, uint64_t steps)
 {
-    const struct list_link *spared = &worker->clients;
+    return worker->flows.socket_count + steps / STEPS_EACH < worker->sockets.full;
+}
 
-    if (worker->flows.socket_count <= most)
-        return;
-    for (uint64_t i = worker->client_count / SPARED_PART + 1; i > 0; i--)
-        if (spared->prev != &worker->clients)
-            spared = spared->prev;
+/* From the oldest on, while the first of those who are spared comes from the other end. */
+static void displace(struct worker *worker, bool (*may_go)(const struct client *),
+                     uint64_t *steps)
+{
+    const struct list_link *spared = worker->clients.prev;
+
     list_each (&worker->clients, link) {
         struct client *client = container_of(link, struct client, link);
-        if (link == spared || worker->flows.socket_count <= most)
+        if (link == spared || is_enough(worker, *steps))
+            return;
+        if (++*steps % (SPARED_PART - 1) == 0 && (spared = spared->prev) == link)
             return;
         if (has_call(client) || !may_go(client))
             continue;
@@ -137,19 +141,18 @@ static void displace(struct worker *worker, bool (*may_go)(const struct client *
 
 bool sockets_make_room(struct worker *worker)
 {
-    struct sockets *sockets = &worker->sockets;
+    uint64_t steps = 0;
 
-    if (worker->flows.socket_count < sockets->full)
+    if (is_enough(worker, 0))
         return true;
-    if (core_now_ms(worker) < sockets->next_look_ms)
+    if (core_now_ms(worker) < worker->sockets.next_look_ms)
         return false;
-    const uint64_t most = sockets->full - 1 - sockets->full / BATCH_PART;
-    displace(worker, is_suspect, most);
-    if (worker->flows.socket_count > most)
+    displace(worker, is_suspect, &steps);
+    if (!is_enough(worker, steps))
         pool_close_rested(worker, SOCKETS_REST_MS);
-    displace(worker, has_rested, most);
-    displace(worker, is_new, most);
-    if (worker->flows.socket_count > most)
-        sockets->next_look_ms = core_now_ms(worker) + LOOK_MS;
-    return worker->flows.socket_count < sockets->full;
+    displace(worker, has_rested, &steps);
+    displace(worker, is_new, &steps);
+    if (!is_enough(worker, steps))
+        worker->sockets.next_look_ms = core_now_ms(worker) + LOOK_MS;
+    return is_enough(worker, 0);
 }
