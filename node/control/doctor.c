@@ -200,16 +200,37 @@ static void look_at_spare(struct findings *findings, struct slice region,
     const struct fleet_item *item = fleet_find(findings->control, region);
     char next[160];
 
-    if (item == NULL || item->fleet.nodes < 2)
+    if (item == NULL || item->serving < 2)
         return;
-    uint64_t busy = (uint64_t)item->busy * item->fleet.nodes / (item->fleet.nodes - 1);
+    uint64_t busy = (uint64_t)item->busy * item->serving / (item->serving - 1);
     if (busy <= FLEET_BUSY_ALL)
         return;
     snprintf(next, sizeof next, "gwctl cluster token create, and join a node in %.*s",
              SLICE_ARG(region));
     find(findings, SEVERITY_WARNING, object, next,
          "its %u nodes are %u %% busy: with one less they would refuse calls",
-         item->fleet.nodes, item->busy / 100);
+         item->serving, item->busy / 100);
+}
+
+/* Votes go where there are nodes, so a region that is scaled out may come to hold most. */
+static void look_at_votes(struct findings *findings, const struct region_act *act,
+                          const struct region_sight *sight, const char *object)
+{
+    const struct member_list *list = &findings->members;
+    unsigned votes = 0;
+    bool has_others = false;
+
+    for (size_t i = 0; i < list->count; i++)
+        votes += list->lines[i].is_voter && list->lines[i].node != NULL &&
+                 slice_equal(slice_from_string(list->lines[i].node->region), sight->name);
+    for (uint32_t i = 0; i < act->sight_count; i++)
+        has_others |=
+            &act->sights[i] != sight && has_gateways(findings, act->sights[i].name);
+    if (has_others && votes > 1 && 2 * votes > list->voters)
+        find(findings, SEVERITY_WARNING, object,
+             "gwctl cluster demote NODE, for nodes of it; or join nodes elsewhere",
+             "it has %u of %u votes: without it changes and failover stop", votes,
+             list->voters);
 }
 
 /* Where two regions share the votes, neither knows whether the other is gone or only cut
@@ -222,7 +243,8 @@ static void look_at_regions(struct findings *findings)
     if (act == NULL)
         return;
     region_act_of(control, act);
-    if (act->sight_count > 1 && region_lacks_witness(control, control->view))
+    const bool lacks_witness = region_lacks_witness(control, NODES_VOTING);
+    if (act->sight_count > 1 && lacks_witness)
         find(findings, SEVERITY_WARNING, "cluster",
              "gwctl cluster token create --role witness, and join a node at a third site",
              "two regions and no witness: %s",
@@ -241,6 +263,8 @@ static void look_at_regions(struct findings *findings)
             find(findings, SEVERITY_WARNING, object, next, "takes no traffic (%s)",
                  region_cause_name(region->cause));
         }
+        if (!lacks_witness)
+            look_at_votes(findings, act, sight, object);
         look_at_spare(findings, sight->name, object);
         look_at_capacity(findings, act, sight, object);
     }

@@ -99,6 +99,7 @@ static void lead(struct control *control)
         uint32_t before = item->fleet.desired;
         if (sight.nodes == 0) /* a witness's place, perhaps */
             continue;
+        item->serving = sight.serving;
         item->busy = sight.serving == 0 ? 0 : sight.busy / sight.serving;
         if (fleet_look(&item->fleet, &rules, &sight, control_now_ms(control)) &&
             before != 0 && spec != NULL && field_is_set(spec, REGION_NODES))

@@ -18,7 +18,8 @@ struct fleet_desk {
     struct fleet_item {
         char name[REGION_NAME_SIZE];
         struct fleet fleet;
-        uint32_t busy; /* in the mean, of FLEET_BUSY_ALL; at the leader alone */
+        uint32_t serving; /* nodes; at the leader alone, as the next */
+        uint32_t busy;    /* of those in the mean, of FLEET_BUSY_ALL */
     } items[REGIONS_MAX];
 };
 

@@ -45,8 +45,8 @@ static struct edition *hook_visible(void *owner)
 static void hook_regions(void *owner, struct write *write)
 {
     struct control *control = owner;
-    write->region_count =
-        nodes_regions(&control->nodes, NULL, write->regions, WRITE_REGIONS_MAX);
+    write->region_count = nodes_regions(&control->nodes, control->view, NODES_WILLING,
+                                        write->regions, WRITE_REGIONS_MAX);
     for (size_t i = 0; i < write->region_count; i++) {
         write->regions[i].node = arena_copy(&write->arena, write->regions[i].node);
         write->regions[i].region = arena_copy(&write->arena, write->regions[i].region);

@@ -43,7 +43,7 @@ bool laggards_read(struct request *request)
 
 static bool is_waited_for(const struct member_line *line, struct slice region)
 {
-    if (!line->is_reachable || line->node == NULL || strcmp(line->role, "witness") == 0)
+    if (!line->is_reachable || line->node == NULL || nodes_is_witness(line->node))
         return false;
     return region.size == 0 || slice_equal(slice_from_string(line->node->region), region);
 }

@@ -167,16 +167,18 @@ unsigned nodes_count_in(const struct nodes *nodes, struct slice region, bool are
 }
 
 size_t nodes_regions(const struct nodes *nodes, const struct member_view *view,
-                     struct member_region *out, size_t max)
+                     enum nodes_votes votes, struct member_region *out, size_t max)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < nodes->count && count < max; i++) {
         const struct node_entry *node = &nodes->items[i];
+        const enum roster_wish wish = wish_of(node->role);
         out[count] = (struct member_region){
             .node = slice_from_string(node->name),
             .region = slice_from_string(node->region),
-            .is_voter = view == NULL && wish_of(node->role) != ROSTER_STANDBY};
+            .is_voter =
+                votes == NODES_WILLING && (wish == ROSTER_AUTO || wish == ROSTER_VOTER)};
         for (unsigned k = 0; view != NULL && k < view->replica.server_count; k++)
             out[count].is_voter |= view->replica.servers[k].id == node->id &&
                                    view->replica.servers[k].role == REPLICA_VOTER;

@@ -34,9 +34,10 @@ unsigned nodes_count_in(const struct nodes *nodes, struct slice region, bool are
 size_t nodes_formers(struct env *env, struct member_former *out, size_t max);
 /* Tells the member: whom to dial, who wants which role. */
 void nodes_tell(const struct nodes *nodes, struct member *member);
-/* Name, region and vote of each; texts are borrowed from `nodes`. Votes are as `view` has
- * them now; with NULL, whoever may be given one counts as a voter. */
+/* Who counts as a voter: who is one now, or also every gateway that may be made one. */
+enum nodes_votes { NODES_VOTING, NODES_WILLING };
+/* Name, region and vote of each; texts are borrowed from `nodes`. `view` may be NULL. */
 size_t nodes_regions(const struct nodes *nodes, const struct member_view *view,
-                     struct member_region *out, size_t max);
+                     enum nodes_votes votes, struct member_region *out, size_t max);
 
 #endif

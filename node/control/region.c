@@ -19,12 +19,12 @@
 
 /* ---- rules ---- */
 
-bool region_lacks_witness(const struct control *control, const struct member_view *view)
+bool region_lacks_witness(const struct control *control, enum nodes_votes votes)
 {
     struct member_region members[MEMBER_PEERS];
 
-    return catalog_lacks_witness(
-        members, nodes_regions(&control->nodes, view, members, MEMBER_PEERS));
+    return catalog_lacks_witness(members, nodes_regions(&control->nodes, control->view,
+                                                        votes, members, MEMBER_PEERS));
 }
 
 static const struct cluster_spec *cluster_of(const struct control *control)
@@ -39,7 +39,7 @@ static void rules_of(const struct control *control, struct region_rules *rules)
     /* Not by who votes now: a lost region's vote goes to a stand-by before it is missed. */
     *rules = (struct region_rules){
         .is_auto = failover->mode >= 0 ? failover->mode == FAILOVER_AUTO
-                                       : !region_lacks_witness(control, NULL),
+                                       : !region_lacks_witness(control, NODES_WILLING),
         .evacuate_after_ms = failover->evacuate_after_ms,
         .clean_for_ms = failover->clean_for_ms,
         .step_ms = failover->step_time_ms,

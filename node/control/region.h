@@ -7,11 +7,11 @@
 #ifndef GW_NODE_REGION_H
 #define GW_NODE_REGION_H
 
+#include "node/control/nodes.h"
 #include "raft/regions.h"
 #include "verdict/presence.h"
 
 struct control;
-struct member_view;
 
 struct region_desk {
     struct regions decided; /* as of what is visible */
@@ -31,8 +31,8 @@ uint32_t region_names(const struct control *control, struct slice names[REGIONS_
 /* It is another one than this node's, and on its way out or gone: no calls are sent there.
  */
 bool region_is_shunned(const struct control *control, struct slice name);
-/* Voters stand in exactly two regions: those of `view`, or with NULL all who may vote. */
-bool region_lacks_witness(const struct control *control, const struct member_view *view);
+/* Voters stand in exactly two regions. */
+bool region_lacks_witness(const struct control *control, enum nodes_votes votes);
 /* What an entry would say now. */
 void region_act_of(struct control *control, struct region_act *ret_act);
 /* The part of its entry traffic that a region gets now, in hundredths of a percent. */
