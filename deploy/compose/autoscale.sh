@@ -8,6 +8,9 @@
 # those is drained, which waits at most GW_LINGER seconds (60) for clients to go elsewhere, then demoted, removed and
 # stopped. Named nodes (eu-1 …) are never taken away, so `nodes.min` below their number does nothing.
 #
+# They join as stand-bys: with votes a busy region would come to hold the majority, and its loss would stop failover. While a
+# member of a region is away none is taken from it; one that is gone for good counts until it is removed.
+#
 # It leaves /shared/token spent: a node that is to join by hand needs a new one.
 # Instead of asking, a Webhook for `desired-nodes` may tell; asking again is what makes up for a lost word.
 # COMPOSE, PROJECT: how compose is called ("docker compose"), and with which -p. Needs jq.
@@ -27,7 +30,7 @@ containers_of() { compose ps -q "$1-more" | xargs -r docker inspect -f '{{.Creat
 more() { # REGION HOW-MANY-MORE
     have=$(containers_of "$1" | wc -l)
     say "$1: $2 more"
-    docker exec "$node" sh -c "umask 077; gwctl cluster token create --ttl 10m --uses $2 >/shared/token"
+    docker exec "$node" sh -c "umask 077; gwctl cluster token create --role standby --ttl 10m --uses $2 >/shared/token"
     compose up -d --no-deps --no-recreate --scale "$1-more=$((have + $2))" "$1-more" >/dev/null 2>&1
 }
 
@@ -45,11 +48,11 @@ fewer() { # REGION: one at a time
 
 look() {
     node=$(node_up) || { say "no node answers"; return 0; }
-    docker exec "$node" gwctl region list -o json | jq -r '.regions[] | select(.desiredNodes) | "\(.name) \(.nodes) \(.desiredNodes)"' |
-        while read -r region nodes desired; do
+    docker exec "$node" gwctl region list -o json | jq -r '.regions[] | select(.desiredNodes) | "\(.name) \(.nodes) \(.live) \(.desiredNodes)"' |
+        while read -r region nodes live desired; do
             if [ "$desired" -gt "$nodes" ]; then
                 more "$region" $((desired - nodes))
-            elif [ "$desired" -lt "$nodes" ]; then
+            elif [ "$desired" -lt "$nodes" ] && [ "$live" = "$nodes" ]; then
                 fewer "$region"
             fi </dev/null
         done
