@@ -54,11 +54,27 @@ static uint64_t risen(uint64_t *last, uint64_t now)
     return by;
 }
 
+/* Those that left the cluster make room: there are never more counts than lines. */
+static void drop_departed(struct drilling *drilling, const struct member_list *list)
+{
+    size_t kept = 0;
+
+    for (size_t k = 0; k < drilling->count_count; k++) {
+        size_t i = 0;
+        while (i < list->count && list->lines[i].id != drilling->counts[k].id)
+            i++;
+        if (i < list->count)
+            drilling->counts[kept++] = drilling->counts[k];
+    }
+    drilling->count_count = kept;
+}
+
 static void count(struct drilling *drilling, const struct member_list *list,
                   uint64_t now_ms)
 {
     struct drill_sample sample = {.at_ms = now_ms};
 
+    drop_departed(drilling, list);
     for (size_t i = 0; i < list->count; i++) {
         const struct member_line *line = &list->lines[i];
         size_t k = 0;
