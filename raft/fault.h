@@ -52,7 +52,7 @@ enum fault_kind fault_kind_of(struct slice name); /* 0: none of them */
 
 /* What is armed on this node. */
 struct fault {
-    uint64_t id;       /* of the entry that made it */
+    uint64_t id;       /* of its record: the name, and the entry that made it */
     uint64_t until_ms; /* 0: it lapsed, or never was armed */
     enum fault_kind kind;
     uint64_t peer, delay_ms;

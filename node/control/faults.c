@@ -3,6 +3,7 @@
  * itself, so a fault ends also where this loop is held up. */
 #include "node/control/faults.h"
 
+#include "base/hash.h"
 #include "base/instant.h"
 #include "base/log.h"
 #include "raft/system.h"
@@ -52,9 +53,12 @@ static bool see(void *owner, struct slice key, const struct record *record)
 
     if (!fault_record_unpack(record->value, &fault))
         return true;
+    /* One entry makes all faults of a drill, so its index alone does not tell them apart.
+     */
+    uint64_t id = hash_stable_seeded(key, record->create_revision);
     const struct fault *armed =
-        faults_see(&control->faults, record->create_revision, &fault,
-                   control_now_ms(control), instant_wall_ms(), look->is_start);
+        faults_see(&control->faults, id, &fault, control_now_ms(control), instant_wall_ms(),
+                   look->is_start);
     if (armed == NULL)
         return true;
     look->is_news = true;
