@@ -148,7 +148,8 @@ static void describe(struct snapshot_relay *relay, const struct snapshot *snapsh
                                 .number = snapshot->plan_count};
 }
 
-/* Health says on it how the way out of the region fares; calls do not ask there. */
+/* Health says on it how the way out of the region fares; calls do not ask there.
+ * A witness needs the rules too: it may lead, and then judges by them. */
 static enum result compile_path(struct compile *compile, struct error *err)
 {
     struct snapshot *snapshot = compile->snapshot;
@@ -167,7 +168,7 @@ enum result compile_relay(struct compile *compile, struct error *err)
     struct tls_serve *serve;
     struct tls_dial *dial;
 
-    if (!options->is_witness && compile_path(compile, err) != GW_OK)
+    if (compile_path(compile, err) != GW_OK)
         return err->code;
     if (!settings->enabled || options->is_witness || options->tls == NULL ||
         options->tls->relay == NULL)

@@ -30,6 +30,10 @@ YAML
     done
 } >all.yaml
 expect 0 "the configuration is applied" gw 1 apply -f all.yaml --wait all
+# It has no way of its own, and judges that of others all the same.
+expect 0 "a node becomes a witness" gw 1 cluster role us-2 witness --timeout 30s
+is_led_by_witness() { leads 3 || { gw 1 cluster transfer us-2 --timeout 10s >/dev/null 2>&1; false; }; }
+check "and leads" wait_until 30 is_led_by_witness
 
 # A call to each service at once, from two networks.
 round() {
