@@ -256,6 +256,11 @@ static enum result note(struct command_call *call, struct slice id,
 
 /* ---- what it breaks ---- */
 
+size_t drill_faults_limit(uint64_t format)
+{
+    return format < DRILL_MANY_FORMAT ? DRILL_FAULTS_FEW : DRILL_FAULTS_MAX;
+}
+
 static enum result put_faults(struct command_call *call, const struct drill_act *act)
 {
     enum result result = GW_OK;
@@ -275,7 +280,7 @@ static enum result take_back(struct command_call *call, struct slice id,
     struct regions regions;
     enum result result = GW_OK;
 
-    for (size_t i = 0; result == GW_OK && i < DRILL_FAULTS_MAX; i++) {
+    for (size_t i = 0; result == GW_OK && i < drill_faults_limit(call->format); i++) {
         char key[KEY_SIZE];
         int size = snprintf(key, sizeof key, "_fault/%.*s-%zu", SLICE_ARG(id), i);
         result = record_delete(call->txn, slice_of(key, (size_t)size), call->index);
@@ -377,7 +382,8 @@ enum result drill_apply(struct command_call *call)
 
     if (act == NULL)
         return GW_NO_MEMORY;
-    if (!drill_act_unpack(call->body, act)) {
+    if (!drill_act_unpack(call->body, act) ||
+        act->fault_count > drill_faults_limit(call->format)) {
         result = command_malformed(call);
     } else if (act->type == DRILL_BEGIN) {
         result = begin(call, act);

@@ -20,7 +20,12 @@
 #define DRILL_NAME_LIMIT 255
 #define DRILL_MARK_BYTES 512 /* a bit for each mark */
 #define DRILL_MARKS_MAX  (8u * DRILL_MARK_BYTES)
-#define DRILL_FAULTS_MAX 16
+
+#define DRILL_FAULTS_MAX  256 /* the links between two halves of the largest cluster */
+#define DRILL_FAULTS_FEW  16  /* a program of before DRILL_MANY_FORMAT decodes no more */
+#define DRILL_MANY_FORMAT 6
+/* How many faults a drill may have under this stored format. */
+size_t drill_faults_limit(uint64_t format);
 
 struct drill_record {
     enum drill_kind kind;

@@ -95,7 +95,7 @@ const struct fault *faults_see(struct faults *faults, uint64_t id,
             return NULL;
         }
     }
-    if (faults->count == FAULTS_MAX)
+    if (faults->count == FAULTS_ARMED_MAX)
         return NULL;
     struct fault *fault = &faults->items[faults->count++];
     *fault = (struct fault){.id = id,

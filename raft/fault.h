@@ -14,7 +14,8 @@
 #include "base/rng.h"
 
 #define FAULT_PREFIX       SLICE("_fault/")
-#define FAULTS_MAX         16     /* records at a time */
+#define FAULTS_MAX         16     /* records at a time, beyond which none is made by hand */
+#define FAULTS_ARMED_MAX   48     /* on one node: those, and a drill's for each peer */
 #define FAULT_FOR_MAX_MS   600000 /* of one */
 #define FAULT_DELAY_MAX_MS 10000
 #define FAULT_NAME_SIZE    64
@@ -63,7 +64,7 @@ struct fault {
 struct faults {
     uint64_t node; /* this one */
     size_t count;
-    struct fault items[FAULTS_MAX];
+    struct fault items[FAULTS_ARMED_MAX];
 };
 /* All records, one after the other, between begin and end. `is_start`: the first look
  * since the node started. `now_ms`: monotonic; `wall_ms` only tells what is long over. */
@@ -86,7 +87,7 @@ struct fault_cut {
 };
 struct fault_orders { /* to the member */
     size_t cut_count;
-    struct fault_cut cuts[FAULTS_MAX];
+    struct fault_cut cuts[FAULTS_ARMED_MAX];
     uint64_t delay_ms, delay_until_ms; /* of the store */
 };
 void faults_orders(const struct faults *faults, struct fault_orders *ret_orders);

@@ -66,7 +66,7 @@ struct peers {
     } told[PEERS_TOLD];
     size_t link_count; /* alive, closing ones too */
     size_t cut_count;
-    struct fault_cut cuts[FAULTS_MAX];
+    struct fault_cut cuts[FAULTS_ARMED_MAX];
 };
 
 /* Takes `fd`, the peer port's listening socket. Contexts are shared. */

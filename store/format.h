@@ -9,7 +9,8 @@
  *      drills
  *   4  Consumers, and Policies that ask who calls: a program of before lets all pass
  *   5  COMMAND_QUOTA, COMMAND_BAN: rates that the cluster shares, bans; Admins
- *   6  ACT_DRAIN, and the records it leaves: endpoints that are drained
+ *   6  ACT_DRAIN, and the records it leaves: endpoints that are drained; drills of more
+ *      than 16 faults
  *
  * A data directory bears it too, so that an older program ends at its start. */
 #ifndef GW_STORE_FORMAT_H

@@ -6,7 +6,14 @@
 #include "node/control/admin.h"
 #include "raft/fault.h"
 
-#define STALL_MS 4000 /* of each write: far beyond what a leader may take */
+#define STALL_MS      4000 /* of each write: far beyond what a leader may take */
+#define ENDPOINTS_MAX 16   /* every node arms each of them */
+
+_Static_assert(MEMBER_PEERS / 2 * (MEMBER_PEERS - MEMBER_PEERS / 2) <= DRILL_FAULTS_MAX,
+               "a drill has room for the links of any cut");
+_Static_assert(FAULTS_MAX + MEMBER_PEERS <= FAULTS_ARMED_MAX &&
+                   FAULTS_MAX + ENDPOINTS_MAX <= FAULTS_ARMED_MAX,
+               "a node has room for its part of a drill, beside faults made by hand");
 
 struct planning {
     struct request *request;
@@ -216,6 +223,27 @@ static bool check_safety(struct planning *planning)
     return true;
 }
 
+static bool check_size(struct planning *planning)
+{
+    struct request *request = planning->request;
+    size_t count = planning->fault_count;
+    size_t limit = drill_faults_limit(request->control->nodes.format);
+
+    if (planning->plan->act.begin.kind == DRILL_BLACKHOLE && count > ENDPOINTS_MAX)
+        request_fail(request, GW_CONFLICT,
+                     "it would silence %zu endpoints, and %d is the most: choose a region "
+                     "with fewer",
+                     count, ENDPOINTS_MAX);
+    else if (count > limit)
+        request_fail(request, GW_CONFLICT,
+                     "it would cut %zu links, and %zu is the most until format %d is "
+                     "stored; next: gwctl cluster upgrade",
+                     count, limit, DRILL_MANY_FORMAT);
+    else
+        return true;
+    return false;
+}
+
 bool drill_plan(struct request *request, enum drill_kind kind, struct slice region,
                 uint64_t for_ms, struct drill_plan *ret_plan)
 {
@@ -248,8 +276,5 @@ bool drill_plan(struct request *request, enum drill_kind kind, struct slice regi
                                                         .delay_ms = STALL_MS});
     else if (kind == DRILL_BLACKHOLE)
         is_planned = silence_endpoints(&planning, region);
-    if (is_planned && planning.fault_count > DRILL_FAULTS_MAX)
-        return refuse(&planning, GW_CONFLICT,
-                      "it would take more than 16 faults at once: choose a smaller region");
-    return is_planned;
+    return is_planned && check_size(&planning);
 }

@@ -257,8 +257,8 @@ static void create(struct request *request)
     }
     if (count >= FAULTS_MAX) {
         request_fail(request, GW_CONFLICT,
-                     "there are %d faults already; delete one, or wait for its end",
-                     FAULTS_MAX);
+                     "there are %zu faults already; delete one, or wait for its end",
+                     count);
         return;
     }
     fault_id(id, fault.at_ms, &control->rng);

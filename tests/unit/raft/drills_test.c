@@ -72,6 +72,56 @@ static void what_it_breaks_goes_with_its_end(void **state)
     m_deinit(&m);
 }
 
+static struct drill_act large_act(size_t fault_count)
+{
+    struct drill_act act = begin_act("a");
+
+    for (act.fault_count = 0; act.fault_count < fault_count; act.fault_count++)
+        act.faults[act.fault_count] = SLICE("link");
+    return act;
+}
+
+static size_t fault_count(struct machine *m)
+{
+    size_t count;
+
+    assert_int_equal(record_count(m->txn, SLICE("_fault/"), &count), GW_OK);
+    return count;
+}
+
+static void the_largest_cluster_is_cut_in_halves_and_mended(void **state)
+{
+    struct machine m;
+    struct drill_act act = large_act(256);
+
+    (void)state;
+    begin(&m);
+    assert_int_equal(apply(&m, &act, 1000), GW_OK);
+    assert_int_equal(fault_count(&m), 256);
+    act = (struct drill_act){.type = DRILL_END, .id = SLICE("a")};
+    assert_int_equal(apply(&m, &act, 2000), GW_OK);
+    assert_int_equal(fault_count(&m), 0);
+    m_deinit(&m);
+}
+
+static void before_format_6_it_refuses_what_an_older_program_does(void **state)
+{
+    struct machine m;
+    struct drill_act act = large_act(17);
+
+    (void)state;
+    m_init(&m);
+    assert_int_equal(format_put(m.txn, 1, 5), GW_OK);
+    assert_int_equal(apply(&m, &act, 1000), GW_MALFORMED);
+    assert_int_equal(fault_count(&m), 0);
+    act = large_act(16);
+    assert_int_equal(apply(&m, &act, 1000), GW_OK);
+    act = (struct drill_act){.type = DRILL_END, .id = SLICE("a")};
+    assert_int_equal(apply(&m, &act, 2000), GW_OK);
+    assert_int_equal(fault_count(&m), 0);
+    m_deinit(&m);
+}
+
 static void marks_renew_its_lease_and_are_found_again(void **state)
 {
     struct machine m;
@@ -180,6 +230,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_it_breaks_goes_with_its_end),
+        cmocka_unit_test(the_largest_cluster_is_cut_in_halves_and_mended),
+        cmocka_unit_test(before_format_6_it_refuses_what_an_older_program_does),
         cmocka_unit_test(marks_renew_its_lease_and_are_found_again),
         cmocka_unit_test(a_region_that_was_lost_by_it_is_back_without_a_penalty),
         cmocka_unit_test(the_last_ones_are_kept),

@@ -133,11 +133,11 @@ static void there_is_an_end_to_how_many(void **state)
     (void)state;
     struct faults faults = {.node = 1};
     struct fault_orders orders;
-    for (uint64_t id = 1; id <= FAULTS_MAX + 4; id++)
+    for (uint64_t id = 1; id <= FAULTS_ARMED_MAX + 4; id++)
         faults_see(&faults, id, &cut, 1, 1000000, false);
-    assert_int_equal(faults.count, FAULTS_MAX);
+    assert_int_equal(faults.count, FAULTS_ARMED_MAX);
     faults_orders(&faults, &orders);
-    assert_int_equal(orders.cut_count, FAULTS_MAX);
+    assert_int_equal(orders.cut_count, FAULTS_ARMED_MAX);
 }
 
 static void a_record_comes_back_as_it_went(void **state)
