@@ -1,6 +1,8 @@
 /* Each hook is one call: what control hands over is what health takes. */
 #include "node/vitals.h"
 
+#include "node/control/discover_record.h"
+#include "node/control/discover_seen.h"
 #include "node/health/health.h"
 
 static enum result on_open(void *owner, struct board *board, struct env *env,
@@ -11,7 +13,9 @@ static enum result on_open(void *owner, struct board *board, struct env *env,
                                            .board = board,
                                            .env = env,
                                            .metrics = vitals->metrics,
-                                           .ledger = vitals->ledger};
+                                           .ledger = vitals->ledger,
+                                           .seen = discover_seen,
+                                           .seen_key = DISCOVER_KEY};
 
     return health_open(&options, &vitals->health, err);
 }

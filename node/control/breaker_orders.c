@@ -4,6 +4,7 @@
 #include "model/units.h"
 #include "node/control/admin.h"
 #include "node/control/breaker_rules.h"
+#include "node/control/discover_seen.h"
 #include "raft/verdicts.h"
 
 #define FOR_MAX "24h"
@@ -121,6 +122,18 @@ void breakers_reset(struct request *request)
 
 /* ---- endpoints ---- */
 
+static bool is_found_anywhere(const struct control *control,
+                              const struct target_service *service, struct slice address)
+{
+    struct slice regions[REGIONS_MAX];
+    uint32_t count;
+    bool has = false;
+
+    for (uint32_t i = region_names(control, regions); i > 0 && !has; i--)
+        discover_seen(control->env, service, regions[i - 1], address, &count, &has);
+    return has;
+}
+
 struct slice breaker_address(const struct control *control, struct slice service,
                              struct slice name)
 {
@@ -133,7 +146,8 @@ struct slice breaker_address(const struct control *control, struct slice service
         if (slice_equal(target->endpoints[i].name, name))
             return slice_from(target->endpoints[i].key, service.size + 1);
     }
-    return SLICE("");
+    /* What DNS gave is called by its address. */
+    return target != NULL && is_found_anywhere(control, target, name) ? name : SLICE("");
 }
 
 /* Down and drain both keep new requests away; drain also in a panic, and it sets an end to

@@ -14,7 +14,7 @@ bool breaker_rules_of(const struct catalog *catalog, struct slice service,
 bool breaker_rules_find(const struct control *control, struct slice service,
                         struct breaker_rules *ret_rules);
 /* "ADDRESS:PORT" of the endpoint of that name; empty: there is none. Borrowed until the
- * next publish. */
+ * next publish, or `name` itself. */
 struct slice breaker_address(const struct control *control, struct slice service,
                              struct slice name);
 

@@ -37,6 +37,8 @@ static void take_visible(struct control *control, uint64_t index, uint64_t revis
             if (control->member != NULL)
                 nodes_tell(&nodes, control->member);
             control_place(control);
+            if (was_witness != publish_is_witness(control))
+                control->publish.has_followed = false; /* a witness asks for no names */
             if (strcmp(region, control->region) != 0 || strcmp(zone, control->zone) != 0 ||
                 was_witness != publish_is_witness(control))
                 publish_again(control);

@@ -27,6 +27,12 @@ struct health_options {
     struct env *env;
     struct metrics *metrics; /* borrowed */
     struct ledger *ledger;   /* of the workers, borrowed; NULL: nobody shares a rate */
+    /* What DNS told other regions, as node/control/discover_seen.h has it, and the key of
+     * the record that changes with any of that. NULL: they have what this node has. */
+    enum result (*seen)(struct env *env, const struct target_service *service,
+                        struct slice region, struct slice address, uint32_t *ret_count,
+                        bool *ret_has);
+    struct slice seen_key;
 };
 
 /* Starts the thread. */

@@ -75,6 +75,7 @@ struct health {
     uint64_t log_ms, log_at_ms;
     struct table records; /* struct known_record by key, owned */
     uint64_t verdicts;    /* index of the entry that last changed one, as read */
+    uint64_t seen_index;  /* likewise, of options.seen_key */
     bool has_verdicts;
 
     /* lead.c */

@@ -11,6 +11,23 @@
 #define RATE_PER_S 200 /* where there is no Cluster object: its defaults */
 #define BURST      2000
 
+/* By what DNS told the key's region, where that is recorded: then `count` becomes the
+ * number of its endpoints. What cannot be read just now is no reason to forget a verdict.
+ */
+static bool is_in_region(const struct health *health, const struct target_service *service,
+                         const struct verdict_key *key, uint32_t *count)
+{
+    enum result result = GW_NOT_FOUND;
+    bool has = true;
+
+    if (health->options.seen != NULL)
+        result = health->options.seen(health->options.env, service, key->region,
+                                      key->endpoint, count, &has);
+    if (key->endpoint.size == 0)
+        return true;
+    return result == GW_NOT_FOUND ? snapshot_endpoint(service, key->endpoint) != NULL : has;
+}
+
 /* By the configuration that this node serves. */
 static bool rules_of(void *owner, struct slice key, struct breaker_rules *ret_rules)
 {
@@ -25,11 +42,14 @@ static bool rules_of(void *owner, struct slice key, struct breaker_rules *ret_ru
         *ret_rules = *snapshot_path_rules(health->snapshot);
         return true;
     }
-    const struct target_service *service =
-        scene_service(owner, slice_sub(key, 0, key.size - parts.region.size - 1));
+    const struct target_service *service = scene_service(health, parts.service);
     if (service == NULL)
         return false;
+    uint32_t count = service->watch->rules.endpoints;
+    if (!is_in_region(health, service, &parts, &count))
+        return false;
     *ret_rules = service->watch->rules;
+    ret_rules->endpoints = count;
     ret_rules->revision = service->revision;
     return true;
 }

@@ -126,6 +126,19 @@ static void forget_gone(struct health *health)
     }
 }
 
+/* Another region's addresses change without a new snapshot here. */
+static void read_seen(struct health *health, struct txn *txn)
+{
+    struct record mark;
+
+    if (health->options.seen == NULL ||
+        record_get(txn, health->options.seen_key, &mark) != GW_OK ||
+        mark.mod_revision == health->seen_index)
+        return;
+    health->seen_index = mark.mod_revision;
+    judge_revise(health->judge);
+}
+
 void scene_read(struct health *health, bool is_all)
 {
     struct reading reading = {health, is_all};
@@ -145,6 +158,7 @@ void scene_read(struct health *health, bool is_all)
             health->verdicts = verdicts;
         }
     }
+    read_seen(health, txn);
     quotas_read(health, txn);
     txn_abort(txn);
     if (result != GW_OK && result != GW_NOT_FOUND)

@@ -291,7 +291,8 @@ static enum result compile_service(struct compile *compile, const struct resourc
                                            rank_of(compile, spec, &given[i]),
                                            endpoints[i].id, region};
     }
-    if (!compile_watch(compile, spec, resource->mod_revision, ret_service) ||
+    if (!compile_dns_names(compile, spec, ret_service) ||
+        !compile_watch(compile, spec, resource->mod_revision, ret_service) ||
         !balance_set_build(arena, inputs, (uint32_t)count, spec->balance == BALANCE_HASH,
                            &ret_service->balance_set))
         return error_set(err, GW_NO_MEMORY, "compile service");

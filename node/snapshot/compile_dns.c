@@ -4,23 +4,13 @@
  * since its key "service/address:port" is what counts and health go by. */
 #include "node/snapshot/snapshot_private.h"
 
-#include <string.h>
-
-static struct slice address_text(struct arena *arena,
-                                 const struct discovered_address *address, uint16_t port)
-{
-    bool is_ip6 = strchr(address->host, ':') != NULL;
-
-    return arena_printf(arena, is_ip6 ? "[%s]:%u" : "%s:%u", address->host, (unsigned)port);
-}
-
 static bool put(const struct compile *compile, struct table *seen,
                 const struct service_dns *dns, const struct discovered_address *from,
                 struct compile_endpoint *ret_endpoint)
 {
     struct arena *arena = &compile->snapshot->arena;
     uint16_t port = dns->type == DNS_SRV ? from->port : dns->port;
-    struct slice text = address_text(arena, from, port);
+    struct slice text = discovered_text(arena, from, port);
 
     if (text.data == NULL || table_get(seen, text) != NULL)
         return false;
@@ -68,4 +58,24 @@ struct compile_endpoint *compile_endpoints(struct compile *compile,
     table_deinit(&seen);
     *ret_count = count;
     return endpoints;
+}
+
+bool compile_dns_names(struct compile *compile, const struct service_spec *spec,
+                       struct target_service *service)
+{
+    struct arena *arena = &compile->snapshot->arena;
+
+    if (spec->dns.count == 0)
+        return true;
+    struct target_name *names = arena_alloc(arena, spec->dns.count * sizeof *names);
+    for (size_t i = 0; names != NULL && i < spec->dns.count; i++) {
+        const struct service_dns *dns = &spec->dns.items[i];
+        names[i] = (struct target_name){arena_copy(arena, dns->name), dns->port,
+                                        dns->type == DNS_SRV};
+        if (names[i].name.data == NULL)
+            return false;
+    }
+    service->names = names;
+    service->name_count = (uint32_t)spec->dns.count;
+    return names != NULL;
 }

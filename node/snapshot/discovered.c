@@ -68,3 +68,11 @@ const struct discovered_name *discovered_get(const struct discovered *discovered
     return discovered == NULL ? NULL
                               : table_get(&discovered->names, key_of(text, name, is_srv));
 }
+
+struct slice discovered_text(struct arena *arena, const struct discovered_address *address,
+                             uint16_t port)
+{
+    bool is_ip6 = strchr(address->host, ':') != NULL;
+
+    return arena_printf(arena, is_ip6 ? "[%s]:%u" : "%s:%u", address->host, (unsigned)port);
+}

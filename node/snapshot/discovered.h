@@ -43,5 +43,8 @@ bool discovered_put(struct discovered *discovered, struct slice name, bool is_sr
 /* NULL: nothing is known of it. `discovered` may be NULL. */
 const struct discovered_name *discovered_get(const struct discovered *discovered,
                                              struct slice name, bool is_srv);
+/* "ADDRESS:PORT", as its endpoint is called; data NULL: out of memory. */
+struct slice discovered_text(struct arena *arena, const struct discovered_address *address,
+                             uint16_t port);
 
 #endif

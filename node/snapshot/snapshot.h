@@ -60,6 +60,13 @@ struct target_watch {
     uint32_t interval_ms, timeout_ms, fall, rise, probers;
 };
 
+/* A name that a Service finds endpoints by. */
+struct target_name {
+    struct slice name;
+    uint16_t port; /* unless SRV records say */
+    bool is_srv;
+};
+
 struct target_service {
     struct slice name;
     const struct target_endpoint *endpoints;
@@ -93,6 +100,8 @@ struct target_service {
     const struct target_watch *watch;
     uint64_t revision; /* of its last change */
     uint32_t number;   /* dense 0..n-1 within the snapshot */
+    uint32_t name_count;
+    const struct target_name *names;
 };
 
 /* By "address:port", as verdicts name it, one after the other. NULL: none, or no service.

@@ -84,6 +84,9 @@ struct compile_endpoint {
 struct compile_endpoint *compile_endpoints(struct compile *compile,
                                            const struct service_spec *spec,
                                            size_t *ret_count);
+/* What it asks DNS for. False: out of memory. */
+bool compile_dns_names(struct compile *compile, const struct service_spec *spec,
+                       struct target_service *service);
 /* compile_watch.c; its endpoints are compiled. False: out of memory. */
 bool compile_watch(struct compile *compile, const struct service_spec *spec,
                    uint64_t revision, struct target_service *service);

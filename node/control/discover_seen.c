@@ -1,0 +1,83 @@
+/* Addresses are told apart by their text, as compile_dns.c does: what is found twice, or
+ * configured as well, counts once. */
+#include "node/control/discover_seen.h"
+
+#include "base/table.h"
+#include "node/control/discover_record.h"
+#include "store/records.h"
+
+struct seen {
+    struct arena arena;
+    struct table addresses; /* keys in the arena, or of the snapshot */
+};
+
+static enum result add_name(struct seen *seen, struct txn *txn, struct slice region,
+                            const struct target_name *name)
+{
+    const struct discover_key key = {region, name->name, name->is_srv};
+    struct discovered_address found[DISCOVER_ADDRESSES_MAX];
+    char text[DISCOVER_KEY_SIZE];
+    struct discover_set set;
+    struct record record;
+
+    enum result result = record_get(txn, discover_key_format(&key, text), &record);
+    if (result != GW_OK)
+        return result;
+    if (!discover_set_unpack(record.value, &set))
+        return GW_NOT_FOUND;
+    discover_set_write(&set, found);
+    for (unsigned i = 0; i < set.count; i++) {
+        struct slice address = discovered_text(&seen->arena, &found[i],
+                                               name->is_srv ? found[i].port : name->port);
+        if (address.data == NULL || !table_put(&seen->addresses, address, seen))
+            return GW_NO_MEMORY;
+    }
+    return GW_OK;
+}
+
+static enum result add_all(struct seen *seen, struct txn *txn,
+                           const struct target_service *service, struct slice region)
+{
+    enum result of_all = GW_NOT_FOUND;
+
+    for (uint32_t i = 0; i < service->endpoint_count; i++) {
+        const struct target_endpoint *endpoint = &service->endpoints[i];
+        if (endpoint->dns.size == 0 &&
+            !table_put(&seen->addresses, slice_from(endpoint->key, service->name.size + 1),
+                       seen))
+            return GW_NO_MEMORY;
+    }
+    for (uint32_t i = 0; i < service->name_count; i++) {
+        enum result result = add_name(seen, txn, region, &service->names[i]);
+        if (result == GW_OK)
+            of_all = GW_OK;
+        else if (result != GW_NOT_FOUND)
+            return result;
+    }
+    return of_all;
+}
+
+enum result discover_seen(struct env *env, const struct target_service *service,
+                          struct slice region, struct slice address, uint32_t *ret_count,
+                          bool *ret_has)
+{
+    struct seen seen;
+    struct txn *txn;
+
+    if (service->name_count == 0)
+        return GW_NOT_FOUND;
+    enum result result = env_begin_read(env, &txn);
+    if (result != GW_OK)
+        return result;
+    arena_init(&seen.arena, 0, 0);
+    table_init(&seen.addresses);
+    result = add_all(&seen, txn, service, region);
+    txn_abort(txn);
+    if (result == GW_OK) {
+        *ret_count = (uint32_t)seen.addresses.count;
+        *ret_has = address.size > 0 && table_get(&seen.addresses, address) != NULL;
+    }
+    table_deinit(&seen.addresses);
+    arena_deinit(&seen.arena);
+    return result;
+}
