@@ -129,8 +129,8 @@ static bool is_found_anywhere(const struct control *control,
     uint32_t count;
     bool has = false;
 
-    for (uint32_t i = region_names(control, regions); i > 0 && !has; i--)
-        discover_seen(control->env, service, regions[i - 1], address, &count, &has);
+    discover_seen(control->env, service, regions, region_names(control, regions), address,
+                  &count, &has);
     return has;
 }
 

@@ -35,43 +35,47 @@ static enum result add_name(struct seen *seen, struct txn *txn, struct slice reg
     return GW_OK;
 }
 
-static enum result add_all(struct seen *seen, struct txn *txn,
-                           const struct target_service *service, struct slice region)
+/* Those of the snapshot that `dns` gave; empty: those that are configured. */
+static enum result add_own(struct seen *seen, const struct target_service *service,
+                           struct slice dns)
 {
-    enum result of_all = GW_NOT_FOUND;
-
     for (uint32_t i = 0; i < service->endpoint_count; i++) {
         const struct target_endpoint *endpoint = &service->endpoints[i];
-        if (endpoint->dns.size == 0 &&
-            !table_put(&seen->addresses, slice_from(endpoint->key, service->name.size + 1),
-                       seen))
+        const struct slice address = slice_from(endpoint->key, service->name.size + 1);
+        if (slice_equal(endpoint->dns, dns) && !table_put(&seen->addresses, address, seen))
             return GW_NO_MEMORY;
     }
-    for (uint32_t i = 0; i < service->name_count; i++) {
-        enum result result = add_name(seen, txn, region, &service->names[i]);
-        if (result == GW_OK)
-            of_all = GW_OK;
-        else if (result != GW_NOT_FOUND)
-            return result;
+    return GW_OK;
+}
+
+static enum result add_region(struct seen *seen, struct txn *txn,
+                              const struct target_service *service, struct slice region)
+{
+    enum result result = GW_OK;
+
+    for (uint32_t i = 0; i < service->name_count && result == GW_OK; i++) {
+        result = add_name(seen, txn, region, &service->names[i]);
+        if (result == GW_NOT_FOUND)
+            result = add_own(seen, service, service->names[i].name);
     }
-    return of_all;
+    return result;
 }
 
 enum result discover_seen(struct env *env, const struct target_service *service,
-                          struct slice region, struct slice address, uint32_t *ret_count,
-                          bool *ret_has)
+                          const struct slice *regions, size_t region_count,
+                          struct slice address, uint32_t *ret_count, bool *ret_has)
 {
     struct seen seen;
     struct txn *txn;
 
-    if (service->name_count == 0)
-        return GW_NOT_FOUND;
     enum result result = env_begin_read(env, &txn);
     if (result != GW_OK)
         return result;
     arena_init(&seen.arena, 0, 0);
     table_init(&seen.addresses);
-    result = add_all(&seen, txn, service, region);
+    result = add_own(&seen, service, SLICE(""));
+    for (size_t i = 0; i < region_count && result == GW_OK; i++)
+        result = add_region(&seen, txn, service, regions[i]);
     txn_abort(txn);
     if (result == GW_OK) {
         *ret_count = (uint32_t)seen.addresses.count;

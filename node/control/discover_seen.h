@@ -1,4 +1,4 @@
-/* A Service as another region has it: its configured endpoints, and those that are recorded
+/* A Service as other regions have it: its configured endpoints, and those that are recorded
  * for its names there (discover_record.h).
  *
  * The leader judges for all regions, but its own snapshot has only what DNS told its own,
@@ -9,10 +9,10 @@
 #include "node/snapshot/snapshot.h"
 #include "store/env.h"
 
-/* How many endpoints there are, and whether "ADDRESS:PORT" is one. GW_NOT_FOUND: nothing is
- * recorded for any of its names. */
+/* How many endpoints these regions have together, and whether "ADDRESS:PORT" is one. A name
+ * that is not recorded for one, or no longer, stands for what the snapshot has of it. */
 enum result discover_seen(struct env *env, const struct target_service *service,
-                          struct slice region, struct slice address, uint32_t *ret_count,
-                          bool *ret_has);
+                          const struct slice *regions, size_t region_count,
+                          struct slice address, uint32_t *ret_count, bool *ret_has);
 
 #endif

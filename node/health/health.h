@@ -30,8 +30,8 @@ struct health_options {
     /* What DNS told other regions, as node/control/discover_seen.h has it, and the key of
      * the record that changes with any of that. NULL: they have what this node has. */
     enum result (*seen)(struct env *env, const struct target_service *service,
-                        struct slice region, struct slice address, uint32_t *ret_count,
-                        bool *ret_has);
+                        const struct slice *regions, size_t region_count,
+                        struct slice address, uint32_t *ret_count, bool *ret_has);
     struct slice seen_key;
 };
 

@@ -11,21 +11,37 @@
 #define RATE_PER_S 200 /* where there is no Cluster object: its defaults */
 #define BURST      2000
 
-/* By what DNS told the key's region, where that is recorded: then `count` becomes the
- * number of its endpoints. What cannot be read just now is no reason to forget a verdict.
- */
-static bool is_in_region(const struct health *health, const struct target_service *service,
+static size_t regions_of_nodes(const struct health *health,
+                               struct slice regions[NODES_LIMIT])
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < health->node_count; i++) {
+        size_t known = 0;
+        regions[count] = slice_from_string(health->nodes[i].region);
+        while (!slice_equal(regions[known], regions[count]))
+            known++;
+        count += known == count;
+    }
+    return count;
+}
+
+/* By what DNS told the key's region. `count` becomes that of all regions' endpoints, as
+ * those that are out are counted so. What cannot be read just now is no reason to forget a
+ * verdict. */
+static bool has_endpoint(const struct health *health, const struct target_service *service,
                          const struct verdict_key *key, uint32_t *count)
 {
-    enum result result = GW_NOT_FOUND;
-    bool has = true;
+    const struct health_options *options = &health->options;
+    struct slice regions[NODES_LIMIT];
+    bool has = true, has_any;
 
-    if (health->options.seen != NULL)
-        result = health->options.seen(health->options.env, service, key->region,
-                                      key->endpoint, count, &has);
-    if (key->endpoint.size == 0)
-        return true;
-    return result == GW_NOT_FOUND ? snapshot_endpoint(service, key->endpoint) != NULL : has;
+    if (service->name_count == 0 || options->seen == NULL)
+        return snapshot_endpoint(service, key->endpoint) != NULL;
+    options->seen(options->env, service, &key->region, 1, key->endpoint, count, &has);
+    options->seen(options->env, service, regions, regions_of_nodes(health, regions),
+                  key->endpoint, count, &has_any);
+    return has;
 }
 
 /* By the configuration that this node serves. */
@@ -46,7 +62,7 @@ static bool rules_of(void *owner, struct slice key, struct breaker_rules *ret_ru
     if (service == NULL)
         return false;
     uint32_t count = service->watch->rules.endpoints;
-    if (!is_in_region(health, service, &parts, &count))
+    if (parts.endpoint.size > 0 && !has_endpoint(health, service, &parts, &count))
         return false;
     *ret_rules = service->watch->rules;
     ret_rules->endpoints = count;
