@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Drills in three regions of three nodes: every link and every endpoint that one names is broken, and mended with its end.
+# alone: nine nodes, and a drill ends itself where a voter is silent for seconds.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 name=(- eu-1 us-1 ap-1 eu-2 us-2 ap-2 eu-3 us-3 ap-3) region=(- eu us ap eu us ap eu us ap)
@@ -36,10 +37,12 @@ none_listed() { curl -s --max-time 10 --unix-socket "${data[1]}/admin.sock" http
 is_over() { gw 1 drill abort "$1" >/dev/null 2>&1; none_listed; }
 misses_ap() { gw "$1" cluster members -o json 2>/dev/null | is_true '[.members[] | select(.state == "unreachable") | .region] == ["ap", "ap", "ap"]'; }
 
+# Refused until every link that the one before has cut is dialled again.
+is_taken() { gw "$1" drill run "$2" --region ap --for 5m --detach >"$dir/out" 2>"$dir/err"; }
 # Each at a node of its own, so that none waits for the report of the one before.
 begin() { # I KIND
     wait_until 60 healthy "$1" || not_ok "$2: all are well before"
-    expect 0 "$2: it begins" gw "$1" drill run "$2" --region ap --for 5m --detach
+    check "$2: it begins" wait_until 60 is_taken "$@"
     id=$(cat "$dir/out")
     [ -n "$id" ] || exit 1
 }
@@ -59,6 +62,6 @@ end oneway link
 begin 4 partition
 check "partition: each that stays has cut three links" wait_until 30 have_armed link 3 "${staying[@]}"
 check "partition: the whole region is missed" wait_until 30 misses_ap 4
-check "partition: its own nodes cut nothing" have_armed link 0 3 6 9
+check "partition: its own nodes cut nothing" wait_until 30 have_armed link 0 3 6 9
 end partition link
 tap_end

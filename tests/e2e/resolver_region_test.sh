@@ -44,6 +44,7 @@ spec: {service: web}
 YAML
 key() { echo "web/127.0.0.1:${upstream_port[$1]}"; }
 has_verdict() { gw 2 -o json explain endpoint "$(key "$1")" | is_true '.index > 0 and .state != "closed"'; }
+is_unknown() { gw 2 explain endpoint "$(key "$1")" >out 2>err; [ $? = 4 ]; }
 served() { for _ in $(seq 8); do curl -s --max-time 5 "http://127.0.0.1:${proxy[$1]}/who" | jq -r .name; done | sort -u | xargs; }
 serves_only() { [ "$(served "$1")" = "$2" ]; }
 
@@ -55,7 +56,7 @@ expect 4 "one that no region has is not" gw 1 health set web/127.0.0.1:1 drain -
 check "the order stands" has_verdict b
 
 zone theirs a dead
-check "it leaves the name" wait_until 30 eval '! has_verdict b'
+check "it leaves the name" wait_until 30 is_unknown b
 zone theirs a b dead
 check "and comes back without its drain" wait_until 30 serves_only 2 "a b"
 tap_end
