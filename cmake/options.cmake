@@ -1,6 +1,12 @@
-# Warnings are errors; hardening in release; sanitizers by GW_SANITIZE.
+# Compiler options: warnings, hardening in release builds, and sanitizers by GW_SANITIZE.
+
+# The presets turn this on. It is off otherwise, so that a newer compiler's warnings do not stop an installation.
+option(GW_WERROR "treat compiler warnings as errors" OFF)
+if(GW_WERROR)
+  add_compile_options(-Werror)
+endif()
 add_compile_options(
-  -Wall -Wextra -Werror -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith
+  -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith
   -Wcast-qual -Wwrite-strings -Wformat=2 -Wundef -Wvla -Wno-missing-field-initializers
   -fno-strict-aliasing -fno-common)
 if(CMAKE_C_COMPILER_ID STREQUAL "GNU")

@@ -1,0 +1,85 @@
+# shellcheck shell=sh
+# The packages that each step of `./run test` and `./run lint` needs, in the format of needs_of in ./run.
+
+test_needs() { # STEPS
+    for step in $1; do
+        case $step in
+        unit*) needs_unit ;;
+        sim*) echo lib cmocka libcmocka-dev libcmocka-dev ;;
+        e2e-quick) needs_scripts; echo cmd nghttp nghttp2-client nghttp2-client ;;
+        e2e*) needs_e2e ;;
+        asan-unit) needs_unit ;;
+        asan | tsan | fields) needs_unit; needs_e2e ;;
+        fuzz*)
+            echo lib cmocka libcmocka-dev libcmocka-dev
+            echo cmd clang clang clang
+            echo rt fuzzer libclang-rt-14-dev libclang-rt-19-dev
+            ;;
+        lab) needs_lab ;;
+        jepsen*) needs_jepsen ;;
+        browser)
+            needs_scripts
+            echo cmd go golang-go golang-go
+            echo cmd chromium chromium chromium
+            echo cmd chromedriver chromium-driver chromium-driver
+            ;;
+        docker) needs_docker ;;
+        package) needs_docker; needs_package ;;
+        lint)
+            needs_unit
+            echo lib fuse3 libfuse3-dev libfuse3-dev
+            for tool in clang-format clang-tidy shellcheck; do echo cmd $tool $tool $tool; done
+            echo cmd go golang-go golang-go
+            ;;
+        esac
+    done
+}
+
+needs_unit() {
+    echo lib cmocka libcmocka-dev libcmocka-dev
+    echo llhttp llhttp node-llhttp libllhttp-dev
+}
+
+# What the helpers in tests/lib call.
+needs_scripts() {
+    for tool in bash curl jq openssl xxd faketime; do echo cmd $tool $tool $tool; done
+    echo cmd ps procps procps
+    echo lib cmocka libcmocka-dev libcmocka-dev
+}
+
+needs_e2e() {
+    needs_scripts
+    for tool in strace wrk prometheus git; do echo cmd $tool $tool $tool; done
+    echo cmd nghttp nghttp2-client nghttp2-client
+    echo cmd go golang-go golang-go
+}
+
+needs_lab() {
+    needs_scripts
+    echo cmd ip iproute2 iproute2
+    echo cmd nft nftables nftables
+}
+
+needs_jepsen() {
+    needs_lab
+    cat <<'NEEDS'
+cmd go golang-go golang-go
+cmd strace strace strace
+cmd fusermount3 fuse3 fuse3
+lib fuse3 libfuse3-dev libfuse3-dev
+NEEDS
+}
+
+# The container engine is never installed. Without one these tests are skipped and need nothing.
+needs_docker() {
+    docker info >/dev/null 2>&1 || return 0
+    needs_lab
+    echo cmd go golang-go golang-go
+    docker compose version >/dev/null 2>&1 || echo cmd docker-compose docker-compose docker-compose
+    docker image inspect debian:trixie-slim >/dev/null 2>&1 || echo cmd debootstrap debootstrap debootstrap
+}
+
+needs_package() {
+    needs_scripts
+    for tool in debootstrap git lintian; do echo cmd $tool $tool $tool; done
+}
