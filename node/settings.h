@@ -84,6 +84,9 @@ struct settings_document {
     struct settings_log log;
 };
 
+/* Describes struct settings_document. */
+extern const struct schema settings_schema;
+
 struct settings {
     struct arena arena; /* owns all texts of the document */
     struct settings_document document;
