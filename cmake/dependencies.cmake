@@ -16,15 +16,21 @@ find_path(MSGPACK_INCLUDE_DIR msgpack/pack.h REQUIRED)
 add_library(gw_msgpack INTERFACE)
 target_include_directories(gw_msgpack SYSTEM INTERFACE "${MSGPACK_INCLUDE_DIR}")
 
-if(NOT GW_RAFT_DIR)
-  if(DEFINED ENV{XDG_CACHE_HOME})
-    set(GW_RAFT_DIR "$ENV{XDG_CACHE_HOME}/quorumgate/raft-0.22.1")
-  else()
-    set(GW_RAFT_DIR "$ENV{HOME}/.cache/quorumgate/raft-0.22.1")
-  endif()
+# libraft is built while configuring, unless it is up to date. A given source is built in the build directory, so
+# that it does not replace the libraft that the user's other builds share.
+set(gw_libraft_script "${PROJECT_SOURCE_DIR}/deploy/libraft.sh")
+if(GW_RAFT_SOURCE)
+  set(GW_RAFT_DIR "${CMAKE_BINARY_DIR}/libraft")
+  execute_process(COMMAND "${gw_libraft_script}" --source "${GW_RAFT_SOURCE}" --into "${GW_RAFT_DIR}"
+                  RESULT_VARIABLE gw_libraft_status)
+elseif(NOT GW_RAFT_DIR)
+  execute_process(COMMAND "${gw_libraft_script}" --print OUTPUT_VARIABLE GW_RAFT_DIR OUTPUT_STRIP_TRAILING_WHITESPACE)
+  execute_process(COMMAND "${gw_libraft_script}" RESULT_VARIABLE gw_libraft_status)
 endif()
-if(NOT EXISTS "${GW_RAFT_DIR}/lib/libraft.a")
-  message(FATAL_ERROR "libraft is not built in ${GW_RAFT_DIR}; run ./run setup")
+if(gw_libraft_status)
+  message(FATAL_ERROR "libraft could not be built; the cause is printed above")
+elseif(NOT EXISTS "${GW_RAFT_DIR}/lib/libraft.a")
+  message(FATAL_ERROR "no libraft in GW_RAFT_DIR '${GW_RAFT_DIR}': run ./run setup, or pass -DGW_RAFT_SOURCE=DIR_OR_TARBALL")
 endif()
 # The sanitizer must see libraft's own memory accesses too, hence a second archive.
 set(gw_libraft_archive "${GW_RAFT_DIR}/lib/libraft.a")
@@ -34,5 +40,4 @@ endif()
 add_library(gw_libraft STATIC IMPORTED GLOBAL)
 set_target_properties(gw_libraft PROPERTIES
   IMPORTED_LOCATION "${gw_libraft_archive}"
-  INTERFACE_INCLUDE_DIRECTORIES "${GW_RAFT_DIR}/include"
   INTERFACE_INCLUDE_DIRECTORIES "${GW_RAFT_DIR}/include")
