@@ -3,7 +3,7 @@
 #define GW_CLI_NODE_OPTIONS_H
 
 #include "cli/command.h"
-#include "cli/offline/offline.h"
+#include "node/setup/offline.h"
 
 /* What was given; none of it is asked for. The listeners' array lives as long as the
  * process. After a sentence returns an exit code. */

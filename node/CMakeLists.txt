@@ -1,4 +1,4 @@
-foreach(folder board observe policy balance snapshot steer proxy health control)
+foreach(folder board observe policy balance snapshot steer proxy health control setup)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

@@ -1,1 +1,1 @@
-gw_library(offline gw_raft)
+gw_library(offline gw_setup gw_raft)

@@ -11,9 +11,9 @@
  *
  * The log begins empty behind a label, as after the install of a dump. */
 #include "base/instant.h"
-#include "cli/offline/founding.h"
 #include "cli/offline/snapshot.h"
 #include "cli/offline/snapshot_file.h"
+#include "node/setup/founding.h"
 #include "raft/conf.h"
 #include "raft/keeping.h"
 #include "store/format.h"

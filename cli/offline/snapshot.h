@@ -3,7 +3,7 @@
 #ifndef GW_CLI_OFFLINE_SNAPSHOT_H
 #define GW_CLI_OFFLINE_SNAPSHOT_H
 
-#include "cli/offline/offline.h"
+#include "node/setup/offline.h"
 #include "pki/seal.h"
 
 #define SNAPSHOT_KINDS   24

@@ -4,8 +4,8 @@
  *
  * Both write `identity` last, so a directory that has one is whole; what a broken
  * run left behind is written over by the next. */
-#ifndef GW_CLI_OFFLINE_H
-#define GW_CLI_OFFLINE_H
+#ifndef GW_NODE_SETUP_OFFLINE_H
+#define GW_NODE_SETUP_OFFLINE_H
 
 #include "base/buffer.h"
 #include "base/error.h"

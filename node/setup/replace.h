@@ -1,9 +1,9 @@
 /* The node that a directory held before: `cluster join --replace` takes its name and
  * addresses over and puts its data aside. Blocking; one thread. */
-#ifndef GW_CLI_OFFLINE_REPLACE_H
-#define GW_CLI_OFFLINE_REPLACE_H
+#ifndef GW_NODE_SETUP_REPLACE_H
+#define GW_NODE_SETUP_REPLACE_H
 
-#include "cli/offline/directory.h"
+#include "node/setup/directory.h"
 
 struct replaced {
     bool is_there; /* a node lives here */

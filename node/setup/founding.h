@@ -1,10 +1,10 @@
 /* A new cluster's own things: its key, its authority, the first node's and the first
  * admin's certificate, and the files that hold them. What init and restore have in
  * common. Blocking; one thread. */
-#ifndef GW_CLI_OFFLINE_FOUNDING_H
-#define GW_CLI_OFFLINE_FOUNDING_H
+#ifndef GW_NODE_SETUP_FOUNDING_H
+#define GW_NODE_SETUP_FOUNDING_H
 
-#include "cli/offline/directory.h"
+#include "node/setup/directory.h"
 #include "pki/seal.h"
 #include "pki/token.h"
 #include "raft/node_record.h"

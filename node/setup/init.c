@@ -1,7 +1,7 @@
 /* The founder: cluster key, CA, its own and an admin's certificate, the first
  * entries of the log. */
 #include "base/instant.h"
-#include "cli/offline/founding.h"
+#include "node/setup/founding.h"
 #include "raft/command.h"
 #include "raft/conf.h"
 #include "raft/system.h"

@@ -1,8 +1,8 @@
 /* The files of a data directory that init and join write alike. */
-#ifndef GW_CLI_OFFLINE_DIRECTORY_H
-#define GW_CLI_OFFLINE_DIRECTORY_H
+#ifndef GW_NODE_SETUP_DIRECTORY_H
+#define GW_NODE_SETUP_DIRECTORY_H
 
-#include "cli/offline/offline.h"
+#include "node/setup/offline.h"
 #include "pki/certificate.h"
 
 #define DIRECTORY_PATH 4200

@@ -1,6 +1,6 @@
 /* Small files, each written whole or not at all (pki/keyfile.h). gwd.yaml is
  * written by hand rather than through the schema: it is a person's from then on. */
-#include "cli/offline/directory.h"
+#include "node/setup/directory.h"
 
 #include "model/units.h"
 #include "pki/identity.h"

@@ -2,9 +2,9 @@
  * The same request is repeated, so a lost answer costs nothing: the cluster
  * gives the same id again. */
 #include "base/instant.h"
-#include "cli/offline/replace.h"
 #include "model/wire.h"
 #include "net/blocking.h"
+#include "node/setup/replace.h"
 #include "pki/seal.h"
 #include "pki/token.h"
 #include "raft/hello.h"

@@ -1,6 +1,6 @@
 /* Nothing is deleted: what the cluster lost by going on without this node may be in
  * here, and only here. */
-#include "cli/offline/replace.h"
+#include "node/setup/replace.h"
 
 #include "pki/identity.h"
 #include "raft/node_record.h"

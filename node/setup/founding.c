@@ -1,6 +1,6 @@
 /* Every secret but the founder's own key is sealed before it is written into the
  * store; keys are files of their owner alone. */
-#include "cli/offline/founding.h"
+#include "node/setup/founding.h"
 
 #include "model/units.h"
 #include "pki/keyfile.h"

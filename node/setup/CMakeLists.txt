@@ -1,0 +1,1 @@
+gw_library(setup gw_raft)
