@@ -250,6 +250,7 @@ enum result client_call(struct client *client, const struct call *asked,
             enum result result =
                 call_run(call, client->endpoints[i], client->tls,
                          is_write ? request_id : NULL, &by, ret_answer, &was_sent, err);
+            progress_clear(); /* the body taker may have shown progress */
             if (client->verbose)
                 fprintf(stderr, "gwctl: %s %.*s at %.*s: %s\n", call->method,
                         SLICE_ARG(call->target), SLICE_ARG(client->endpoints[i]),
@@ -298,6 +299,7 @@ enum result client_follow(struct client *client, const struct call *asked,
         ret_answer->taker = call->taker;
         enum result result =
             call_run(call, endpoint, client->tls, NULL, &by, ret_answer, &was_sent, err);
+        progress_clear(); /* the body taker may have shown progress */
         if (client->verbose)
             fprintf(stderr, "gwctl: %s %.*s at %.*s: %s\n", call->method,
                     SLICE_ARG(call->target), SLICE_ARG(endpoint),

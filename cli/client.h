@@ -8,9 +8,10 @@
 #ifndef GW_CLI_CLIENT_H
 #define GW_CLI_CLIENT_H
 
-#include "cli/call.h"
 #include "cli/command.h"
 #include "model/kind.h"
+#include "model/value.h"
+#include "net/admin_call.h"
 
 #include <stdio.h>
 

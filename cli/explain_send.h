@@ -3,8 +3,9 @@
 #ifndef GW_CLI_EXPLAIN_SEND_H
 #define GW_CLI_EXPLAIN_SEND_H
 
-#include "cli/call.h"
 #include "cli/command.h"
+#include "model/value.h"
+#include "net/admin_call.h"
 
 /* Adds "sent": {"status", "reason", "requestId", "durationMs"} to the tree of `explained`.
  */

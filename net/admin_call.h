@@ -1,11 +1,13 @@
 /* One question to the admin API and its answer: HTTP/1.1 over a connection of its own,
  * blocking. */
-#ifndef GW_CLI_CALL_H
-#define GW_CLI_CALL_H
+#ifndef GW_NET_ADMIN_CALL_H
+#define GW_NET_ADMIN_CALL_H
 
+#include "base/arena.h"
 #include "base/buffer.h"
-#include "model/value.h"
 #include "net/blocking.h"
+
+struct value;
 
 #define ANSWER_MAX (256u << 20)
 

@@ -1,10 +1,9 @@
 /* One connection per call: a command makes one or two, and a fresh connection
  * has no state to go wrong. The price is a TLS handshake each, about a
  * millisecond. */
-#include "cli/call.h"
+#include "net/admin_call.h"
 
 #include "base/instant.h"
-#include "cli/progress.h"
 #include "http/chunked.h"
 #include "http/h1_parse.h"
 #include "net/blocking.h"
@@ -248,6 +247,5 @@ enum result call_run(const struct call *call, struct slice endpoint,
     buffer_deinit(&head);
     buffer_deinit(&reading.in);
     blocking_close(reading.connection);
-    progress_clear(); /* a taker's */
     return result;
 }
