@@ -4,6 +4,7 @@
  * listeners: in that order, so that a node alone serves at once, and whatever is
  * wrong with the start is one line and an exit code. The rooms beside this one are the only
  * ones that see both the control side and the data side. */
+#include "base/log.h"
 #include "net/tls_spares.h"
 #include "node/confine.h"
 #include "node/node.h"
@@ -14,79 +15,6 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
-
-static const char usage[] =
-    "usage: gwd --data-dir DIR [--config FILE]\n"
-    "\n"
-    "Runs the node whose data directory `gwctl cluster init` or `join` made.\n"
-    "\n"
-    "  --data-dir DIR   the node's directory\n"
-    "  --config FILE    settings of this node (default: DIR/gwd.yaml)\n"
-    "  --version        print the version\n"
-    "  --help           print this\n"
-    "\n"
-    "Signals: TERM drains, INT drains without delay, HUP reads the settings again, USR2\n"
-    "hands the listening sockets to the program, started anew.\n"
-    "Exit: 0 drained, 1 error, 2 usage, 8 bad settings, 10 disk error (a restart may\n"
-    "help), 11 data directory locked, foreign, damaged or of a newer format (it will\n"
-    "not).\n";
-/* ---- arguments ---- */
-
-enum { GO_ON = -1 };
-
-static bool take_option(int argc, char **argv, int *at, const char *name, const char **ret)
-{
-    size_t size = strlen(name);
-
-    if (strncmp(argv[*at], name, size) != 0)
-        return false;
-    if (argv[*at][size] == '=') {
-        *ret = argv[*at] + size + 1;
-        return true;
-    }
-    if (argv[*at][size] != '\0')
-        return false;
-    *ret = *at + 1 < argc ? argv[++*at] : "";
-    return true;
-}
-
-static int parse_arguments(int argc, char **argv, struct node *node)
-{
-    const char *data_dir = NULL, *config = NULL;
-
-    for (int i = 1; i < argc; i++) {
-        if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
-            fputs(usage, stdout);
-            return 0;
-        }
-        if (strcmp(argv[i], "--version") == 0) {
-            puts("gwd " CONTROL_VERSION);
-            return 0;
-        }
-        if (take_option(argc, argv, &i, "--data-dir", &data_dir) ||
-            take_option(argc, argv, &i, "--config", &config))
-            continue;
-        fprintf(stderr, "gwd: unknown argument '%s'\nnext: gwd --help\n", argv[i]);
-        return 2;
-    }
-    if (data_dir == NULL || data_dir[0] == '\0' || (config != NULL && config[0] == '\0')) {
-        fputs(data_dir == NULL || data_dir[0] == '\0'
-                  ? "gwd: --data-dir is needed\nnext: gwd --help\n"
-                  : "gwd: --config needs a file\nnext: gwd --help\n",
-              stderr);
-        return 2;
-    }
-    if (strlen(data_dir) > sizeof node->data_dir - 64) {
-        fputs("gwd: the path of the data directory is too long\n", stderr);
-        return 2;
-    }
-    snprintf(node->data_dir, sizeof node->data_dir, "%s", data_dir);
-    if (config != NULL)
-        snprintf(node->config, sizeof node->config, "%s", config);
-    else
-        snprintf(node->config, sizeof node->config, "%.4000s/gwd.yaml", data_dir);
-    return GO_ON;
-}
 
 /* ---- the process ---- */
 
@@ -129,6 +57,8 @@ static int exit_code(enum result result)
     switch (result) {
     case GW_OK:
         return 0;
+    case GW_USAGE:
+        return 2;
     case GW_IO:
     case GW_HALTED:
         return 10;
@@ -142,39 +72,93 @@ static int exit_code(enum result result)
     }
 }
 
+static void exit_at_once(int number)
+{
+    _exit(128 + number);
+}
+
+/* Until the event loop handles signals. Process 1 of a container has no default action for
+ * TERM and INT, and a join may wait for a long time. */
+static void set_early_signals(void)
+{
+    if (getpid() == 1) {
+        signal(SIGTERM, exit_at_once);
+        signal(SIGINT, exit_at_once);
+    }
+    signal(SIGHUP, SIG_IGN);
+    signal(SIGPIPE, SIG_IGN);
+}
+
+static void set_paths(struct node *node)
+{
+    const char *data_dir = node->arguments.node.data_dir;
+
+    snprintf(node->data_dir, sizeof node->data_dir, "%s", data_dir);
+    if (node->arguments.config != NULL)
+        snprintf(node->config, sizeof node->config, "%s", node->arguments.config);
+    else
+        snprintf(node->config, sizeof node->config, "%.4000s/gwd.yaml", data_dir);
+}
+
+/* Returns the exit code. */
+static int run(struct node *node, struct error *err)
+{
+    enum result result =
+        bootstrap_run(&node->bootstrap, &node->arguments, node->inherited_fd >= 0, err);
+
+    if (result == GW_OK)
+        result = node_settings_load(node, err);
+    if (result != GW_OK)
+        return result == GW_INVALID || result == GW_MALFORMED ? 8 : exit_code(result);
+    if (node->bootstrap.outcome != BOOTSTRAP_EXISTING)
+        log_event(LOG_INFO, "main",
+                  node->bootstrap.outcome == BOOTSTRAP_FOUNDED ? "created a new cluster"
+                                                               : "joined the cluster",
+                  LOG_STR("cluster", node->identity.cluster_id),
+                  LOG_STR("data_dir", node->data_dir),
+                  LOG_STR("peer", node->peer_advertise));
+    if (node->arguments.no_start) {
+        if (node->overridden != 0 && node->bootstrap.outcome == BOOTSTRAP_EXISTING)
+            return exit_code(
+                error_set(err, GW_USAGE,
+                          "the options differ from '%s', and --no-start does not change an "
+                          "existing node; next: remove --no-start",
+                          node->config));
+        bootstrap_finish(&node->bootstrap);
+        return 0;
+    }
+    if (node->inherited_fd >= 0 &&
+        handover_take(node->inherited_fd, node->kept, &node->kept_count, err) != GW_OK)
+        return 1;
+    tune_allocator();
+    raise_descriptor_limit();
+    return exit_code(node_run(node, err));
+}
+
 int main(int argc, char **argv)
 {
     static struct node node;
     struct error err = ERROR_NONE;
 
     tls_spares_install();
-    int code = parse_arguments(argc, argv, &node);
-    if (code != GO_ON)
+    int code = arguments_parse(argc, argv, &node.arguments);
+    if (code != ARGUMENTS_RUN)
         return code;
+    set_paths(&node);
+    set_early_signals();
     confine_process();
     find_program(&node, argv);
     node.inherited_fd = handover_inherited();
     node.kept = calloc(HANDOVER_SOCKETS, sizeof *node.kept);
     if (node.kept == NULL)
         return 1;
-    enum result result = node_settings_load(&node, &err);
-    if (result == GW_OK && node.inherited_fd >= 0 &&
-        handover_take(node.inherited_fd, node.kept, &node.kept_count, &err) != GW_OK) {
+    code = run(&node, &err);
+    if (code != 0 && err.text[0] != '\0')
         fprintf(stderr, "gwd: %s\n", err.text);
-        return 1;
-    }
-    if (result != GW_OK) {
-        if (err.text[0] != '\0')
-            fprintf(stderr, "gwd: %s\n", err.text);
-        return result == GW_INVALID || result == GW_MALFORMED ? 8 : exit_code(result);
-    }
-    tune_allocator();
-    raise_descriptor_limit();
-    signal(SIGPIPE, SIG_IGN);
-    result = node_run(&node, &err);
-    if (result != GW_OK)
-        fprintf(stderr, "gwd: %s\n", err.text);
+    if (err.code == GW_LOCKED) /* another process uses the files: never delete them */
+        bootstrap_finish(&node.bootstrap);
+    bootstrap_abort(&node.bootstrap);
     node_settings_free(&node);
     free(node.kept);
-    return exit_code(result);
+    return code;
 }

@@ -2,6 +2,7 @@
 #ifndef GW_NODE_NODE_H
 #define GW_NODE_NODE_H
 
+#include "node/bootstrap.h"
 #include "node/control/control.h"
 #include "node/crew.h"
 #include "node/handover.h"
@@ -16,12 +17,17 @@ struct older_settings {
 };
 
 struct node {
+    struct arguments arguments;
+    struct bootstrap bootstrap;
+    unsigned overridden; /* settings that the command line changed: overrides.h */
     char data_dir[4096], config[4096], admin_socket[4096];
     char backup_dir[4096];     /* empty: none */
     const char *off_limits[4]; /* of those above */
     char peer_listen[300], peer_advertise[300], admin_listen[300], health_listen[300];
     char admin_advertise[600];
-    char dns_listen[300], agent_listen[300]; /* empty: none */
+    char dns_listen[300], agent_listen[300];                    /* empty: none */
+    struct slice certificate_names[CERTIFICATE_MORE_NAMES_MAX]; /* borrowed */
+    size_t certificate_name_count;
     struct identity_file identity;
     struct settings settings;
     struct bind_override *binds;  /* owned; texts are the settings' */

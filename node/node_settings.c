@@ -7,6 +7,7 @@
 #include "node/cpus.h"
 #include "node/keys.h"
 #include "node/node.h"
+#include "node/overrides.h"
 #include "raft/fsm.h"
 
 #include <stdio.h>
@@ -85,24 +86,33 @@ static void place_backups(struct node *node)
                  SLICE_ARG(path));
 }
 
+/* admin.names, and the hosts of the node's addresses. Control renews a certificate that
+ * lacks one of them, so the certificate follows a change of address. */
+static void list_certificate_names(struct node *node)
+{
+    const struct settings_document *document = &node->settings.document;
+    const struct slice addresses[] = {document->peer.advertise, document->admin.listen};
+    size_t count = 0;
+
+    for (; count < document->admin.names.count; count++)
+        node->certificate_names[count] = document->admin.names.items[count];
+    for (size_t i = 0; i < 2 && count < CERTIFICATE_MORE_NAMES_MAX; i++) {
+        struct slice host;
+        uint16_t port;
+        if (host_port_parse(addresses[i], false, &host, &port) &&
+            certificate_name_is_fit(host))
+            node->certificate_names[count++] = host;
+    }
+    node->certificate_name_count = count;
+}
+
 enum result node_settings_load(struct node *node, struct error *err)
 {
     char path[4200];
     struct problems problems;
-    struct stat stat_buffer;
 
-    if (stat(node->data_dir, &stat_buffer) != 0)
-        return error_set(err, GW_FOREIGN,
-                         "open '%s': %s: make it by gwctl cluster init or join",
-                         node->data_dir, strerror(errno));
     snprintf(path, sizeof path, "%s/identity", node->data_dir);
     enum result result = identity_file_read(path, &node->identity, err);
-    if (result == GW_NOT_FOUND)
-        return error_set(
-            err, GW_FOREIGN,
-            "'%s' is no node's data directory (there is no identity in it): make "
-            "one by gwctl cluster init or join",
-            node->data_dir);
     if (result != GW_OK)
         return result;
     problems_init(&problems);
@@ -121,6 +131,7 @@ enum result node_settings_load(struct node *node, struct error *err)
             node->config);
     if (result != GW_OK)
         return result;
+    node->overridden = overrides_apply(&node->arguments.node, &node->settings);
     const struct settings_document *document = &node->settings.document;
     copy(node->peer_listen, sizeof node->peer_listen, document->peer.listen);
     copy(node->peer_advertise, sizeof node->peer_advertise, document->peer.advertise);
@@ -128,6 +139,7 @@ enum result node_settings_load(struct node *node, struct error *err)
     copy(node->health_listen, sizeof node->health_listen, document->health.listen);
     copy(node->dns_listen, sizeof node->dns_listen, document->dns.listen);
     copy(node->agent_listen, sizeof node->agent_listen, document->agent_check.listen);
+    list_certificate_names(node);
     place_socket(node);
     place_backups(node);
     node->off_limits[0] = node->data_dir;
@@ -207,10 +219,34 @@ static bool reload(void *owner, struct control_reload *ret_reload)
     return true;
 }
 
+/* Only after a successful start, so that an address that does not work is never saved. A
+ * file named by --config is not gwd's to write. */
+static void save_overrides(struct node *node)
+{
+    struct error err = ERROR_NONE;
+
+    if (node->overridden == 0)
+        return;
+    if (node->arguments.config == NULL &&
+        overrides_save(node->config, &node->settings, node->overridden, &err) == GW_OK)
+        log_event(LOG_INFO, "main", "saved command-line settings",
+                  LOG_STR("file", node->config));
+    else
+        log_event(LOG_WARN, "main", "command-line settings are in force but not saved",
+                  LOG_STR("file", node->config),
+                  LOG_STR("why", err.code != GW_OK
+                                     ? err.text
+                                     : "the file of --config is never written"),
+                  LOG_STR("next", "keep the options, or put their values in the file"));
+    node->overridden = 0;
+}
+
 static void started(void *owner)
 {
     struct node *node = owner;
 
+    save_overrides(node);
+    bootstrap_finish(&node->bootstrap);
     node_notify("READY=1");
     handover_ready(node->inherited_fd);
     node->inherited_fd = -1;
@@ -235,8 +271,8 @@ struct control_options node_control_options(struct node *node)
         .peer_advertise = node->peer_advertise,
         .admin_listen = node->admin_listen,
         .admin_advertise = node->admin_advertise,
-        .admin_names = document->admin.names.items,
-        .admin_name_count = document->admin.names.count,
+        .admin_names = node->certificate_names,
+        .admin_name_count = node->certificate_name_count,
         .admin_socket = node->admin_socket,
         .admin_socket_mode = node->settings.socket_mode,
         .health_listen = node->health_listen,

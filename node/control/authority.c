@@ -81,9 +81,14 @@ static size_t names_of(const struct authority_subject *subject, struct slice *ou
             out[count++] = host;
     }
     struct slice rest = subject->names, name;
-    while (count < CERTIFICATE_NAMES_MAX && rest.size > 0 && slice_next(&rest, ' ', &name))
-        if (name.size > 0)
+    while (count < CERTIFICATE_NAMES_MAX && rest.size > 0 &&
+           slice_next(&rest, ' ', &name)) {
+        bool known = name.size == 0;
+        for (size_t j = 0; j < count; j++)
+            known |= slice_equal(out[j], name);
+        if (!known)
             out[count++] = name;
+    }
     return count;
 }
 

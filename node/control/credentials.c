@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "net/tls_dial.h"
 #include "net/tls_serve.h"
+#include "pki/ca_history.h"
 #include "pki/keyfile.h"
 
 #include <openssl/sha.h>
@@ -246,10 +247,12 @@ static void run_authorities(struct job *job)
 {
     struct credentials *credentials = job->owner;
     char path[PATH_SIZE];
+    const struct slice pem = buffer_slice(&credentials->fresh.authorities_pem);
 
     path_of(credentials, "ca.pem", path);
-    keyfile_write(path, buffer_slice(&credentials->fresh.authorities_pem), 0644,
-                  &credentials->err);
+    if (ca_history_add(credentials->control->options.data_dir, pem, &credentials->err) ==
+        GW_OK)
+        keyfile_write(path, pem, 0644, &credentials->err);
 }
 
 /* From here on new connections have them. */

@@ -3,6 +3,7 @@
 #include "node/setup/directory.h"
 
 #include "model/units.h"
+#include "pki/ca_history.h"
 #include "pki/identity.h"
 #include "pki/keyfile.h"
 
@@ -27,15 +28,42 @@ const char *directory_admin(const struct offline_options *options)
     return options->admin != NULL ? options->admin : "127.0.0.1:7001";
 }
 
-static const char *health_of(const struct offline_options *options)
+const char *directory_health(const struct offline_options *options)
 {
     return options->health != NULL ? options->health : "127.0.0.1:7002";
 }
 
-static bool is_loopback(struct slice host)
+bool directory_is_loopback(struct slice address)
 {
-    return slice_starts_with(host, SLICE("127.")) || slice_equal(host, SLICE("::1")) ||
-           slice_equal(host, SLICE("localhost"));
+    struct slice host;
+    uint16_t port;
+
+    return host_port_parse(address, false, &host, &port) &&
+           (slice_starts_with(host, SLICE("127.")) || slice_equal(host, SLICE("::1")) ||
+            slice_equal(host, SLICE("localhost")));
+}
+
+const char *directory_default_listen(struct slice peer, char out[DIRECTORY_ADDRESS])
+{
+    struct slice host = {0};
+    uint16_t port = 7000;
+
+    host_port_parse(peer, false, &host, &port);
+    if (!directory_is_loopback(peer))
+        snprintf(out, DIRECTORY_ADDRESS, ":%u", port);
+    else if (slice_equal(host, SLICE("localhost")))
+        snprintf(out, DIRECTORY_ADDRESS, "127.0.0.1:%u", port);
+    else
+        snprintf(out, DIRECTORY_ADDRESS, "%.*s", SLICE_ARG(peer));
+    return out;
+}
+
+const char *directory_peer_listen(const struct offline_options *options,
+                                  char out[DIRECTORY_ADDRESS])
+{
+    if (options->peer_listen != NULL)
+        return options->peer_listen;
+    return directory_default_listen(slice_from_string(directory_peer(options)), out);
 }
 
 /* --- checking -------------------------------------------------------------- */
@@ -152,28 +180,18 @@ enum result directory_write_key(const struct offline_options *options, const cha
     return err->code;
 }
 
-/* Where the peer port listens, unless it was said. */
-static void append_peer_listen(const struct offline_options *options, struct buffer *out)
+enum result directory_write_ca(const struct offline_options *options, struct slice pem,
+                               struct error *err)
 {
-    struct slice host = {0};
-    uint16_t port = 7000;
-
-    if (options->peer_listen != NULL) {
-        buffer_printf(out, "\"%s\"", options->peer_listen);
-        return;
-    }
-    host_port_parse(slice_from_string(directory_peer(options)), false, &host, &port);
-    if (is_loopback(host) && !slice_equal(host, SLICE("localhost")))
-        buffer_printf(out, "\"%s\"", directory_peer(options));
-    else if (is_loopback(host))
-        buffer_printf(out, "\"127.0.0.1:%u\"", port);
-    else
-        buffer_printf(out, "\":%u\"", port);
+    if (directory_write(options, "ca.pem", pem, 0644, err) != GW_OK)
+        return err->code;
+    return ca_history_create(options->data_dir, pem, err);
 }
 
 enum result directory_write_settings(const struct offline_options *options,
                                      struct error *err)
 {
+    char listen[DIRECTORY_ADDRESS];
     struct buffer out;
 
     buffer_init(&out, 1u << 20);
@@ -184,11 +202,10 @@ enum result directory_write_settings(const struct offline_options *options,
         options->name, options->region);
     if (options->zone != NULL && options->zone[0] != '\0')
         buffer_printf(&out, ", zone: \"%s\"", options->zone);
-    buffer_printf(&out, "}\npeer: {listen: ");
-    append_peer_listen(options, &out);
+    buffer_printf(&out, "}\npeer: {listen: \"%s\"", directory_peer_listen(options, listen));
     buffer_printf(&out, ", advertise: \"%s\"}\n", directory_peer(options));
     buffer_printf(&out, "admin: {listen: \"%s\"}\n", directory_admin(options));
-    buffer_printf(&out, "health: {listen: \"%s\"}\n", health_of(options));
+    buffer_printf(&out, "health: {listen: \"%s\"}\n", directory_health(options));
     if (options->listener_count != 0)
         buffer_printf(&out, "listeners:\n");
     for (size_t i = 0; i < options->listener_count; i++)

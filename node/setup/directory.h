@@ -5,7 +5,8 @@
 #include "node/setup/offline.h"
 #include "pki/certificate.h"
 
-#define DIRECTORY_PATH 4200
+#define DIRECTORY_PATH    4200
+#define DIRECTORY_ADDRESS 300
 
 /* Checks options, makes the directory (0700). *ret_was_there: it is this node already and
  * that is fine; then `ret_made` is filled. */
@@ -19,6 +20,9 @@ enum result directory_write(const struct offline_options *options, const char *n
                             struct slice bytes, unsigned mode, struct error *err);
 enum result directory_write_key(const struct offline_options *options, const char *name,
                                 EVP_PKEY *key, struct error *err);
+/* Writes ca.pem and starts the CA history. */
+enum result directory_write_ca(const struct offline_options *options, struct slice pem,
+                               struct error *err);
 enum result directory_write_settings(const struct offline_options *options,
                                      struct error *err);
 /* The last one: from now on it is a node's. */
@@ -26,6 +30,15 @@ enum result directory_write_identity(const struct offline_options *options,
                                      const struct offline_made *made, struct error *err);
 const char *directory_peer(const struct offline_options *options);
 const char *directory_admin(const struct offline_options *options);
+const char *directory_health(const struct offline_options *options);
+/* The peer port's listen address; the result may point into `out`. */
+const char *directory_peer_listen(const struct offline_options *options,
+                                  char out[DIRECTORY_ADDRESS]);
+/* The default listen address for an advertised address: a loopback address itself, else
+ * its port on all addresses. Returns `out`. */
+const char *directory_default_listen(struct slice peer, char out[DIRECTORY_ADDRESS]);
+/* Whether the host of "HOST:PORT" is a loopback address or localhost. */
+bool directory_is_loopback(struct slice address);
 /* What the node's certificate bears beside its identity; `out` holds 8. */
 size_t directory_names(const struct offline_options *options, struct slice *out);
 

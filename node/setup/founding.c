@@ -204,8 +204,7 @@ static enum result write_files(struct founding *founding, struct error *err)
 
     if (seal_key_write(directory_path(options, "cluster.key", path), &founding->key, err) !=
             GW_OK ||
-        directory_write(options, "ca.pem", buffer_slice(&founding->ca_pem), 0644, err) !=
-            GW_OK ||
+        directory_write_ca(options, buffer_slice(&founding->ca_pem), err) != GW_OK ||
         directory_write(options, "node.pem", buffer_slice(&founding->node_pem), 0644,
                         err) != GW_OK ||
         directory_write_key(options, "node.key", founding->node_key, err) != GW_OK ||

@@ -4,6 +4,7 @@
 #include "base/instant.h"
 #include "model/wire.h"
 #include "net/blocking.h"
+#include "node/setup/join_request.h"
 #include "node/setup/replace.h"
 #include "pki/seal.h"
 #include "pki/token.h"
@@ -107,7 +108,8 @@ static bool decode_answer(struct slice body, struct answer *answer)
 
 /* One frame there and one back. */
 static enum result exchange(struct slice peer, struct tls_context *tls,
-                            struct slice request, struct buffer *reply, struct error *err)
+                            struct slice request, struct buffer *reply, bool *was_sent,
+                            struct error *err)
 {
     const uint64_t deadline_ms = instant_monotonic_ms() + TRY_MS;
     struct blocking *connection = NULL;
@@ -117,6 +119,7 @@ static enum result exchange(struct slice peer, struct tls_context *tls,
     if (blocking_connect(peer, tls, NULL, TRY_MS, &connection, err) != GW_OK)
         return err->code;
     *err = ERROR_NONE; /* tries before the one that worked may have left a sentence */
+    *was_sent = true;
     frame_head(head, PEER_JOIN, (uint32_t)request.size);
     if (blocking_write(connection, slice_of(head, sizeof head), deadline_ms, err) !=
             GW_OK ||
@@ -163,7 +166,7 @@ static bool is_passing(enum result result)
 
 static enum result ask(const struct offline_options *options, const struct token *token,
                        struct tls_context *tls, struct slice request, struct buffer *reply,
-                       struct answer *answer, struct error *err)
+                       struct answer *answer, bool *was_sent, struct error *err)
 {
     uint64_t deadline_ms =
         instant_monotonic_ms() + (options->wait_ms != 0 ? options->wait_ms : DEFAULT_WAIT);
@@ -172,8 +175,8 @@ static enum result ask(const struct offline_options *options, const struct token
         for (size_t i = 0; i < token->peer_count; i++) {
             *err = ERROR_NONE;
             buffer_reset(reply);
-            enum result result =
-                exchange(slice_from_string(token->peers[i]), tls, request, reply, err);
+            enum result result = exchange(slice_from_string(token->peers[i]), tls, request,
+                                          reply, was_sent, err);
             if (result == GW_OK) {
                 if (!decode_answer(buffer_slice(reply), answer))
                     return error_set(err, GW_MALFORMED,
@@ -265,7 +268,7 @@ static enum result write_all(const struct offline_options *options,
     if (make_store(options, made, &epoch, err) == GW_OK &&
         seal_key_write(directory_path(options, "cluster.key", path), &cluster_key, err) ==
             GW_OK &&
-        directory_write(options, "ca.pem", answer->ca, 0644, err) == GW_OK &&
+        directory_write_ca(options, answer->ca, err) == GW_OK &&
         directory_write(options, "node.pem", answer->certificate, 0644, err) == GW_OK &&
         directory_write_key(options, "node.key", key, err) == GW_OK &&
         (has_settings(options) || directory_write_settings(options, err) == GW_OK))
@@ -289,7 +292,7 @@ enum result offline_join(const struct offline_options *given, struct offline_mad
     struct buffer csr, request, reply;
     struct answer answer;
     EVP_PKEY *key = NULL;
-    bool was_there;
+    bool was_there, was_sent = false;
 
     memset(&made, 0, sizeof made);
     memset(&token, 0, sizeof token);
@@ -309,16 +312,16 @@ enum result offline_join(const struct offline_options *given, struct offline_mad
     buffer_init(&request, PEM_MAX);
     buffer_init(&reply, 1u << 20);
     if (token_parse(options->token, &token, err) == GW_OK &&
-        key_generate(&key, err) == GW_OK &&
-        certificate_request_make(key, slice_from_string(options->name), &csr, err) ==
-            GW_OK &&
+        join_request_prepare(options, &key, &csr, &was_sent, err) == GW_OK &&
         tls_context_join_client(token.ca_sha256, &tls, err) == GW_OK) {
         encode_request(options, &token, buffer_slice(&csr), &request);
-        if (ask(options, &token, tls, buffer_slice(&request), &reply, &answer, err) ==
-                GW_OK &&
+        if (ask(options, &token, tls, buffer_slice(&request), &reply, &answer, &was_sent,
+                err) == GW_OK &&
             write_all(options, &token, &answer, key, &replaced, &made, err) == GW_OK)
             *ret_made = made;
     }
+    if (err->code != GW_OK && (!was_sent || !is_passing(err->code)))
+        join_request_discard(options);
     tls_context_unref(tls);
     key_free(key);
     token_wipe(&token);

@@ -1,6 +1,5 @@
-/* What makes a node's data directory without a node: the founder of a new
- * cluster, or a joiner. Blocking; one thread. The only part of gwctl that sees
- * store and raft.
+/* Creates a node's data directory, by founding a new cluster or by joining one. Used by gwd
+ * and gwctl. Blocking; one thread.
  *
  * Both write `identity` last, so a directory that has one is whole; what a broken
  * run left behind is written over by the next. */
@@ -36,8 +35,9 @@ struct offline_options {
     struct slice token;    /* join: its text */
     const char *role;      /* join: NULL: the token's */
     uint64_t wait_ms;      /* join: how long to try; 0: 10 s */
-    bool if_needed;        /* a directory that already is this node is fine */
-    bool replace;          /* join: takes the place of the node of this name */
+    const char *request_file; /* join: makes it resumable, see join_request.h */
+    bool if_needed;           /* a directory that already is this node is fine */
+    bool replace;             /* join: takes the place of the node of this name */
 };
 
 struct offline_made {

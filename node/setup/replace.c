@@ -91,7 +91,7 @@ enum result replaced_put_aside(const char *data_dir, const struct replaced *repl
     static const char *const files[] = {
         "data.mdb",        "lock.mdb",   "cluster.key",   "ca.pem",
         "node.pem",        "node.key",   "node.key.next", "cluster.key.next",
-        "cluster.key.old", "admin.yaml", "identity"};
+        "cluster.key.old", "admin.yaml", "ca.history",    "identity"};
     char aside[DIRECTORY_PATH], from[DIRECTORY_PATH], to[2 * DIRECTORY_PATH];
 
     snprintf(aside, sizeof aside, "%.4000s/replaced-%llu", data_dir,

@@ -33,7 +33,7 @@ one_clear_line "a port in use" "127\.0\.0\.1:(${peer[1]}|${admin[1]}|${health[1]
 check "the first one goes on" serves 1 /hello
 expect 2 "an unknown option: exit 2" "$GW_BIN/gwd" --data-dri "$dir"
 says "and says which" "'--data-dri'" '^next: '
-expect 2 "no option: exit 2" "$GW_BIN/gwd"
+expect 2 "no option: exit 2" env GW_DATA_DIR="$dir/none" "$GW_BIN/gwd"
 expect 0 "--help: exit 0" "$GW_BIN/gwd" --help
 
 # Settings.

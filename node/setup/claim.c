@@ -1,0 +1,173 @@
+#include "node/setup/claim.h"
+
+#include "base/folder.h"
+#include "pki/ca_history.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+
+#define MARKER "setup.incomplete"
+#define NEXT_WRITABLE                                                                 \
+    "next: run gwd as a user that may write there, or choose another directory with " \
+    "--data-dir"
+
+/* Everything that init, join and a failed first start can leave behind. */
+static const char *const node_files[] = {
+    "identity",    "data.mdb",   "lock.mdb",     "lock",     "clean",
+    "cluster.key", "ca.pem",     "node.pem",     "node.key", "admin.yaml",
+    "gwd.yaml",    "admin.sock", CA_HISTORY_FILE};
+
+/* keyfile_write() appends a dot and 12 hex digits to the name of its temporary file. */
+static bool is_temporary_of(const char *name, const char *file)
+{
+    const size_t size = strlen(file);
+
+    return strncmp(name, file, size) == 0 && name[size] == '.' &&
+           strspn(name + size + 1, "0123456789abcdef") == 12 && name[size + 13] == '\0';
+}
+
+static bool is_node_file(const char *name)
+{
+    for (size_t i = 0; i < sizeof node_files / sizeof node_files[0]; i++)
+        if (strcmp(name, node_files[i]) == 0 || is_temporary_of(name, node_files[i]))
+            return true;
+    return is_temporary_of(name, MARKER);
+}
+
+static bool is_ignored(const char *name)
+{
+    return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
+           strcmp(name, "lost+found") == 0 || strcmp(name, MARKER) == 0;
+}
+
+enum result claim_open(struct claim *claim, const char *data_dir, bool may_create,
+                       struct error *err)
+{
+    struct stat info;
+
+    *claim = (struct claim){.data_dir = data_dir, .fd = -1};
+    snprintf(claim->marker, sizeof claim->marker, "%s/" MARKER, data_dir);
+    claim->has_made_directory = may_create && mkdir(data_dir, 0700) == 0;
+    if (may_create && !claim->has_made_directory && errno != EEXIST)
+        return error_set(err, GW_FOREIGN, "cannot create the data directory '%s': %s; %s",
+                         data_dir, strerror(errno),
+                         errno == ENOENT ? "next: create its parent directory"
+                                         : NEXT_WRITABLE);
+    int fd = open(data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return error_set(err, GW_FOREIGN,
+                         "cannot open the data directory '%s': %s; " NEXT_WRITABLE,
+                         data_dir, strerror(errno));
+    const int failure = flock(fd, LOCK_EX | LOCK_NB) == 0 ? 0 : errno;
+    /* No links: the previous holder rolled back and removed the directory. */
+    if (failure == EWOULDBLOCK || (fstat(fd, &info) == 0 && info.st_nlink == 0)) {
+        close(fd);
+        return error_set(err, GW_LOCKED,
+                         "data directory '%s' is in use by another gwd that is starting; "
+                         "next: stop that process, or choose another --data-dir",
+                         data_dir);
+    }
+    if (failure != 0) {
+        close(fd);
+        return error_set(err, GW_FOREIGN,
+                         "cannot lock the data directory '%s': %s; next: choose a "
+                         "--data-dir on a local file system",
+                         data_dir, strerror(failure));
+    }
+    claim->fd = fd;
+    return GW_OK;
+}
+
+void claim_close(struct claim *claim)
+{
+    if (claim->fd < 0)
+        return;
+    if (claim->has_made_directory)
+        rmdir(claim->data_dir); /* fails unless it is empty */
+    close(claim->fd);
+    claim->fd = -1;
+}
+
+static enum result check_empty(const struct claim *claim, bool has_marker,
+                               struct error *err)
+{
+    DIR *folder = folder_open(claim->data_dir);
+    enum result result = GW_OK;
+    const struct dirent *entry;
+
+    if (folder == NULL)
+        return error_set(err, GW_IO, "read '%s': %s", claim->data_dir, strerror(errno));
+    while (result == GW_OK && (entry = readdir(folder)) != NULL) {
+        if (is_ignored(entry->d_name) || (has_marker && is_node_file(entry->d_name)))
+            continue;
+        result = error_set(err, GW_FOREIGN,
+                           "'%s' is not empty (it holds '%s') and has no node identity; "
+                           "next: choose an empty directory with --data-dir, or move the "
+                           "files away",
+                           claim->data_dir, entry->d_name);
+    }
+    closedir(folder);
+    return result;
+}
+
+static void remove_node_files(const struct claim *claim)
+{
+    DIR *folder = folder_open(claim->data_dir);
+    const struct dirent *entry;
+
+    if (folder == NULL)
+        return;
+    /* First, so that a crash cannot leave an identity without its data. */
+    unlinkat(claim->fd, "identity", 0);
+    fsync(claim->fd);
+    while ((entry = readdir(folder)) != NULL)
+        if (is_node_file(entry->d_name))
+            unlinkat(claim->fd, entry->d_name, 0);
+    closedir(folder);
+    fsync(claim->fd);
+}
+
+static enum result write_marker(const struct claim *claim, struct error *err)
+{
+    int fd = openat(claim->fd, MARKER, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+    if (fd < 0)
+        return error_set(err, errno == EACCES || errno == EROFS ? GW_FOREIGN : GW_IO,
+                         "cannot write to the data directory '%s': %s; " NEXT_WRITABLE,
+                         claim->data_dir, strerror(errno));
+    close(fd);
+    if (fsync(claim->fd) != 0)
+        return error_set(err, GW_IO, "sync '%s': %s", claim->data_dir, strerror(errno));
+    return GW_OK;
+}
+
+enum result claim_begin(struct claim *claim, struct error *err)
+{
+    const bool has_marker = access(claim->marker, F_OK) == 0;
+
+    if (check_empty(claim, has_marker, err) != GW_OK || write_marker(claim, err) != GW_OK)
+        return err->code;
+    if (has_marker)
+        remove_node_files(claim);
+    return GW_OK;
+}
+
+void claim_commit(struct claim *claim)
+{
+    if (unlinkat(claim->fd, MARKER, 0) == 0)
+        fsync(claim->fd);
+}
+
+void claim_roll_back(struct claim *claim)
+{
+    struct error ignored = ERROR_NONE;
+    struct stat info;
+
+    /* The marker lets the next start finish the job if this one is interrupted. */
+    write_marker(claim, &ignored);
+    remove_node_files(claim);
+    if (stat(claim->marker, &info) == 0 && info.st_size == 0)
+        claim_commit(claim);
+}
