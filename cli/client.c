@@ -3,6 +3,7 @@
 
 #include "base/instant.h"
 #include "cli/context.h"
+#include "cli/local_node.h"
 #include "cli/output.h"
 #include "cli/progress.h"
 #include "model/problems.h"
@@ -19,7 +20,6 @@
 #define LARGE_BODY     (256u << 10)
 #define LARGE_HOLD_MS  10000
 #define TOKEN_FILE_MAX 4096
-#define DEFAULT_SOCKET "unix:/var/lib/quorumgate/admin.sock"
 
 struct client {
     struct arena arena;
@@ -105,9 +105,16 @@ int client_open(const struct invocation *invocation, struct client **ret_client)
     struct slice rest = invocation->endpoints != NULL && invocation->endpoints[0] != '\0'
                             ? slice_from_string(invocation->endpoints)
                         : has_context ? context.endpoints
-                                      : SLICE(DEFAULT_SOCKET);
+                                      : SLICE("");
+    if (rest.size == 0) {
+        if (local_node_find(&client->arena, &client->endpoints[0], &err) != GW_OK) {
+            exit_code = fail_error(&err, NULL);
+            goto fail;
+        }
+        client->endpoint_count = 1;
+    }
     struct slice endpoint;
-    while (slice_next(&rest, ',', &endpoint)) {
+    while (rest.size > 0 && slice_next(&rest, ',', &endpoint)) {
         endpoint = slice_trim(endpoint);
         bool is_https = slice_starts_with(endpoint, SLICE("https://"));
         if (!is_https && !slice_starts_with(endpoint, SLICE("unix:"))) {

@@ -3,6 +3,8 @@
 #include "cli/client.h"
 #include "cli/output.h"
 #include "cli/progress.h"
+#include "node/setup/directory.h"
+#include "pki/token.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -233,6 +235,25 @@ int run_cluster_wait(struct invocation *invocation)
     return exit_code;
 }
 
+/* The token is valid, but only for nodes on the same machine. */
+static void warn_if_loopback(struct slice text)
+{
+    struct error ignored = ERROR_NONE;
+    struct token token;
+    bool is_loopback = token_parse(text, &token, &ignored) == GW_OK && token.peer_count > 0;
+
+    for (size_t i = 0; is_loopback && i < token.peer_count; i++)
+        is_loopback = directory_is_loopback(slice_from_string(token.peers[i]));
+    if (is_loopback)
+        fprintf(stderr,
+                "gwctl: warning: the cluster's peer address '%s' is a loopback address, so "
+                "only nodes on its machine can join\n"
+                "next: restart gwd with --peer HOST:PORT, an address that other machines "
+                "can reach, and create a new token\n",
+                token.peers[0]);
+    token_wipe(&token);
+}
+
 int run_token_create(struct invocation *invocation)
 {
     const char *role = option_value(invocation, "--role"),
@@ -263,6 +284,8 @@ int run_token_create(struct invocation *invocation)
         return exit_code;
     if (!output_tree(invocation, answer.root))
         printf("%.*s\n", SLICE_ARG(value_text(answer.root, "token")));
+    if (!invocation->quiet && invocation->output != OUTPUT_JSON)
+        warn_if_loopback(value_text(answer.root, "token"));
     answer_free(&answer);
     return EXIT_OK;
 }

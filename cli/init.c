@@ -1,5 +1,6 @@
 /* cluster init and join: the two commands that work on a directory rather than
  * on a running node. */
+#include "base/data_dir.h"
 #include "cli/command.h"
 #include "cli/node_options.h"
 
@@ -54,13 +55,14 @@ static int read_options(const struct invocation *invocation,
 {
     int exit_code = node_options_read(invocation, ret_options);
 
-    if (exit_code == EXIT_OK && ret_options->replace && ret_options->data_dir != NULL)
+    if (exit_code == EXIT_OK && ret_options->data_dir == NULL)
+        ret_options->data_dir = data_dir_default();
+    else if (exit_code == EXIT_OK && ret_options->replace)
         return EXIT_OK; /* the rest is as the node was that it replaces */
-    if (exit_code == EXIT_OK && (ret_options->data_dir == NULL ||
-                                 ret_options->name == NULL || ret_options->region == NULL))
+    if (exit_code == EXIT_OK && (ret_options->name == NULL || ret_options->region == NULL))
         return fail(GW_USAGE,
                     "gwctl cluster init|join … --data-dir D --name eu-1 --region eu",
-                    "--data-dir, --name and --region are needed");
+                    "--name and --region are needed");
     return exit_code;
 }
 

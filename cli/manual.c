@@ -1,6 +1,7 @@
 /* man: pages out of the command table, so they cannot say other than --help does. gwctl(1)
  * lists all commands; those that begin with one word share a page, as gwctl-cluster(1). */
 #include "base/buffer.h"
+#include "base/data_dir.h"
 #include "cli/command.h"
 #include "pki/keyfile.h"
 
@@ -89,6 +90,9 @@ static void put_overview(struct buffer *page)
     buffer_printf(page, ".SH ENVIRONMENT\n");
     put_item(page, "GWCTL_CONTEXT, GWCTL_ENDPOINTS, GWCTL_OUTPUT, NO_COLOR", NULL,
              "As --context, --endpoint, --output and --no-color.");
+    put_item(page, "GW_DATA_DIR", NULL,
+             "The data directory of the local node, which is used when there is no "
+             "endpoint and no context (default: " DATA_DIR_DEFAULT ").");
     put_item(page, "GWCTL_TOKEN_FILE", NULL, "A file with an administrator's token.");
     buffer_printf(page, ".SH EXIT STATUS\n" EXIT_CODES_TEXT ".SH SEE ALSO\n");
     for (const struct command *command = commands; command->words != NULL; command++)
