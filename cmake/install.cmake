@@ -30,7 +30,7 @@ install(SCRIPT cmake/install_check.cmake)
 install(SCRIPT cmake/install_unit.cmake)
 
 install(TARGETS gwd gwctl RUNTIME DESTINATION bin)
-install(PROGRAMS deploy/systemd/gwd-reload DESTINATION libexec/quorumgate)
+install(PROGRAMS deploy/systemd/gwd-signal DESTINATION libexec/quorumgate)
 install(FILES deploy/systemd/sysusers.conf DESTINATION lib/sysusers.d RENAME quorumgate.conf)
 install(FILES deploy/systemd/gwd.default DESTINATION share/quorumgate)
 
