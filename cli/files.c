@@ -2,109 +2,22 @@
 
 #include "cli/client.h"
 #include "model/problem_document.h"
+#include "model/source_files.h"
 #include "pki/base64.h"
-#include "pki/keyfile.h"
 #include "pki/secret.h"
 
-#include <dirent.h>
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
-#define FILE_MAX VALUE_DOCUMENT_MAX
-
-static const char *from_environment(void *context, const char *name)
+/* "-" is standard input. */
+static int add_path(struct files *files, const char *path)
 {
-    (void)context;
-    return getenv(name);
-}
+    struct error err = ERROR_NONE;
 
-/* Content files stand relative to the YAML file that names them. */
-static bool read_content(void *context, struct arena *arena, struct slice file,
-                         struct slice path, struct slice *ret_content, struct error *err)
-{
-    struct buffer text;
-    size_t folder = file.size;
-    struct slice full = path;
-
-    (void)context;
-    while (folder > 0 && file.data[folder - 1] != '/')
-        folder--;
-    if (path.size > 0 && path.data[0] != '/' && folder > 0)
-        full = arena_printf(arena, "%.*s%.*s", (int)folder, file.data, SLICE_ARG(path));
-    buffer_init(&text, FILE_MAX);
-    bool is_read = keyfile_read(arena_string(arena, full), FILE_MAX, &text, err) == GW_OK;
-    if (is_read)
-        *ret_content = arena_copy(arena, buffer_slice(&text));
-    buffer_deinit(&text);
-    return is_read;
-}
-
-static int add_stream(struct files *files, FILE *stream, const char *name)
-{
-    struct buffer text;
-    size_t size;
-    int exit_code = EXIT_OK;
-
-    buffer_init(&text, FILE_MAX);
-    for (;;) {
-        char *room = buffer_reserve(&text, 65536);
-        if (room == NULL) {
-            exit_code = fail(GW_INVALID, "split it into several files",
-                             "%s: larger than 16 MiB", name);
-            break;
-        }
-        size = fread(room, 1, 65536, stream);
-        buffer_commit(&text, size);
-        if (size == 0)
-            break;
-    }
-    if (exit_code == EXIT_OK)
-        source_add(&files->source, slice_from_string(name), buffer_slice(&text),
-                   &files->problems);
-    buffer_deinit(&text);
-    return exit_code;
-}
-
-static int add_file(struct files *files, const char *path)
-{
-    FILE *stream = fopen(path, "rb");
-    int exit_code;
-
-    if (stream == NULL)
-        return fail(GW_FAILED, "gwctl … -f FILE", "%s: %s", path, strerror(errno));
-    exit_code = add_stream(files, stream, path);
-    fclose(stream);
-    return exit_code;
-}
-
-static bool is_configuration(const char *name)
-{
-    const char *ending = strrchr(name, '.');
-
-    return name[0] != '.' && ending != NULL &&
-           (strcmp(ending, ".yaml") == 0 || strcmp(ending, ".yml") == 0 ||
-            strcmp(ending, ".json") == 0);
-}
-
-static int add_folder(struct files *files, const char *path)
-{
-    struct dirent **entries;
-    int count = scandir(path, &entries, NULL, alphasort), exit_code = EXIT_OK;
-
-    if (count < 0)
-        return fail(GW_FAILED, NULL, "%s: cannot be read", path);
-    for (int i = 0; i < count; i++) {
-        char full[2048];
-        snprintf(full, sizeof full, "%s/%s", path, entries[i]->d_name);
-        if (exit_code == EXIT_OK && is_configuration(entries[i]->d_name))
-            exit_code = add_file(files, full);
-        free(entries[i]);
-    }
-    free(entries);
-    return exit_code;
+    if (strcmp(path, "-") == 0)
+        source_files_add_stream(&files->source, stdin, path, &files->problems, &err);
+    else
+        source_files_add_path(&files->source, path, &files->problems, &err);
+    return err.code == GW_OK ? EXIT_OK : fail_error(&err, "gwctl … -f FILE");
 }
 
 /* The names of --env as a list that ends with NULL. */
@@ -215,15 +128,8 @@ static int open_files(struct files *files, const struct invocation *invocation,
     change_init(&files->change);
     problems_init(&files->problems);
     while (exit_code == EXIT_OK &&
-           (path = option_next(invocation, "--file", &position)) != NULL) {
-        struct stat info;
-        if (strcmp(path, "-") == 0)
-            exit_code = add_stream(files, stdin, "-");
-        else if (stat(path, &info) == 0 && S_ISDIR(info.st_mode))
-            exit_code = add_folder(files, path);
-        else
-            exit_code = add_file(files, path);
-    }
+           (path = option_next(invocation, "--file", &position)) != NULL)
+        exit_code = add_path(files, path);
     if (position == 0 || option_value(invocation, "--file") == NULL)
         exit_code =
             fail(GW_USAGE, "gwctl … -f FILE", "-f is needed: a file, a directory or -");
@@ -232,18 +138,18 @@ static int open_files(struct files *files, const struct invocation *invocation,
 
     const char *names = option_value(invocation, "--env");
     struct environment environment = {
-        .get = from_environment,
+        .get = source_files_getenv,
         .allowed = names != NULL ? allowed_names(&files->source.arena, names) : NULL,
     };
     bool is_read = !problems_failed(&files->problems);
     if (is_read && option_value(invocation, "--no-env") == NULL)
         source_substitute(&files->source, &environment, &files->problems);
     if (is_read)
-        source_load_content(&files->source, read_content, NULL, &environment,
+        source_load_content(&files->source, source_files_read, NULL, &environment,
                             &files->problems);
     struct sealing sealing = {.invocation = invocation};
     if (is_read)
-        source_seal_secrets(&files->source, read_content, is_sealing ? seal : NULL,
+        source_seal_secrets(&files->source, source_files_read, is_sealing ? seal : NULL,
                             &sealing, &environment, &files->problems);
     if (is_read && sealing.exit_code == EXIT_OK)
         decode(files);
@@ -267,7 +173,11 @@ int files_open_one(struct files *files, const char *path)
     source_init(&files->source);
     change_init(&files->change);
     problems_init(&files->problems);
-    int exit_code = add_file(files, path);
+    struct error err = ERROR_NONE;
+    int exit_code =
+        source_files_add_file(&files->source, path, &files->problems, &err) == GW_OK
+            ? EXIT_OK
+            : fail_error(&err, "gwctl … -f FILE");
     files->is_decoded = exit_code == EXIT_OK && !problems_failed(&files->problems);
     if (files->is_decoded)
         decode(files);
