@@ -28,6 +28,12 @@ static enum result open_control(struct node *node, struct error *err)
     return GW_OK;
 }
 
+static void stop_files(struct node *node)
+{
+    files_applier_close(node->files);
+    node->files = NULL;
+}
+
 /* ---- another process takes over ---- */
 
 static void limit_over(uv_timer_t *timer)
@@ -63,6 +69,7 @@ static bool give_over(struct node *node)
 
     node->phase = NODE_LET_GO;
     control_let_go(node->control);
+    stop_files(node);
     if (handover->state == HANDOVER_WAITING) {
         size_t count = control_listeners(node->control, node->kept, HANDOVER_SOCKETS);
         handover_give(handover, node->kept, count);
@@ -252,6 +259,7 @@ enum result node_run(struct node *node, struct error *err)
     struct control *control = node->control;
     node->control = NULL;
     control_close(control);
+    stop_files(node);
     for (size_t i = 0; i < node->before_count; i++)
         control_close(node->before[i]);
     uv_run(&node->loop, UV_RUN_DEFAULT);

@@ -5,6 +5,7 @@
 #include "node/bootstrap.h"
 #include "node/control/control.h"
 #include "node/crew.h"
+#include "node/files_applier.h"
 #include "node/handover.h"
 #include "node/settings.h"
 #include "node/vitals.h"
@@ -37,6 +38,7 @@ struct node {
     struct crew crew;
     struct control *control;
     struct vitals vitals;
+    struct files_applier *files; /* owned; NULL without -f, or while control is down */
 
     char program[4096]; /* what USR2 starts */
     char **argv;

@@ -181,6 +181,32 @@ static struct control_entry entry_of(const struct settings *settings)
                                   .weight = entry->weight};
 }
 
+/* Reads and applies the files of -f in the background. */
+static void start_files(struct node *node)
+{
+    const struct files_options options = {.paths = node->arguments.files,
+                                          .path_count = node->arguments.file_count,
+                                          .data_dir = node->data_dir,
+                                          .admin_socket = node->admin_socket,
+                                          .cluster_id = node->identity.cluster_id,
+                                          .node_name = node->identity.name};
+    struct error err = ERROR_NONE;
+
+    if (node->files != NULL)
+        files_applier_reload(node->files);
+    else if (options.path_count > 0 &&
+             files_applier_open(&options, node->metrics, &node->files, &err) != GW_OK)
+        log_event(LOG_ERROR, "main", "resource files not applied", LOG_STR("why", err.text),
+                  LOG_STR("next", "send SIGHUP to try again"));
+}
+
+static enum result files_status(void *owner, struct error *ret_status)
+{
+    struct node *node = owner;
+
+    return files_applier_status(node->files, ret_status);
+}
+
 /* HUP. The settings before live on until nothing borrows from them: they are kept,
  * which costs some kilobytes a time. */
 static bool reload(void *owner, struct control_reload *ret_reload)
@@ -191,6 +217,7 @@ static bool reload(void *owner, struct control_reload *ret_reload)
     struct problems problems;
     struct error err = ERROR_NONE;
 
+    start_files(node);
     problems_init(&problems);
     enum result result =
         settings_load(node->config, true, &node->identity, &fresh, &problems, &err);
@@ -250,6 +277,7 @@ static void started(void *owner)
     node_notify("READY=1");
     handover_ready(node->inherited_fd);
     node->inherited_fd = -1;
+    start_files(node);
 }
 
 static void stopping(void *owner)
@@ -298,6 +326,7 @@ struct control_options node_control_options(struct node *node)
         .command_count = cluster_command_count,
         .metrics = node->metrics,
         .reload = reload,
+        .files_status = files_status,
         .owner = node,
         .started = started,
         .stopping = stopping};

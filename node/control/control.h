@@ -144,6 +144,9 @@ struct control_options {
     /* HUP: reads gwd.yaml again and fills what may change. It may call
      * control_workers_set. False: as it was. */
     bool (*reload)(void *owner, struct control_reload *ret_reload);
+    /* Why the files of gwd -f are not applied; GW_INVALID: they need correcting. May be
+     * NULL. */
+    enum result (*files_status)(void *owner, struct error *ret_status);
     void *owner;
     /* The start is over: serving, all listeners open. */
     void (*started)(void *owner);

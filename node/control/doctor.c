@@ -408,6 +408,21 @@ static void look_at_self(struct findings *findings)
              (unsigned long long)control->nodes.format, (unsigned long long)format_spoken);
 }
 
+static void look_at_files(struct findings *findings)
+{
+    const struct control_options *options = &findings->control->options;
+    struct error status;
+
+    if (options->files_status == NULL ||
+        options->files_status(options->owner, &status) == GW_OK)
+        return;
+    find(findings, SEVERITY_WARNING, "files",
+         status.code == GW_INVALID ? "correct the files and send SIGHUP to gwd"
+                                   : "gwctl cluster status; gwd keeps retrying",
+         "the files of gwd -f are not applied on %s: %s", options->identity.name,
+         status.text);
+}
+
 static void take_certificate(void *owner, struct slice name, uint64_t until_ms)
 {
     uint64_t wall_ms = instant_wall_ms();
@@ -447,6 +462,7 @@ void doctor_get(struct request *request)
     look_at_members(findings);
     look_at_regions(findings);
     look_at_self(findings);
+    look_at_files(findings);
     expiry_each_due(control, instant_wall_ms(), take_certificate, findings);
     look_at_records(findings);
     qsort(findings->items, findings->count, sizeof findings->items[0], by_severity);
