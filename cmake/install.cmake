@@ -12,6 +12,7 @@ add_custom_target(update_gwd_yaml_page
 add_custom_command(
   OUTPUT generated/man1/gwctl.1 generated/gwd.yaml.5 generated/gwctl.bash generated/gwctl.zsh generated/gwctl.fish
   COMMAND ${CMAKE_COMMAND} -E rm -rf generated/man1
+  COMMAND ${CMAKE_COMMAND} -E make_directory generated/man1
   COMMAND gwctl man generated/man1
   COMMAND gwctl completion bash > generated/gwctl.bash
   COMMAND gwctl completion zsh > generated/gwctl.zsh
@@ -24,19 +25,18 @@ add_custom_command(
 add_custom_target(product ALL DEPENDS generated/man1/gwctl.1)
 add_dependencies(product gwd gwctl)
 
-# `cmake --install --prefix` sets the prefix after configuring, so these two steps run at install time.
+# `cmake --install --prefix` sets the prefix after configuring, so the two scripts run at install time.
 install(CODE "set(gw_source [==[${PROJECT_SOURCE_DIR}]==])")
 install(SCRIPT cmake/install_check.cmake)
-install(SCRIPT cmake/install_unit.cmake)
-
 install(TARGETS gwd gwctl RUNTIME DESTINATION bin)
+install(SCRIPT cmake/install_unit.cmake)
 install(PROGRAMS deploy/systemd/gwd-signal DESTINATION libexec/quorumgate)
 install(FILES deploy/systemd/sysusers.conf DESTINATION lib/sysusers.d RENAME quorumgate.conf)
 install(FILES deploy/systemd/gwd.default DESTINATION share/quorumgate)
 
 install(DIRECTORY "${gw_generated}/man1" DESTINATION share/man FILE_PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
 install(FILES "${gw_generated}/gwd.yaml.5" DESTINATION share/man/man5)
-install(FILES docs/man/gwd.8 DESTINATION share/man/man8 OPTIONAL)
+install(FILES docs/man/gwd.8 DESTINATION share/man/man8)
 install(FILES "${gw_generated}/gwctl.bash" DESTINATION share/bash-completion/completions RENAME gwctl)
 install(FILES "${gw_generated}/gwctl.zsh" DESTINATION share/zsh/site-functions RENAME _gwctl)
 install(FILES "${gw_generated}/gwctl.fish" DESTINATION share/fish/vendor_completions.d)
