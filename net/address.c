@@ -185,6 +185,19 @@ bool address_of_peer(int fd, struct address *ret_address)
     return read_name(peer_name, fd, ret_address);
 }
 
+/* "localhost" means both loopback addresses (RFC 6761 §6.3), but /etc/hosts often lists
+ * one, and an application often listens on the other. Returns the new count. */
+static size_t add_loopback(struct address *found, size_t count, struct slice ip,
+                           uint16_t port)
+{
+    if (count == LOOKUP_MAX || !from_number(ip, port, &found[count]))
+        return count;
+    for (size_t i = 0; i < count; i++)
+        if (address_equal(&found[i], &found[count]))
+            return count;
+    return count + 1;
+}
+
 static void on_lookup(uv_getaddrinfo_t *request, int status, struct addrinfo *list)
 {
     struct address_lookup *lookup = request->data;
@@ -207,6 +220,10 @@ static void on_lookup(uv_getaddrinfo_t *request, int status, struct addrinfo *li
             memcpy(&found[count].storage, item->ai_addr, item->ai_addrlen);
             found[count].size = item->ai_addrlen;
             address_set_port(&found[count++], lookup->port);
+        }
+        if (slice_equal_nocase(slice_from_string(lookup->host), SLICE("localhost"))) {
+            count = add_loopback(found, count, SLICE("127.0.0.1"), lookup->port);
+            count = add_loopback(found, count, SLICE("::1"), lookup->port);
         }
         if (count == 0)
             error_set(&err, GW_UNREACHABLE, "look up '%s': it has no address",

@@ -181,6 +181,23 @@ static void find_none(struct exchange *exchange)
         exchange_fail(exchange, REASON_OVERLOADED);
 }
 
+static void connect_fresh(struct exchange *exchange);
+
+/* A name may have addresses on which the upstream does not listen. The attempt fails only
+ * when none of them accepts the connection; nothing was sent, so any method may move on. */
+static void fail_connect(struct exchange *exchange, bool is_tls_failure)
+{
+    if (is_tls_failure || !resolver_skip_refused(exchange->endpoint->resolver, exchange)) {
+        attempt_fail(exchange,
+                     is_tls_failure ? OUTCOME_TLS_FAILURE : OUTCOME_CONNECT_FAILURE);
+        return;
+    }
+    list_remove(&exchange->waiting);
+    upstream_close(exchange->upstream);
+    exchange->upstream = NULL;
+    connect_fresh(exchange);
+}
+
 static void connect_to(struct exchange *exchange, const struct address *address)
 {
     await_connection(exchange);
@@ -200,9 +217,7 @@ static void connect_to(struct exchange *exchange, const struct address *address)
     }
     if (upstream == NULL) {
         const struct tls_dial *tls = exchange->endpoint->tls;
-        attempt_fail(exchange, tls != NULL && tls_dial_failure(tls) != NULL
-                                   ? OUTCOME_TLS_FAILURE
-                                   : OUTCOME_CONNECT_FAILURE);
+        fail_connect(exchange, tls != NULL && tls_dial_failure(tls) != NULL);
         return;
     }
     use(exchange, upstream);
@@ -247,8 +262,7 @@ void attempt_connected(struct exchange *exchange, struct upstream *upstream, boo
 {
     exchange->upstream = upstream;
     if (!is_there)
-        attempt_fail(exchange,
-                     upstream->tls_failed ? OUTCOME_TLS_FAILURE : OUTCOME_CONNECT_FAILURE);
+        fail_connect(exchange, upstream->tls_failed);
     else if (exchange->is_raw) {
         admission_answered(exchange, 0);
         tunnel_begin_raw(exchange);
@@ -306,6 +320,7 @@ void attempt_start(struct exchange *exchange)
     exchange->attempt_ms = core_now_ms(exchange->worker);
     exchange->took_us = 0;
     exchange->interim_count = 0;
+    exchange->address_bit = exchange->addresses_refused = 0;
     exchange->is_unprocessed = false;
     block_give(&exchange->worker->blocks, exchange->answer_trailers);
     exchange->answer_trailers = NULL;

@@ -16,6 +16,8 @@ struct resolver {
     uint64_t fresh_until_ms;
     struct address addresses[ADDRESSES_MAX];
     unsigned count, next;
+    unsigned refused; /* one bit for each address that did not accept a connection */
+    bool is_localhost;
     struct list_link waiters; /* struct exchange, by `waiting` */
     char text[ADDRESS_HOST_SIZE + 8];
 };
@@ -28,6 +30,7 @@ struct resolver *resolver_new(struct worker *worker, struct slice host, uint16_t
     if (resolver == NULL)
         return NULL;
     resolver->worker = worker;
+    resolver->is_localhost = slice_equal_nocase(host, SLICE("localhost"));
     list_init(&resolver->waiters);
     snprintf(resolver->text, sizeof resolver->text, "%.*s:%u", SLICE_ARG(host),
              (unsigned)port);
@@ -55,6 +58,30 @@ void resolver_cancel(struct resolver *resolver)
         address_resolve_cancel(&resolver->lookup);
 }
 
+/* Addresses take turns. Those of localhost are one machine, so the first is preferred. */
+static const struct address *pick(struct resolver *resolver, struct exchange *exchange)
+{
+    unsigned index = resolver->is_localhost ? 0 : resolver->next % resolver->count;
+
+    while ((resolver->refused >> index & 1) != 0)
+        index = (index + 1) % resolver->count;
+    resolver->next = index + 1;
+    if (exchange != NULL)
+        exchange->address_bit = (uint8_t)(1u << index);
+    return &resolver->addresses[index];
+}
+
+bool resolver_skip_refused(struct resolver *resolver, struct exchange *exchange)
+{
+    if (resolver == NULL || resolver->count < 2)
+        return false;
+    const unsigned all = (1u << resolver->count) - 1;
+    resolver->refused |= exchange->address_bit & all;
+    if (resolver->refused == all) /* pick() needs one that is left */
+        resolver->refused = exchange->address_bit & all;
+    return ++exchange->addresses_refused < resolver->count;
+}
+
 static void take_answer(struct resolver *resolver, const struct address *addresses,
                         size_t count)
 {
@@ -68,6 +95,7 @@ static void take_answer(struct resolver *resolver, const struct address *address
         count = ADDRESSES_MAX;
     memcpy(resolver->addresses, addresses, count * sizeof addresses[0]);
     resolver->count = (unsigned)count;
+    resolver->refused = 0;
 }
 
 static void on_resolved(struct address_lookup *lookup, const struct address *addresses,
@@ -85,8 +113,7 @@ static void on_resolved(struct address_lookup *lookup, const struct address *add
         if (resolver->count == 0)
             attempt_resolved(exchange, NULL);
         else
-            attempt_resolved(exchange,
-                             &resolver->addresses[resolver->next++ % resolver->count]);
+            attempt_resolved(exchange, pick(resolver, exchange));
     }
 }
 
@@ -103,7 +130,7 @@ enum resolver_result resolver_get(struct resolver *resolver, struct exchange *ex
             take_answer(resolver, NULL, 0);
     }
     if (resolver->count > 0) { /* perhaps old, while the new one is on its way */
-        *ret_address = resolver->addresses[resolver->next++ % resolver->count];
+        *ret_address = *pick(resolver, exchange);
         return RESOLVER_READY;
     }
     if (!resolver->is_running)

@@ -26,5 +26,9 @@ enum resolver_result {
 };
 enum resolver_result resolver_get(struct resolver *resolver, struct exchange *exchange,
                                   struct address *ret_address);
+/* Notes that the address last given to `exchange` did not accept the connection, so that
+ * it is passed over until the next lookup. Returns whether the exchange should connect to
+ * another address of the name. Accepts a NULL resolver. */
+bool resolver_skip_refused(struct resolver *resolver, struct exchange *exchange);
 
 #endif
