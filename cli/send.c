@@ -9,13 +9,6 @@
 
 #define SHORT_WAIT_MS 250
 
-static bool waits_for_nodes(const struct invocation *invocation)
-{
-    const char *wait = option_value(invocation, "--wait");
-
-    return wait != NULL && strcmp(wait, "quorum") != 0;
-}
-
 int send_check(const struct invocation *invocation)
 {
     const char *wait = option_value(invocation, "--wait");
@@ -42,12 +35,22 @@ void send_query(struct send *send, const char *key, struct slice value)
 void send_init(struct send *send, const struct invocation *invocation, const char *method,
                struct slice path)
 {
+    const char *wait = option_value(invocation, "--wait");
+
+    send_init_waiting(send, invocation, method, path,
+                      wait != NULL && strcmp(wait, "quorum") != 0 ? wait : NULL);
+}
+
+void send_init_waiting(struct send *send, const struct invocation *invocation,
+                       const char *method, struct slice path, const char *wait_for)
+{
     const char *if_revision = option_value(invocation, "--if-revision");
     char wait[24];
 
     memset(send, 0, sizeof *send);
     send->invocation = invocation;
     send->method = method;
+    send->wait_for = wait_for;
     buffer_init(&send->target, 8192);
     buffer_init(&send->body, 0);
     buffer_append_slice(&send->target, path);
@@ -57,12 +60,11 @@ void send_init(struct send *send, const struct invocation *invocation, const cha
         send_query(send, "ifRevision", slice_from_string(if_revision));
     /* Committed is done; the short wait is only for the line that says where it is
      * served. */
-    send->wait_ms =
-        waits_for_nodes(invocation) ? invocation->timeout_ms / 5 * 4 : SHORT_WAIT_MS;
+    send->wait_ms = wait_for != NULL ? invocation->timeout_ms / 5 * 4 : SHORT_WAIT_MS;
     snprintf(wait, sizeof wait, "%llu", (unsigned long long)send->wait_ms);
     send_query(send, "wait", slice_from_string(wait));
-    if (waits_for_nodes(invocation))
-        send_query(send, "waitFor", slice_from_string(option_value(invocation, "--wait")));
+    if (wait_for != NULL)
+        send_query(send, "waitFor", slice_from_string(wait_for));
 }
 
 void send_deinit(struct send *send)
@@ -188,13 +190,70 @@ static bool take_errors(struct send *send, const struct answer *answer)
     return files_complain(send->files, send->invocation);
 }
 
+struct slice send_describe_failure(struct buffer *out, const struct value *failure)
+{
+    const struct slice separator = SLICE("; next: ");
+    const struct slice error = value_text(failure, "error");
+    const size_t advice_at = slice_find(error, separator);
+    struct slice cause = slice_sub(error, 0, advice_at);
+    const bool is_bind = slice_equal(value_text(failure, "cause"), SLICE("bind"));
+
+    /* The node's text repeats the address. */
+    if (slice_starts_with(cause, SLICE("listen on ")) &&
+        slice_find(cause, SLICE(": ")) != SIZE_MAX)
+        cause = slice_from(cause, slice_find(cause, SLICE(": ")) + 2);
+    buffer_printf(out, "Listener '%.*s' cannot %s '%.*s' on node '%.*s': %.*s",
+                  SLICE_ARG(value_text(failure, "name")), is_bind ? "bind" : "serve",
+                  SLICE_ARG(value_text(failure, "bind")),
+                  SLICE_ARG(value_text(failure, "node")), SLICE_ARG(cause));
+    return advice_at == SIZE_MAX ? SLICE("")
+                                 : slice_from(error, advice_at + separator.size);
+}
+
+/* A bind failure is an error if the command was asked to wait. Other failures are warnings:
+ * a certificate file, for example, may reach a node after the configuration does. */
+static int report_failed_listeners(const struct send *send, const struct answer *answer)
+{
+    const struct value *failures = value_get(answer->root, "failedListeners");
+    struct buffer errors, line;
+    struct slice advice = SLICE("");
+    int exit_code = EXIT_OK;
+
+    buffer_init(&errors, 0);
+    buffer_init(&line, 0);
+    for (const struct value *failure = failures != NULL ? failures->first : NULL;
+         failure != NULL; failure = failure->next) {
+        if (send->wait_for != NULL &&
+            slice_equal(value_text(failure, "cause"), SLICE("bind"))) {
+            buffer_printf(&errors, "%s", exit_code == EXIT_OK ? "" : "; ");
+            advice = send_describe_failure(&errors, failure);
+            exit_code = EXIT_ERROR;
+        } else if (!failure_is_document()) {
+            buffer_reset(&line);
+            send_describe_failure(&line, failure);
+            fprintf(stderr, "warning: %.*s\n", SLICE_ARG(buffer_slice(&line)));
+        }
+    }
+    if (exit_code != EXIT_OK) {
+        fflush(stdout);
+        fail(GW_FAILED, NULL,
+             "%.*s (the change is stored, and binding is retried); next: %.*s",
+             SLICE_ARG(buffer_slice(&errors)),
+             SLICE_ARG(advice.size > 0 ? advice : SLICE("correct the Listener's bind")));
+    }
+    buffer_deinit(&errors);
+    buffer_deinit(&line);
+    return exit_code;
+}
+
 int send_tell(struct send *send, struct answer *answer)
 {
     int exit_code = EXIT_OK;
 
     if (answer->status < 300) {
         print_done(send, answer);
-        if (waits_for_nodes(send->invocation) && answer->laggards[0] != '\0')
+        exit_code = report_failed_listeners(send, answer);
+        if (exit_code == EXIT_OK && send->wait_for != NULL && answer->laggards[0] != '\0')
             exit_code =
                 fail(GW_TIMEOUT, "gwctl cluster members",
                      "the change stands, but is not served yet by: %s", answer->laggards);

@@ -13,8 +13,9 @@ struct send {
     bool has_query;
     struct buffer body;
     const char *if_match;
-    uint64_t wait_ms;    /* of the server, for others to serve it */
-    struct files *files; /* borrowed; where errors are placed; may be NULL */
+    const char *wait_for; /* "region" or "all"; NULL: the commit only */
+    uint64_t wait_ms;     /* of the server, for others to serve it */
+    struct files *files;  /* borrowed; where errors are placed; may be NULL */
 };
 
 /* Whether the shared flags make sense; else an exit code after a sentence. */
@@ -22,6 +23,9 @@ int send_check(const struct invocation *invocation);
 /* The target is `path` with what --dry-run, --if-revision and --wait ask for. */
 void send_init(struct send *send, const struct invocation *invocation, const char *method,
                struct slice path);
+/* Like send_init(), with `wait_for` in place of --wait. */
+void send_init_waiting(struct send *send, const struct invocation *invocation,
+                       const char *method, struct slice path, const char *wait_for);
 void send_deinit(struct send *send);
 void send_query(struct send *send, const char *key, struct slice value);
 /* For a body: the change holds only if the object stands at that revision; "0": if it is
@@ -37,5 +41,8 @@ enum result send_ask(struct send *send, struct answer *ret_answer, int *ret_exit
 int send_tell(struct send *send, struct answer *answer);
 /* Both. */
 int send_run(struct send *send);
+/* Appends a description of one item of a response's "failedListeners", without the
+ * node's advice. Returns that advice; it is empty if there is none. */
+struct slice send_describe_failure(struct buffer *out, const struct value *failure);
 
 #endif

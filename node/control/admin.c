@@ -13,6 +13,7 @@
 #include "node/control/dashboard.h"
 #include "node/control/events.h"
 #include "node/control/faults.h"
+#include "node/control/listener_status.h"
 #include "node/control/quarantine.h"
 
 #include <stdio.h>
@@ -91,6 +92,7 @@ static const struct admin_route routes[] = {
     {"POST", "v1/explain", LEAST_VIEWER, explain_post, true},
     {"GET", "v1/explain/requests/*", LEAST_VIEWER, explain_request},
     {"GET", "v1/ready", LEAST_VIEWER, cluster_ready},
+    {"GET", "v1/listeners", LEAST_VIEWER, listener_status_get},
     {"GET", "v1/drain", LEAST_VIEWER, leave_get},
     {"POST", "v1/drain", LEAST_OPERATOR, leave_begin, true},
     {"POST", "v1/undrain", LEAST_OPERATOR, leave_end, true},

@@ -4,6 +4,7 @@
 #include "model/units.h"
 #include "node/control/admin.h"
 #include "node/control/laggards.h"
+#include "node/control/listener_status.h"
 
 #include <openssl/sha.h>
 #include <stdio.h>
@@ -84,6 +85,7 @@ static void reply_applied(struct request *request)
     emit_bool(&emit, write->changed_count != 0 || write->is_session_known);
     emit_objects(&emit, request->control, write);
     emit_nodes(&emit, request->control);
+    listener_status_emit_failed(&emit, request, &write->change);
     emit_key(&emit, "warnings");
     problems_emit(&write->problems, &emit, true);
     emit_object_end(&emit);

@@ -274,6 +274,7 @@ static void each_address_takes_a_role(void **state)
         {"viewer", "POST", "v1/explain"},
         {"viewer", "GET", "v1/explain/requests/*"},
         {"viewer", "GET", "v1/ready"},
+        {"viewer", "GET", "v1/listeners"},
         {"viewer", "GET", "v1/drain"},
         {"operator", "POST", "v1/drain"},
         {"operator", "POST", "v1/undrain"},
