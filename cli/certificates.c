@@ -94,6 +94,8 @@ static void look(const struct value *item, uint64_t within_ms, struct looked *re
     uint64_t now_ms = instant_wall_ms(), warn_ms = 14 * DAY_MS;
 
     *ret = (struct looked){.spec = value_get(item, "spec"), .status = "unknown"};
+    if (value_get(ret->spec, "internal") != NULL)
+        ret->status = "managed"; /* each node issues and renews its own */
     if (chain_from_pem(value_text(value_get(ret->spec, "chain"), "inline"), &ret->chain,
                        &err) != GW_OK)
         return;
@@ -355,6 +357,8 @@ static void write_spec(struct emit *emit, struct slice chain, struct slice seale
     emit_form(emit, "key", "sealed", sealed, is_merge);
     if (is_merge) { /* the old one's staple */
         emit_key(emit, "ocsp");
+        emit_null(emit);
+        emit_key(emit, "internal");
         emit_null(emit);
     }
     emit_object_end(emit);

@@ -324,6 +324,29 @@ static void check_binds(struct check *check)
     }
 }
 
+static void check_redirect_targets(struct check *check)
+{
+    const struct resource *resource;
+    char object[OBJECT_SIZE];
+
+    catalog_each(check->after, KIND_LISTENER, resource)
+    {
+        for (size_t i = 0; i < resource->listener->https_redirects.count; i++) {
+            const struct resource *target =
+                catalog_get(check->after, KIND_LISTENER,
+                            resource->listener->https_redirects.items[i].listener);
+            if (target == NULL || target->has_holes || target->listener->tls != NULL ||
+                target->listener->mode != LISTENER_HTTP)
+                continue;
+            struct problem place =
+                place_of(check, resource, "spec.httpsRedirects", object, sizeof object);
+            problems_add(check->problems, &place, "not_allowed",
+                         "%s spec.httpsRedirects: the target Listener '%.*s' has no tls",
+                         object, SLICE_ARG(target->name));
+        }
+    }
+}
+
 static void check_members(struct check *check, const struct member_region *members,
                           size_t count)
 {
@@ -481,8 +504,10 @@ bool catalog_check(const struct catalog *after, const struct change *change,
     if (touched.kinds[KIND_CLUSTER] && members != NULL &&
         catalog_lacks_witness(members, member_count))
         refuse_auto_failover(&check);
-    if (touched.kinds[KIND_LISTENER])
+    if (touched.kinds[KIND_LISTENER]) {
         check_binds(&check);
+        check_redirect_targets(&check);
+    }
     if (touched.kinds[KIND_ROUTE])
         route_clash_check(after, change, problems);
     if (touched.kinds[KIND_ROUTE] || touched.kinds[KIND_LISTENER])

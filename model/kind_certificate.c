@@ -8,17 +8,27 @@
 #include "pki/certificate.h"
 #include "pki/chain.h"
 
+static const struct field internal_fields[] = {
+    DURATION(1, struct certificate_internal, lifetime_ms, "lifetime", .initial = "90d",
+             .min = 60000, .max = 825 * INT64_C(86400000), HONOURED,
+             .help = "Validity of each certificate. It is renewed after two thirds."),
+    END,
+};
+SCHEMA(internal_schema, struct certificate_internal, "internal", .fields = internal_fields);
+
 static const struct field fields[] = {
     LIST(PATTERN, 1, struct certificate_spec, hosts, "hosts", HONOURED,
          .help = "Names that it answers; default: all in the certificate."),
-    BLOB(2, struct certificate_spec, chain, "chain", .required = true, HONOURED,
-         .help = "PEM: the leaf first, then who signed it."),
-    SECRET(3, struct certificate_spec, key, "key", .required = true, HONOURED,
-           .help = "Its private key, PEM without passphrase."),
+    BLOB(2, struct certificate_spec, chain, "chain", HONOURED,
+         .help = "PEM: the leaf first, then its issuers. Required unless internal is set."),
+    SECRET(3, struct certificate_spec, key, "key", HONOURED,
+           .help = "Its private key, PEM without passphrase. Required with chain."),
     BLOB(4, struct certificate_spec, ocsp, "ocsp", HONOURED, .is_binary = true,
          .help = "Response that is stapled: DER, or base64 of it."),
     DURATION(5, struct certificate_spec, warn_before_ms, "warnBefore", .initial = "14d",
              HONOURED, .help = "Before it runs out: certs check says so."),
+    SECTION(6, struct certificate_spec, internal, "internal", internal_schema, HONOURED,
+            .help = "Issue and renew a certificate for hosts from the internal CA."),
     END,
 };
 
@@ -32,12 +42,35 @@ static void check_hosts(struct decode *decode, const struct certificate_spec *ce
                          SLICE_ARG(certificate->hosts.items[i]));
 }
 
+/* A certificate is either given (chain and key) or issued (hosts and an issuer). */
+static void check_source(struct decode *decode, const struct certificate_spec *certificate,
+                         const struct value *value)
+{
+    static const char *const given[] = {"chain", "key", "ocsp"};
+
+    for (size_t i = 0; i < sizeof given / sizeof given[0]; i++) {
+        const struct value *field = value_get(value, given[i]);
+        const bool is_given = field != NULL && field->type != VALUE_NULL;
+        if (certificate->internal != NULL && is_given)
+            decode_error(decode, value, given[i], "not_allowed",
+                         "set either internal or %s, not both", given[i]);
+        if (certificate->internal == NULL && !is_given && strcmp(given[i], "ocsp") != 0)
+            decode_error(decode, value, NULL, "required",
+                         "%s is required unless internal is set", given[i]);
+    }
+    if (certificate->internal != NULL &&
+        (certificate->hosts.count == 0 || certificate->hosts.count > CERTIFICATE_NAMES_MAX))
+        decode_error(decode, value, "internal", "required", "needs 1 to %d hosts, not %zu",
+                     CERTIFICATE_NAMES_MAX, certificate->hosts.count);
+}
+
 static void check(struct decode *decode, const void *object, const struct value *value)
 {
     const struct certificate_spec *certificate = object;
     struct chain chain = {{NULL}, 0};
     struct error err;
 
+    check_source(decode, certificate, value);
     if (certificate->chain.form != BLOB_INLINE)
         return;
     if (chain_from_pem(certificate->chain.value, &chain, &err) != GW_OK) {

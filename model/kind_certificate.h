@@ -6,6 +6,14 @@
 
 struct schema;
 
+/* The Certificate whose key signs those that have `internal`. */
+#define INTERNAL_CA_NAME "internal-ca"
+
+struct certificate_internal {
+    uint64_t set;
+    uint64_t lifetime_ms;
+};
+
 struct certificate_spec {
     uint64_t set;
     ARRAY(struct slice) hosts; /* empty: the names in the certificate */
@@ -13,6 +21,7 @@ struct certificate_spec {
     struct blob key;           /* PEM; sealed, or of the node's file */
     struct blob ocsp;          /* DER as base64 */
     uint64_t warn_before_ms;
+    const struct certificate_internal *internal; /* NULL: `chain` and `key` are given */
 };
 
 extern const struct schema certificate_schema;

@@ -1,6 +1,7 @@
 /* The fields of Listener. */
 #include "model/kind_listener.h"
 
+#include "base/table.h"
 #include "model/rows.h"
 #include "pki/certificate.h"
 
@@ -95,6 +96,29 @@ static const struct field http2_fields[] = {
 };
 SCHEMA(http2_schema, struct listener_http2, "http2", .fields = http2_fields);
 
+static const struct field https_redirect_fields[] = {
+    LIST(PATTERN, 1, struct https_redirect, hosts, "hosts", HONOURED,
+         .help = "Hosts to redirect, exact or *.suffix (default: all)."),
+    LIST(PATTERN, 2, struct https_redirect, except, "except", HONOURED,
+         .help = "Hosts that stay on plain HTTP. The most specific name wins."),
+    REF(3, struct https_redirect, listener, "listener", KIND_LISTENER, HONOURED,
+        .help = "Redirect to the port that this TLS Listener binds on the node."),
+    PORT(4, struct https_redirect, port, "port", HONOURED,
+         .help = "Redirect to this port instead, as behind NAT (default: 443)."),
+    END,
+};
+
+static void check_https_redirect(struct decode *decode, const void *object,
+                                 const struct value *value)
+{
+    const struct https_redirect *redirect = object;
+    if (redirect->listener.size > 0 && redirect->port != 0)
+        decode_error(decode, value, "port", "not_allowed",
+                     "set either listener or port, not both");
+}
+SCHEMA(https_redirect_schema, struct https_redirect, "httpsRedirect",
+       .fields = https_redirect_fields, .check = check_https_redirect);
+
 static const struct field fields[] = {
     BIND(1, struct listener_spec, bind, "bind", .required = true, HONOURED,
          .help = "Address and port, such as ':8443'; gwd.yaml may override it per node."),
@@ -125,8 +149,45 @@ static const struct field fields[] = {
            .help = "Bounds of what clients may send and hold."),
     STRUCT(13, struct listener_spec, http2, "http2", http2_schema, HONOURED,
            .help = "Bounds of HTTP/2 connections."),
+    STRUCT_LIST(14, struct listener_spec, https_redirects, "httpsRedirects",
+                https_redirect_schema, HONOURED,
+                .help = "Redirect plain HTTP to HTTPS (308), before any Route is matched."),
     END,
 };
+
+/* A host that two entries claim would leave one of them without effect. */
+static void check_redirected_hosts(struct decode *decode,
+                                   const struct listener_spec *listener,
+                                   const struct value *value)
+{
+    struct table redirected;
+    size_t catch_alls = 0;
+
+    table_init(&redirected);
+    for (size_t i = 0; i < listener->https_redirects.count; i++) {
+        const struct https_redirect *redirect = &listener->https_redirects.items[i];
+        catch_alls += redirect->hosts.count == 0;
+        for (size_t k = 0; k < redirect->hosts.count; k++) {
+            struct slice *host = &redirect->hosts.items[k];
+            if (table_get(&redirected, *host) != NULL)
+                decode_error(decode, value, "httpsRedirects", "duplicate_name",
+                             "host '%.*s' is listed twice", SLICE_ARG(*host));
+            table_put(&redirected, *host, host);
+        }
+    }
+    for (size_t i = 0; i < listener->https_redirects.count; i++) {
+        const struct https_redirect *redirect = &listener->https_redirects.items[i];
+        for (size_t k = 0; k < redirect->except.count; k++)
+            if (table_get(&redirected, redirect->except.items[k]) != NULL)
+                decode_error(decode, value, "httpsRedirects", "duplicate_name",
+                             "host '%.*s' is in both hosts and except",
+                             SLICE_ARG(redirect->except.items[k]));
+    }
+    if (catch_alls > 1)
+        decode_error(decode, value, "httpsRedirects", "duplicate_name",
+                     "only one entry may omit hosts");
+    table_deinit(&redirected);
+}
 
 static void check(struct decode *decode, const void *object, const struct value *value)
 {
@@ -141,6 +202,12 @@ static void check(struct decode *decode, const void *object, const struct value 
                      "the certificate is that of who the connection is passed through to");
     if (listener->mode == LISTENER_TCP && listener->service.size == 0)
         decode_error(decode, value, NULL, "required", "mode tcp needs a service");
+    if (listener->https_redirects.count > 0 &&
+        (listener->mode != LISTENER_HTTP || listener->tls != NULL))
+        decode_error(
+            decode, value, "httpsRedirects", "not_allowed",
+            "only a Listener with mode http and without tls can redirect to HTTPS");
+    check_redirected_hosts(decode, listener, value);
 }
 
 PUBLIC_SCHEMA(listener_schema, struct listener_spec, "Listener", .fields = fields,

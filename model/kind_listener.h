@@ -55,6 +55,14 @@ struct listener_http2 {
     struct rate control_frames;
 };
 
+struct https_redirect {
+    uint64_t set;
+    ARRAY(struct slice) hosts; /* empty: all */
+    ARRAY(struct slice) except;
+    struct slice listener; /* the target; empty: `port` applies */
+    uint16_t port;         /* 0: 443 */
+};
+
 struct listener_spec {
     uint64_t set;
     struct slice bind; /* ":8443", "[::1]:80" */
@@ -70,6 +78,7 @@ struct listener_spec {
     uint64_t drain_ms;
     struct listener_limits limits;
     struct listener_http2 http2;
+    ARRAY(struct https_redirect) https_redirects;
 };
 
 extern const struct schema listener_schema;

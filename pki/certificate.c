@@ -18,7 +18,7 @@
 #define PEM_LIMIT     (256 * 1024)
 #define REQUEST_LIMIT (16 * 1024)
 #define BACKDATED_S   300
-#define DAY_S         86400
+#define DAY_S         INT64_C(86400)
 
 static const EVP_MD *digest_for(EVP_PKEY *key)
 {
@@ -55,10 +55,10 @@ static int64_t time_of(const ASN1_TIME *time)
     return (int64_t)timegm(&tm);
 }
 
-static bool set_validity(X509 *x, X509 *ca, uint64_t now_ms, unsigned days)
+static bool set_validity(X509 *x, X509 *ca, uint64_t now_ms, int64_t lifetime_s)
 {
     int64_t now_s = (int64_t)(now_ms / 1000);
-    int64_t until_s = now_s + (int64_t)days * DAY_S;
+    int64_t until_s = now_s + lifetime_s;
 
     if (ca != NULL && until_s > time_of(X509_get0_notAfter(ca)))
         until_s = time_of(X509_get0_notAfter(ca));
@@ -173,11 +173,11 @@ static enum result add_names(X509 *x, const char *uri,
 
 /* What all certificates begin with. */
 static X509 *certificate_begin(X509 *ca, EVP_PKEY *public_key, struct slice common_name,
-                               unsigned days, uint64_t now_ms)
+                               int64_t lifetime_s, uint64_t now_ms)
 {
     X509 *x = X509_new();
     bool fine = x != NULL && X509_set_version(x, 2) == 1 && set_serial(x) &&
-                set_validity(x, ca, now_ms, days) &&
+                set_validity(x, ca, now_ms, lifetime_s) &&
                 set_common_name(X509_get_subject_name(x), common_name) &&
                 X509_set_issuer_name(x, X509_get_subject_name(ca == NULL ? x : ca)) == 1 &&
                 X509_set_pubkey(x, public_key) == 1;
@@ -194,23 +194,35 @@ enum result certificate_make_ca(EVP_PKEY *key, const char *cluster_id, uint64_t 
     char name[64];
     int size = snprintf(name, sizeof name, "Quorumgate CA %s", cluster_id);
 
-    X509 *x = certificate_begin(NULL, key, slice_of(name, (size_t)size),
-                                CERTIFICATE_CA_DAYS, now_ms);
+    return certificate_make_root(key, slice_of(name, (size_t)size), now_ms, ret_ca, err);
+}
+
+enum result certificate_make_root(EVP_PKEY *key, struct slice common_name, uint64_t now_ms,
+                                  X509 **ret_ca, struct error *err)
+{
+    X509 *x =
+        certificate_begin(NULL, key, common_name, CERTIFICATE_CA_DAYS * DAY_S, now_ms);
     if (x == NULL ||
         !add_extension(x, x, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") ||
         !add_extension(x, x, NID_key_usage, "critical,keyCertSign,cRLSign") ||
         !add_extension(x, x, NID_subject_key_identifier, "hash") ||
         X509_sign(x, key, digest_for(key)) == 0) {
         X509_free(x);
-        return error_set(err, GW_FAILED, "make the cluster's CA: %s", key_openssl_error());
+        return error_set(err, GW_FAILED, "make a CA certificate: %s", key_openssl_error());
     }
     *ret_ca = x;
     return GW_OK;
 }
 
+bool certificate_is_ca(X509 *certificate)
+{
+    return X509_check_ca(certificate) == 1 &&
+           (X509_get_key_usage(certificate) & KU_KEY_CERT_SIGN) != 0;
+}
+
 enum result certificate_check_ca(X509 *ca, EVP_PKEY *key, struct error *err)
 {
-    if (X509_check_ca(ca) != 1 || (X509_get_key_usage(ca) & KU_KEY_CERT_SIGN) == 0)
+    if (!certificate_is_ca(ca))
         return error_set(err, GW_INVALID,
                          "the CA certificate may not sign certificates; next: "
                          "give one with CA:TRUE and keyCertSign");
@@ -284,6 +296,36 @@ fail:
     return err->code;
 }
 
+static bool add_leaf_extensions(X509 *x, X509 *ca, const char *extended_key_usage)
+{
+    return add_extension(x, ca, NID_basic_constraints, "critical,CA:FALSE") &&
+           add_extension(x, ca, NID_key_usage, "critical,digitalSignature") &&
+           add_extension(x, ca, NID_ext_key_usage, extended_key_usage) &&
+           add_extension(x, ca, NID_subject_key_identifier, "hash") &&
+           add_extension(x, ca, NID_authority_key_identifier, "keyid");
+}
+
+enum result certificate_sign_server(X509 *ca, EVP_PKEY *ca_key, EVP_PKEY *public_key,
+                                    const struct certificate_names *names,
+                                    uint64_t lifetime_ms, uint64_t now_ms,
+                                    X509 **ret_certificate, struct error *err)
+{
+    X509 *x = certificate_begin(ca, public_key, names->items[0],
+                                (int64_t)(lifetime_ms / 1000), now_ms);
+    /* clientAuth: a Service may present it to its upstreams. */
+    const bool is_begun = x != NULL && add_leaf_extensions(x, ca, "serverAuth,clientAuth");
+    enum result result = is_begun ? add_names(x, NULL, names, err) : GW_OK;
+
+    if (!is_begun || (result == GW_OK && X509_sign(x, ca_key, digest_for(ca_key)) == 0))
+        result = error_set(err, GW_FAILED, "sign a certificate for '%.*s': %s",
+                           SLICE_ARG(names->items[0]), key_openssl_error());
+    if (result == GW_OK)
+        *ret_certificate = x;
+    else
+        X509_free(x);
+    return result;
+}
+
 enum result certificate_sign(X509 *ca, EVP_PKEY *ca_key, EVP_PKEY *public_key,
                              const struct identity *subject,
                              const struct certificate_names *names, unsigned days,
@@ -301,14 +343,11 @@ enum result certificate_sign(X509 *ca, EVP_PKEY *ca_key, EVP_PKEY *public_key,
     if (days == 0)
         days = is_node ? CERTIFICATE_NODE_DAYS : CERTIFICATE_ADMIN_DAYS;
 
-    X509 *x = certificate_begin(
-        ca, public_key, slice_from_string(identity_describe(subject)), days, now_ms);
-    if (x == NULL || !add_extension(x, ca, NID_basic_constraints, "critical,CA:FALSE") ||
-        !add_extension(x, ca, NID_key_usage, "critical,digitalSignature") ||
-        !add_extension(x, ca, NID_ext_key_usage,
-                       is_node ? "serverAuth,clientAuth" : "clientAuth") ||
-        !add_extension(x, ca, NID_subject_key_identifier, "hash") ||
-        !add_extension(x, ca, NID_authority_key_identifier, "keyid")) {
+    X509 *x =
+        certificate_begin(ca, public_key, slice_from_string(identity_describe(subject)),
+                          days * DAY_S, now_ms);
+    if (x == NULL ||
+        !add_leaf_extensions(x, ca, is_node ? "serverAuth,clientAuth" : "clientAuth")) {
         error_set(err, GW_FAILED, "sign a certificate for %s: %s",
                   identity_describe(subject), key_openssl_error());
         goto fail;
@@ -336,8 +375,8 @@ enum result certificate_self_signed(EVP_PKEY *key, const struct certificate_name
 {
     struct slice name = names != NULL && names->count > 0 ? names->items[0] : SLICE("self");
 
-    X509 *x = certificate_begin(NULL, key, name, days == 0 ? CERTIFICATE_NODE_DAYS : days,
-                                now_ms);
+    X509 *x = certificate_begin(NULL, key, name,
+                                (days == 0 ? CERTIFICATE_NODE_DAYS : days) * DAY_S, now_ms);
     if (x == NULL) {
         error_set(err, GW_FAILED, "make a certificate: %s", key_openssl_error());
         goto fail;

@@ -30,6 +30,11 @@ bool certificate_name_is_fit(struct slice name);
 /* A self-signed CA for ten years. The caller owns what comes back. */
 enum result certificate_make_ca(EVP_PKEY *key, const char *cluster_id, uint64_t now_ms,
                                 X509 **ret_ca, struct error *err);
+/* Like certificate_make_ca(), with any common name. */
+enum result certificate_make_root(EVP_PKEY *key, struct slice common_name, uint64_t now_ms,
+                                  X509 **ret_ca, struct error *err);
+/* Returns whether the certificate may sign other certificates. */
+bool certificate_is_ca(X509 *certificate);
 /* GW_INVALID unless `ca` may sign certificates and `key` is its key: for
  * `init --ca-cert --ca-key`. */
 enum result certificate_check_ca(X509 *ca, EVP_PKEY *key, struct error *err);
@@ -50,6 +55,12 @@ enum result certificate_sign(X509 *ca, EVP_PKEY *ca_key, EVP_PKEY *public_key,
                              const struct identity *subject,
                              const struct certificate_names *names, unsigned days,
                              uint64_t now_ms, X509 **ret_certificate, struct error *err);
+/* Signs a TLS certificate for `names` (at least one), without a cluster identity. It never
+ * outlives the CA. The caller owns the result. */
+enum result certificate_sign_server(X509 *ca, EVP_PKEY *ca_key, EVP_PKEY *public_key,
+                                    const struct certificate_names *names,
+                                    uint64_t lifetime_ms, uint64_t now_ms,
+                                    X509 **ret_certificate, struct error *err);
 /* A certificate that no CA signed, for the sample upstream and tests. */
 enum result certificate_self_signed(EVP_PKEY *key, const struct certificate_names *names,
                                     unsigned days, uint64_t now_ms, X509 **ret_certificate,

@@ -11,6 +11,8 @@
  *   5  COMMAND_QUOTA, COMMAND_BAN: rates that the cluster shares, bans; Admins
  *   6  ACT_DRAIN, and the records it leaves: endpoints that are drained; drills of more
  *      than 16 faults
+ *   7  Listener httpsRedirects and Certificate internal: an older node would serve plain
+ *      text, and could not open the TLS Listener
  *
  * A data directory bears it too, so that an older program ends at its start. */
 #ifndef GW_STORE_FORMAT_H
@@ -19,7 +21,7 @@
 #include "store/env.h"
 
 #define FORMAT_OLDEST 1
-#define FORMAT_NEWEST 6
+#define FORMAT_NEWEST 7
 #define FORMAT_KEY    SLICE("_format")
 
 /* The newest this program reads and writes: FORMAT_NEWEST, but in programs that tests

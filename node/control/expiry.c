@@ -67,13 +67,22 @@ struct search {
     void *owner;
 };
 
+/* An internal certificate is renewed with a third of its lifetime left. It deserves a
+ * warning only if that renewal is overdue. */
+static uint64_t warn_before_ms(const struct certificate_spec *spec)
+{
+    if (spec->internal != NULL && spec->internal->lifetime_ms / 6 < spec->warn_before_ms)
+        return spec->internal->lifetime_ms / 6;
+    return spec->warn_before_ms;
+}
+
 static void look(void *owner, struct slice name, uint64_t until_ms)
 {
     struct search *search = owner;
     const struct resource *resource = catalog_get(search->catalog, KIND_CERTIFICATE, name);
 
     if (resource == NULL || table_get(&search->found, name) != NULL ||
-        until_ms > search->wall_ms + resource->certificate->warn_before_ms)
+        until_ms > search->wall_ms + warn_before_ms(resource->certificate))
         return;
     table_put(&search->found, name, search);
     search->tell(search->owner, name, until_ms);

@@ -442,7 +442,7 @@ void publish_look(struct control *control)
     struct publish *publish = &control->publish;
 
     if (publish->compiling != NULL || publish->is_looking || control->is_draining ||
-        (!tls_maker_has_files(&publish->maker) && !pages_are_there(&publish->pages)))
+        (!tls_maker_may_be_stale(&publish->maker) && !pages_are_there(&publish->pages)))
         return;
     publish->is_looking = true;
     job_start(&publish->look, control->loop, look_run, look_done, control);

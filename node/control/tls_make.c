@@ -8,6 +8,7 @@
 #include "net/tls_dial.h"
 #include "net/tls_serve.h"
 #include "node/control/file_marks.h"
+#include "node/control/internal_ca.h"
 #include "node/control/secrets.h"
 #include "pki/certificate.h"
 #include "pki/chain.h"
@@ -15,6 +16,14 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+
+#define RENEWAL_RETRY_MS 60000
+
+/* When certificates from the internal CA were issued, and when the first of them is due for
+ * renewal, in wall time. All zero: there are none. */
+struct issuance {
+    uint64_t issued_ms, renew_ms;
+};
 
 struct tls_made {
     bool is_dial;
@@ -24,6 +33,7 @@ struct tls_made {
     struct buffer files; /* see file_marks.h */
     struct tls_serve *serve;
     struct tls_dial *dial;
+    struct issuance issuance;
     uint64_t round; /* last used */
 };
 
@@ -34,22 +44,39 @@ struct making {
     const char *what; /* "listener" */
     struct slice name;
     struct buffer basis, files;
+    struct issuance issuance;
 };
+
+/* A clock that was set back also calls for renewal: the certificate is not valid yet. The
+ * margin is smaller than the five minutes by which certificates are backdated. */
+static bool is_renewal_due(const struct tls_made *made)
+{
+    const uint64_t now_ms = instant_wall_ms();
+
+    return made->issuance.renew_ms != 0 &&
+           (now_ms >= made->issuance.renew_ms ||
+            now_ms + RENEWAL_RETRY_MS < made->issuance.issued_ms);
+}
+
+static struct issuance issuance_retry(void)
+{
+    return (struct issuance){.renew_ms = instant_wall_ms() + RENEWAL_RETRY_MS};
+}
 
 /* --- files ---------------------------------------------------------------- */
 
 bool tls_maker_is_stale(const struct tls_maker *maker)
 {
     for (size_t i = 0; i < maker->count; i++)
-        if (file_marks_are_stale(&maker->made[i].files))
+        if (file_marks_are_stale(&maker->made[i].files) || is_renewal_due(&maker->made[i]))
             return true;
     return false;
 }
 
-bool tls_maker_has_files(const struct tls_maker *maker)
+bool tls_maker_may_be_stale(const struct tls_maker *maker)
 {
     for (size_t i = 0; i < maker->count; i++)
-        if (maker->made[i].files.size > 0)
+        if (maker->made[i].files.size > 0 || is_renewal_due(&maker->made[i]))
             return true;
     return false;
 }
@@ -85,7 +112,7 @@ static bool is_current(const struct tls_made *made, const struct making *making)
     return is_same_basis(made, making) &&
            slice_equal(buffer_slice(&made->keys),
                        slice_from_string(making->maker->keys_name)) &&
-           !file_marks_are_stale(&made->files);
+           !file_marks_are_stale(&made->files) && !is_renewal_due(made);
 }
 
 /* Takes buffers and references. What does not fit is made anew each time. */
@@ -122,6 +149,7 @@ static void keep_made(struct making *making, bool is_dial, struct tls_serve *ser
     made->dial = dial;
     made->basis = making->basis;
     made->files = making->files;
+    made->issuance = making->issuance;
     buffer_append_slice(&made->keys, slice_from_string(maker->keys_name));
     made->round = maker->round;
     buffer_init(&making->basis, 0);
@@ -204,9 +232,9 @@ static enum result check_hosts(const struct certificate_spec *spec,
     return GW_OK;
 }
 
-static enum result load_certificate(struct making *making, struct slice name,
-                                    struct loaded *loaded, const struct resource **ret,
-                                    struct error *err)
+static enum result load_stored(struct making *making, struct slice name,
+                               struct loaded *loaded, const struct resource **ret,
+                               struct error *err)
 {
     const struct resource *resource = catalog_get(making->catalog, KIND_CERTIFICATE, name);
     struct buffer chain, key;
@@ -240,6 +268,31 @@ static enum result load_certificate(struct making *making, struct slice name,
     return err->code;
 }
 
+static enum result load_certificate(struct making *making, struct slice name,
+                                    struct loaded *loaded, const struct resource **ret,
+                                    struct error *err)
+{
+    const struct resource *resource = catalog_get(making->catalog, KIND_CERTIFICATE, name);
+    const struct resource *ca_resource;
+    struct loaded ca = {.key = NULL};
+
+    if (resource == NULL || resource->certificate->internal == NULL)
+        return load_stored(making, name, loaded, ret, err);
+    const uint64_t now_ms = instant_wall_ms();
+    const uint64_t renew_ms = now_ms + resource->certificate->internal->lifetime_ms / 3 * 2;
+    *ret = resource;
+    if (load_stored(making, SLICE(INTERNAL_CA_NAME), &ca, &ca_resource, err) != GW_OK ||
+        internal_ca_issue(&ca.chain, ca.key, resource->certificate, now_ms, &loaded->chain,
+                          &loaded->key, err) != GW_OK) {
+        error_wrap(err, "issue certificate '%.*s'", SLICE_ARG(name));
+        making->issuance = issuance_retry();
+    } else if (making->issuance.renew_ms == 0 || renew_ms < making->issuance.renew_ms) {
+        making->issuance = (struct issuance){now_ms, renew_ms};
+    }
+    loaded_deinit(&ca);
+    return err->code;
+}
+
 /* --- listeners ------------------------------------------------------------ */
 
 static void note_revision(struct making *making, enum kind kind, struct slice name)
@@ -248,6 +301,13 @@ static void note_revision(struct making *making, enum kind kind, struct slice na
 
     buffer_printf(&making->basis, "%.*s/%llu;", SLICE_ARG(name),
                   (unsigned long long)(resource == NULL ? 0 : resource->mod_revision));
+    if (resource != NULL && kind == KIND_CERTIFICATE &&
+        resource->certificate->internal != NULL) {
+        const struct resource *ca =
+            catalog_get(making->catalog, kind, SLICE(INTERNAL_CA_NAME));
+        buffer_printf(&making->basis, "%llu;",
+                      (unsigned long long)(ca == NULL ? 0 : ca->mod_revision));
+    }
 }
 
 static void set_protocols(const struct listener_spec *spec, const char **protocols)
@@ -353,6 +413,8 @@ static enum result serve(void *owner, const struct catalog *catalog,
         made->round = making.maker->round;
         buffer_deinit(&made->files); /* so that another look is taken when they change */
         made->files = making.files;
+        if (is_renewal_due(made))
+            made->issuance = issuance_retry();
         buffer_init(&making.files, 0);
         *ret_serve = tls_serve_ref(made->serve);
         result = GW_OK;

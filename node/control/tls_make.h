@@ -32,8 +32,10 @@ void tls_maker_init(struct tls_maker *maker);
 void tls_maker_deinit(struct tls_maker *maker);
 /* Before a compile: keys may have changed. Lets go of what the last one did not use. */
 void tls_maker_begin(struct tls_maker *maker, const struct secret_keys *keys);
-/* Whether a file that was read is another one by now. Looks at each: pool. */
+/* Returns whether a file has changed or an internal certificate is due for renewal. Calls
+ * stat() on each file, so it runs on the pool. */
 bool tls_maker_is_stale(const struct tls_maker *maker);
-bool tls_maker_has_files(const struct tls_maker *maker);
+/* Returns whether tls_maker_is_stale() has anything to check. Does no I/O. */
+bool tls_maker_may_be_stale(const struct tls_maker *maker);
 
 #endif

@@ -4,6 +4,7 @@
 #include "node/control/write.h"
 
 #include "base/plant.h"
+#include "node/control/internal_ca.h"
 #include "node/control/secrets.h"
 
 void write_init(struct write *write)
@@ -296,10 +297,29 @@ static uint64_t format_needed(const struct resource *resource)
                                                                             : 1;
 }
 
+/* Returns the path of a field of `resource` that needs stored format 7, or NULL. */
+static const char *format_7_field(const struct resource *resource)
+{
+    if (resource->kind == KIND_LISTENER && resource->listener->https_redirects.count > 0)
+        return "spec.httpsRedirects";
+    if (resource->kind == KIND_CERTIFICATE && resource->certificate->internal != NULL)
+        return "spec.internal";
+    return NULL;
+}
+
 static void check_formats(struct write *write)
 {
     for (size_t i = 0; i < write->change.count; i++) {
         const struct change_item *item = &write->change.items[i];
+        const char *field = item->resource == NULL ? NULL : format_7_field(item->resource);
+        if (field != NULL && write->format < 7)
+            problems_add(
+                &write->problems,
+                &(struct problem){.item = item->place, .path = slice_from_string(field)},
+                "format",
+                "%s/%.*s %s needs stored format 7: upgrade every node, then run "
+                "gwctl cluster upgrade finalize",
+                kind_name(item->kind), SLICE_ARG(item->name), field);
         uint64_t needed = item->resource == NULL ? 1 : format_needed(item->resource);
         if (write->format >= needed)
             continue;
@@ -358,6 +378,7 @@ static enum result check_after(struct write *write, struct edition *base,
         return fail(write, last);
     check_cluster_name(write);
     check_formats(write);
+    internal_ca_check(&base->catalog, &write->change, &write->problems);
     if (!catalog_check(&base->catalog, &write->change, write->regions, write->region_count,
                        &write->problems) ||
         problems_failed(&write->problems))
@@ -476,6 +497,11 @@ void write_check(struct write *write, struct edition *base)
         return;
     }
     write->rests_on_state = true;
+    if (internal_ca_provide(&write->change, &base->catalog, write->wall_ms, &write->err) !=
+        GW_OK) {
+        fail(write, write->err.code);
+        return;
+    }
     if (write->has_keys)
         secrets_settle(&write->keys, &write->change, &base->catalog, write->is_rotation,
                        &write->problems);

@@ -490,6 +490,9 @@ void exchange_begin(struct caller *caller, const struct http_message *message,
         .query = message->query,
         .message = message,
     };
+    if (query.listener->https_redirects != NULL)
+        query.is_forwarded_https =
+            slice_equal(forwarded_scheme(caller, message), SLICE("https"));
     if (peer_is_secure(caller->peer) && !exchange->is_guest &&
         is_misdirected(exchange, query.host)) {
         exchange->route = serving_route(exchange->serving, NULL);

@@ -234,6 +234,12 @@ void reply_plan(struct exchange *exchange, const struct template_vars *vars)
     if (plan->redirect_location != NULL)
         h1_write_header_checked(&out, SLICE("location"),
                                 plan_redirect_location(plan, vars, &exchange->arena));
+    if (plan->https_port != 0 && vars != NULL) {
+        const struct slice location =
+            plan_https_location(plan, vars->query, &exchange->arena);
+        out.failed |= location.data == NULL;
+        h1_write_header_checked(&out, SLICE("location"), location);
+    }
     for (uint32_t i = 0; i < plan->respond_header_count; i++) {
         const struct header_change *change = &plan->respond_headers[i];
         if (change->value != NULL && !forwarded_is_changed(exchange, change->name, false))

@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "http/fields.h"
 #include "http/uri.h"
+#include "node/snapshot/https_redirect.h"
 
 #include <stdio.h>
 
@@ -178,8 +179,8 @@ static enum result compile_path(struct compile *compile, const struct path_match
     return GW_OK;
 }
 
-static enum result compile_hosts(struct compile *compile, const struct route_match *match,
-                                 struct router_route *route, struct error *err)
+enum result compile_hosts(struct compile *compile, const struct route_match *match,
+                          struct router_route *route, struct error *err)
 {
     struct arena *arena = &compile->snapshot->arena;
 
@@ -355,17 +356,56 @@ static enum result compile_tcp(struct compile *compile, struct snapshot_listener
                                     : GW_OK;
 }
 
-static enum result compile_tcps(struct compile *compile, struct error *err)
+/* The Listener's policies apply to its redirects, except authentication and authorization:
+ * a client must not be asked for credentials over plain HTTP. */
+static enum result compile_redirects(struct compile *compile,
+                                     struct snapshot_listener *listener, struct error *err)
+{
+    const struct resource *resource =
+        catalog_get(compile->catalog, KIND_LISTENER, listener->name);
+    struct policy_compile policy = policy_compile_of(compile);
+    struct plan base = {.revision = compile->snapshot->revision,
+                        .path_pattern = SLICE("/*")};
+    struct effective effective;
+    struct policy_set set;
+
+    if (resource->listener->https_redirects.count == 0)
+        return GW_OK;
+    base.route =
+        arena_printf(&compile->snapshot->arena, "Listener/%.*s", SLICE_ARG(listener->name));
+    if (base.route.data == NULL ||
+        !effective_policy(&compile->scratch, compile->catalog, resource, NULL, &effective))
+        return error_set(err, GW_NO_MEMORY, "compile httpsRedirects");
+    if (policies_compile(&policy, &effective, &set, err) != GW_OK)
+        return err->code;
+    plan_policy(&base, &set);
+    return https_redirect_compile(compile, resource->listener, &base, listener, err);
+}
+
+/* An upper bound of the plans that belong to Listeners instead of Routes. */
+static size_t count_listener_plans(const struct catalog *catalog)
+{
+    const struct resource *resource;
+    size_t count = 0;
+
+    catalog_each(catalog, KIND_LISTENER, resource)
+    {
+        count += 1 + resource->listener->https_redirects.count;
+    }
+    return count;
+}
+
+static enum result compile_listener_plans(struct compile *compile, struct error *err)
 {
     struct snapshot *snapshot = compile->snapshot;
 
     for (uint32_t i = 0; i < snapshot->listener_count; i++) {
         struct snapshot_listener *listener = &snapshot->listeners[i];
-        if (listener->mode != LISTENER_TCP)
-            continue;
         compile->subject =
             arena_printf(&compile->scratch, "Listener/%.*s", SLICE_ARG(listener->name));
-        enum result result = compile_tcp(compile, listener, err);
+        enum result result = listener->mode == LISTENER_TCP
+                                 ? compile_tcp(compile, listener, err)
+                                 : compile_redirects(compile, listener, err);
         if (result != GW_OK)
             return error_wrap(err, "%.*s", SLICE_ARG(compile->subject));
     }
@@ -405,9 +445,9 @@ enum result compile_routes(struct compile *compile, struct error *err)
 
     snapshot->routes =
         arena_zalloc(&snapshot->arena, (count + 1) * sizeof *snapshot->routes);
-    snapshot->plans =
-        arena_zalloc(&snapshot->arena,
-                     (plan_count + snapshot->listener_count + 1) * sizeof *snapshot->plans);
+    snapshot->plans = arena_zalloc(
+        &snapshot->arena, (plan_count + count_listener_plans(compile->catalog) + 1) *
+                              sizeof *snapshot->plans);
     if (snapshot->routes == NULL || snapshot->plans == NULL)
         return error_set(err, GW_NO_MEMORY, "compile %zu routes", count);
     catalog_each(compile->catalog, KIND_ROUTE, resource)
@@ -424,7 +464,7 @@ enum result compile_routes(struct compile *compile, struct error *err)
         arena_reset(&compile->scratch);
     }
     snapshot->plan_count = (uint32_t)plan_count;
-    enum result result = compile_tcps(compile, err);
+    enum result result = compile_listener_plans(compile, err);
     if (result != GW_OK)
         return result;
     snapshot->router =

@@ -3,7 +3,7 @@
  * The last reference often goes on a worker, which must neither take the board's
  * lock nor free megabytes; so it only calls on_unused, which passes the snapshot
  * on to a thread that may. */
-#include "node/snapshot/snapshot_private.h"
+#include "node/snapshot/https_redirect.h"
 
 #include "base/prefetch.h"
 #include "http/uri.h"
@@ -198,6 +198,12 @@ void snapshot_expect(const struct snapshot *snapshot, struct slice host)
 const struct plan *snapshot_plan(const struct snapshot *snapshot,
                                  const struct route_query *query, uint32_t *ret_allowed)
 {
+    if (query->listener != NULL && query->listener->https_redirects != NULL) {
+        const struct plan *redirect = https_redirect_find(query);
+        *ret_allowed = 0;
+        if (redirect != NULL)
+            return redirect;
+    }
     return plan_found(snapshot, snapshot->router, query, ret_allowed);
 }
 

@@ -156,6 +156,7 @@ struct plan {
     const struct pattern *match_regex;      /* of the path match, for ${capture.N} */
     /* respond and redirect */
     uint16_t status;
+    uint16_t https_port;  /* of a Listener's HTTPS redirect; 0: another kind of plan */
     uint8_t body_quoting; /* enum body_quoting */
     struct slice body;
     const struct template *body_template; /* instead of `body`; NULL: it has no variables */
@@ -201,6 +202,8 @@ struct snapshot_rate {
     uint64_t count, per_ms; /* per_ms 0: none */
 };
 
+struct router;
+
 struct snapshot_listener {
     struct slice name;
     uint8_t mode;  /* enum listener_mode */
@@ -215,8 +218,9 @@ struct snapshot_listener {
     unsigned
         proxy_versions; /* of the PROXY protocol: enum proxy_header_versions; 0: none */
     bool forwarded_x, forwarded_rfc7239;
-    const struct plan *tcp; /* of mode tcp: where its bytes go; NULL: http */
-    bool is_relay;          /* its clients are gateways of the cluster: see guest.h */
+    const struct plan *tcp;               /* of mode tcp: where its bytes go; NULL: http */
+    const struct router *https_redirects; /* NULL: none */
+    bool is_relay; /* its clients are gateways of the cluster: see guest.h */
     bool speaks_http1, speaks_http2;
     uint32_t h2_streams;
     uint64_t h2_stream_window, h2_connection_window;
@@ -256,7 +260,15 @@ struct route_query {
     const struct http_message *message; /* method and headers */
     const struct http_message
         *shown; /* before credentials were taken off; NULL: none were */
+    /* A trusted proxy received the request over HTTPS, so a redirect would loop. Set only
+     * on Listeners that have httpsRedirects. */
+    bool is_forwarded_https;
 };
+
+/* Returns the Location of a plan with `https_port`. Its data is NULL if the request has no
+ * host or the arena is full. */
+struct slice plan_https_location(const struct plan *plan, const struct route_query *query,
+                                 struct arena *arena);
 
 /* For policies that go by a header: one that ends here, as an API key does, counts too. */
 static inline const struct http_header *route_query_header(const struct route_query *query,

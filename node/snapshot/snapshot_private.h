@@ -112,6 +112,9 @@ enum result compile_relay(struct compile *compile, struct error *err);
 enum result compile_services(struct compile *compile, struct error *err);
 enum result compile_listeners(struct compile *compile, struct error *err);
 enum result compile_routes(struct compile *compile, struct error *err);
+/* Copies the hosts of `match` into `route`, in the form that requests have them. */
+enum result compile_hosts(struct compile *compile, const struct route_match *match,
+                          struct router_route *route, struct error *err);
 /* The plan of a route for one class of listeners, whose policies are added. */
 enum result compile_plan(struct compile *compile, const struct resource *resource,
                          const struct router_route *route, struct plan *ret_plan,

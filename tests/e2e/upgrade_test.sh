@@ -46,7 +46,7 @@ node_stop 1
 with "$new" node_start 1
 check "a node of this version takes part" wait_until 20 healthy 1
 expect 0 "who is where is told" gw 1 cluster upgrade status
-says "with what waits" '^stored format +1$' '^finalize +to format 6: messages in the history.*; breakers' '^not yet +.*of an older version: us-1, ap-1' '^us-1 +(leader|follower) +[0-9.]+ +2 +1$'
+says "with what waits" '^stored format +1$' '^finalize +to format 7: messages in the history.*; breakers' '^not yet +.*of an older version: us-1, ap-1' '^us-1 +(leader|follower) +[0-9.]+ +2 +1$'
 upgrade 1 >"$dir/status"
 check "as JSON, every key there" is_true 'keys == ["brings","changed","finalized","members","revision","stale","storedFormat","targetFormat","why"]' "$dir/status"
 check "of members too" is_true '[.members[] | keys] | unique == [["format","id","name","protocol","state","version"]]' "$dir/status"
@@ -70,7 +70,7 @@ expect 0 "the key is exported, though nothing remembers it" gw 1 cluster keys ex
 node_stop 2
 with "$new" node_start 2
 check "the second takes part" wait_until 20 healthy 1
-check "and says what it reads" wait_until 10 said '[6,6,1]'
+check "and says what it reads" wait_until 10 said '[7,7,1]'
 expect 5 "finalize is refused still" gw 1 cluster upgrade finalize --yes
 says "because of the third" 'of an older version: ap-1'
 node_stop 3
@@ -78,17 +78,17 @@ expect 5 "also while a member is away" gw 1 cluster upgrade finalize --yes
 says "whose name is said" 'not reached: ap-1'
 with "$new" node_start 3
 check "the third takes part" wait_until 20 healthy 1
-check "all say what they read" wait_until 10 said '[6,6,6]'
+check "all say what they read" wait_until 10 said '[7,7,7]'
 gw 1 cluster upgrade >"$dir/out"
 says "finalize is ready" '^ready +every member reads it'
 expect 2 "it asks first" gw 1 cluster upgrade finalize </dev/null
 says "and says that there is no way back" 'for good'
 check "nothing changed by that" all_are 1
 expect 0 "the stored format rises" gw 2 cluster upgrade finalize --yes
-says "and says to what" '^stored format 6$'
-check "everywhere" wait_until 10 all_are 6
+says "and says to what" '^stored format 7$'
+check "everywhere" wait_until 10 all_are 7
 expect 0 "asked for again it is so already" gw 3 cluster upgrade finalize
-says "and says so" '^stored format 6 already$'
+says "and says so" '^stored format 7 already$'
 route later /hello/later >"$dir/later.yaml"
 expect 0 "messages are kept now" gw 1 apply -f "$dir/later.yaml" -m "a reason" --wait all
 gw 1 history -o json >"$dir/history"
@@ -103,18 +103,18 @@ check "requests were served in between" is_true ".requests > 1000" "$dir/load"
 # No way back.
 node_stop 3
 expect 11 "the version before does not start on this data" timeout 20 "$old/gwd" --data-dir "${data[3]}"
-says "and says why" 'format 6.* knows up to 1.*newer program'
+says "and says why" 'format 7.* knows up to 1.*newer program'
 with "$new" node_start 3
 check "this one does" wait_until 20 healthy 1
 with "$old" node_join 4 --wait 1s
 check "the version before does not join" [ $? = 5 ]
 tail -n 3 "${data[4]}.log" >"$dir/out"
-says "and says why" 'reads formats up to 1, the cluster stores format 6'
+says "and says why" 'reads formats up to 1, the cluster stores format 7'
 
 # A new cluster begins with the newest.
 node_plan 5
 mapfile -t options < <(node_options 5)
 "$new/gwctl" cluster init "${options[@]}" >/dev/null
 node_start 5
-check "a new cluster stores the newest from the start" wait_until 15 format_is 5 6
+check "a new cluster stores the newest from the start" wait_until 15 format_is 5 7
 tap_end
