@@ -64,6 +64,16 @@ static const struct option apply_options[] = {
     VARIABLES,
     {0},
 };
+static const struct option expose_options[] = {
+    {"--listen", 0, "ADDR", "Listen on this address (default: :80, or :443 with TLS)."},
+    {"--tls", 0, "MODE", "Serve with none or internal (default: as before; none if new)."},
+    {"--http-listen", 0, "ADDR",
+     "With TLS, redirect plain HTTP from here, or none (default: :80)."},
+    {"--strip-prefix", 0, NULL, "Remove PREFIX from the path that is sent upstream."},
+    {"--region", 0, "REGION", "Place the upstreams in this Region."},
+    {"--dry-run", 0, NULL, "Change nothing; with -o yaml, print the resources."},
+    {"--message", 'm', "TEXT", "Record this message in the history."},
+    {0}};
 static const struct option validate_options[] = {
     FILES, {"--server", 0, NULL, "Check against the cluster too."}, VARIABLES, {0}};
 static const struct option diff_options[] = {
@@ -268,6 +278,8 @@ const struct command commands[] = {
      run_validate},
     {"diff", "", 0, 0, "Show what apply would change.", diff_options, run_diff},
     {"apply", "", 0, 0, "Apply files as one transaction.", apply_options, run_apply},
+    {"expose", "HOST[/PREFIX] UPSTREAM…", 2, -1, "Route a host to upstreams, without YAML.",
+     expose_options, run_expose},
     {"get", "KIND|all [NAME]", 1, 2, "Print objects.", get_options, run_get},
     {"describe", "KIND NAME", 2, 2, "Print one object for people.", NULL, run_describe},
     {"delete", "KIND NAME…", 2, -1, "Delete objects.", change_options, run_delete},
@@ -293,6 +305,8 @@ const struct command commands[] = {
      run_certificates_list},
     {"certs check", "", 0, 0, "Say which run out soon; exit 3 if any does.",
      certificates_check_options, run_certificates_check},
+    {"certs root", "", 0, 0, "Print the root certificate of the internal CA as PEM.", NULL,
+     run_certificates_root},
     {"certs set", "NAME", 1, 1, "Give a certificate another chain and key.",
      certificates_set_options, run_certificates_set},
     {"admins", "", 0, 0, "List who may use the admin API, and for what.", NULL,

@@ -1,0 +1,258 @@
+/* gwctl expose: routes a host to upstreams in one transaction.
+ *
+ * It reads the resources, edits them (expose_plan.h) and applies them on condition that
+ * they have not changed since. A bind failure shows only after the commit, on the nodes, so
+ * a second transaction then removes what the first one created. */
+#include "cli/expose_curl.h"
+#include "cli/internal_root.h"
+#include "cli/output.h"
+#include "cli/send.h"
+#include "model/units.h"
+
+#include <stdio.h>
+
+#define TRIES_MAX 16
+
+static bool is_dry_run(const struct invocation *invocation)
+{
+    return option_value(invocation, "--dry-run") != NULL;
+}
+
+/* Returns the items of GET /v1/listeners, or NULL: older nodes do not have that route. The
+ * stored bind addresses are used then. */
+static const struct value *fetch_node_listeners(const struct invocation *invocation,
+                                                struct draft *draft)
+{
+    const struct call call = {.method = "GET", .target = SLICE("/v1/listeners")};
+    const struct value *items = NULL;
+    struct error err = ERROR_NONE;
+    struct client *client;
+    struct answer answer;
+
+    if (client_open(invocation, &client) != EXIT_OK)
+        return NULL;
+    if (client_call(client, &call, &answer, &err) == GW_OK) {
+        if (answer.status == 200 && value_get(answer.root, "items") != NULL)
+            items = draft_copy(draft, value_get(answer.root, "items"));
+        answer_free(&answer);
+    }
+    client_close(client);
+    return items;
+}
+
+static int load(const struct invocation *invocation, struct expose_plan *plan)
+{
+    static const enum kind kinds[] = {KIND_LISTENER, KIND_ROUTE, KIND_SERVICE,
+                                      KIND_CERTIFICATE};
+
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        int exit_code = draft_load(plan->draft, invocation, kinds[i]);
+        if (exit_code != EXIT_OK)
+            return exit_code;
+    }
+    plan->node_listeners = fetch_node_listeners(invocation, plan->draft);
+    return EXIT_OK;
+}
+
+/* Opens a request body that applies only if its resources are unchanged since `revision`.
+ */
+static void begin_request(struct send *send, struct emit *emit,
+                          const struct invocation *invocation, struct slice revision,
+                          const char *message)
+{
+    send_init_waiting(send, invocation, "POST", SLICE("/v1/apply"), "all");
+    send_query(send, "ifRevision", revision);
+    emit_init(emit, &send->body, false);
+    emit_object(emit);
+    if (message != NULL)
+        emit_text(emit, "message", slice_from_string(message));
+}
+
+static bool has_created(const struct answer *applied)
+{
+    draft_each (value_get(applied->root, "objects"), object)
+        if (slice_equal(value_text(object, "action"), SLICE("created")))
+            return true;
+    return false;
+}
+
+static bool undo(const struct invocation *invocation, const struct draft *draft,
+                 const struct answer *applied)
+{
+    struct answer answer;
+    struct send send;
+    struct emit emit;
+    int exit_code;
+    bool is_undone = false;
+
+    begin_request(&send, &emit, invocation, value_text(applied->root, "revision"),
+                  "undo expose: a Listener failed to open");
+    draft_emit_undo(draft, value_get(applied->root, "objects"), &emit);
+    emit_object_end(&emit);
+    if (send_ask(&send, &answer, &exit_code) == GW_OK) {
+        is_undone = answer.status < 300;
+        if (!is_undone)
+            answer_fail(invocation, &answer);
+        answer_free(&answer);
+    }
+    send_deinit(&send);
+    return is_undone;
+}
+
+/* An update of existing resources stays: their Listener failed before this command. */
+static int fail_listeners(const struct invocation *invocation,
+                          const struct expose_plan *plan, const struct answer *applied)
+{
+    const struct value *failures = value_get(applied->root, "failedListeners");
+    const char *outcome = !has_created(applied) ? "the change is stored"
+                          : undo(invocation, plan->draft, applied)
+                              ? "nothing was changed"
+                              : "undoing the change failed: "
+                                "see gwctl history";
+    const char *next = "see the log of that node";
+    struct buffer text;
+
+    buffer_init(&text, 0);
+    draft_each (failures, failure) {
+        buffer_printf(&text, "%s", failure == failures->first ? "" : "; ");
+        send_describe_failure(&text, failure);
+    }
+    draft_each (failures, failure) {
+        if (!slice_equal(value_text(failure, "cause"), SLICE("bind")))
+            continue;
+        if (slice_equal(value_text(failure, "name"), plan->listener)) {
+            next = plan->plain_listener.size > 0
+                       ? "choose free ports above 1023, as in --listen :8443 --http-listen "
+                         ":8080"
+                       : "choose a free port above 1023 with --listen :PORT";
+            break;
+        }
+        next = "choose a free port above 1023 with --http-listen :PORT, or pass "
+               "--http-listen none";
+    }
+    int exit_code = fail(GW_FAILED, NULL, "%.*s (%s); next: %s",
+                         SLICE_ARG(buffer_slice(&text)), outcome, next);
+    buffer_deinit(&text);
+    return exit_code;
+}
+
+static struct slice listener_address(const struct invocation *invocation,
+                                     const struct expose_plan *plan)
+{
+    char address[128];
+
+    draft_each (fetch_node_listeners(invocation, plan->draft), item)
+        if (slice_equal(value_text(item, "name"), plan->listener))
+            return value_text(item, "address");
+    host_port_outside(
+        value_text(draft_edit(plan->draft, KIND_LISTENER, plan->listener), "bind"),
+        SLICE("127.0.0.1:1"), address, sizeof address);
+    return arena_copy(&plan->draft->arena, slice_from_string(address));
+}
+
+/* Frees the answer. */
+static int report_dry_run(struct send *send, const struct expose_plan *plan,
+                          struct answer *answer)
+{
+    if (send->invocation->output != OUTPUT_YAML) {
+        value_set(answer->root, SLICE("resources"), plan->draft->edited);
+        return send_tell(send, answer);
+    }
+    draft_each (plan->draft->edited, document) {
+        if (document != plan->draft->edited->first)
+            printf("---\n");
+        output_yaml(document);
+    }
+    answer_free(answer);
+    return EXIT_OK;
+}
+
+/* Frees the answer. */
+static int report_applied(struct send *send, const struct expose_plan *plan,
+                          struct answer *answer)
+{
+    const struct invocation *invocation = send->invocation;
+    struct buffer root_path;
+
+    buffer_init(&root_path, 0);
+    const int root_exit_code =
+        plan->uses_internal_ca ? internal_root_save(invocation, &root_path) : EXIT_OK;
+    const struct expose_curl curl = expose_curl_make(
+        plan, listener_address(invocation, plan), buffer_slice(&root_path));
+    buffer_deinit(&root_path);
+    draft_set_text(plan->draft, answer->root, "url", curl.url);
+    draft_set_text(plan->draft, answer->root, "curl", curl.command);
+    const int exit_code = send_tell(send, answer);
+    if (exit_code != EXIT_OK || root_exit_code != EXIT_OK)
+        return exit_code != EXIT_OK ? exit_code : root_exit_code;
+    if (invocation->output == OUTPUT_TABLE || invocation->output == OUTPUT_WIDE)
+        printf("%s%.*s\n", invocation->quiet ? "" : "Try it:\n", SLICE_ARG(curl.command));
+    return EXIT_OK;
+}
+
+/* Frees the answer. */
+static int report(struct send *send, const struct expose_plan *plan, struct answer *answer)
+{
+    if (answer->status >= 300 || answer->root == NULL)
+        return send_tell(send, answer);
+    if (draft_first(value_get(answer->root, "failedListeners")) != NULL) {
+        const int exit_code = fail_listeners(send->invocation, plan, answer);
+        answer_free(answer);
+        return exit_code;
+    }
+    if (plan->warning.size > 0)
+        fprintf(stderr, "warning: %.*s\n", SLICE_ARG(plan->warning));
+    return is_dry_run(send->invocation) ? report_dry_run(send, plan, answer)
+                                        : report_applied(send, plan, answer);
+}
+
+static int apply(const struct invocation *invocation, const struct expose_plan *plan,
+                 bool may_retry, bool *ret_should_retry)
+{
+    struct answer answer;
+    struct send send;
+    struct emit emit;
+    int exit_code;
+
+    begin_request(&send, &emit, invocation, plan->draft->revision,
+                  option_value(invocation, "--message"));
+    emit_key(&emit, "objects");
+    value_emit(&emit, plan->draft->edited);
+    emit_object_end(&emit);
+    if (send_ask(&send, &answer, &exit_code) == GW_OK) {
+        *ret_should_retry = may_retry && (answer.status == 409 || answer.status == 412);
+        if (*ret_should_retry)
+            answer_free(&answer);
+        else
+            exit_code = report(&send, plan, &answer);
+    }
+    send_deinit(&send);
+    return exit_code;
+}
+
+int run_expose(struct invocation *invocation)
+{
+    struct error err = ERROR_NONE;
+    struct expose_args args;
+    struct arena arena;
+    int exit_code = EXIT_OK;
+
+    arena_init(&arena, 0, 0);
+    if (expose_args_parse(&arena, invocation, &args, &err) != GW_OK)
+        exit_code = fail_error(&err, "gwctl expose --help");
+    bool should_try = exit_code == EXIT_OK;
+    for (int try = 1; should_try; try++) {
+        struct draft draft;
+        struct expose_plan plan = {.args = &args, .draft = &draft};
+        should_try = false;
+        draft_init(&draft);
+        exit_code = load(invocation, &plan);
+        if (exit_code == EXIT_OK && expose_plan_make(&plan, &err) != GW_OK)
+            exit_code = fail_error(&err, NULL);
+        if (exit_code == EXIT_OK)
+            exit_code = apply(invocation, &plan, try < TRIES_MAX, &should_try);
+        draft_deinit(&draft);
+    }
+    arena_deinit(&arena);
+    return exit_code;
+}
