@@ -233,6 +233,7 @@ static bool reload(void *owner, struct control_reload *ret_reload)
         free(older);
         return false;
     }
+    overrides_apply(&node->arguments.node, &fresh);
     *older = (struct older_settings){node->older, node->settings, node->binds};
     node->older = older;
     log_level_set((enum log_level)settings_log_level(&fresh));

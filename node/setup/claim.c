@@ -42,6 +42,42 @@ static bool is_ignored(const char *name)
            strcmp(name, "lost+found") == 0 || strcmp(name, MARKER) == 0;
 }
 
+/* Like mkdir -p. Returns 0 or an errno. */
+static int make_directories(struct claim *claim)
+{
+    const size_t size = strlen(claim->data_dir);
+    char path[DIRECTORY_PATH];
+
+    for (size_t end = 1; end <= size; end++) {
+        if (end < size && claim->data_dir[end] != '/')
+            continue;
+        snprintf(path, sizeof path, "%.*s", (int)end, claim->data_dir);
+        const bool is_last = end + strspn(claim->data_dir + end, "/") == size;
+        if (access(path, F_OK) == 0)
+            continue;
+        if (mkdir(path, is_last ? 0700 : 0755) != 0 && errno != EEXIST)
+            return errno;
+        if (claim->first_made_size == 0)
+            claim->first_made_size = end;
+    }
+    return 0;
+}
+
+/* rmdir() leaves a directory that is not empty. */
+static void remove_made_directories(const struct claim *claim)
+{
+    const size_t size = strlen(claim->data_dir);
+    char path[DIRECTORY_PATH];
+
+    for (size_t end = size; claim->first_made_size != 0 && end >= claim->first_made_size;
+         end--) {
+        if (end < size && claim->data_dir[end] != '/')
+            continue;
+        snprintf(path, sizeof path, "%.*s", (int)end, claim->data_dir);
+        rmdir(path);
+    }
+}
+
 enum result claim_open(struct claim *claim, const char *data_dir, bool may_create,
                        struct error *err)
 {
@@ -49,18 +85,19 @@ enum result claim_open(struct claim *claim, const char *data_dir, bool may_creat
 
     *claim = (struct claim){.data_dir = data_dir, .fd = -1};
     snprintf(claim->marker, sizeof claim->marker, "%s/" MARKER, data_dir);
-    claim->has_made_directory = may_create && mkdir(data_dir, 0700) == 0;
-    if (may_create && !claim->has_made_directory && errno != EEXIST)
-        return error_set(err, GW_FOREIGN, "cannot create the data directory '%s': %s; %s",
-                         data_dir, strerror(errno),
-                         errno == ENOENT ? "next: create its parent directory"
-                                         : NEXT_WRITABLE);
+    int failure = may_create ? make_directories(claim) : 0;
+    if (failure != 0) {
+        remove_made_directories(claim);
+        return error_set(err, GW_FOREIGN,
+                         "cannot create the data directory '%s': %s; " NEXT_WRITABLE,
+                         data_dir, strerror(failure));
+    }
     int fd = open(data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return error_set(err, GW_FOREIGN,
                          "cannot open the data directory '%s': %s; " NEXT_WRITABLE,
                          data_dir, strerror(errno));
-    const int failure = flock(fd, LOCK_EX | LOCK_NB) == 0 ? 0 : errno;
+    failure = flock(fd, LOCK_EX | LOCK_NB) == 0 ? 0 : errno;
     /* No links: the previous holder rolled back and removed the directory. */
     if (failure == EWOULDBLOCK || (fstat(fd, &info) == 0 && info.st_nlink == 0)) {
         close(fd);
@@ -84,8 +121,7 @@ void claim_close(struct claim *claim)
 {
     if (claim->fd < 0)
         return;
-    if (claim->has_made_directory)
-        rmdir(claim->data_dir); /* fails unless it is empty */
+    remove_made_directories(claim);
     close(claim->fd);
     claim->fd = -1;
 }

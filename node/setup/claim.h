@@ -13,16 +13,16 @@ struct claim {
     const char *data_dir;        /* borrowed */
     char marker[DIRECTORY_PATH]; /* path of the marker file */
     int fd;                      /* the locked directory; -1: not held */
-    bool has_made_directory;
+    size_t first_made_size;      /* length of the first path that was created; 0: none */
 };
 
 #define CLAIM_NONE ((struct claim){.fd = -1})
 
-/* Locks the directory, after creating it if `may_create`. GW_LOCKED: another gwd is
- * starting there. GW_FOREIGN: it cannot be created or opened. */
+/* Locks the directory, after creating it and its parents if `may_create`. GW_LOCKED:
+ * another gwd is starting there. GW_FOREIGN: it cannot be created or opened. */
 enum result claim_open(struct claim *claim, const char *data_dir, bool may_create,
                        struct error *err);
-/* Releases the lock. Removes a directory that claim_open created if it is still empty. */
+/* Releases the lock. Removes the directories that claim_open created if they are empty. */
 void claim_close(struct claim *claim);
 
 /* Requires a directory that is empty but for lost+found and the remains of an interrupted

@@ -55,7 +55,9 @@ refused 1 "one port given twice" "address already in use" "${data[2]}" --init "$
 mkdir "$dir/used"
 echo keep >"$dir/used/notes.txt"
 refused 11 "a directory with other files" "notes.txt" "$dir/used" --init "${other[@]}"
-refused 11 "a missing parent directory" "cannot create" "$dir/no/such" --init "${other[@]}"
+refused 11 "a path through a file" "cannot create" "$dir/used/notes.txt/data" --init "${other[@]}"
+refused 1 "a failure in new parent directories" "in use" "$dir/new/parent/data/" --init "${listen[@]}"
+check "the parent directories are removed too" [ ! -e "$dir/new" ]
 refused 11 "an empty directory without --init" "no identity" "${data[2]}"
 expect 2 "an invalid address: exit 2" gwd_at "${data[2]}" --init --peer :7000
 says "the message quotes the value" "invalid --peer ':7000': expected"
@@ -72,6 +74,26 @@ refused 11 "a node that lost its identity file" "not empty" "${data[2]}" --init 
 touch "${data[2]}/setup.incomplete" "${data[2]}/node.key.0123456789ab"
 expect 0 "an interrupted first start is repeated" gwd_at "${data[2]}" --init "${other[@]}" --name three --no-start
 check "its remains are gone" [ -z "$(find "${data[2]}" -name 'setup.*' -o -name 'node.key.*')" ]
+
+if unshare -u true 2>/dev/null; then
+    # shellcheck disable=SC2016
+    on_host() { unshare -u sh -c 'echo "$0" >/proc/sys/kernel/hostname && exec "$@"' "$1" "$GW_BIN/gwd" --data-dir "$dir/a/named" --init --no-start "${other[@]}"; }
+    on_host _Web_01.example.com 2>/dev/null
+    check "a host name is made a valid node name" grep -q 'name: "web-01"' "$dir/a/named/gwd.yaml"
+    expect 0 "a later change of the host name is accepted" on_host renamed
+else
+    skip "the default node name" "no UTS namespace can be created here"
+fi
+
+# Root ignores file modes, unless it gives up that capability.
+unprivileged=()
+[ "$(id -u)" != 0 ] || unprivileged=(setpriv --bounding-set '-dac_override,-dac_read_search')
+chmod 000 "${data[1]}/admin.sock"
+expect 7 "an admin socket that the user may not open: exit 7" env GW_DATA_DIR="${data[1]}" "${unprivileged[@]}" "$GW_BIN/gwctl" get route
+says "the message names the socket and the next step" "admin.sock': permission denied" '^next: .*sudo'
+chmod 660 "${data[1]}/admin.sock"
+expect 6 "no local node: exit 6" env GW_DATA_DIR="$dir/none" "$GW_BIN/gwctl" get route
+says "the message says how to start or find one" '^next: .*gwd --init.*GW_DATA_DIR'
 
 # The same command line again.
 kill -USR2 "${pid[1]}"
