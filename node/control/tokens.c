@@ -120,6 +120,16 @@ static bool read_wish(struct request *request, struct slice *ret_role, uint64_t 
     return true;
 }
 
+/* After a restart with a new address, this node's own record lags by up to a second. */
+static struct slice peer_of(const struct control *control, const struct node_entry *node)
+{
+    const struct slice advertised = slice_from_string(control->options.peer_advertise);
+
+    return node->id == control->options.identity.node_id && advertised.size > 0
+               ? advertised
+               : slice_from_string(node->peer);
+}
+
 static void create(struct request *request)
 {
     struct control *control = request->control;
@@ -143,7 +153,7 @@ static void create(struct request *request)
     creating->request = request;
     token_make(&creating->token, ca);
     for (size_t i = 0; i < control->nodes.count; i++)
-        token_add_peer(&creating->token, slice_from_string(control->nodes.items[i].peer));
+        token_add_peer(&creating->token, peer_of(control, &control->nodes.items[i]));
     token_hash(creating->token.secret, hash);
     uint64_t now_ms = instant_wall_ms();
     creating->expires_ms = now_ms + ttl_ms;

@@ -34,6 +34,9 @@ start 1 --peer "127.0.0.1:$(ports 1)"
 check "a lone node leads" wait_until 20 leads 1
 node_kill 1
 start 1 --peer "127.0.0.2:${peer[1]}"
+wait_until 20 leads 1
+expect 0 "a token is created right after a restart with a new --peer" gw 1 cluster token create
+says "it names the new address" "'127.0.0.2:${peer[1]}'"
 check "a new --peer reaches the membership" wait_until 20 advertises "127.0.0.2:${peer[1]}"
 check "and the node's certificate" wait_until 30 certifies 127.0.0.2
 node_kill 1
