@@ -1,17 +1,23 @@
 #!/bin/sh
-# What a container of a node runs (in the image: gw-node): makes the data directory what it shall be, then becomes gwd.
+# The entry point of a node's container (gw-node in the image): creates the node on the first start, then runs gwd.
 #
-#   gw-node found      the first node of a cluster: founds it, and leaves a token for the others in /shared/token
-#   gw-node join       any other node: joins by the token in /shared/token, for which it waits a minute
-#   gw-node example    not a node: applies the example to the node whose data directory is here, unless it has routes
+#   gw-node found      the first node: creates the cluster and writes a join token to /shared/token
+#   gw-node join       any other node: joins with the token in /shared/token, and waits up to a minute for it
+#   gw-node example    not a node: applies the example to the node whose data directory is mounted, unless it has routes
 #
-# Environment of a node: GW_REGION (needed) · GW_NODE (its name; default: the host name) · GW_ZONE · GW_CLUSTER (found)
-# GW_PEER (host:port where the others reach it; default: its name, port 7000) · GW_METRICS_FROM (networks that may read
-# /metrics, as "10.0.0.0/8, 192.168.0.0/16") · GW_REPLACE (not empty: a node whose data is gone takes its own place)
+#   GW_REGION          the node's region (required)
+#   GW_NODE            the node's name (default: the host name)
+#   GW_ZONE            the node's zone
+#   GW_CLUSTER         found: the cluster's name (default: quorumgate)
+#   GW_PEER            HOST:PORT that other nodes connect to (default: the node's name, port 7000)
+#   GW_METRICS_FROM    networks that may read /metrics, such as "10.0.0.0/8, 192.168.0.0/16"
+#   GW_REPLACE         if not empty, a node that lost its data replaces the member of the same name
+#   GW_DATA_DIR        the data directory (default: /var/lib/quorumgate)
+#   GW_SHARED_DIR      the directory that the nodes share (default: /shared)
 #
-# All of it only where the data directory is empty: later, gwd.yaml in there is what counts.
+# The variables that describe the node apply only to an empty data directory. After that, gwd.yaml holds the settings.
 set -eu
-data=/var/lib/quorumgate shared=/shared
+data=${GW_DATA_DIR:-/var/lib/quorumgate} shared=${GW_SHARED_DIR:-/shared}
 
 say() { printf 'gw-node: %s\n' "$*" >&2; }
 
@@ -29,32 +35,39 @@ await() {
     return "$status"
 }
 
-cluster() { # init|join OPTIONS...
-    verb=$1
-    shift
-    await gwctl cluster "$verb" --if-needed --data-dir "$data" --name "$name" --region "${GW_REGION:-}" \
-        ${GW_ZONE:+--zone "$GW_ZONE"} --peer "${GW_PEER:-$name:7000}" --admin :7001 --health :7002 "$@"
+fail() { # STATUS CAUSE NEXT
+    say "$2"
+    printf 'next: %s\n' "$3" >&2
+    exit "$1"
 }
 
-name=${GW_NODE:-$(hostname)}
-fresh=
-[ -e "$data/identity" ] || fresh=yes
+# A separate step before the start, because the founder's marker and gwd.yaml are written in between.
+create() { # OPTION...
+    [ -n "${GW_REGION:-}" ] || fail 2 "GW_REGION is not set" "set it to the node's region, such as eu"
+    await gwd --data-dir "$data" --no-start ${GW_NODE:+--name "$GW_NODE"} --region "$GW_REGION" \
+        ${GW_ZONE:+--zone "$GW_ZONE"} --peer "${GW_PEER:-${GW_NODE:-$(hostname)}:7000}" --admin :7001 --health :7002 "$@" ||
+        fail $? "the node was not created" "correct the error above; if this node lost its volume, start it once with GW_REPLACE=yes"
+    if [ -n "${GW_METRICS_FROM:-}" ]; then
+        sed -i "s|^health: {listen: \(.*\)}\$|health: {listen: \1, metricsFrom: [$GW_METRICS_FROM]}|" "$data/gwd.yaml"
+    fi
+}
+join_cluster() { create --join-token-file "$shared/token" --wait 60s ${GW_REPLACE:+--replace}; }
 
 case ${1:-} in
 found)
-    # A second cluster beside the first would be the worst that the loss of one volume could lead to.
-    if [ -n "$fresh" ] && [ -e "$shared/founded" ] && [ -z "${GW_REPLACE:-}" ]; then
-        say "'$name' founded a cluster before, and its data is gone; founding another one would split the nodes"
-        say "next: put a new token into $shared/token (gwctl cluster token create, on another node), then start this with GW_REPLACE=yes; to begin anew, remove all volumes"
-        exit 1
-    elif [ -n "$fresh" ] && [ -e "$shared/founded" ]; then
-        cluster join --replace --wait 60s --token-file "$shared/token"
+    if [ -e "$data/identity" ]; then
+        :
+    elif [ ! -e "$shared/founded" ]; then
+        create --init --cluster "${GW_CLUSTER:-quorumgate}" --token-out "$shared/token"
+    elif [ -n "${GW_REPLACE:-}" ]; then
+        join_cluster
     else
-        cluster init --cluster "${GW_CLUSTER:-quorumgate}" --token-out "$shared/token"
-        : >"$shared/founded"
-    fi ;;
+        fail 1 "'${GW_NODE:-$(hostname)}' founded a cluster before, and its data is gone; founding another one would split the nodes" \
+            "put a new token into $shared/token (gwctl cluster token create, on another node), then start this with GW_REPLACE=yes; to start over, remove all volumes"
+    fi
+    [ -e "$shared/founded" ] || : >"$shared/founded" ;;
 join)
-    cluster join --wait 60s --token-file "$shared/token" ${GW_REPLACE:+${fresh:+--replace}} ;;
+    [ -e "$data/identity" ] || join_cluster ;;
 example)
     await gwctl cluster wait --healthy --timeout 120s
     if gwctl get route -o name | grep -q .; then
@@ -68,9 +81,9 @@ example)
     exit 2 ;;
 esac
 
-# The page is open to whoever reaches the port; who may read the metrics is a matter of the network around.
-if [ -n "$fresh" ] && [ -n "${GW_METRICS_FROM:-}" ]; then
-    sed -i "s|^health: {listen: \(.*\)}\$|health: {listen: \1, metricsFrom: [$GW_METRICS_FROM]}|" "$data/gwd.yaml"
-fi
+# gwd rejects a token of another cluster. A directory without a CA history is exempt: after a CA rotation gwd could
+# not recognise the cluster's own old token.
+token=
+if [ "$1" = join ] && [ -e "$data/ca.history" ]; then token=$shared/token; fi
 trap - EXIT
-exec gwd --data-dir "$data"
+exec gwd --data-dir "$data" ${GW_NODE:+--name "$GW_NODE"} ${token:+--join-token-file "$token"}
