@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
@@ -75,20 +76,42 @@ static void the_same_use_again_takes_the_same_memory(void **state)
 static void blocks_given_back_serve_the_next_arena_whole(void **state)
 {
     struct arena arenas[100];
+    unsigned char *pieces[100][4], expected[2000];
     (void)state;
 
     for (int round = 0; round < 3; round++) {
         for (int i = 0; i < 100; i++) {
             arena_init(&arenas[i], 0, 0);
-            for (int piece = 0; piece < 4; piece++)
-                memset(arena_alloc(&arenas[i], 2000), i, 2000);
+            for (int piece = 0; piece < 4; piece++) {
+                pieces[i][piece] = arena_alloc(&arenas[i], 2000);
+                assert_non_null(pieces[i][piece]);
+                memset(pieces[i][piece], i + piece, 2000);
+            }
         }
+        /* A reused block belongs to one arena, and a large piece does not get a small one.
+         */
         for (int i = 0; i < 100; i++) {
-            char *first = arena_alloc(&arenas[i], 6000);
-            memset(first, 255, 6000);
+            char *large = arena_alloc(&arenas[i], 6000);
+            assert_non_null(large);
+            memset(large, 255, 6000);
+            for (int piece = 0; piece < 4; piece++) {
+                memset(expected, i + piece, sizeof expected);
+                assert_memory_equal(pieces[i][piece], expected, sizeof expected);
+            }
             arena_deinit(&arenas[i]);
         }
     }
+#ifndef __SANITIZE_ADDRESS__ /* which turns reuse off */
+    /* The last block given back is the next one used, from its start. */
+    arena_init(&arenas[0], 0, 0);
+    void *first = arena_alloc(&arenas[0], 2000);
+    arena_deinit(&arenas[0]);
+    void *volatile would_take_it = malloc(4096); /* had the block been freed */
+    arena_init(&arenas[0], 0, 0);
+    assert_ptr_equal(arena_alloc(&arenas[0], 4000), first);
+    arena_deinit(&arenas[0]);
+    free(would_take_it);
+#endif
 }
 
 static void copies_end_with_nul_and_arrays_grow(void **state)

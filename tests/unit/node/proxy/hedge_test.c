@@ -162,15 +162,22 @@ static void when_the_first_fails_the_second_takes_its_place(void **state)
 
 static void a_client_that_leaves_ends_both(void **state)
 {
+    const struct linger reset = {.l_onoff = 1, .l_linger = 0};
     (void)state;
-    gateway_start(&gateway, yaml_of("10s", "{after: 5ms, budget: \"100%\"}"));
-    for (int i = 0; i < 4; i++) {
+    /* The timeout is longer than `eventually` waits, so only the client ends an attempt. */
+    gateway_start(&gateway, yaml_of("10m", "{after: 5ms, budget: \"100%\"}"));
+    for (int round = 1; round <= 4; round++) {
         int fd = dial(gateway.port);
-        write_all(fd, GET("/slow/100"), strlen(GET("/slow/100")));
-        usleep(30000);
+        good.gone = false;
+        write_all(fd, GET("/hang"), strlen(GET("/hang")));
+        eventually(hedges("sent") == round && good.requests == (unsigned)round);
+        setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
         close(fd);
+        eventually(outcomes("silent", "cancelled") == round);
+        eventually(outcomes("good", "cancelled") == round);
+        eventually(good.gone);
     }
-    gateway_stop(&gateway); /* all ends in order, whatever was under way */
+    gateway_stop(&gateway);
 }
 
 /* With two endpoints that never answer, of that weight. */
