@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Each alert fires when its trouble is made, and only then. A live Prometheus reads three nodes by the rules as they are
 # shipped, but for their times. Troubles come one by one, and after each, what has fired since it was calm is what was made.
-# beside: it waits for Prometheus.
+# long: it waits for Prometheus.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/certs.sh"

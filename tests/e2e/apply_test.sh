@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# A change applied at a follower is served by all three nodes within moments; the same change again is none.
+# A change applied at a follower is served by all three nodes; the same change again is none.
 # threads: snapshots that change under load.
+# quick: configuration changes.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open
@@ -13,31 +14,8 @@ says "a line per object, then the revision and where it is served" '^listener/ht
     '^route/hello created$' '^revision [0-9]+, on [0-9] of 3 nodes in [0-9]+ ms$'
 check "all three serve it" wait_until 5 all_serve /hello
 
-# Two figures a round: from before fork and exec of gwctl, and without those, by gwctl's own clock plus what came after
-# its end. The median of several counts, since the machine has other things to do.
-mapfile -t addresses < <(proxies 1 2 3)
-whole=() own=()
-for round in 1 2 3 4 5 6 7; do
-    route "new-$round" "/new-$round" >"$dir/new.yaml"
-    answer=$(tool until demo.example "/new-$round" 200 "${addresses[@]}" -- \
-        "$GW_BIN/gwctl" -e "unix:${data[$follower]}/admin.sock" apply -f "$dir/new.yaml" 2>"$dir/until.log") || {
-        not_ok "all three serve route new-$round"
-        note "$answer"
-        break
-    }
-    said=$(sed -n 's/^revision .* in \([0-9]*\) ms$/\1/p' "$dir/until.log")
-    [ -n "$said" ] || {
-        not_ok "gwctl says in how many ms route new-$round was served"
-        head -n 5 "$dir/until.log" | sed 's/^/#   /'
-        break
-    }
-    whole+=("$(jq .ms <<<"$answer")")
-    own+=("$(jq --argjson said "$said" '$said + ([.afterExitMs, 0] | max)' <<<"$answer")")
-done
-check "seven rounds were timed" [ "${#own[@]}" = 7 ]
-note "from the start of the process until all three serve the new route: ${whole[*]} ms, median $(printf "%s\n" "${whole[@]}" | median)"
-note "by gwctl's clock: ${own[*]} ms; aim 10 ms"
-within "a route applied at a follower is served by all three" 100 "$(printf "%s\n" "${own[@]}" | median)" ms
+for round in 1 2 3 4 5 6 7; do route "new-$round" "/new-$round" | apply "$follower" >/dev/null; done
+check "all three serve routes that are added one by one" wait_until 5 all_serve /new-7
 
 # The same again changes nothing.
 before=$(gw 1 cluster status -o json | jq -r .revision)

@@ -2,6 +2,7 @@
 # Who calls, and whether he may: API keys that overlap and are revoked, groups, rules, a dry run; and no key is to be
 # found in what the node keeps.
 # threads: what workers read of Consumers changes under them.
+# quick: API keys and authorization.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

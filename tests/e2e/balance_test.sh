@@ -2,6 +2,7 @@
 # Who gets a call and what a route does when nobody can, from YAML to the wire: keys, cookies, canaries, bulkheads,
 # a service that is gone, a route that is closed, copies, other origins.
 # threads: workers and the board.
+# quick: load balancing.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

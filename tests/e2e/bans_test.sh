@@ -2,6 +2,7 @@
 # Who guesses keys is shut out: at one node at once, everywhere on the word of two. Others are unharmed, neverBan wins,
 # an operator lifts it; and it outlives a restart.
 # threads: workers count failures together, and take who is banned from control.
+# quick: bans.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -2,6 +2,8 @@
 # Three nodes of one region agree on an upstream: it dies and nobody calls it, it comes back and traffic does so by steps.
 # One node that is cut off from it, or one client whose requests all fail, closes it for nobody else.
 # threads: health, workers and the board.
+# long: it waits for breakers to open and close.
+# quick: circuit breakers and health checks.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

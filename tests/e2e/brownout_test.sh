@@ -3,6 +3,7 @@
 # what there is to the requests that matter, and does not ask again for what was refused. And a service that is slow or
 # dead takes nothing from its neighbour.
 # release only: it is about how much is served in a second.
+# alone: it measures throughput.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Looking after two nodes in two regions: what is ordered of one node alone, with a quorum and without; what the doctor finds.
-# beside: it waits for clients to stay away.
+# long: it waits for clients to stay away.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

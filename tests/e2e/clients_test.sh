@@ -2,6 +2,7 @@
 # The clients that people have, through a gateway, with TLS and without: curl, nghttp, wrk, h2load, and the libraries of
 # gRPC and WebSocket.
 # threads: many clients at once.
+# long: it runs many clients.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/certs.sh"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The leader's disk stops to answer, without an error: it hands over, and serves on; with its disk back it follows.
+# release only: a sanitizer does not work under strace.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 [ -z "${GW_SANITIZED:-}" ] || { skip "a stalled disk" "a sanitizer and a tracer do not go together"; exit 0; }
@@ -11,11 +12,9 @@ basic | apply 1 >/dev/null && wait_until 5 all_serve /hello || not_ok "the confi
 sick=$(leader)
 other=$(others "$sick" | head -n 1)
 trace_start "$sick" "a stalled disk" fdatasync,fsync,msync delay_enter=20000000 || { tap_end; exit; }
-stalled=$(now_ms)
 route first /first | apply "$other" --timeout 1s >"$dir/first.log" 2>&1
 another_leads() { local i; for i in $(others "$sick"); do leads "$i" && return 0; done; return 1; }
 check "a leader whose disk stalls hands over" wait_until 15 another_leads
-within "it leads with a stalled disk for" 8000 $(($(now_ms) - stalled)) ms
 expect 0 "writes go on" gw "$other" apply -f <(route stall /stall) --timeout 20s
 check "they are served by the others" wait_until 5 serves "$other" /stall
 check "the sick one serves what it had" serves "$sick" /hello

@@ -2,6 +2,7 @@
 # Endpoints by DNS: they come, go and move without a failed request, a name server that fails changes nothing, a node
 # that starts asks first, and a quiet cluster has nothing to say.
 # threads: names looked up beside calls.
+# quick: endpoints by DNS.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

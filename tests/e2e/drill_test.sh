@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Drills: each kind breaks what it says, takes it back by itself, and its report agrees with clients who were there.
+# long: it runs every kind of drill.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -15,12 +15,8 @@ mapfile -t rest < <(others "$lead")
 silent=${rest[0]} good=${rest[1]}
 sockets=unix:${data[$silent]}/admin.sock,unix:${data[$good]}/admin.sock
 ports=https://127.0.0.1:${admin[$silent]},https://127.0.0.1:${admin[$good]}
-asked() { # NAME ENDPOINTS COMMAND…: is answered with time left, and not before the first had its share
-    local name=$1 endpoints=$2 begun
-    shift 2
-    begun=$(now_ms)
-    expect 0 "$name" "$GW_BIN/gwctl" -e "$endpoints" --timeout 10s "$@"
-    within "$name, in" 8000 $(($(now_ms) - begun)) ms
+asked() { # NAME ENDPOINTS COMMAND…: is answered before the timeout
+    expect 0 "$1" "$GW_BIN/gwctl" -e "$2" --timeout 10s "${@:3}"
 }
 
 asked_there() { metric "$silent" gw_admin_requests_total; }

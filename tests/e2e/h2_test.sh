@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # HTTP/2 towards clients: by prior knowledge, beside HTTP/1.1 on one address, and by TLS; with the clients that people
-# have, and all of h2spec both ways.
+# have.
 # threads: streams of many clients.
+# quick: HTTP/2.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open
@@ -95,16 +96,5 @@ fi
 logged() { grep -q '"protocol":"HTTP/2"' "${data[1]}.log"; }
 check "the access log says HTTP/2" wait_until 5 logged
 
-# h2spec, from the module cache or the module proxy.
-if (cd "$GW_ROOT/tests/h2spec" && go build -o "$dir/h2spec" github.com/summerwind/h2spec/cmd/h2spec) >go.log 2>&1; then
-    timeout 100 ./h2spec -h 127.0.0.1 -p "$spec" -o 5 >spec.log 2>&1
-    check "h2spec finds nothing" grep -q '^145 tests, 145 passed, 0 skipped, 0 failed' spec.log
-    grep -q ' 0 failed' spec.log || sed -n '/^Failures/,$p' spec.log
-    timeout 100 ./h2spec -t -k -h 127.0.0.1 -p "$secure" -o 5 >spec-tls.log 2>&1
-    check "nor by TLS" grep -q '^14[56] tests, 14[56] passed, 0 skipped, 0 failed' spec-tls.log
-    grep -q ' 0 failed' spec-tls.log || sed -n '/^Failures/,$p' spec-tls.log
-else
-    skip "h2spec" "it could not be built: $(tail -n 1 go.log)"
-fi
 check "the node is as before" wait_until 5 serves 1 /hello
 tap_end

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # What a client sees of the proxy: HTTP/1.1 on both sides, routes, header changes, retries and the answers of its own.
 # threads: workers, control and the log.
+# quick: HTTP/1.1, routing, retries and the access log.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

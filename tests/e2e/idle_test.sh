@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A healthy cluster that nobody asks for anything writes nothing for a minute, though its nodes hear each other, check an
 # upstream and prove that they are the same.
-# beside: it only waits.
+# long: it only waits.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Who may join: tokens used up, expired, altered, revoked or of another cluster; roles; regions; members.
 # threads: links that come up.
+# quick: membership.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

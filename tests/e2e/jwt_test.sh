@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Tokens: an issuer's are believed, forged ones are not; claims reach the upstream, and nobody else can send them.
 # threads: workers share an issuer's keys, which change under them.
+# quick: tokens.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/certs.sh"

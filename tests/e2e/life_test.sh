@@ -2,6 +2,7 @@
 # A node's life without a failed request: reloads, upgrades by handing its sockets over, workers that come and go,
 # Listeners that come and go; and an upgrade that fails, which costs nothing.
 # threads: snapshots and workers come and go.
+# quick: reloads and binary upgrades.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/life.sh"

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Two nodes in eu and one in us: `gwctl limits`, a limit for each region, a region's fixed share, shorter leases, and what
 # a node lets through when it is alone: its floor, but nothing of a strict limit.
-# beside: it waits for leases, with few calls
+# long: it waits for leases, with few calls
+# quick: rate limits.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -2,6 +2,7 @@
 # A node that may have 256 MiB, and clients that want more of it: it refuses, and says why, and goes on once they are gone.
 # The limit is the process's own (ulimit -d), so that every machine gives the same answer.
 # release only: a sanitizer takes all the memory there is.
+# alone: it fills the node with as many clients as it can.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/certs.sh"

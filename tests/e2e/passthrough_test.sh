@@ -2,6 +2,7 @@
 # TLS passed through by the name asked for: servers with certificates of their own behind one Listener, names nobody
 # has, hellos in pieces, HTTP where TLS is due; and servers that are told by the PROXY protocol whose connection they get.
 # threads: tunnels on every worker.
+# quick: TCP and TLS passthrough.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Regions taken out of traffic and back, by an operator and by themselves; breakers held by hand; what the doctor says.
 # threads: verdicts that change what is served.
+# quick: regional failover.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -3,6 +3,7 @@
 # so, a Webhook is called, and another leader goes on from it. A node that comes serves within seconds and takes load by
 # and by; one that goes is drained, demoted, removed and stopped, and no call is lost.
 # release only: it is about how much is served in a second.
+# alone: it measures throughput.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Secrets of every kind are used, sealed and from files of the nodes, and then looked for in all that the cluster keeps
 # or says. What cannot be read lets nobody in, and no resource gets at a node's own keys.
-# beside: it waits for nodes to look at their files.
+# long: it waits for nodes to look at their files.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/certs.sh"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A snapshot is saved, inspected and restored into a new cluster; a damaged one, and a directory in use, are refused.
+# quick: snapshots and restore.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

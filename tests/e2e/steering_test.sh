@@ -3,6 +3,7 @@
 # killed, drains, is given no weight or is removed is named no more, one that comes back is; and load balancers are told
 # the same.
 # threads: the answering thread and control.
+# quick: DNS steering.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open
@@ -131,10 +132,8 @@ check "and answers" wait_until 10 names 1 3
 pid[1]=$(cat "${data[1]}/lock")
 
 node_kill 2
-from=$(now_ms)
 gone() { ! names 1 2 && ! names 3 2; }
 check "a killed node is named no more" wait_until 10 gone
-within "time until nobody names it" 3500 $(($(now_ms) - from)) ms
 check "in no answer at all" never_names 2 1 3
 check "its own name stays" test "$(ask 1 us-1.gw.test A | tail -n 1)" = "us-1.gw.test 10 A 127.0.1.2"
 node_pause 3

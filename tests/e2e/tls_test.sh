@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # TLS towards clients and upstreams: versions, resumption, client certificates, who is believed.
 # threads: handshakes on every worker.
+# quick: TLS.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/certs.sh"

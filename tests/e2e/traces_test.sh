@@ -2,6 +2,7 @@
 # Traces: whose trace a call belongs to goes in and out, and its spans to the collector. A collector that is down or
 # hangs, a log whose disk is full and a webhook that hangs harm no request, and what they cost is counted.
 # threads: workers, the log and control.
+# quick: traces.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

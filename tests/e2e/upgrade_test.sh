@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # From an older version to this one: one node at a time, both versions in one cluster, then for good.
 # threads: two programs that share sockets.
+# quick: rolling upgrades.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

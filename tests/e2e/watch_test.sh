@@ -2,6 +2,7 @@
 # Changes as they are made: a watch tells every one of them once, in order, through the death of the node it watched,
 # a change of leader, and a client that stops reading; what the history no longer holds is 410.
 # threads: streams of the admin API.
+# quick: watches.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

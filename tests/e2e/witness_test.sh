@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Two regions and a witness at a third site, which judges them and takes nobody's traffic. What an evacuation means for the
 # one that is left, the way back, and a node that is left alone.
-# beside: it waits for verdicts.
+# long: it waits for verdicts.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -28,13 +28,15 @@ check() {
     if "$@"; then ok "$tap_name"; else not_ok "$tap_name"; fi
 }
 
-# wait_until SECONDS COMMAND...: polls every 50 ms; status 1 when the time is over. Tests never sleep a fixed time.
+# wait_until SECONDS COMMAND...: status 1 when the time is over. Tests never sleep a fixed time. It polls every 50 ms,
+# and every 200 ms after the first 20 tries: starting curl and jq is most of the CPU time that a waiting test uses.
 wait_until() {
-    local tap_limit=$(($(date +%s) + $1)) # the command may wait, too
+    local tap_limit=$((${EPOCHSECONDS:-$(date +%s)} + $1)) tap_tries=0 # the command may wait, too
     shift
     until "$@"; do
-        [ "$(date +%s)" -le "$tap_limit" ] || return 1
-        sleep 0.05
+        [ "${EPOCHSECONDS:-$(date +%s)}" -le "$tap_limit" ] || return 1
+        tap_tries=$((tap_tries + 1))
+        if [ "$tap_tries" -le 20 ]; then sleep 0.05; else sleep 0.2; fi
     done
 }
 
