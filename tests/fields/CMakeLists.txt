@@ -6,9 +6,9 @@ set_target_properties(fields PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT
 set(around LINKER:--wrap=schema_decode,--wrap=schema_unpack,--wrap=catalog_check)
 
 # For the unit tests of what acts on a configuration.
-add_library(gw_deaf OBJECT deaf.c only.c)
+add_library(gw_deaf OBJECT deaf.c)
 target_compile_definitions(gw_deaf PRIVATE DEAF_NODE=false)
-target_link_libraries(gw_deaf PUBLIC gw_model PkgConfig::CMOCKA)
+target_link_libraries(gw_deaf PUBLIC gw_model)
 target_link_options(gw_deaf INTERFACE ${around})
 
 # For stories: a directory like bin/, whose gwd is made of the same objects.

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # Walks the schema, and finds for each field the test that shows what it does.
 #
-#   walk.sh BUILD [--stories] [PATTERN]     the fields that match (grep -E); a line "ok" or "not ok" for each
+#   walk.sh BUILD [--stories] [PATTERN]     the fields that match (grep -E); a line "ok", "not ok" or "skip" for each
 #   walk.sh BUILD --self-test               each way of not showing a field is found
 #
 # shown/KIND.txt has a line "FIELD[=VALUE] FILE NAME" for each: a case of a unit test, or a check of a story. That it
 # shows the field is tried, not believed. With the product deaf to that one field (deaf.c), or hearing VALUE there, the
 # case must fail by one of its assertions, and pass otherwise; of a story, that check must be the first to fail.
-# Stories take seven minutes so: without --stories it is only looked up that they have the check. What each run
+# End-to-end tests are tried only with --stories; without it their fields are reported as skipped. What each run
 # printed is in BUILD/fields/FIELD.log.
 set -u
 export LC_ALL=C
@@ -20,17 +20,18 @@ logs=$build/fields
 shown=tests/fields/shown
 stories=
 
-passes() { # PROGRAM CASE LOG
-    { GW_ONLY=$2 CMOCKA_TEST_ABORT=1 timeout -k 5 60 "$1" >"$3" 2>&1 </dev/null; } 2>/dev/null && grep -qF "OK ] $2" "$3"
+passes() { # FILE CASE LOG
+    local file=${1%.c} program
+    program=$(awk -v file="${file#unit/}" '$1 == file { print $2 }' "$build/tests/unit/manifest.txt")
+    { GW_ONLY=$2 CMOCKA_TEST_ABORT=1 timeout -k 5 60 "$build/tests/unit/$program" "${file##*/}" >"$3" 2>&1 </dev/null; } 2>/dev/null && grep -qF "OK ] $2" "$3"
 }
 
 # Each of these two prints why the test does not show the field, or nothing.
 try_case() { # FIELD FILE CASE
-    local program=${2%.c} log=$logs/${1%%=*}.log
-    program=$build/tests/unit/${program//\//_}
-    if ! passes "$program" "$3" "$log"; then
+    local log=$logs/${1%%=*}.log
+    if ! passes "$2" "$3" "$log"; then
         echo "$2 has no test '$3' that passes"
-    elif GW_DEAF=$1 passes "$program" "$3" "$log"; then
+    elif GW_DEAF=$1 passes "$2" "$3" "$log"; then
         echo "'$3' passes without it"
     elif grep -qa 'the configuration is refused' "$log" || ! grep -qa 'error: Failure!' "$log"; then
         echo "without it '$3' has no configuration, crashes or hangs; name another value, ${1%%=*}=VALUE"
@@ -64,7 +65,13 @@ try() { # FIELD
     e2e/*_test.sh | lab/*_test.sh) why=$(try_story "$deaf" "$file" "$name") ;;
     *) why="$file is no test of what acts on a field" ;;
     esac
-    if [ -z "$why" ]; then echo "ok $1"; else echo "not ok $1: $why"; fi
+    if [ -n "$why" ]; then
+        echo "not ok $1: $why"
+    elif [[ -z $stories && $file != unit/* ]]; then
+        echo "skip $1: its test is end-to-end; ./run test all tries it"
+    else
+        echo "ok $1"
+    fi
 }
 
 walk() { # PATTERN

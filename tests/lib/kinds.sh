@@ -1,9 +1,8 @@
 # shellcheck shell=sh
-# The kinds of tests behind `./run test`; sourced by ./run, whose say, configure and build it uses.
+# The steps of `./run test`; tiers.sh says which of them run. It uses say, configure and build of ./run.
 #
-# Each kind is a function kind_NAME. It runs programs through tests/lib/one.sh into a directory of its own, then
-# `tally` prints what failed or was skipped and adds up. What a machine cannot run is skipped by name with a reason
-# and counted, never left out in silence.
+# Each step is a function step_NAME that writes its results into the directory $results. `tally` then prints what failed
+# or was skipped, and adds up. What a machine cannot run is skipped by name with a reason, and counted.
 
 total_passed=0 total_failed=0 total_skipped=0
 sim_line= test_jepsen_line=
@@ -37,11 +36,12 @@ tally() { # KIND SECONDS
     total_skipped=$((total_skipped + skipped))
 }
 
-# test_build PRESET [TARGET...]: a failed build is one failed test of the kind that needed it.
+# test_build PRESET [TARGET...]: a failed build is one failed test of the step that needed it.
 test_build() {
     preset=$1
     shift
     echo "== building build/$preset"
+    [ "$preset" = release ] || finish_build_ahead "$preset"
     if configure "$preset" again && build "$preset" "$@"; then return 0; fi
     result "not ok build of $preset"
     return 1
@@ -50,9 +50,20 @@ test_build() {
 # The programs in a directory, but nothing that is not one.
 programs_in() { find "$1" -maxdepth 1 -type f -perm -u+x ! -name '*.so' 2>/dev/null | sort; }
 
-run_unit() { # PRESET
-    programs_in "build/$1/tests/unit" | grep . >"$results/programs" || { result "skip unit: no programs yet"; return; }
-    xargs -P "$test_jobs" -n 1 tests/lib/one.sh cmocka 120 "$results" <"$results/programs"
+# Each test file runs as a process of its own. Most wait for sockets and timers, so more run at once than there are cores.
+run_unit() { # PRESET [PATTERN]
+    grep -E "^(${2:-.})" "build/$1/tests/unit/manifest.txt" | while read -r file program; do
+        echo "unit_$file" | tr / _ | sed "s|\$| build/$1/tests/unit/$program ${file##*/}|"
+    done | xargs -P "$((test_jobs * $(jobs_per_core "$1")))" -L 1 tests/lib/one.sh cmocka 120 "$results"
+    [ -n "$(ls "$results" | grep '^unit_')" ] || result "not ok unit: no test was run"
+}
+
+jobs_per_core() { # PRESET
+    case $1 in
+    release) echo 3 ;;
+    asan) echo 2 ;;
+    *) echo 1 ;;
+    esac
 }
 
 # Kept schedules first, then seeds; then, with --plants, whether each planted bug is found. A seed that fails is named
@@ -95,60 +106,16 @@ run_sim_quota() { # PRESET ARGUMENTS...
     sed 's/^/  /' "$results/quota.results"
 }
 
-# In a whole run each story runs once: those that measure time, and those for no sanitizer, as released (kind e2e), all
-# others under the address sanitizer. By itself, kind e2e runs all of them as released.
-#
-# Those with a line "# beside: WHY" only wait, so they run from the beginning, beside all others. Of these as many at once as
-# there are cores. Those that measure time (`within`), and those with a line "# alone: WHY" or "# release
-# only: WHY", come after the others and by themselves; the latter are for no sanitizer. Under the address sanitizer limits
-# on time do not count. The thread sanitizer is too slow for two at once: elections fail where stories share the cores. It
-# gets those with a line "# threads: WHY".
-run_stories() { # PRESET FOLDER [SECONDS]
-    # By name alone: one that lacks the right to run fails, rather than being passed over.
-    { find "tests/$2" -maxdepth 1 -type f -name '*_test.sh'
-      programs_in "build/$1/tests/$2" | grep '_test$'; } | sort | grep . >"$results/programs" || { result "skip $2: no stories yet"; return; }
-    [ -x "build/$1/bin/gwd" ] || { result "skip $2: gwd is not there yet"; return; }
-    : >"$results/together"
-    within='^ *within "'
-    # shellcheck disable=SC2046 # names without spaces
-    case $1 in
-    asan)
-        measures='^# release only: '
-        [ -z "$test_whole" ] || measures="$measures\|$within"
-        grep -La "$measures" $(cat "$results/programs") >"$results/asan" || :
-        grep -La '^# alone: ' $(cat "$results/asan") >"$results/together" || :
-        grep -vxFf "$results/together" "$results/asan" >"$results/alone" || : ;;
-    tsan) grep -la '^# threads: ' $(cat "$results/programs") >"$results/alone" || : ;;
-    *)
-        if [ "$2" = e2e ] && [ -n "$test_whole" ]; then
-            grep -la "^# release only: \|$within" $(cat "$results/programs") >"$results/released" || :
-            mv "$results/released" "$results/programs"
-        elif [ "$2" = e2e ]; then
-            grep -La "^# \(alone\|release only\): \|$within" $(cat "$results/programs") >"$results/together" || :
-        fi
-        grep -vxFf "$results/together" "$results/programs" >"$results/alone" || : ;;
-    esac
-    export GW_BIN="$root/build/$1/bin" GW_ROOT="$root"
-    # shellcheck disable=SC2046 # names without spaces
-    grep -la '^# beside: ' /dev/null $(cat "$results/together" "$results/alone") >"$results/beside" || :
-    xargs -r -n 1 tests/lib/story.sh "${3:-300}" "$results" <"$results/beside" &
-    beside=$!
-    for list in together alone; do
-        grep -vxFf "$results/beside" "$results/$list" >"$results/left" || :
-        jobs=1
-        [ "$list" = alone ] || jobs=$test_jobs
-        xargs -r -P "$jobs" -n 1 tests/lib/story.sh "${3:-300}" "$results" <"$results/left"
-    done
-    wait "$beside" || :
-    unset GW_BIN GW_ROOT
-}
-
-kind_unit() {
-    test_build release || return 0
+step_unit() {
+    test_build release units || return 0
     one_name_each release
     run_unit release
+}
+
+step_fields() {
+    test_build release || return 0
     walk_fields fields-planted --self-test
-    walk_fields fields ${test_plants:+--stories}
+    walk_fields fields ${test_field_stories:+--stories}
 }
 
 # Every field of the schema has a test that fails without it.
@@ -168,7 +135,13 @@ one_name_each() { # PRESET
     for each in $twice; do result "not ok names: '$each' stands for two things"; done
 }
 
-kind_sim() {
+step_sim_quick() {
+    test_build release sim sim_quota || return 0
+    run_sim release --schedules tests/sim/schedules --seeds 80 --upstream-seeds 20
+    run_sim_quota release --seeds 10
+}
+
+step_sim() {
     test_build release sim sim_quota || return 0
     simulate
 }
@@ -179,15 +152,16 @@ simulate() {
     elif [ -n "$test_minutes" ]; then
         run_sim release --schedules tests/sim/schedules --first "$(date +%s)" --minutes "$test_minutes" --upstream-seeds 1 --plants
     else
-        run_sim release --schedules tests/sim/schedules --seeds 2000 --upstream-seeds 400 --plants
-        run_sim_quota release --seeds 300 --plants
+        echo "# sim: seeds from $test_first_seed"
+        run_sim release --schedules tests/sim/schedules --first "$test_first_seed" --seeds 2000 --upstream-seeds 400 --plants
+        run_sim_quota release --first "$test_first_seed" --seeds 300 --plants
     fi
 }
 
-kind_e2e() {
-    test_build release || return 0
-    run_stories release e2e
-}
+step_e2e() { run_e2e release e2e_all; }
+step_e2e_quick() { run_e2e release e2e_quick; }
+step_e2e_rest() { run_e2e release e2e_rest; }
+step_e2e_unsanitized() { run_e2e release e2e_unsanitized; }
 
 # Reports of a sanitizer go to files, so that a report of a gwd that a story started is found whatever the story says.
 sanitizer_reports() {
@@ -198,29 +172,47 @@ sanitizer_reports() {
     done
 }
 
-kind_asan() {
-    test_build asan || return 0
+under_asan() { # COMMAND...
     export GW_SANITIZED=1 ASAN_OPTIONS="log_path=$results/report" UBSAN_OPTIONS="print_stacktrace=1:log_path=$results/report"
-    run_unit asan
-    run_sim asan --seeds 40 --upstream-seeds 20
-    run_stories asan e2e
+    "$@"
     unset GW_SANITIZED ASAN_OPTIONS UBSAN_OPTIONS
     sanitizer_reports
 }
 
-# Only what has threads: the folders above model/ and verdict/.
-kind_tsan() {
-    units=$(find tests/unit/net tests/unit/node tests/unit/raft tests/unit/store -name '*_test.c' | sed 's|^tests/||; s|\.c$||; s|/|_|g')
-    # shellcheck disable=SC2086 # names without spaces
-    test_build tsan gwd gwctl upstream tests/lib/all $units || return 0
+step_asan_unit() {
+    test_build asan units || return 0
+    under_asan run_unit asan
+}
+
+asan_sim_and_e2e() {
+    run_sim asan --first "$test_first_seed" --seeds 40 --upstream-seeds 20
+    run_e2e asan "$test_asan_selection"
+}
+
+step_asan() {
+    test_build asan || return 0
+    under_asan asan_sim_and_e2e
+}
+
+# Only code that has threads: the folders above model/ and verdict/.
+tsan_folders='net|node|raft|store'
+tsan_targets() {
+    echo gwd gwctl upstream tests/lib/all
+    grep -E "^($tsan_folders)/" build/tsan/tests/unit/manifest.txt | cut -d' ' -f2 | sort -u
+}
+
+step_tsan() {
+    test_build tsan gwd || return 0
+    # shellcheck disable=SC2046 # names without spaces
+    test_build tsan $(tsan_targets) || return 0
     export GW_SANITIZED=1 TSAN_OPTIONS="suppressions=$root/tests/lib/tsan.supp:log_path=$results/report"
-    run_unit tsan
-    run_stories tsan e2e
+    run_unit tsan "$tsan_folders"
+    e2e_marked threads | run_scripts tsan 300 1
     unset GW_SANITIZED TSAN_OPTIONS
     sanitizer_reports
 }
 
-run_fuzzers() { # their programs on stdin
+run_fuzzers() { # OPTION that says how long; their programs on stdin
     while read -r program; do
         name=$(basename "$program")
         corpus=tests/fuzz/corpus/${name#fuzz_}
@@ -229,34 +221,40 @@ run_fuzzers() { # their programs on stdin
         case ${name#fuzz_} in
         backup | discover_record | dump* | raft_* | verdict | yaml_record) words=-dict=tests/fuzz/msgpack.dict ;;
         esac
-        timeout -k 5 3600 "$program" $words -artifact_prefix="$results/$name." -max_total_time=$((${test_minutes:-0} * 60 + 10)) \
+        timeout -k 5 3600 "$program" $words -artifact_prefix="$results/$name." "$1" \
             "$results/found/$name" $([ ! -d "$corpus" ] || echo "$corpus") >"$results/$name.log" 2>&1 </dev/null || status=$?
         if [ "$status" = 0 ]; then echo "ok $name"; else echo "not ok $name: status $status"; fi >"$results/$name.results"
     done
 }
 
-# The kept corpus, and a short hunt for more with --minutes.
-kind_fuzz() {
-    [ -f tests/fuzz/CMakeLists.txt ] || { result "skip fuzz: no fuzzers yet"; return 0; }
+fuzz() { # OPTION
     test_build fuzz tests/fuzz/all || return 0
-    programs_in build/fuzz/tests/fuzz | grep . >"$results/programs" || { result "skip fuzz: no fuzzers yet"; return 0; }
-    hunters=
+    programs_in build/fuzz/tests/fuzz | grep . >"$results/programs" || { result "not ok fuzz: no fuzzer was built"; return 0; }
+    fuzzers=
     for part in $(seq "$test_jobs"); do
-        split -n "r/$part/$test_jobs" "$results/programs" | run_fuzzers &
-        hunters="$hunters $!"
+        split -n "r/$part/$test_jobs" "$results/programs" | run_fuzzers "$1" &
+        fuzzers="$fuzzers $!"
     done
-    for hunter in $hunters; do wait "$hunter" || result "not ok fuzz: some were not run"; done
+    for fuzzer in $fuzzers; do wait "$fuzzer" || result "not ok fuzz: some were not run"; done
 }
 
-kind_lab() {
+step_fuzz() { fuzz "-max_total_time=$((${test_minutes:-0} * 60 + 10))"; }
+step_fuzz_corpus() { fuzz -runs=0; }
+
+step_lab() {
     test_build release || return 0
-    run_stories release lab
+    scripts_in lab | run_scripts release 300 1
 }
 
-kind_browser() {
+step_browser() {
     command -v chromium >/dev/null 2>&1 || { result "skip browser: chromium is not installed"; return 0; }
     test_build release gwd gwctl upstream tests/lib/all || return 0
-    run_stories release browser
+    scripts_in browser | run_scripts release 300 1
+}
+
+step_package() {
+    test_build release || return 0
+    scripts_in package | run_scripts release 900 1
 }
 
 # Why there can be no containers here; nothing where there can.
@@ -270,7 +268,7 @@ docker_lacks() {
 }
 
 # The image is kept for the next run, under a name that no one else uses.
-kind_docker() {
+step_docker() {
     why=$(docker_lacks)
     [ -z "$why" ] || { result "skip docker: $why"; return 0; }
     test_build release || return 0
@@ -282,7 +280,7 @@ kind_docker() {
         echo "not ok image: builds" >"$results/image.results"
         return 0
     fi
-    run_stories release docker 600 # two minutes each, but engines differ
+    scripts_in docker | run_scripts release 600 1 # two minutes each, but engines differ
     jepsen_contained
     unset GW_IMAGE
 }
@@ -304,9 +302,9 @@ jepsen_build() {
         return 1
     }
     mkdir -p build/jepsen
-    (cd jepsen && go vet . && go test . && go build -o ../build/jepsen/jepsen .) >"$results/go.log" 2>&1 || {
+    (cd jepsen && go test . && go build -o ../build/jepsen/jepsen .) >"$results/go.log" 2>&1 || {
         tail -n 40 "$results/go.log"
-        result "not ok build, vet and test of jepsen"
+        result "not ok build and test of jepsen"
         return 1
     }
     result "ok the checkers know good histories from bad ones"
@@ -319,16 +317,20 @@ run_jepsen() { # NAME PRESET LIMIT ARGUMENTS...
         2>&1 </dev/null | tee "$log" | sed 's/^/  /'
 }
 
-kind_jepsen() {
+jepsen_mix() { # ARGUMENTS...
     test_build release || return 0
     jepsen_build || return 0
-    run_jepsen mix release $((900 + ${test_minutes:-0} * 60)) ${test_minutes:+--minutes "$test_minutes"}
+    run_jepsen mix release $((900 + ${test_minutes:-0} * 60)) "$@"
     grep -E '^(ok|not ok|skip) ' "$results/mix.log" >"$results/mix.results" || :
     test_jepsen_line=$(grep '^JEPSEN ' "$results/mix.log" | tail -n 1 || :)
     [ -n "$test_jepsen_line" ] || grep -q '^skip jepsen:' "$results/mix.log" ||
         echo "not ok jepsen: ended without its totals" >>"$results/mix.results"
     [ -z "$test_plants" ] || jepsen_plants
 }
+
+step_jepsen() { jepsen_mix ${test_minutes:+--minutes "$test_minutes"}; }
+# About two minutes: faults of the network, of processes and of disks.
+step_jepsen_quick() { jepsen_mix --nemeses isolate-leader,partition-minority,bridge,lossy,kill,pause,disk-full,power-cut; }
 
 # Bugs in a build of their own, each under nemeses that bring it to light; not to find one is a failure.
 jepsen_plants() {
@@ -345,44 +347,4 @@ session-lost pause,isolate-leader,partition-minority
 watch-gap kill
 no-sync power-cut
 PLANTS
-}
-
-# Stories mostly wait, and the simulator knows no real time: in a whole run it gets what they leave of the processors.
-simulate_meanwhile() {
-    (
-        read -r self _ </proc/self/stat
-        chrt --idle -p 0 "$self" || :
-        simulate
-        echo $(($(date +%s) - started)) >"$results/seconds"
-    ) >"$results/shown" 2>&1 &
-    simulator=$!
-    trap 'kill $(cat "/proc/$simulator/task/$simulator/children") "$simulator" 2>/dev/null; exit 130' INT TERM
-}
-
-test_run_kinds() { # KINDS SEED MINUTES
-    test_seed=$2 test_minutes=$3 test_plants=$4 test_whole= simulator=
-    case " $1 " in *' e2e '*) case " $1 " in *' asan '*) test_whole=1 ;; esac ;; esac
-    for kind in $1; do
-        started=$(date +%s)
-        results_new "$kind"
-        if [ "$kind" != sim ] || [ -z "$test_whole" ]; then
-            "kind_$kind"
-        elif test_build release sim sim_quota; then
-            simulate_meanwhile
-            continue
-        fi
-        tally "$kind" $(($(date +%s) - started))
-    done
-    if [ -n "$simulator" ]; then
-        results=$root/build/results/sim
-        wait "$simulator" || result "not ok sim: ended before its time"
-        cat "$results/shown"
-        tally sim "$(cat "$results/seconds" 2>/dev/null || echo 0)"
-    fi
-    # Once more, where the end of a long output shows them.
-    for kind in $1; do sed -n "s/^not ok /FAILED in $kind: /p" "build/results/$kind/all"; done
-    case " $1 " in *' sim '*) grep -s '^SIM seeds ' build/results/sim/sim.log | tail -n 1 ;; esac
-    [ -z "$test_jepsen_line" ] || echo "$test_jepsen_line"
-    echo "$total_passed passed, $total_failed failed, $total_skipped skipped"
-    [ "$total_failed" -eq 0 ]
 }

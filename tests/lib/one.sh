@@ -1,19 +1,18 @@
 #!/bin/sh
 # Runs one test program with a time limit and writes its results in the form of tests/lib/tap.sh.
 #
-#   one.sh cmocka|lines SECONDS RESULTS_DIRECTORY PROGRAM
+#   one.sh cmocka|lines SECONDS RESULTS_DIRECTORY NAME COMMAND...
 #
 # Leaves NAME.log (all output) and NAME.results (one line per result). A program that crashes, hangs, or prints fewer
 # results than it planned gets one more "not ok" with the reason, so that no test is lost in silence.
 set -u
-form=$1 seconds=$2 results=$3 program=$4
-name=$(basename "$program")
-name=${name%.sh}
+form=$1 seconds=$2 results=$3 name=$4
+shift 4
 log=$results/$name.log
 
 started=$(date +%s)
 status=0
-CMOCKA_MESSAGE_OUTPUT=TAP timeout -k 5 "$seconds" "$program" >"$log" 2>&1 </dev/null || status=$?
+CMOCKA_MESSAGE_OUTPUT=TAP timeout -k 5 "$seconds" "$@" >"$log" 2>&1 </dev/null || status=$?
 took=$(($(date +%s) - started))
 
 if [ "$form" = cmocka ]; then

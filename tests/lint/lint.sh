@@ -4,10 +4,8 @@
 
 lint_passed=0 lint_failed=0 lint_skipped=0
 
-# All C sources of ours.
-lint_sources() {
-    find base pki http model verdict net store raft node cli examples deploy tests -name '*.[ch]' 2>/dev/null | sort
-}
+# All C sources, wherever they are.
+lint_sources() { lint_texts | grep '\.[ch]$'; }
 
 # Every text file that is part of the repository, without what a build leaves behind.
 lint_texts() {
@@ -34,20 +32,16 @@ lint_step() { # NAME COMMAND...
 
 lint_format() { lint_sources | xargs clang-format --dry-run -Werror; }
 
-# The database of the release build has every product file and test with its real flags; gcc's own flags mean
-# nothing to clang. The analyzer looks at paths within a function only (shallow): a tenth of the time, and nearly all
-# of what it finds.
+# Every C file, tests included, with the flags of the release build. A file that this build does not compile, such as a
+# fuzzer, gets the flags of its neighbours. The analyzer follows paths only within a function (shallow), which takes a
+# tenth of the time and finds nearly as much.
 lint_tidy() {
-    configure release || return 1
-    lint_sources | grep '\.c$' | while read -r file; do
-        ! grep -qF "\"file\": \"$root/$file\"" build/release/compile_commands.json || echo "$file"
-    done >build/lint.files
-    [ -s build/lint.files ] || return 1
-    mkdir -p build/lint # an option of gcc's alone, which clang cannot be told to pass over
-    sed 's/ -mstringop-strategy=libcall//' build/release/compile_commands.json >build/lint/compile_commands.json
-    xargs -P "$(nproc)" -n 4 clang-tidy --quiet -p build/lint \
+    cmake --preset release -B build/lint -DGW_RAFT_DIR="$(deploy/libraft.sh --print)" >/dev/null || return 1
+    sed -i 's/ -mstringop-strategy=libcall//' build/lint/compile_commands.json # clang rejects this option of gcc
+    lint_sources | grep '\.c$' | xargs -P "$(nproc)" -n 4 clang-tidy --quiet -p build/lint \
         --extra-arg=-Wno-unknown-warning-option --extra-arg=-Wno-ignored-optimization-argument \
-        --extra-arg=-Xclang --extra-arg=-analyzer-config --extra-arg=-Xclang --extra-arg=mode=shallow <build/lint.files
+        --extra-arg=-Xclang --extra-arg=-analyzer-config --extra-arg=-Xclang --extra-arg=mode=shallow \
+        >build/lint.findings 2>&1 || { grep -v ' generated\.$' build/lint.findings; return 1; }
 }
 
 # Words that must not stand in a work tree: work left open, and paths or hosts of one machine.
@@ -80,9 +74,14 @@ lint_headers() {
         END { exit bad }' <build/lint.files
 }
 
+# Shell scripts, by extension or by their first line.
+lint_scripts() {
+    lint_texts | xargs awk 'FNR == 1 && (FILENAME ~ /\.sh$/ || /^#!.*[\/ ](ba)?sh( |$)/) { print FILENAME } { nextfile }'
+}
+
 lint_shell() {
     status=0
-    for file in run .ci/run $(lint_texts | grep '\.sh$'); do
+    for file in $(lint_scripts); do
         case $(head -n 1 "$file") in
         *bash*) ! command -v bash >/dev/null 2>&1 || bash -n "$file" || status=1 ;;
         *) sh -n "$file" || status=1 ;;
@@ -91,11 +90,32 @@ lint_shell() {
     return $status
 }
 
-# Laid out by gofmt, and nothing that vet finds; of the tests' Go alone, the product has none.
+# Every script but those in shellcheck-exempt.txt, to which nothing is added.
+lint_shellcheck() {
+    lint_scripts | grep -vxFf tests/lint/shellcheck-exempt.txt | xargs shellcheck
+}
+
+# A limit on time is unreliable beside other tests.
+lint_marks() {
+    if grep -lE '^ *within "' tests/e2e/*_test.sh | xargs grep -L '^# alone: ' | grep .; then
+        echo "these call 'within' but run in parallel: move the limit to tests/e2e/timing_test.sh"
+        return 1
+    fi
+}
+
+lint_go_modules() { lint_texts | sed -n 's,/go\.mod$,,p'; }
+lint_go_download() {
+    for module in $(lint_go_modules); do (cd "$module" && go mod download) >/dev/null 2>&1 || return 1; done
+}
+
+# Only tests are written in Go.
 lint_go() {
-    unformatted=$(gofmt -l jepsen tests/clients)
-    [ -z "$unformatted" ] || { echo "gofmt -w:" $unformatted; return 1; }
-    (cd jepsen && go vet ./...) && (cd tests/clients && go vet ./...)
+    for module in $(lint_go_modules); do
+        unformatted=$(gofmt -l "$module")
+        [ -z "$unformatted" ] || { echo "gofmt -w:" $unformatted; return 1; }
+        # A module that only pins a tool has no package.
+        [ -z "$(cd "$module" && go list ./... 2>/dev/null)" ] || (cd "$module" && go vet ./...) || return 1
+    done
 }
 
 lint_all() {
@@ -106,18 +126,19 @@ lint_all() {
     lint_step "words" lint_words
     lint_step "headers" lint_headers
     lint_step "shell syntax" lint_shell
+    lint_step "shellcheck" lint_shellcheck
+    lint_step "time limits run alone" lint_marks
     if command -v systemd-analyze >/dev/null 2>&1; then
         lint_step "the unit confines" systemd-analyze security --offline=true --threshold=20 deploy/systemd/gwd.service
     else
         lint_skipped=$((lint_skipped + 1))
         echo "skip lint: the unit confines: no systemd-analyze here"
     fi
-    if command -v go >/dev/null 2>&1 && (cd jepsen && go mod download >/dev/null 2>&1) &&
-        (cd tests/clients && go mod download >/dev/null 2>&1); then
+    if lint_go_download; then
         lint_step "go" lint_go
     else
         lint_skipped=$((lint_skipped + 1))
-        echo "skip lint: go: no go here, or no way to its modules"
+        echo "skip lint: go: the modules cannot be downloaded"
     fi
     lint_step "clang-tidy" lint_tidy
     echo "$lint_passed passed, $lint_failed failed, $lint_skipped skipped"

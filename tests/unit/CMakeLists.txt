@@ -1,3 +1,44 @@
+# One program per folder, unit_FOLDER, made of the folder's *_test.c files: see runner.c.
+
+# A file that replaces a function of libc or of the product would replace it for the whole program, and two files cannot
+# include the same .c file. Each of these is a program of its own, unit_FOLDER_NAME_test.
+set(separate
+  model/work_test
+  node/control/cpus_test node/control/issuers_test node/control/traces_test node/control/webhook_send_test
+  node/health/check_test
+  node/proxy/malloc_test node/proxy/publish_test node/proxy/retry_test
+  raft/calls_test
+  store/env_room_test)
+
+add_library(gw_unit_runner OBJECT runner.c)
+target_link_libraries(gw_unit_runner PUBLIC PkgConfig::CMOCKA)
+add_custom_target(units)
+
+# gw_unit_tests(FOLDER LIBRARIES...): also adds a line "FOLDER/NAME_test PROGRAM" to `manifest` for each file.
+function(gw_unit_tests folder)
+  file(GLOB sources CONFIGURE_DEPENDS "${folder}/*_test.c")
+  foreach(source ${sources})
+    get_filename_component(stem ${source} NAME_WE)
+    string(REPLACE "/" "_" target unit_${folder})
+    if("${folder}/${stem}" IN_LIST separate)
+      string(APPEND target _${stem})
+    endif()
+    if(NOT TARGET ${target})
+      add_executable(${target})
+      target_link_libraries(${target} PRIVATE ${ARGN} gw_unit_runner)
+      target_compile_options(${target} PRIVATE "SHELL:-include tests/unit/register.h")
+      # Test code compiles in half the time at this level. The product's libraries keep their own.
+      target_compile_options(${target} PRIVATE $<$<CONFIG:Release,RelWithDebInfo>:-Og>)
+      set_target_properties(${target} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
+      add_dependencies(units ${target})
+    endif()
+    target_sources(${target} PRIVATE ${source})
+    add_test(NAME ${folder}/${stem} COMMAND ${target} ${stem})
+    string(APPEND manifest "${folder}/${stem} ${target}\n")
+  endforeach()
+  set(manifest "${manifest}" PARENT_SCOPE)
+endfunction()
+
 foreach(folder base pki http model net)
   gw_unit_tests(${folder} gw_${folder})
 endforeach()
@@ -6,20 +47,18 @@ foreach(folder verdict raft)
 endforeach()
 gw_unit_tests(store gw_env_lmdb)
 foreach(folder board observe policy balance snapshot steer proxy control health)
-  if(TARGET gw_${folder})
-    gw_unit_tests(node/${folder} gw_${folder} gw_deaf)
-  endif()
+  gw_unit_tests(node/${folder} gw_${folder} gw_deaf)
 endforeach()
+target_link_libraries(unit_node_health PRIVATE gw_observe PkgConfig::NGHTTP2)
+file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/manifest.txt "${manifest}")
 
-# These have a clock of their own, and play whoever is called outside of the cluster.
-if(TARGET gw_control)
-  foreach(test webhook_send traces)
-    target_link_options(unit_node_control_${test}_test PRIVATE
-      LINKER:--wrap=instant_monotonic_ms,--wrap=post_start,--wrap=post_cancel)
-  endforeach()
-  target_link_options(unit_node_control_issuers_test PRIVATE
-    LINKER:--wrap=instant_monotonic_ms,--wrap=uv_timer_start,--wrap=fetch_start,--wrap=fetch_cancel)
-endif()
+# These have a clock of their own, and stand in for the servers that the node calls.
+foreach(test webhook_send traces)
+  target_link_options(unit_node_control_${test}_test PRIVATE
+    LINKER:--wrap=instant_monotonic_ms,--wrap=post_start,--wrap=post_cancel)
+endforeach()
+target_link_options(unit_node_control_issuers_test PRIVATE
+  LINKER:--wrap=instant_monotonic_ms,--wrap=uv_timer_start,--wrap=fetch_start,--wrap=fetch_cancel)
 
 # model/work_test.c counts the steps of its own copy of what it tests.
 file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/base/*.c ${PROJECT_SOURCE_DIR}/model/*.c)
@@ -30,19 +69,17 @@ target_link_libraries(gw_counted PRIVATE gw_model)
 target_link_libraries(unit_model_work_test PRIVATE gw_counted)
 
 # Files that tests read are found from here: __FILE__ need not be a whole path (ccache with base_dir).
-foreach(test http_llhttp node_proxy_bad_input node_proxy_bad_input_h2 model_reference model_source)
-  if(TARGET unit_${test}_test)
-    target_compile_definitions(unit_${test}_test PRIVATE GW_SOURCE="${PROJECT_SOURCE_DIR}/")
-  endif()
-endforeach()
+set_source_files_properties(
+  http/llhttp_test.c model/reference_test.c model/source_test.c node/proxy/bad_input_test.c node/proxy/bad_input_h2_test.c
+  PROPERTIES COMPILE_DEFINITIONS GW_SOURCE="${PROJECT_SOURCE_DIR}/")
 
 # llhttp, which http/llhttp_test.c compares our parser with: a library on Debian 13, sources of it on 12.
 pkg_check_modules(LLHTTP QUIET IMPORTED_TARGET libllhttp)
 find_file(GW_LLHTTP_SOURCE llhttp.c PATHS /usr/share/llhttp NO_DEFAULT_PATH)
 find_path(GW_LLHTTP_INCLUDE llhttp.h PATHS /usr/share/include/llhttp NO_DEFAULT_PATH)
 if(LLHTTP_FOUND)
-  target_link_libraries(unit_http_llhttp_test PRIVATE PkgConfig::LLHTTP)
-  target_compile_definitions(unit_http_llhttp_test PRIVATE HAVE_LLHTTP)
+  target_link_libraries(unit_http PRIVATE PkgConfig::LLHTTP)
+  target_compile_definitions(unit_http PRIVATE HAVE_LLHTTP)
 elseif(GW_LLHTTP_SOURCE AND GW_LLHTTP_INCLUDE)
   get_filename_component(llhttp_folder ${GW_LLHTTP_SOURCE} DIRECTORY)
   add_library(gw_llhttp STATIC EXCLUDE_FROM_ALL
@@ -50,13 +87,8 @@ elseif(GW_LLHTTP_SOURCE AND GW_LLHTTP_INCLUDE)
   target_include_directories(gw_llhttp SYSTEM PUBLIC ${GW_LLHTTP_INCLUDE})
   target_compile_definitions(gw_llhttp PUBLIC LLHTTP_STRICT_MODE=1)
   target_compile_options(gw_llhttp PRIVATE -w)
-  target_link_libraries(unit_http_llhttp_test PRIVATE gw_llhttp)
-  target_compile_definitions(unit_http_llhttp_test PRIVATE HAVE_LLHTTP)
+  target_link_libraries(unit_http PRIVATE gw_llhttp)
+  target_compile_definitions(unit_http PRIVATE HAVE_LLHTTP)
 else()
-  message(STATUS "llhttp is not here: unit_http_llhttp_test will be skipped")
-endif()
-
-if(TARGET unit_node_health_check_h2_test)
-  target_link_libraries(unit_node_health_check_h2_test PRIVATE PkgConfig::NGHTTP2)
-  target_link_libraries(unit_node_health_rounds_test PRIVATE gw_observe)
+  message(STATUS "llhttp is not here: http/llhttp_test.c will be skipped")
 endif()
