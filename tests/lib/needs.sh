@@ -6,7 +6,7 @@ test_needs() { # STEPS
         case $step in
         unit*) needs_unit ;;
         sim*) echo lib cmocka libcmocka-dev libcmocka-dev ;;
-        e2e-quick) needs_scripts; echo cmd nghttp nghttp2-client nghttp2-client ;;
+        e2e-quick) needs_e2e_quick ;;
         e2e*) needs_e2e ;;
         asan-unit) needs_unit ;;
         asan | tsan | fields) needs_unit; needs_e2e ;;
@@ -47,10 +47,15 @@ needs_scripts() {
     echo lib cmocka libcmocka-dev libcmocka-dev
 }
 
-needs_e2e() {
+needs_e2e_quick() {
     needs_scripts
-    for tool in strace wrk prometheus git; do echo cmd $tool $tool $tool; done
     echo cmd nghttp nghttp2-client nghttp2-client
+    echo cmd dig bind9-dnsutils bind9-dnsutils
+}
+
+needs_e2e() {
+    needs_e2e_quick
+    for tool in strace wrk prometheus git; do echo cmd $tool $tool $tool; done
     echo cmd go golang-go golang-go
 }
 
