@@ -49,7 +49,9 @@ bool resolver_is_quiet(const struct resolver *resolver)
 
 unsigned resolver_count(const struct resolver *resolver)
 {
-    return resolver == NULL ? 0 : resolver->count;
+    return resolver == NULL
+               ? 0
+               : resolver->count - (unsigned)__builtin_popcount(resolver->refused);
 }
 
 void resolver_cancel(struct resolver *resolver)

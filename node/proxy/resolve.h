@@ -16,7 +16,8 @@ void resolver_free(struct resolver *resolver);
 /* No lookup under way; true for NULL. */
 bool resolver_is_quiet(const struct resolver *resolver);
 void resolver_cancel(struct resolver *resolver);
-/* Addresses that are known of the name; 0 for NULL. */
+/* Returns how many addresses of the name are in use, without those that refused a
+ * connection; 0 for NULL. */
 unsigned resolver_count(const struct resolver *resolver);
 enum resolver_result {
     RESOLVER_READY,  /* *ret_address is one to use: of several the next in turn */
