@@ -19,9 +19,10 @@ SCHEMA(internal_schema, struct certificate_internal, "internal", .fields = inter
 static const struct field fields[] = {
     LIST(PATTERN, 1, struct certificate_spec, hosts, "hosts", HONOURED,
          .help = "Names that it answers; default: all in the certificate."),
-    BLOB(2, struct certificate_spec, chain, "chain", HONOURED,
+    BLOB(2, struct certificate_spec, chain, "chain", .required_unless = "internal",
+         HONOURED,
          .help = "PEM: the leaf first, then its issuers. Required unless internal is set."),
-    SECRET(3, struct certificate_spec, key, "key", HONOURED,
+    SECRET(3, struct certificate_spec, key, "key", .required_unless = "internal", HONOURED,
            .help = "Its private key, PEM without passphrase. Required with chain."),
     BLOB(4, struct certificate_spec, ocsp, "ocsp", HONOURED, .is_binary = true,
          .help = "Response that is stapled: DER, or base64 of it."),
@@ -43,23 +44,14 @@ static void check_hosts(struct decode *decode, const struct certificate_spec *ce
 }
 
 /* A certificate is either given (chain and key) or issued (hosts and an issuer). */
-static void check_source(struct decode *decode, const struct certificate_spec *certificate,
+static void check_issued(struct decode *decode, const struct certificate_spec *certificate,
                          const struct value *value)
 {
-    static const char *const given[] = {"chain", "key", "ocsp"};
-
-    for (size_t i = 0; i < sizeof given / sizeof given[0]; i++) {
-        const struct value *field = value_get(value, given[i]);
-        const bool is_given = field != NULL && field->type != VALUE_NULL;
-        if (certificate->internal != NULL && is_given)
-            decode_error(decode, value, given[i], "not_allowed",
-                         "set either internal or %s, not both", given[i]);
-        if (certificate->internal == NULL && !is_given && strcmp(given[i], "ocsp") != 0)
-            decode_error(decode, value, NULL, "required",
-                         "%s is required unless internal is set", given[i]);
-    }
-    if (certificate->internal != NULL &&
-        (certificate->hosts.count == 0 || certificate->hosts.count > CERTIFICATE_NAMES_MAX))
+    if (certificate->chain.form != BLOB_NONE || certificate->key.form != BLOB_NONE ||
+        certificate->ocsp.form != BLOB_NONE)
+        decode_error(decode, value, "internal", "not_allowed",
+                     "cannot be combined with chain, key or ocsp");
+    if (certificate->hosts.count == 0 || certificate->hosts.count > CERTIFICATE_NAMES_MAX)
         decode_error(decode, value, "internal", "required", "needs 1 to %d hosts, not %zu",
                      CERTIFICATE_NAMES_MAX, certificate->hosts.count);
 }
@@ -70,7 +62,8 @@ static void check(struct decode *decode, const void *object, const struct value 
     struct chain chain = {{NULL}, 0};
     struct error err;
 
-    check_source(decode, certificate, value);
+    if (certificate->internal != NULL)
+        check_issued(decode, certificate, value);
     if (certificate->chain.form != BLOB_INLINE)
         return;
     if (chain_from_pem(certificate->chain.value, &chain, &err) != GW_OK) {

@@ -71,6 +71,7 @@ struct field {
     int64_t min, max;    /* bounds of numbers, durations, sizes, shares; both 0: none */
     const char *const *values;   /* of a FIELD_CHOICE, or allowed strings; ends with NULL */
     const struct schema *schema; /* of structs */
+    const char *required_unless; /* required if this sibling field is absent */
     bool required;
     bool honoured;             /* something acts on it; else using it is a warning */
     const char *honoured_only; /* the values something acts on, space between; NULL: all */

@@ -320,6 +320,14 @@ static void label_item(struct decode *decode, const struct schema *schema,
     decode->label_path = decode->path_size;
 }
 
+static bool is_required(const struct field *field, const struct value *parent)
+{
+    if (field->required_unless == NULL)
+        return field->required;
+    const struct value *other = value_get(parent, field->required_unless);
+    return other == NULL || other->type == VALUE_NULL;
+}
+
 static bool decode_struct(struct decode *decode, const struct schema *schema,
                           const struct value *value, void *object)
 {
@@ -337,7 +345,7 @@ static bool decode_struct(struct decode *decode, const struct schema *schema,
         const struct value *entry = value_get(value, field->name);
         given += is_set || (entry != NULL && entry->type != VALUE_NULL &&
                             field->type != FIELD_RESERVED);
-        if (!field->required)
+        if (!is_required(field, value))
             continue;
         if (entry == NULL || entry->type == VALUE_NULL) {
             if (!is_set) /* nor misspelt */

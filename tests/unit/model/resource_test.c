@@ -46,7 +46,8 @@ static const char *const whole[] = {
     "    headerTimeout: 5s, idle: 30s, bodyRate: 2KiB, writeStall: 10s, connections: 5,\n"
     "    addressConnections: 6, addressHandshakes: 7/1s}\n"
     "  http2: {streams: 10, streamWindow: 128KiB, connectionWindow: 2MiB, resets: 1/1s,\n"
-    "    controlFrames: 2/1s}\n",
+    "    controlFrames: 2/1s}\n"
+    "  httpsRedirects: [{hosts: [\"*.a\"], except: [b.a], listener: l}, {port: 8443}]\n",
 
     GW
     "kind: Service\nmetadata: {name: cart, labels: {team: shop, tier: a},\n"
@@ -376,6 +377,9 @@ static void errors_stand_where_they_are_and_suggest(void **state)
     check_error(GW "kind: Certificate\nmetadata: {name: x}\n"
                    "spec: {key: {nodeFile: /a}, chain: {inline: none}}\n",
                 4, 29, "bad_content", "no certificate in it", NULL);
+    check_error(GW "kind: Certificate\nmetadata: {name: x}\n"
+                   "spec: {internal: {}, hosts: [a], key: {nodeFile: /a}}\n",
+                4, 8, "not_allowed", "cannot be combined with chain, key or ocsp", NULL);
     check_error(GW "kind: Rout\nmetadata: {name: x}\nspec: {}\n", 2, 7, "unknown_kind",
                 "unknown kind 'Rout'", "did you mean 'Route'?");
     check_error("kind: Region\nmetadata: {name: x}\n", 1, 1, "required", "apiVersion",
