@@ -145,7 +145,10 @@ static enum result edit_route(struct expose_plan *plan, struct error *err)
     draft_each (listeners, listener)
         if (expose_keep_protection(plan, plan->name, listener->text, err) != GW_OK)
             return err->code;
-    draft_remove(match, listeners);
+    /* Hosts that the user added to the Route get no certificate, so they stay where they
+     * are. */
+    if (!plan->is_tls || value_get(match, "hosts")->count == 1)
+        draft_remove(match, listeners);
     draft_add_text(draft, match, "listeners", plan->listener);
     return GW_OK;
 }
