@@ -3,6 +3,7 @@
 
 #include "base/instant.h"
 #include "net/tls_serve.h"
+#include "node/control/internal_ca.h"
 #include "pki/certificate.h"
 #include "pki/key.h"
 #include "tests/unit/node/object.h"
@@ -126,12 +127,50 @@ static void with_hosts_it_is_shown_for_those_alone(void **state)
     assert_int_equal(shown_for("d.example"), 0); /* as for a name that nobody has */
 }
 
+static void note_expiry(void *owner, struct slice name, uint64_t until_ms)
+{
+    (void)name;
+    *(uint64_t *)owner = until_ms;
+}
+
+static void an_internal_certificate_is_issued_for_its_lifetime(void **state)
+{
+    const uint64_t hour_ms = 3600000, before_ms = instant_wall_ms();
+    struct tls_serve *serve = NULL;
+    struct change change;
+    uint64_t until_ms = 0;
+
+    (void)state;
+    made[0] = made[1] = NULL;
+    put_object(&catalog, GW "kind: Certificate\nmetadata: {name: c}\n"
+                            "spec: {hosts: [a.example], internal: {lifetime: 2h}}\n");
+    change_init(&change);
+    assert_true(
+        change_put(&change, resource_ref(catalog_any(&catalog, KIND_CERTIFICATE)), 1));
+    assert_int_equal(internal_ca_provide(&change, &catalog, before_ms, &err), GW_OK);
+    assert_true(catalog_apply(&catalog, &change, NULL, NULL));
+    change_deinit(&change);
+    put_object(&catalog, GW "kind: Listener\nmetadata: {name: l}\n"
+                            "spec: {bind: ':8443', tls: {certificates: [c]}}\n");
+    tls_maker_begin(&maker, &(struct secret_keys){0});
+    assert_int_equal(maker.hooks.serve(maker.hooks.owner, &catalog,
+                                       catalog_any(&catalog, KIND_LISTENER), &serve, &err),
+                     GW_OK);
+    tls_serve_each(serve, note_expiry, &until_ms);
+    maker.hooks.unserve(serve);
+    assert_in_range(until_ms, before_ms + 2 * hour_ms - 1000,
+                    instant_wall_ms() + 2 * hour_ms);
+    assert_false(tls_maker_is_stale(&maker));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(
             a_client_is_shown_the_chain_of_its_name_and_proof_of_the_key, begin, end),
         cmocka_unit_test_setup_teardown(with_hosts_it_is_shown_for_those_alone, begin, end),
+        cmocka_unit_test_setup_teardown(an_internal_certificate_is_issued_for_its_lifetime,
+                                        begin, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

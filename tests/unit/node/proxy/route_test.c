@@ -170,6 +170,42 @@ static void a_redirect_changes_each_part_that_it_names(void **state)
     answer_free(&answer);
 }
 
+static void assert_redirected(const char *request, const char *location)
+{
+    struct answer answer;
+
+    ask(gateway.port, request, &answer);
+    assert_int_equal(answer.status, 308);
+    assert_header(&answer, "location", location);
+    answer_free(&answer);
+}
+
+static void an_https_redirect_outranks_routes_for_its_hosts(void **state)
+{
+    (void)state;
+    gateway_publish(&gateway,
+                    yaml_of(HTTP ", httpsRedirects: [{hosts: ['*.example'], except: "
+                                 "[plain.example], port: 8443}]",
+                            ROUTE("all", "priority: 1000, service: one")),
+                    ++revision);
+    assert_redirected("GET /x/../y?z HTTP/1.1\r\nHost: a.example:80\r\n\r\n",
+                      "https://a.example:8443/x/../y?z");
+    assert_answered_by(AT("plain.example"), "one");
+    assert_answered_by(AT("other.test"), "one");
+}
+
+static void an_https_redirect_uses_the_port_of_its_target_listener(void **state)
+{
+    (void)state;
+    gateway_publish(
+        &gateway,
+        yaml_of(HTTP ", httpsRedirects: [{listener: secure}]",
+                "---\napiVersion: gw/v1\nkind: Listener\nmetadata: {name: secure}\n"
+                "spec: {bind: '127.0.0.1:9443', mode: tls-passthrough}\n"),
+        ++revision);
+    assert_redirected(AT("a.example"), "https://a.example:9443/");
+}
+
 static void a_listener_of_mode_tcp_asks_no_route_and_has_its_own_service(void **state)
 {
     struct answer answer;
@@ -195,6 +231,8 @@ int main(void)
         cmocka_unit_test(a_call_goes_to_the_service_of_its_route),
         cmocka_unit_test(priority_outranks_the_better_match),
         cmocka_unit_test(a_redirect_changes_each_part_that_it_names),
+        cmocka_unit_test(an_https_redirect_outranks_routes_for_its_hosts),
+        cmocka_unit_test(an_https_redirect_uses_the_port_of_its_target_listener),
         cmocka_unit_test(a_listener_of_mode_tcp_asks_no_route_and_has_its_own_service),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
