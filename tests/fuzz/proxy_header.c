@@ -15,6 +15,14 @@ static enum proxy_header_result parse(struct slice input, struct proxy_header *r
     return result;
 }
 
+static bool is_equal(const struct proxy_header *a, const struct proxy_header *b)
+{
+    return a->size == b->size && a->has_source == b->has_source && a->is_ip6 == b->is_ip6 &&
+           memcmp(a->source, b->source, sizeof a->source) == 0 &&
+           memcmp(a->target, b->target, sizeof a->target) == 0 &&
+           a->source_port == b->source_port && a->target_port == b->target_port;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct slice input = slice_of(data, size);
@@ -28,7 +36,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (size_t i = 0; i < whole.size; i++)
         CHECK(parse(slice_sub(input, 0, i), &part) == PROXY_HEADER_MORE);
     CHECK(parse(slice_sub(input, 0, whole.size), &part) == PROXY_HEADER_DONE);
-    CHECK(memcmp(&part, &whole, sizeof part) == 0);
+    CHECK(is_equal(&part, &whole));
     for (unsigned version = 1; version <= 2; version++) {
         char out[PROXY_HEADER_V1_MAX + 1];
         struct proxy_header again;
@@ -37,7 +45,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         CHECK(proxy_header_parse(slice_of(out, written), version, &again) ==
               PROXY_HEADER_DONE);
         again.size = whole.size;
-        CHECK(memcmp(&again, &whole, sizeof again) == 0);
+        CHECK(is_equal(&again, &whole));
     }
     return 0;
 }

@@ -28,7 +28,7 @@ test_needs() { # STEPS
         lint)
             needs_unit
             echo lib fuse3 libfuse3-dev libfuse3-dev
-            for tool in clang-format clang-tidy shellcheck; do echo cmd $tool $tool $tool; done
+            for tool in clang clang-format clang-tidy shellcheck; do echo cmd $tool $tool $tool; done
             echo cmd go golang-go golang-go
             ;;
         esac

@@ -32,14 +32,12 @@ lint_step() { # NAME COMMAND...
 
 lint_format() { lint_sources | xargs clang-format --dry-run -Werror; }
 
-# Every C file, tests included, with the flags of the release build. A file that this build does not compile, such as a
-# fuzzer, gets the flags of its neighbours. The analyzer follows paths only within a function (shallow), which takes a
-# tenth of the time and finds nearly as much.
+# Every C file, with the flags of a release build by clang that includes the tests and the fuzzers. The analyzer follows
+# paths only within a function (shallow), which takes a tenth of the time and finds nearly as much.
 lint_tidy() {
-    cmake --preset release -B build/lint -DGW_RAFT_DIR="$(deploy/libraft.sh --print)" >/dev/null || return 1
-    sed -i 's/ -mstringop-strategy=libcall//' build/lint/compile_commands.json # clang rejects this option of gcc
+    cmake --preset release -B build/lint -DCMAKE_C_COMPILER=clang -DGW_FUZZ=ON \
+        -DGW_RAFT_DIR="$(deploy/libraft.sh --print)" >/dev/null || return 1
     lint_sources | grep '\.c$' | xargs -P "$(nproc)" -n 4 clang-tidy --quiet -p build/lint \
-        --extra-arg=-Wno-unknown-warning-option --extra-arg=-Wno-ignored-optimization-argument \
         --extra-arg=-Xclang --extra-arg=-analyzer-config --extra-arg=-Xclang --extra-arg=mode=shallow \
         >build/lint.findings 2>&1 || { grep -v ' generated\.$' build/lint.findings; return 1; }
 }
