@@ -14,13 +14,14 @@ if ! released_is_available; then
     exit 0
 fi
 cluster_open
-# shellcheck source=tests/lib/expose.sh
-. "$GW_ROOT/tests/lib/expose.sh"
 if ! old=$(released_build 2>"$dir/build.log"); then
     not_ok "the released version builds"
     tail -n 20 "$dir/build.log"
     exit 1
 fi
+# This moves XDG_CACHE_HOME, where the build finds libraft, so it comes after the build.
+# shellcheck source=tests/lib/expose.sh
+. "$GW_ROOT/tests/lib/expose.sh"
 upstream_start hello
 hello=127.0.0.1:${upstream_port[hello]}
 
