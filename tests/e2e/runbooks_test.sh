@@ -4,8 +4,9 @@
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/certs.sh"
-. "$GW_ROOT/tests/lib/runbook.sh"
+. "$GW_ROOT/tests/lib/pages.sh"
 cluster_open
+pages_open runbooks "$GW_ROOT"/docs/runbooks/*.md
 cd "$dir" || exit 1
 upstream_start hello
 nodes=3
@@ -253,4 +254,9 @@ page 0 restore-over
 check "all serve" wait_until 10 all_serve /hello
 lap "the end"
 pages_done
+pages_are_tested
+for file in "$GW_ROOT"/docs/runbooks/*.md; do
+    file=${file##*/}
+    [ "$file" = README.md ] || grep -qF "($file)" "$GW_ROOT/docs/runbooks/README.md" || not_ok "$file is in the index"
+done
 tap_end
