@@ -50,6 +50,7 @@ needs_scripts() {
 needs_e2e_quick() {
     needs_scripts
     echo cmd nghttp nghttp2-client nghttp2-client
+    echo cmd ip iproute2 iproute2
     echo cmd dig bind9-dnsutils bind9-dnsutils
 }
 
@@ -86,5 +87,6 @@ needs_docker() {
 
 needs_package() {
     needs_scripts
+    echo cmd ip iproute2 iproute2
     for tool in debootstrap git lintian; do echo cmd $tool $tool $tool; done
 }

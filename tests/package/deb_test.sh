@@ -8,7 +8,10 @@ set -u
 . "$GW_ROOT/tests/lib/cluster.sh"
 # shellcheck source=tests/package/machine.sh
 . "$GW_ROOT/tests/package/machine.sh"
+# shellcheck source=tests/lib/pages.sh
+. "$GW_ROOT/tests/lib/pages.sh"
 machines_open "the Debian package"
+pages_open deb
 
 apt_get() { online apt-get -q -y --no-install-recommends "$@"; }
 main_pid_is_not() { ! unit_property MainPID | grep -qxE "0|$1"; }
@@ -18,14 +21,19 @@ access_is_logged() { application_is_served app.example && inside grep -qs app.ex
 has_backup() { [ -n "$(inside ls /var/backups/quorumgate)" ]; }
 
 test_installation() {
-    put /tmp/first.deb <"$package"
+    # The host has run `./run package`; the machine gets its result.
+    put "/root/build/package/${package##*/}" <"$package"
+    echo 'test "$*" = package' | put /root/run
+    inside chmod +x /root/run
+    echo 'APT::Get::Assume-Yes "true"; APT::Install-Recommends "false";' | put /etc/apt/apt.conf.d/unattended
     put /tmp/next.deb <"$next_package"
     apt_get update >/dev/null
-    expect 0 "$suite: apt installs the package" apt_get install /tmp/first.deb
+    page_in online install
     check "$suite: the service is running" unit_is active
     check "$suite: the service is enabled" inside systemctl --quiet is-enabled gwd
     check "$suite: gwd runs as user gw" test "$(inside stat -c %U "/proc/$(unit_property MainPID)")" = gw
     application_start
+    check "$suite: the documented route is served" application_is_served app.localhost
     expect 0 "$suite: gwctl expose needs no context" inside gwctl expose app.example 127.0.0.1:3000
     check "$suite: the application is served on port 80" application_is_served
 }
@@ -125,28 +133,52 @@ test_removal() {
     check "$suite: the purge keeps the data" inside test -s /var/lib/quorumgate/identity
 }
 
-# Follows "Join an existing cluster" in docs/getting-started/install.md. The first node is a process of the host.
+# Restarts the service on an empty data directory, with the options on standard input.
+service_reset() {
+    inside systemctl stop gwd
+    inside rm -rf /var/lib/quorumgate /var/lib/quorumgate.old
+    put /etc/default/gwd
+    inside systemctl reset-failed gwd 2>/dev/null
+    inside systemctl start gwd
+}
+
+test_first_node() {
+    beside ip address add 10.0.0.1/32 dev lo
+    beside ip address add 10.0.0.2/32 dev lo
+    apt_get install /tmp/next.deb >/dev/null 2>&1
+    page_text options | service_reset
+    expect 0 "$suite: the service starts with the documented options" inside gwctl cluster members
+    says "$suite: the node has the documented name and address" 'eu-1.*10.0.0.1:7000'
+    echo GWD_OPTIONS=--init | service_reset
+    page_in inside nodes-first
+    check "$suite: the first node has written a token" inside test -s /root/token
+    echo GWD_OPTIONS=--init | service_reset
+}
+
+# The first node is a process of the host.
 test_join() {
     local first=$dir/$suite-first
-    beside "$GW_BIN/gwctl" cluster init --data-dir "$first" --name first --region eu --peer 127.0.0.1:7100 \
-        --peer-listen 127.0.0.1:7100 --admin 127.0.0.1:7101 --health 127.0.0.1:7102 --token-out "$first.token" >/dev/null 2>&1
+    beside "$GW_BIN/gwctl" cluster init --data-dir "$first" --name first --region eu --peer 10.0.0.1:7100 \
+        --peer-listen 10.0.0.1:7100 --admin 127.0.0.1:7101 --health 127.0.0.1:7102 --token-out "$first.token" >/dev/null 2>&1
     nsenter --target "$machine_pid" --net "$GW_BIN/gwd" --data-dir "$first" >"$first.log" 2>&1 &
     pid[1]=$!
     wait_until 20 beside curl -sf -o /dev/null http://127.0.0.1:7102/livez
     beside "$GW_BIN/gwctl" -e "unix:$first/admin.sock" expose joined.example 127.0.0.1:3000 --listen :8088 >/dev/null 2>&1
 
-    apt_get install /tmp/next.deb >/dev/null 2>&1
-    put /tmp/token <"$first.token"
-    inside install -D -m 0640 -g gw /tmp/token /etc/quorumgate/token
+    put /root/token <"$first.token"
+    inside install -D -m 0640 -g gw /root/token /etc/quorumgate/token
     echo 'GWD_OPTIONS="--join-token-file /etc/quorumgate/token --name second --region eu --peer 127.0.0.1:7000"' |
         put /etc/default/gwd
     expect 1 "$suite: a node with its own cluster refuses another cluster's token" inside systemctl restart gwd
-    inside systemctl stop gwd
-    inside mv /var/lib/quorumgate /var/lib/quorumgate.old
-    expect 0 "$suite: the service starts with a join token" inside systemctl start gwd
+    page_in inside join
     expect 0 "$suite: the joined node answers" inside gwctl get route -o yaml
     says "$suite: the joined node has the cluster's routes" joined.example
     expect 0 "$suite: the joined node reloads" inside systemctl reload gwd
+
+    echo GWD_OPTIONS=--init | service_reset
+    page_in inside nodes-join
+    expect 0 "$suite: a node that joined with default options answers" inside gwctl get route -o yaml
+    says "$suite: that node has the cluster's routes" joined.example
     node_kill 1
 }
 
@@ -172,8 +204,10 @@ for suite in ${GW_SUITES:-bookworm trixie}; do
         test_unit
         test_options
         test_removal
+        test_first_node
         test_join
     fi
     machine_stop
 done
+pages_done
 tap_end

@@ -7,6 +7,7 @@
 #   inside COMMAND...       runs a command in the machine, which has only a loopback interface
 #   online COMMAND...       the same with the host's network, for apt
 #   beside COMMAND...       runs a program of the host on the machine's network, so the machine needs no test tools
+#   page_in HOW NAME        runs a block of the docs (tests/lib/pages.sh) in the machine, as root; HOW is inside or online
 #   put PATH                writes standard input to a file in the machine
 # shellcheck disable=SC2154 # dir is set by cluster_open
 
@@ -45,6 +46,11 @@ online() { machine_enter -- "$@"; }
 beside() { nsenter --target "$machine_pid" --net "$@"; }
 # shellcheck disable=SC2016 # the inner shell expands it
 put() { inside sh -c 'mkdir -p "${1%/*}" && cat >"$1"' put "$1"; }
+# The machine has no sudo, and console blocks have prompts.
+page_in() {
+    expect 0 "${suite:?}: the documented commands '$2' succeed" \
+        "$1" bash -ec "cd; sudo() { \"\$@\"; }; $(page_text "$2" | sed 's/^\$ //')"
+}
 
 machine_has_booted() {
     machine_pid=$(pgrep -x -P "$machine_parent" systemd) &&
