@@ -166,6 +166,13 @@ struct value *draft_stored(const struct draft *draft, enum kind kind, struct sli
     return find_document(draft->stored[kind], kind, name);
 }
 
+struct value *draft_result(const struct draft *draft, enum kind kind, struct slice name)
+{
+    struct value *edited = find_document(draft->edited, kind, name);
+
+    return edited != NULL ? edited : draft_stored(draft, kind, name);
+}
+
 struct value *draft_edit(struct draft *draft, enum kind kind, struct slice name)
 {
     const struct value *stored = draft_stored(draft, kind, name);

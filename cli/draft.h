@@ -26,6 +26,8 @@ void draft_deinit(struct draft *draft);
 int draft_load(struct draft *draft, const struct invocation *invocation, enum kind kind);
 /* Returns the stored document, or NULL. */
 struct value *draft_stored(const struct draft *draft, enum kind kind, struct slice name);
+/* Returns the document as it is once the draft is applied, or NULL. */
+struct value *draft_result(const struct draft *draft, enum kind kind, struct slice name);
 /* Returns the spec of the resource's edited copy, which starts as the stored one or empty.
  */
 struct value *draft_edit(struct draft *draft, enum kind kind, struct slice name);

@@ -78,13 +78,19 @@ static enum result parse_target(struct arena *arena, const char *argument,
 
     if (slice_ends_with(host, SLICE(".")))
         host.size--;
-    args->host = parse_host(arena, host, true);
-    if (args->host.size == 0)
+    args->is_any_host = slice_equal(host, SLICE("*"));
+    if (args->is_any_host && args->tls == EXPOSE_TLS_INTERNAL)
         return error_set(err, GW_USAGE,
-                         "invalid host '%s': expected a name, *.suffix or an IP address, "
-                         "without scheme or port; next: write it as app.example.com/api, "
-                         "and give the port with --listen",
-                         argument);
+                         "no certificate is valid for the host '*'; next: leave out --tls, "
+                         "or give a name or *.suffix");
+    args->host = args->is_any_host ? host : parse_host(arena, host, true);
+    if (args->host.size == 0)
+        return error_set(
+            err, GW_USAGE,
+            "invalid host '%s': expected a name, *.suffix, * or an IP address, "
+            "without scheme or port; next: write it as app.example.com/api, "
+            "and give the port with --listen",
+            argument);
     args->is_ip = expose_is_ip(args->host);
     char *room = arena_alloc(arena, prefix.size + 1);
     if (room == NULL)

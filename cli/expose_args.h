@@ -11,6 +11,7 @@ enum expose_scheme { EXPOSE_SCHEME_UNSET, EXPOSE_SCHEME_HTTP, EXPOSE_SCHEME_HTTP
 struct expose_args {
     struct slice host;   /* lower case; IPv6 without brackets; may be "*.suffix" */
     struct slice prefix; /* "/", or a path without a trailing slash */
+    bool is_any_host;    /* the host is "*" */
     bool is_ip;          /* the host is an IP address */
     struct slice upstreams[COMMAND_ARGS_MAX]; /* "host:port", without duplicates */
     size_t upstream_count;

@@ -43,6 +43,8 @@ struct expose_curl expose_curl_make(const struct expose_plan *plan, struct slice
     uint16_t port = 0;
 
     host_port_parse(address, true, &gateway, &port);
+    if (plan->args->is_any_host)
+        host = SLICE("any-host.localhost");
     if (slice_starts_with(host, SLICE("*.")))
         host = arena_printf(arena, "www%.*s", SLICE_ARG(slice_from(host, 1)));
     const struct slice authority = expose_join_address(arena, host, port);

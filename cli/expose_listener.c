@@ -129,7 +129,7 @@ static bool wants_tls(const struct expose_plan *plan)
     const struct value *route = draft_stored(plan->draft, KIND_ROUTE, plan->name);
     bool is_same;
 
-    if (args->tls != EXPOSE_TLS_UNSET)
+    if (args->tls != EXPOSE_TLS_UNSET || args->is_any_host)
         return args->tls == EXPOSE_TLS_INTERNAL;
     if (route_listener(plan, route, true) != NULL)
         return true;
@@ -265,10 +265,13 @@ static enum result choose_plain_listener(struct expose_plan *plan, struct error 
                          SLICE_ARG(args->http_listen));
     if (current == NULL)
         current = host_listener(plan, false);
-    if (current == NULL)
+    const struct slice fallback =
+        expose_join_address(&plan->draft->arena, tls_bind.host, HTTP_PORT);
+    bool is_same;
+    const struct value *standard = find_at(plan, parse_bind(fallback), &is_same);
+    if (current == NULL && (standard == NULL || !is_http(standard) || has_tls(standard)))
         current = paired_listener(plan);
-    if (choose(plan, "--http-listen", args->http_listen, current,
-               expose_join_address(&plan->draft->arena, tls_bind.host, HTTP_PORT), false,
+    if (choose(plan, "--http-listen", args->http_listen, current, fallback, false,
                &plan->plain_listener, err) != GW_OK)
         return err->code;
     return check_no_loop(plan, plan->plain_listener, err);
@@ -286,12 +289,17 @@ enum result expose_choose_listeners(struct expose_plan *plan, struct error *err)
                          SLICE_ARG(args->http_listen));
     const struct value *redirecting = redirecting_listener(plan);
     const struct value *current = host_listener(plan, plan->is_tls);
-    if (current == NULL && redirecting != NULL) {
+    /* A new prefix joins the Listener that plain HTTP is redirected to. */
+    const bool is_new = draft_stored(plan->draft, KIND_ROUTE, plan->name) == NULL;
+    if (redirecting != NULL && (current == NULL || (is_new && plan->is_tls))) {
         const struct value *redirect =
             expose_find_redirect(draft_spec(redirecting), args->host);
-        current = plan->is_tls ? draft_stored(plan->draft, KIND_LISTENER,
-                                              value_text(redirect, "listener"))
-                               : redirecting;
+        const struct value *target =
+            plan->is_tls
+                ? draft_stored(plan->draft, KIND_LISTENER, value_text(redirect, "listener"))
+                : redirecting;
+        if (target != NULL)
+            current = target;
     }
     if (choose(plan, "--listen", args->listen, current,
                plan->is_tls ? SLICE(":443") : SLICE(":80"), plan->is_tls, &plan->listener,

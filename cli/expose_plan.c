@@ -26,6 +26,21 @@ struct slice expose_name(struct arena *arena, struct slice key)
                         (unsigned)hash_stable(key));
 }
 
+struct slice expose_route_name(struct arena *arena, struct slice host, struct slice prefix)
+{
+    if (slice_equal(host, SLICE("*")))
+        host = SLICE("any host");
+    return expose_name(arena,
+                       arena_printf(arena, "%.*s%.*s", SLICE_ARG(host), SLICE_ARG(prefix)));
+}
+
+void expose_warn(struct expose_plan *plan, struct slice text)
+{
+    plan->warnings = arena_printf(
+        &plan->draft->arena, "%.*swarning: %.*s\n",
+        SLICE_ARG(plan->warnings.size > 0 ? plan->warnings : SLICE("")), SLICE_ARG(text));
+}
+
 bool expose_pattern_matches(struct slice pattern, struct slice host)
 {
     return slice_equal(pattern, host) || (slice_starts_with(pattern, SLICE("*.")) &&
@@ -43,10 +58,12 @@ static enum result check_stored_route(const struct expose_plan *plan, struct err
     const struct value *route = draft_stored(plan->draft, KIND_ROUTE, plan->name);
     const struct value *match = expose_route_match(route);
     const struct value *path = value_get(match, "path");
+    const struct value *hosts = value_get(match, "hosts");
 
     if (route == NULL)
         return GW_OK;
-    if (!draft_contains(value_get(match, "hosts"), plan->args->host) ||
+    if ((plan->args->is_any_host ? draft_first(hosts) != NULL
+                                 : !draft_contains(hosts, plan->args->host)) ||
         !slice_equal(path == NULL ? SLICE("/") : value_text(path, "prefix"),
                      plan->args->prefix))
         return error_set(
@@ -133,7 +150,8 @@ static enum result edit_route(struct expose_plan *plan, struct error *err)
     struct value *listeners = value_get(match, "listeners");
 
     if (is_new) {
-        draft_add_text(draft, match, "hosts", plan->args->host);
+        if (!plan->args->is_any_host)
+            draft_add_text(draft, match, "hosts", plan->args->host);
         draft_set_text(draft, draft_child(draft, match, "path", VALUE_MAP), "prefix",
                        plan->args->prefix);
         draft_set_text(draft, spec, "service", plan->name);
@@ -145,9 +163,9 @@ static enum result edit_route(struct expose_plan *plan, struct error *err)
     draft_each (listeners, listener)
         if (expose_keep_protection(plan, plan->name, listener->text, err) != GW_OK)
             return err->code;
-    /* Hosts that the user added to the Route get no certificate, so they stay where they
-     * are. */
-    if (!plan->is_tls || value_get(match, "hosts")->count == 1)
+    plan->moves_requests |= !is_new;
+    /* Hosts that the user added to the Route stay where they are. */
+    if (plan->args->is_any_host || value_get(match, "hosts")->count == 1)
         draft_remove(match, listeners);
     draft_add_text(draft, match, "listeners", plan->listener);
     return GW_OK;
@@ -162,12 +180,15 @@ static void warn_of_unbound_routes(struct expose_plan *plan)
         return;
     draft_each (plan->draft->stored[KIND_ROUTE], route)
         if (draft_first(value_get(expose_route_match(route), "listeners")) == NULL) {
-            plan->warning = arena_printf(
-                &plan->draft->arena,
-                "Routes without match.listeners, such as '%.*s', are also served by the "
-                "new "
-                "Listener, without the policies and TLS settings of other Listeners",
-                SLICE_ARG(draft_name(route)));
+            expose_warn(
+                plan,
+                arena_printf(
+                    &plan->draft->arena,
+                    "Routes without match.listeners, such as '%.*s', are also served by "
+                    "the "
+                    "new "
+                    "Listener, without the policies and TLS settings of other Listeners",
+                    SLICE_ARG(draft_name(route))));
             return;
         }
 }
@@ -177,8 +198,7 @@ enum result expose_plan_make(struct expose_plan *plan, struct error *err)
     const struct expose_args *args = plan->args;
     struct arena *arena = &plan->draft->arena;
 
-    plan->name = expose_name(arena, arena_printf(arena, "%.*s%.*s", SLICE_ARG(args->host),
-                                                 SLICE_ARG(args->prefix)));
+    plan->name = expose_route_name(arena, args->host, args->prefix);
     if (check_stored_route(plan, err) != GW_OK ||
         expose_choose_listeners(plan, err) != GW_OK ||
         (plan->is_tls && expose_add_certificate(plan, err) != GW_OK))
@@ -187,8 +207,19 @@ enum result expose_plan_make(struct expose_plan *plan, struct error *err)
     if (edit_route(plan, err) != GW_OK ||
         (plan->plain_listener.size > 0 && expose_add_redirect(plan, err) != GW_OK))
         return err->code;
+    if (args->is_any_host &&
+        expose_find_redirect(draft_edit(plan->draft, KIND_LISTENER, plan->listener),
+                             args->host) != NULL)
+        return error_set(
+            err, GW_CONFLICT,
+            "Listener '%.*s' redirects every host to HTTPS, so it cannot serve "
+            "'*'; next: choose another port with --listen",
+            SLICE_ARG(plan->listener));
     if (!plan->is_tls)
         expose_remove_redirect(plan->draft, plan->listener, args->host);
+    if (expose_check_other_routes(plan, err) != GW_OK)
+        return err->code;
+    expose_warn_of_foreign_changes(plan);
     warn_of_unbound_routes(plan);
     return GW_OK;
 }

@@ -1,5 +1,6 @@
 /* What `gwctl expose` changes: turns its arguments and the stored resources into a draft.
- * Does no I/O. The steps are in expose_plan.c, expose_listener.c and expose_tls.c. */
+ * Does no I/O. The steps are in expose_plan.c, expose_listener.c, expose_tls.c and
+ * expose_check.c. */
 #ifndef GW_CLI_EXPOSE_PLAN_H
 #define GW_CLI_EXPOSE_PLAN_H
 
@@ -18,14 +19,24 @@ struct expose_plan {
     struct slice plain_listener; /* that redirects to it; empty: none */
     bool is_tls;
     bool uses_internal_ca;
-    struct slice warning; /* empty: none */
+    bool moves_requests;   /* a redirect is added, or a Route changes its Listener */
+    struct slice warnings; /* lines for stderr; empty: none */
 };
 
 /* Fills the draft and the results. An error names the conflict and the next step. */
 enum result expose_plan_make(struct expose_plan *plan, struct error *err);
 
+/* Annotates new Listeners as created by expose. The output of a dry run is meant for a
+ * file, so it loses that annotation instead. */
+void expose_mark_listeners(struct draft *draft, bool is_dry_run);
+
 /* For the steps. */
 
+void expose_warn(struct expose_plan *plan, struct slice text);
+/* Returns the name of the Route and the Service for a host and a prefix. */
+struct slice expose_route_name(struct arena *arena, struct slice host, struct slice prefix);
+/* Returns 0 if no pattern matches `host`. A larger number is a more specific match. */
+size_t expose_specificity(const struct value *patterns, struct slice host);
 /* Returns a valid resource name that is readable and specific to `key`. */
 struct slice expose_name(struct arena *arena, struct slice key);
 /* Returns whether a host pattern of a Route or a redirect matches `host`. */
@@ -48,5 +59,14 @@ struct value *expose_find_redirect(const struct value *listener_spec, struct sli
 enum result expose_add_redirect(struct expose_plan *plan, struct error *err);
 /* Stops a plain Listener from redirecting `host`. */
 void expose_remove_redirect(struct draft *draft, struct slice listener, struct slice host);
+
+/* Returns the quoted names of the other Routes that serve `host` on Listener `from` today,
+ * and would not on Listener `to`. Empty: none. */
+struct slice expose_routes_left_behind(struct expose_plan *plan, struct slice host,
+                                       struct slice from, struct slice to);
+/* Fails if the draft's redirects make another Route unreachable. */
+enum result expose_check_other_routes(struct expose_plan *plan, struct error *err);
+/* Warns of changes to Listeners and Routes that a resource file may define. */
+void expose_warn_of_foreign_changes(struct expose_plan *plan);
 
 #endif

@@ -168,8 +168,7 @@ enum result expose_add_certificate(struct expose_plan *plan, struct error *err)
     return attach(plan, listener_spec, name, err);
 }
 
-/* Returns 0 if no pattern matches. A larger number is a more specific match. */
-static size_t specificity(const struct value *patterns, struct slice host)
+size_t expose_specificity(const struct value *patterns, struct slice host)
 {
     size_t best = 0;
 
@@ -188,8 +187,9 @@ struct value *expose_find_redirect(const struct value *listener_spec, struct sli
 
     draft_each (value_get(listener_spec, "httpsRedirects"), redirect) {
         const struct value *hosts = value_get(redirect, "hosts");
-        const size_t included = draft_first(hosts) == NULL ? 1 : specificity(hosts, host);
-        const size_t excepted = specificity(value_get(redirect, "except"), host);
+        const size_t included =
+            draft_first(hosts) == NULL ? 1 : expose_specificity(hosts, host);
+        const size_t excepted = expose_specificity(value_get(redirect, "except"), host);
         if (included > best || excepted > best) {
             found = included > excepted ? redirect : NULL;
             best = included > excepted ? included : excepted;
@@ -247,7 +247,9 @@ static enum result keep_other_routes(struct expose_plan *plan, struct value *red
                 expose_pattern_matches(host, other->text) &&
                 expose_find_redirect(plain_spec, other->text) == NULL)
                 draft_add_text(draft, redirect, "except", other->text);
-        if (!draft_contains(hosts, host) || draft_contains(listeners, plan->listener))
+        /* Behind an existing redirect, the plain Listener does not serve the Route. */
+        if (!draft_contains(hosts, host) || draft_contains(listeners, plan->listener) ||
+            expose_find_redirect(plain_spec, host) != NULL)
             continue;
         if (expose_keep_protection(plan, draft_name(route), plan->plain_listener, err) !=
             GW_OK)
@@ -270,6 +272,23 @@ enum result expose_add_redirect(struct expose_plan *plan, struct error *err)
     if (redirect != NULL && (value_get(redirect, "listener") == NULL ||
                              slice_equal(value_text(redirect, "listener"), plan->listener)))
         return GW_OK;
+    const struct slice target = value_text(redirect, "listener");
+    const struct slice others =
+        redirect == NULL
+            ? SLICE("")
+            : expose_routes_left_behind(plan, plan->args->host, target, plan->listener);
+    if (others.size > 0) {
+        expose_warn(
+            plan,
+            arena_printf(
+                &draft->arena,
+                "http://%.*s still redirects to Listener '%.*s', which serves Route %.*s; "
+                "clients of Route '%.*s' must use the port of Listener '%.*s'",
+                SLICE_ARG(plan->args->host), SLICE_ARG(target), SLICE_ARG(others),
+                SLICE_ARG(plan->name), SLICE_ARG(plan->listener)));
+        return GW_OK;
+    }
+    plan->moves_requests = true;
     forget_host(spec, plan->args->host);
     struct value *redirects = draft_child(draft, spec, "httpsRedirects", VALUE_LIST);
     redirect = redirects->first;

@@ -26,7 +26,8 @@ expect 0 "a host is exposed" expose app.example "$one"
 says "with a Listener, a Service and a Route" '^listener/.* created' '^service/.* created' '^route/.* created'
 app=$(name_in_output route)
 check "the printed command works at once" printed_reaches one
-expect 0 "the dry run printed the same resources" gw 1 diff -f "$dir/dry.yaml"
+expect 0 "the dry run's resources are compared" gw 1 apply -f "$dir/dry.yaml" --dry-run
+says "and are the same" '^service/.* unchanged' '^route/.* unchanged'
 before=$(gw 1 cluster status -o json | jq .revision)
 expect 0 "the same again" expose App.Example. "http://$one/" -o json
 check "changes nothing" is_true ".changed == false and .revision == $before and .url == \"http://app.example:$port/\"" "$dir/out"
