@@ -67,6 +67,7 @@ int run_admins_rotate(struct invocation *invocation);
 int run_admins_revoke(struct invocation *invocation);
 int run_apply(struct invocation *invocation);
 int run_expose(struct invocation *invocation);
+int run_unexpose(struct invocation *invocation);
 int run_validate(struct invocation *invocation);
 int run_diff(struct invocation *invocation);
 int run_get(struct invocation *invocation);

@@ -74,6 +74,10 @@ static const struct option expose_options[] = {
     {"--dry-run", 0, NULL, "Change nothing; with -o yaml, print the resources."},
     {"--message", 'm', "TEXT", "Record this message in the history."},
     {0}};
+static const struct option unexpose_options[] = {
+    {"--dry-run", 0, NULL, "Change nothing; list what would change."},
+    {"--message", 'm', "TEXT", "Record this message in the history."},
+    {0}};
 static const struct option validate_options[] = {
     FILES, {"--server", 0, NULL, "Check against the cluster too."}, VARIABLES, {0}};
 static const struct option diff_options[] = {
@@ -280,6 +284,8 @@ const struct command commands[] = {
     {"apply", "", 0, 0, "Apply files as one transaction.", apply_options, run_apply},
     {"expose", "HOST[/PREFIX] UPSTREAM…", 2, -1, "Route a host to upstreams, without YAML.",
      expose_options, run_expose},
+    {"unexpose", "HOST[/PREFIX]", 1, 1, "Remove what expose created for a host.",
+     unexpose_options, run_unexpose},
     {"get", "KIND|all [NAME]", 1, 2, "Print objects.", get_options, run_get},
     {"describe", "KIND NAME", 2, 2, "Print one object for people.", NULL, run_describe},
     {"delete", "KIND NAME…", 2, -1, "Delete objects.", change_options, run_delete},

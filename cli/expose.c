@@ -42,17 +42,16 @@ static const struct value *fetch_node_listeners(const struct invocation *invocat
     return items;
 }
 
-static int load(const struct invocation *invocation, struct expose_plan *plan)
+int expose_load(const struct invocation *invocation, struct draft *draft)
 {
     static const enum kind kinds[] = {KIND_LISTENER, KIND_ROUTE, KIND_SERVICE,
                                       KIND_CERTIFICATE};
 
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        int exit_code = draft_load(plan->draft, invocation, kinds[i]);
+        int exit_code = draft_load(draft, invocation, kinds[i]);
         if (exit_code != EXIT_OK)
             return exit_code;
     }
-    plan->node_listeners = fetch_node_listeners(invocation, plan->draft);
     return EXIT_OK;
 }
 
@@ -363,7 +362,9 @@ int run_expose(struct invocation *invocation)
         struct expose_plan plan = {.args = &args, .draft = &draft};
         should_try = false;
         draft_init(&draft);
-        exit_code = load(invocation, &plan);
+        exit_code = expose_load(invocation, &draft);
+        if (exit_code == EXIT_OK)
+            plan.node_listeners = fetch_node_listeners(invocation, &draft);
         if (exit_code == EXIT_OK && expose_plan_make(&plan, &err) != GW_OK)
             exit_code = fail_error(&err, NULL);
         if (exit_code == EXIT_OK)

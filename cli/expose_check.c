@@ -130,6 +130,14 @@ enum result expose_check_other_routes(struct expose_plan *plan, struct error *er
     return GW_OK;
 }
 
+bool expose_has_created(const struct value *document)
+{
+    const struct value *annotations =
+        value_get(value_get(document, "metadata"), "annotations");
+
+    return slice_equal(value_text(annotations, CREATOR_KEY), SLICE(CREATOR));
+}
+
 void expose_mark_listeners(struct draft *draft, bool is_dry_run)
 {
     draft_each (draft->edited, document) {
@@ -140,8 +148,7 @@ void expose_mark_listeners(struct draft *draft, bool is_dry_run)
         if (!is_dry_run && draft_stored(draft, KIND_LISTENER, draft_name(document)) == NULL)
             draft_set_text(draft, draft_child(draft, metadata, "annotations", VALUE_MAP),
                            CREATOR_KEY, SLICE(CREATOR));
-        if (is_dry_run &&
-            slice_equal(value_text(annotations, CREATOR_KEY), SLICE(CREATOR))) {
+        if (is_dry_run && expose_has_created(document)) {
             draft_remove(annotations, value_get(annotations, CREATOR_KEY));
             if (annotations->count == 0)
                 draft_remove(metadata, annotations);
@@ -200,10 +207,7 @@ void expose_warn_of_foreign_changes(struct expose_plan *plan)
         const enum kind kind = kind_by_name(value_text(document, "kind"));
         const struct value *stored = draft_stored(draft, kind, draft_name(document));
         const struct value *before = draft_spec(stored), *after = draft_spec(document);
-        const struct value *annotations =
-            value_get(value_get(stored, "metadata"), "annotations");
-        if (stored == NULL ||
-            slice_equal(value_text(annotations, CREATOR_KEY), SLICE(CREATOR)))
+        if (stored == NULL || expose_has_created(stored))
             continue;
         if (kind == KIND_LISTENER) {
             warn_if_changed(plan, stored, "httpsRedirects",

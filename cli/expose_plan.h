@@ -1,6 +1,6 @@
 /* What `gwctl expose` changes: turns its arguments and the stored resources into a draft.
- * Does no I/O. The steps are in expose_plan.c, expose_listener.c, expose_tls.c and
- * expose_check.c. */
+ * Only expose_load() does I/O. The steps are in expose_plan.c, expose_listener.c,
+ * expose_tls.c and expose_check.c. */
 #ifndef GW_CLI_EXPOSE_PLAN_H
 #define GW_CLI_EXPOSE_PLAN_H
 
@@ -23,6 +23,8 @@ struct expose_plan {
     struct slice warnings; /* lines for stderr; empty: none */
 };
 
+/* Loads the kinds that a plan needs. Returns an exit code, after printing any error. */
+int expose_load(const struct invocation *invocation, struct draft *draft);
 /* Fills the draft and the results. An error names the conflict and the next step. */
 enum result expose_plan_make(struct expose_plan *plan, struct error *err);
 
@@ -51,6 +53,12 @@ enum result expose_choose_listeners(struct expose_plan *plan, struct error *err)
 enum result expose_keep_protection(struct expose_plan *plan, struct slice route,
                                    struct slice from, struct error *err);
 
+/* Returns whether a stored Listener has the annotation of expose_mark_listeners(). */
+bool expose_has_created(const struct value *document);
+/* Returns the name of the host's Certificate from the internal CA. */
+struct slice expose_certificate_name(const struct expose_plan *plan);
+/* Takes the host out of all `hosts` and `except` lists of a Listener's redirects. */
+void expose_forget_host(struct value *listener_spec, struct slice host);
 /* Gives the chosen TLS Listener a certificate for the host. */
 enum result expose_add_certificate(struct expose_plan *plan, struct error *err);
 /* Returns the entry of a Listener's httpsRedirects that redirects `host`, or NULL. */

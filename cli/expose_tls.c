@@ -116,12 +116,16 @@ static enum result attach(struct expose_plan *plan, struct value *listener_spec,
     return GW_OK;
 }
 
+struct slice expose_certificate_name(const struct expose_plan *plan)
+{
+    return plan->args->is_ip ? SLICE(IP_CERTIFICATE)
+                             : expose_name(&plan->draft->arena, plan->args->host);
+}
+
 static enum result add_internal(struct expose_plan *plan, struct value *listener_spec,
                                 struct error *err)
 {
-    const struct slice name = plan->args->is_ip
-                                  ? SLICE(IP_CERTIFICATE)
-                                  : expose_name(&plan->draft->arena, plan->args->host);
+    const struct slice name = expose_certificate_name(plan);
     const struct value *stored = certificate_spec(plan, name);
 
     if (stored != NULL && !is_internal(stored))
@@ -198,8 +202,7 @@ struct value *expose_find_redirect(const struct value *listener_spec, struct sli
     return found;
 }
 
-/* Takes the host out of all `hosts` and `except` lists. */
-static void forget_host(struct value *listener_spec, struct slice host)
+void expose_forget_host(struct value *listener_spec, struct slice host)
 {
     struct value *redirects = value_get(listener_spec, "httpsRedirects");
 
@@ -220,7 +223,7 @@ void expose_remove_redirect(struct draft *draft, struct slice listener, struct s
 
     if (expose_find_redirect(spec, host) == NULL)
         return;
-    forget_host(spec, host);
+    expose_forget_host(spec, host);
     struct value *wider = expose_find_redirect(spec, host);
     if (wider != NULL)
         draft_add_text(draft, wider, "except", host);
@@ -289,7 +292,7 @@ enum result expose_add_redirect(struct expose_plan *plan, struct error *err)
         return GW_OK;
     }
     plan->moves_requests = true;
-    forget_host(spec, plan->args->host);
+    expose_forget_host(spec, plan->args->host);
     struct value *redirects = draft_child(draft, spec, "httpsRedirects", VALUE_LIST);
     redirect = redirects->first;
     while (redirect != NULL &&

@@ -54,6 +54,21 @@ expect 2 "'*' cannot have TLS" secure '*' "$two"
 expect 5 "a redirect does not take a host's other paths from '*'" secure part.example/api "$one"
 expect 0 "a whole host can be taken" secure part.example "$one"
 
+secure gone.example "$one" >/dev/null
+secure gone.example/api "$two" >/dev/null
+expect 0 "a host's root is removed" gw 1 unexpose gone.example
+check "its prefix keeps the redirect and the certificate" reaches two gone.example /api
+expect 0 "its last Route is removed" gw 1 unexpose gone.example/api
+check "nothing mentions the host" test "$(gw 1 export | grep -c 'gone.example')" = 0
+check "another host keeps its redirect" responds "308 https://app.example:$https/" "$http" app.example /
+expect 4 "a second removal finds nothing" gw 1 unexpose gone.example
+plain gone.example "$one" >/dev/null
+check "the host comes back on plain HTTP" responds 200 "$http" gone.example /
+last=$(ports 1)
+gw 1 expose last.example "$one" --tls internal --listen "127.0.0.1:$last" --http-listen "127.0.0.1:$http" >/dev/null
+expect 0 "the only host of an HTTPS Listener is removed" gw 1 unexpose last.example
+says "with that Listener" "^listener/https-$last deleted" '^certificate/last-.* deleted'
+
 gw 1 expose file.example "$one" --listen "127.0.0.1:${proxy[1]}" --dry-run -o yaml | apply 1 >/dev/null
 expect 0 "a Listener from a file gets a redirect" gw 1 expose file.example "$one" --tls internal --listen "127.0.0.1:$https"
 says "with the value for the file" '^warning: Listener .* spec.httpsRedirects .*"file.example"'
