@@ -82,6 +82,16 @@ static enum result load_token(struct client *client, const struct context *conte
     return err->code;
 }
 
+/* A readiness probe reports the present state, and a stale read needs no leader. */
+static struct local_node_wait local_wait(const struct invocation *invocation)
+{
+    const bool is_probe = strcmp(invocation->command->words, "ready") == 0 &&
+                          option_value(invocation, "--wait") == NULL;
+
+    return (struct local_node_wait){.limit_ms = is_probe ? 0 : invocation->timeout_ms,
+                                    .needs_leader = !invocation->stale};
+}
+
 int client_open(const struct invocation *invocation, struct client **ret_client)
 {
     struct client *client = calloc(1, sizeof *client);
@@ -107,7 +117,8 @@ int client_open(const struct invocation *invocation, struct client **ret_client)
                         : has_context ? context.endpoints
                                       : SLICE("");
     if (rest.size == 0) {
-        if (local_node_find(&client->arena, &client->endpoints[0], &err) != GW_OK) {
+        if (local_node_find(&client->arena, local_wait(invocation), &client->endpoints[0],
+                            &err) != GW_OK) {
             exit_code = fail_error(&err, NULL);
             goto fail;
         }

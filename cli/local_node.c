@@ -1,15 +1,24 @@
 #include "cli/local_node.h"
 
 #include "base/data_dir.h"
+#include "base/instant.h"
+#include "cli/progress.h"
 #include "model/problems.h"
 #include "model/value.h"
+#include "net/admin_call.h"
+#include "net/listener.h"
 #include "pki/keyfile.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
-#define SETTINGS_MAX (1u << 20)
+#define SETTINGS_MAX    (1u << 20)
+#define START_GRACE_MS  1000 /* for a gwd that has not locked its data directory yet */
+#define FIRST_LEADER_MS 3000 /* counted from the creation of the admin socket */
+#define POLL_US         (50 * 1000)
 
 /* admin.socket of gwd.yaml. Empty if it is not set or the file cannot be read. */
 static struct slice configured_socket(struct arena *arena, const char *data_dir)
@@ -31,8 +40,8 @@ static struct slice configured_socket(struct arena *arena, const char *data_dir)
                       "socket");
 }
 
-enum result local_node_find(struct arena *arena, struct slice *ret_endpoint,
-                            struct error *err)
+static enum result locate(struct arena *arena, struct slice *ret_endpoint,
+                          struct error *err)
 {
     const char *data_dir = data_dir_default();
     struct slice socket = configured_socket(arena, data_dir);
@@ -60,4 +69,97 @@ enum result local_node_find(struct arena *arena, struct slice *ret_endpoint,
                          "a context",
                          path);
     return GW_OK;
+}
+
+/* gwd holds a flock on the data directory while it starts. Testing the lock with flock()
+ * could make that start fail, so this reads the kernel's list. Only the inode is compared:
+ * btrfs and overlayfs report another device there than in stat(). */
+static bool is_node_starting(void)
+{
+    char line[256], inode[32];
+    struct stat info;
+    bool is_locked = false;
+
+    if (stat(data_dir_default(), &info) != 0)
+        return false;
+    FILE *locks = fopen("/proc/locks", "re");
+    if (locks == NULL)
+        return false;
+    snprintf(inode, sizeof inode, ":%llu ", (unsigned long long)info.st_ino);
+    while (!is_locked && fgets(line, sizeof line, locks) != NULL)
+        is_locked = strstr(line, "FLOCK") != NULL && strstr(line, inode) != NULL;
+    fclose(locks);
+    return is_locked;
+}
+
+static bool is_leader_missing(struct slice endpoint, uint64_t deadline_ms)
+{
+    const struct call call = {.method = "GET", .target = SLICE("/v1/cluster/status")};
+    const struct call_deadlines by = {deadline_ms, deadline_ms, deadline_ms};
+    struct error ignored = ERROR_NONE;
+    struct answer response;
+    bool was_sent, is_missing = false;
+
+    answer_init(&response);
+    if (call_run(&call, endpoint, NULL, NULL, &by, &response, &was_sent, &ignored) ==
+        GW_OK) {
+        const struct value *root =
+            json_read(&response.arena, buffer_slice(&response.body), &ignored);
+        const struct value *leader = value_get(root, "leader");
+        is_missing = leader == NULL || leader->type == VALUE_NULL;
+    }
+    answer_free(&response);
+    return is_missing;
+}
+
+static bool is_socket_new(const char *path)
+{
+    struct stat info;
+
+    if (stat(path, &info) != 0)
+        return false;
+    const uint64_t created_ms =
+        (uint64_t)info.st_mtim.tv_sec * 1000 + (uint64_t)info.st_mtim.tv_nsec / 1000000;
+    return instant_wall_ms() - created_ms < FIRST_LEADER_MS;
+}
+
+/* Locates the socket on every call, because a first start writes gwd.yaml. */
+static bool should_wait(struct arena *arena, struct local_node_wait wait,
+                        uint64_t started_ms)
+{
+    const uint64_t waited_ms = instant_monotonic_ms() - started_ms;
+    struct error err = ERROR_NONE;
+    struct slice endpoint;
+    const char *path = NULL;
+    int fd;
+
+    if (waited_ms >= wait.limit_ms)
+        return false;
+    enum result result = locate(arena, &endpoint, &err);
+    if (result == GW_OK) {
+        path = arena_string(arena, slice_from(endpoint, strlen("unix:")));
+        result = path == NULL ? GW_NO_MEMORY : listener_connect_unix(path, &fd, &err);
+    }
+    if (result != GW_OK)
+        return result == GW_UNREACHABLE &&
+               (waited_ms < START_GRACE_MS || is_node_starting());
+    close(fd);
+    return wait.needs_leader && is_socket_new(path) &&
+           is_leader_missing(endpoint, started_ms + wait.limit_ms);
+}
+
+enum result local_node_find(struct arena *arena, struct local_node_wait wait,
+                            struct slice *ret_endpoint, struct error *err)
+{
+    const uint64_t started_ms = instant_monotonic_ms();
+
+    for (;;) {
+        struct arena scratch;
+        arena_init(&scratch, 0, 0);
+        const bool waits = should_wait(&scratch, wait, started_ms);
+        arena_deinit(&scratch);
+        if (!waits)
+            return locate(arena, ret_endpoint, err);
+        progress_pause(POLL_US, "waiting for the local node to start");
+    }
 }

@@ -22,9 +22,7 @@ test_pages() {
         service_remove
     done
 
-    # gwctl does not wait for a node that is starting, so this adds the pause that a user makes between two commands.
-    expect 0 "the documented commands 'home' succeed" in_checkout \
-        "$(page_text home | sed '/&$/a until gwctl -q ready 2>/dev/null; do kill -0 $!; sleep 0.2; done')"
+    expect 0 "the documented commands 'home' succeed" in_checkout "$(page_text home)"
     check "a node without root serves the application" serves_at http://app.localhost:8080/
     # shellcheck disable=SC2016 # the inner shell expands it
     in_checkout 'kill -INT "$(cat ~/.quorumgate/lock)"'
