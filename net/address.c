@@ -49,6 +49,16 @@ malformed:
                      (int)(text.size > 200 ? 200 : text.size), text.data);
 }
 
+const char *address_join(struct slice host, uint16_t port, char *out, size_t size)
+{
+    const bool needs_brackets =
+        slice_find_byte(host, ':') != SIZE_MAX && host.data[0] != '[';
+
+    snprintf(out, size, needs_brackets ? "[%.*s]:%u" : "%.*s:%u", SLICE_ARG(host),
+             (unsigned)port);
+    return out;
+}
+
 static bool from_number(struct slice host, uint16_t port, struct address *address)
 {
     char string[ADDRESS_HOST_SIZE];

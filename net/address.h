@@ -27,6 +27,8 @@ struct address {
  * Port 0 is let through: "any free port" when listening. */
 enum result address_split(struct slice text, struct slice *ret_host, uint16_t *ret_port,
                           struct error *err);
+/* The reverse: writes "host:port", with an IPv6 address in brackets. Returns `out`. */
+const char *address_join(struct slice host, uint16_t port, char *out, size_t size);
 /* Numbers only, no name: "127.0.0.1:80", "[::1]:80", ":7000". GW_MALFORMED. */
 enum result address_parse(struct slice text, struct address *ret_address,
                           struct error *err);

@@ -452,8 +452,8 @@ struct check *check_start(struct loop *loop, struct snapshot *snapshot,
     check->timer.fire = on_timeout;
     buffer_init(&check->out, 65536);
     buffer_init(&check->in, CHECK_ANSWER_MAX + 4096);
-    snprintf(check->host, sizeof check->host, "%.*s:%u", SLICE_ARG(endpoint->host),
-             watch->port != 0 ? watch->port : endpoint->port);
+    address_join(endpoint->host, watch->port != 0 ? watch->port : endpoint->port,
+                 check->host, sizeof check->host);
     loop_start_timer(loop, &check->timer, watch->timeout_ms);
     check->is_looking_up = true;
     if (address_resolve(loop->uv, &check->lookup, slice_from_string(check->host),

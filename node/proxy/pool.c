@@ -16,13 +16,10 @@
 static bool address_of(struct slice host, uint16_t port, struct address *ret)
 {
     char text[ADDRESS_TEXT_SIZE + 32];
-    bool is_ip6 = slice_find_byte(host, ':') != SIZE_MAX && host.data[0] != '[';
     struct error err;
     if (host.size > ADDRESS_TEXT_SIZE)
         return false;
-    int size = snprintf(text, sizeof text, is_ip6 ? "[%.*s]:%u" : "%.*s:%u",
-                        SLICE_ARG(host), (unsigned)port);
-    struct slice whole = slice_of(text, (size_t)size);
+    struct slice whole = slice_from_string(address_join(host, port, text, sizeof text));
     return address_is_numeric(whole) && address_parse(whole, ret, &err) == GW_OK;
 }
 

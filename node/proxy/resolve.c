@@ -32,8 +32,7 @@ struct resolver *resolver_new(struct worker *worker, struct slice host, uint16_t
     resolver->worker = worker;
     resolver->is_localhost = slice_equal_nocase(host, SLICE("localhost"));
     list_init(&resolver->waiters);
-    snprintf(resolver->text, sizeof resolver->text, "%.*s:%u", SLICE_ARG(host),
-             (unsigned)port);
+    address_join(host, port, resolver->text, sizeof resolver->text);
     return resolver;
 }
 

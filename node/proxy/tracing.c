@@ -6,6 +6,7 @@
 #include "base/emit.h"
 #include "base/instant.h"
 #include "http/uri.h"
+#include "net/address.h"
 #include "node/observe/spans.h"
 #include "node/proxy/detour.h"
 #include "node/proxy/forwarded.h"
@@ -372,14 +373,15 @@ static void put_url(struct emit *emit, const struct exchange *exchange,
                     const struct target_endpoint *endpoint)
 {
     struct slice target = exchange->head;
-    char url[VALUE_BYTES];
+    char url[VALUE_BYTES], authority[ADDRESS_HOST_SIZE + 8];
 
     target = slice_from(target, slice_find_byte(target, ' ') + 1);
     target = slice_sub(target, 0, slice_find_byte(target, ' '));
     target = slice_sub(target, 0, slice_find_byte(target, '?'));
-    int size = snprintf(url, sizeof url, "%s://%.*s:%u%.*s",
-                        service->tls != NULL ? "https" : "http", SLICE_ARG(endpoint->host),
-                        endpoint->port, SLICE_ARG(target));
+    int size =
+        snprintf(url, sizeof url, "%s://%s%.*s", service->tls != NULL ? "https" : "http",
+                 address_join(endpoint->host, endpoint->port, authority, sizeof authority),
+                 SLICE_ARG(target));
     put(emit, "url.full",
         slice_of(url, size < (int)sizeof url ? (size_t)size : sizeof url - 1));
 }
