@@ -287,6 +287,14 @@ enum result listener_open_unix(const char *path, unsigned mode, int *ret_fd,
         int other = unix_dial(&name);
         if (other >= 0)
             close(other);
+        if (other == -EACCES || other == -EPERM) {
+            error_set(err, GW_LOCKED,
+                      "listen on 'unix:%s': the existing socket belongs to user id %u, and "
+                      "this user may not connect to it; next: delete it if no gwd uses it, "
+                      "or choose another path",
+                      path, (unsigned)st.st_uid);
+            goto fail;
+        }
         if (other != -ECONNREFUSED && other != -ENOENT) {
             error_set(
                 err, GW_LOCKED,

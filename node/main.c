@@ -8,6 +8,7 @@
 #include "net/tls_spares.h"
 #include "node/confine.h"
 #include "node/node.h"
+#include "node/ownership.h"
 
 #include <malloc.h>
 #include <signal.h>
@@ -110,6 +111,7 @@ static int run(struct node *node, struct error *err)
         result = node_settings_load(node, err);
     if (result != GW_OK)
         return result == GW_INVALID || result == GW_MALFORMED ? 8 : exit_code(result);
+    ownership_warn(node->data_dir);
     if (node->bootstrap.outcome != BOOTSTRAP_EXISTING)
         log_event(LOG_INFO, "main",
                   node->bootstrap.outcome == BOOTSTRAP_FOUNDED ? "created a new cluster"
@@ -153,6 +155,8 @@ int main(int argc, char **argv)
     if (node.kept == NULL)
         return 1;
     code = run(&node, &err);
+    if (code != 0)
+        ownership_explain(node.data_dir, &err);
     if (code != 0 && err.text[0] != '\0')
         fprintf(stderr, "gwd: %s\n", err.text);
     if (err.code == GW_LOCKED) /* another process uses the files: never delete them */

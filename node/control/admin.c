@@ -16,7 +16,10 @@
 #include "node/control/listener_status.h"
 #include "node/control/quarantine.h"
 
+#include <limits.h>
 #include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #define REQUESTS_MAX      512
 #define SUBJECT_MAX       4096
@@ -284,6 +287,19 @@ static void handle(struct http_call *call, void *owner)
         admin_route(request);
 }
 
+/* A socket that another user's gwd left behind cannot be probed by connecting. In the data
+ * directory it is known to be stale, because this process holds the store's lock. */
+static void remove_stale_socket(const struct control_options *options)
+{
+    char path[PATH_MAX];
+    struct stat info;
+
+    snprintf(path, sizeof path, "%s/admin.sock", options->data_dir);
+    if (strcmp(path, options->admin_socket) == 0 && lstat(path, &info) == 0 &&
+        S_ISSOCK(info.st_mode) && info.st_uid != geteuid())
+        unlink(path);
+}
+
 enum result admin_open(struct control *control, struct error *err)
 {
     const struct http_server_config config = {.handler = handle,
@@ -296,6 +312,7 @@ enum result admin_open(struct control *control, struct error *err)
 
     if (http_server_open(control->loop, &config, &control->admin, err) != GW_OK)
         return error_wrap(err, "open the admin API");
+    remove_stale_socket(&control->options);
     if (listener_open_unix(control->options.admin_socket,
                            control->options.admin_socket_mode, &fd, err) != GW_OK ||
         http_server_listen(control->admin, fd, NULL, err) != GW_OK)
