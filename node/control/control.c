@@ -172,6 +172,7 @@ static void on_tick(uv_timer_t *timer)
         disk_tick(control, now_ms);
         control_status_send(control);
         self_tell_record(control);
+        self_warn_no_contact(control, age_ms);
         backup_tick(control, now_ms);
         watch_tick(control, now_ms);
         live_tick(control, now_ms);

@@ -66,6 +66,18 @@ static void find(struct findings *findings, enum severity severity, const char *
 
 /* ---- members ---- */
 
+static void report_no_contact(struct findings *findings)
+{
+    const struct control_options *options = &findings->control->options;
+
+    find(findings, SEVERITY_CRITICAL, "cluster",
+         "check that the cluster has a leader, and that the advertised address leads to "
+         "the listen address (--peer, --peer-listen, firewall)",
+         "no member has connected to the advertised address '%s' yet; this node listens on "
+         "'%s' and has no configuration",
+         options->peer_advertise, options->peer_listen);
+}
+
 static void look_at_quorum(struct findings *findings)
 {
     const struct member_list *list = &findings->members;
@@ -458,13 +470,17 @@ void doctor_get(struct request *request)
     }
     findings->control = control;
     members_gather(control, &findings->members);
-    look_at_quorum(findings);
-    look_at_members(findings);
-    look_at_regions(findings);
-    look_at_self(findings);
-    look_at_files(findings);
-    expiry_each_due(control, instant_wall_ms(), take_certificate, findings);
-    look_at_records(findings);
+    if (self_awaits_first_contact(control)) {
+        report_no_contact(findings); /* the other checks need the cluster's state */
+    } else {
+        look_at_quorum(findings);
+        look_at_members(findings);
+        look_at_regions(findings);
+        look_at_self(findings);
+        look_at_files(findings);
+        expiry_each_due(control, instant_wall_ms(), take_certificate, findings);
+        look_at_records(findings);
+    }
     qsort(findings->items, findings->count, sizeof findings->items[0], by_severity);
     request_begin_own(request, &emit);
     emit_key(&emit, "findings");

@@ -89,6 +89,7 @@ static void see_to_sockets(struct control *control, struct listener_entry *entry
         log_event(LOG_INFO, "control", "listener recovered",
                   LOG_STR("listener", entry->name), LOG_STR("bind", entry->bind));
     entry->state = LISTENER_OPEN;
+    entry->is_optional = false;
     entry->why[0] = '\0';
 }
 
@@ -124,12 +125,37 @@ static size_t fill_rows(const struct listener_entry *entry, bool is_new, unsigne
     return count;
 }
 
+static bool is_any_serving(const struct publish *publish)
+{
+    for (size_t i = 0; i < publish->listener_count; i++)
+        if (publish->listeners[i].sockets != NULL)
+            return true;
+    return false;
+}
+
+/* A configuration change reaches every node. If a new or moved Listener made a serving node
+ * unready, one busy port would take the whole cluster out of its load balancer. */
+unsigned listeners_blocking_readiness(const struct control *control)
+{
+    const struct publish *publish = &control->publish;
+    const bool is_serving = is_any_serving(publish);
+    unsigned count = 0;
+
+    for (size_t i = 0; i < publish->listener_count; i++) {
+        const struct listener_entry *entry = &publish->listeners[i];
+        count += entry->state == LISTENER_FAILED && entry->sockets == NULL &&
+                 !(entry->is_optional && is_serving);
+    }
+    return count;
+}
+
 /* The Listeners of this snapshot, with what there is of the ones before. True in `is_new`
  * where the sockets are others than they were. */
 static size_t make_entries(struct control *control, struct snapshot *snapshot,
                            struct listener_entry *entries, bool *is_new)
 {
     struct publish *publish = &control->publish;
+    const bool was_serving = is_any_serving(publish);
     size_t entry_count = 0;
 
     for (uint32_t i = 0; i < snapshot_listener_count(snapshot); i++) {
@@ -144,6 +170,7 @@ static size_t make_entries(struct control *control, struct snapshot *snapshot,
         struct listener_entry *entry = &entries[entry_count];
         memset(entry, 0, sizeof *entry);
         entry->state = LISTENER_FAILED;
+        entry->is_optional = was_serving;
         if (old != NULL)
             *entry = *old;
         snprintf(entry->name, sizeof entry->name, "%.*s", SLICE_ARG(listener->name));

@@ -69,6 +69,7 @@ struct listener_entry {
     char why[256];
     struct sockets *sockets; /* owned; NULL: none, or given away */
     char held[80];           /* the bind they have; where FAILED, perhaps that of before */
+    bool is_optional;        /* added while the node was serving, and not open since */
 };
 
 /* apply.c: writes that were answered in this turn of the loop and are not logged yet. */
@@ -250,6 +251,10 @@ bool control_is_ready(const struct control *control, struct buffer *why);
 void self_notice_removal(struct control *control);
 /* Proposes this node's record where gwd.yaml says other than it. */
 void self_tell_record(struct control *control);
+/* True for a node that has joined but has not received any of the cluster's state. */
+bool self_awaits_first_contact(const struct control *control);
+/* Logs that state after 5 s, then every minute. Call once a second. */
+void self_warn_no_contact(const struct control *control, uint64_t age_ms);
 
 /* shape.c */
 struct member_shape shape_wanted(const struct control *control);
@@ -282,6 +287,8 @@ void control_served(struct control *control);
 void listeners_hand_over(struct control *control, struct snapshot *snapshot);
 /* Those that could not be opened. */
 void listeners_retry(struct control *control);
+/* The number of failed Listeners that make this node unready. */
+unsigned listeners_blocking_readiness(const struct control *control);
 
 /* admin.c, status.c */
 enum result admin_open(struct control *control, struct error *err);

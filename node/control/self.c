@@ -53,7 +53,7 @@ static bool was_removed(const struct control *control)
 
 bool control_is_ready(const struct control *control, struct buffer *why)
 {
-    unsigned failed = 0;
+    const unsigned failed = listeners_blocking_readiness(control);
     bool ready = true;
 
     if (control->is_draining) {
@@ -68,8 +68,6 @@ bool control_is_ready(const struct control *control, struct buffer *why)
         reason(why, "no configuration loaded", 0);
         ready = false;
     }
-    for (size_t i = 0; i < control->publish.listener_count; i++)
-        failed += control->publish.listeners[i].state == LISTENER_FAILED;
     if (failed != 0) {
         reason(why, failed == 1 ? "listener failed" : "listeners failed", failed);
         ready = false;
@@ -83,6 +81,23 @@ bool control_is_ready(const struct control *control, struct buffer *why)
         ready = false;
     }
     return ready;
+}
+
+bool self_awaits_first_contact(const struct control *control)
+{
+    return control->nodes.count == 0 && control_leader(control) == 0 &&
+           control->options.identity.node_id != 1; /* the founder */
+}
+
+void self_warn_no_contact(const struct control *control, uint64_t age_ms)
+{
+    if (age_ms / 1000 % 60 != 5 || !self_awaits_first_contact(control))
+        return;
+    log_event(LOG_WARN, "control", "no member has connected to the advertised address yet",
+              LOG_STR("advertise", control->options.peer_advertise),
+              LOG_STR("listen", control->options.peer_listen),
+              LOG_STR("next", "check that the cluster has a leader, and that the "
+                              "advertised address leads to the listen address"));
 }
 
 /* ---- what this node tells the others ---- */
