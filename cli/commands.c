@@ -1,4 +1,5 @@
 /* The table itself, and nothing else. */
+#include "base/data_dir.h"
 #include "cli/command.h"
 
 const struct option global_options[] = {
@@ -30,18 +31,23 @@ const struct option global_options[] = {
     {                                                                                    \
         "--no-env", 0, NULL, "Fill in no environment variables."                         \
     }
-#define NODE_OPTIONS                                                                  \
-    {"--data-dir", 0, "DIR", "Where the node keeps everything."},                     \
-        {"--name", 0, "NAME", "The node's name."},                                    \
-        {"--region", 0, "REGION", "Its region."}, {"--zone", 0, "ZONE", "Its zone."}, \
-        {"--peer", 0, "HOST:PORT", "Where other nodes reach it."},                    \
-        {"--peer-listen", 0, "HOST:PORT", "Where it listens for them; as --peer."},   \
-        {"--admin", 0, "HOST:PORT", "The admin API; 127.0.0.1:7001."},                \
-        {"--health", 0, "HOST:PORT", "Health and metrics; 127.0.0.1:7002."},          \
-        {"--listener", 0, "NAME=BIND",                                                \
-         "Bind a Listener elsewhere on this node. May be repeated."},                 \
-    {                                                                                 \
-        "--if-needed", 0, NULL, "Succeed when the directory already is that node."    \
+#define DATA_DIR_OPTION                                                                \
+    {                                                                                  \
+        "--data-dir", 0, "DIR",                                                        \
+            "The node's data directory (default: $GW_DATA_DIR, else " DATA_DIR_DEFAULT \
+            ")."                                                                       \
+    }
+#define NODE_OPTIONS                                                                     \
+    {"--name", 0, "NAME", "The node's name."}, {"--region", 0, "REGION", "Its region."}, \
+        {"--zone", 0, "ZONE", "Its zone."},                                              \
+        {"--peer", 0, "HOST:PORT", "Where other nodes reach it."},                       \
+        {"--peer-listen", 0, "HOST:PORT", "Where it listens for them; as --peer."},      \
+        {"--admin", 0, "HOST:PORT", "The admin API; 127.0.0.1:7001."},                   \
+        {"--health", 0, "HOST:PORT", "Health and metrics; 127.0.0.1:7002."},             \
+        {"--listener", 0, "NAME=BIND",                                                   \
+         "Bind a Listener elsewhere on this node. May be repeated."},                    \
+    {                                                                                    \
+        "--if-needed", 0, NULL, "Succeed when the directory already is that node."       \
     }
 
 #define CHANGES                                                               \
@@ -124,6 +130,7 @@ static const struct option top_options[] = {
 static const struct option ready_options[] = {{"--wait", 0, NULL, "Wait until it is."},
                                               {0}};
 static const struct option init_options[] = {
+    DATA_DIR_OPTION,
     NODE_OPTIONS,
     {"--cluster", 0, "NAME", "The cluster's name."},
     {"--ca-cert", 0, "FILE", "An authority of your own instead of a new one."},
@@ -131,6 +138,7 @@ static const struct option init_options[] = {
     {"--token-out", 0, "FILE", "Write a join token for 8 uses."},
     {0}};
 static const struct option join_options[] = {
+    DATA_DIR_OPTION,
     NODE_OPTIONS,
     {"--token-file", 0, "FILE", "Read the token from a file."},
     {"--wait", 0, "DURATION", "Keep trying for this long."},
@@ -147,6 +155,7 @@ static const struct option keys_options[] = {
     {"--data-dir", 0, "DIR", "The directory of a node; for export instead of a cluster."},
     {0}};
 static const struct option restore_options[] = {
+    {"--data-dir", 0, "DIR", "The node's data directory."},
     NODE_OPTIONS,
     {"--keys", 0, "FILE", "The old cluster's key, as keys export wrote it: it is kept."},
     {"--passphrase-file", 0, "FILE", "For --keys. Its first line; - is standard input."},

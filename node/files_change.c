@@ -14,6 +14,7 @@
 
 #define CALL_TIMEOUT_MS     30000
 #define LOGGED_PROBLEMS_MAX 20
+#define LISTENER_WAIT_MS    "1000" /* for the nodes to report Listeners that failed */
 
 void files_change_init(struct files_change *change, const struct files_options *options)
 {
@@ -165,6 +166,23 @@ static enum result read_paths(struct files_change *change, struct error *err)
     return GW_OK;
 }
 
+/* The admin API checks everything else, but it cannot name the file of the first copy. */
+static void check_duplicates(struct files_change *change)
+{
+    struct problems found;
+    struct change decoded;
+
+    problems_init(&found);
+    change_init(&decoded);
+    source_decode(&change->source, &decoded, &found);
+    for (size_t i = 0; i < found.count; i++)
+        if (slice_equal(found.items[i].code, SLICE("duplicate_object")))
+            problems_add(&change->problems, &found.items[i], "duplicate_object", "%.*s",
+                         SLICE_ARG(found.items[i].message));
+    change_deinit(&decoded);
+    problems_deinit(&found);
+}
+
 enum result files_change_load(struct files_change *change, struct error *err)
 {
     struct emit emit;
@@ -173,6 +191,8 @@ enum result files_change_load(struct files_change *change, struct error *err)
     if (read_paths(change, err) != GW_OK ||
         (!problems_failed(&change->problems) && resolve(change, err) != GW_OK))
         return err->code;
+    if (!problems_failed(&change->problems))
+        check_duplicates(change);
     if (problems_failed(&change->problems))
         return report_problems(change, err);
     snprintf(message, sizeof message, "gwd -f on %s", change->options->node_name);
@@ -186,6 +206,21 @@ enum result files_change_load(struct files_change *change, struct error *err)
 
 /* ---- applying ---- */
 
+/* Returns the number of failures. */
+static size_t log_failed_listeners(const struct value *failures)
+{
+    if (failures == NULL)
+        return 0;
+    for (const struct value *failure = failures->first; failure != NULL;
+         failure = failure->next)
+        log_event(LOG_ERROR, "main", "a Listener of the resource files is not open",
+                  LOG_SLICE("listener", value_text(failure, "name")),
+                  LOG_SLICE("on", value_text(failure, "node")),
+                  LOG_SLICE("why", value_text(failure, "error")),
+                  LOG_STR("effect", "the change is stored, and the node keeps retrying"));
+    return failures->count;
+}
+
 static enum result read_response(struct files_change *change, const struct answer *response,
                                  struct error *err)
 {
@@ -194,7 +229,10 @@ static enum result read_response(struct files_change *change, const struct answe
     if (response->status == 200) {
         problems_read(&change->problems, value_get(response->root, "warnings"), true);
         report_problems(change, err);
-        log_event(LOG_INFO, "main", "resource files applied",
+        const size_t failed =
+            log_failed_listeners(value_get(response->root, "failedListeners"));
+        log_event(failed == 0 ? LOG_INFO : LOG_WARN, "main", "resource files applied",
+                  LOG_U64("failed_listeners", failed),
                   LOG_U64("objects", change->source.object_count),
                   LOG_SLICE("revision", value_text(response->root, "revision")));
         return GW_OK;
@@ -211,7 +249,7 @@ static enum result send_change(struct files_change *change, const char *request_
                                struct error *err)
 {
     const struct call call = {.method = "POST",
-                              .target = SLICE("/v1/apply"),
+                              .target = SLICE("/v1/apply?wait=" LISTENER_WAIT_MS),
                               .body = buffer_slice(&change->body),
                               .request_id = request_id};
     struct answer response;

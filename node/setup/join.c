@@ -280,6 +280,15 @@ out:
     return err->code;
 }
 
+/* A member ends its refusal of a token with advice. The callers add their own next step. */
+static void remove_token_advice(struct error *err)
+{
+    char *advice = strstr(err->text, "; run gwctl cluster token create");
+
+    if (advice != NULL)
+        *advice = '\0';
+}
+
 enum result offline_join(const struct offline_options *given, struct offline_made *ret_made,
                          struct error *err)
 {
@@ -328,5 +337,6 @@ enum result offline_join(const struct offline_options *given, struct offline_mad
     buffer_deinit(&csr);
     key_buffer_wipe(&request);
     key_buffer_wipe(&reply);
+    remove_token_advice(err);
     return err->code == GW_OK ? GW_OK : error_wrap(err, "join the cluster");
 }
