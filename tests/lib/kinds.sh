@@ -19,7 +19,8 @@ result() { printf '%s\n' "$*" >>"$results/kind.results"; } # "ok NAME", "not ok 
 
 # Shows failures with the end of their logs, then adds up.
 tally() { # KIND SECONDS
-    cat "$results"/*.results 2>/dev/null >"$results/all" || :
+    [ -n "$(cat "$results"/*.results 2>/dev/null)" ] || result "not ok $1: no test was run"
+    cat "$results"/*.results >"$results/all"
     passed=$(grep -c '^ok ' "$results/all" || :)
     failed=$(grep -c '^not ok ' "$results/all" || :)
     skipped=$(grep -c '^skip ' "$results/all" || :)
@@ -212,7 +213,7 @@ step_tsan() {
     sanitizer_reports
 }
 
-run_fuzzers() { # OPTION that says how long; their programs on stdin
+run_fuzzers() { # their programs on stdin
     while read -r program; do
         name=$(basename "$program")
         corpus=tests/fuzz/corpus/${name#fuzz_}
@@ -221,25 +222,39 @@ run_fuzzers() { # OPTION that says how long; their programs on stdin
         case ${name#fuzz_} in
         backup | discover_record | dump* | raft_* | verdict | yaml_record) words=-dict=tests/fuzz/msgpack.dict ;;
         esac
-        timeout -k 5 3600 "$program" $words -artifact_prefix="$results/$name." "$1" \
+        timeout -k 5 3600 "$program" $words -artifact_prefix="$results/$name." -max_total_time=$((${test_minutes:-0} * 60 + 10)) \
             "$results/found/$name" $([ ! -d "$corpus" ] || echo "$corpus") >"$results/$name.log" 2>&1 </dev/null || status=$?
         if [ "$status" = 0 ]; then echo "ok $name"; else echo "not ok $name: status $status"; fi >"$results/$name.results"
     done
 }
 
-fuzz() { # OPTION
+step_fuzz() {
     test_build fuzz tests/fuzz/all || return 0
     programs_in build/fuzz/tests/fuzz | grep . >"$results/programs" || { result "not ok fuzz: no fuzzer was built"; return 0; }
     fuzzers=
     for part in $(seq "$test_jobs"); do
-        split -n "r/$part/$test_jobs" "$results/programs" | run_fuzzers "$1" &
+        split -n "r/$part/$test_jobs" "$results/programs" | run_fuzzers &
         fuzzers="$fuzzers $!"
     done
     for fuzzer in $fuzzers; do wait "$fuzzer" || result "not ok fuzz: some were not run"; done
 }
 
-step_fuzz() { fuzz "-max_total_time=$((${test_minutes:-0} * 60 + 10))"; }
-step_fuzz_corpus() { fuzz -runs=0; }
+replay_corpora() {
+    for program in $(programs_in build/asan/tests/fuzz); do
+        name=${program##*/}
+        if timeout -k 5 120 "$program" "tests/fuzz/corpus/${name#fuzz_}"/* >"$results/$name.log" 2>&1 </dev/null; then
+            echo "ok $name"
+        else
+            echo "not ok $name"
+        fi >"$results/$name.results"
+    done
+}
+
+# With the AddressSanitizer build that the unit tests use, which saves a build with clang.
+step_fuzz_corpus() {
+    test_build asan tests/fuzz/all || return 0
+    under_asan replay_corpora
+}
 
 step_lab() {
     test_build release || return 0

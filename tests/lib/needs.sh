@@ -8,9 +8,9 @@ test_needs() { # STEPS
         sim*) echo lib cmocka libcmocka-dev libcmocka-dev ;;
         e2e-quick) needs_e2e_quick ;;
         e2e*) needs_e2e ;;
-        asan-unit) needs_unit ;;
+        asan-unit | fuzz-corpus) needs_unit ;;
         asan | tsan | fields) needs_unit; needs_e2e ;;
-        fuzz*)
+        fuzz)
             echo lib cmocka libcmocka-dev libcmocka-dev
             echo cmd clang clang clang
             echo rt fuzzer libclang-rt-14-dev libclang-rt-19-dev
@@ -24,7 +24,7 @@ test_needs() { # STEPS
             echo cmd chromedriver chromium-driver chromium-driver
             ;;
         docker) needs_docker ;;
-        package) needs_docker; needs_package ;;
+        package) needs_package ;;
         lint)
             needs_unit
             echo lib fuse3 libfuse3-dev libfuse3-dev

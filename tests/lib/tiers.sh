@@ -81,10 +81,10 @@ start_builds_ahead() {
     case $steps in *e2e*asan-unit*) ;; *) return 0 ;; esac
     case "$steps " in
     *' asan '*) in_background build_ahead asan ;;
-    *) in_background build_ahead asan units ;;
+    *) in_background build_ahead asan units tests/fuzz/all ;;
     esac
     builds_ahead=asan:$!
-    case $steps in *fuzz*) in_background build_ahead fuzz tests/fuzz/all && builds_ahead="$builds_ahead fuzz:$!" ;; esac
+    case "$steps " in *' fuzz '*) in_background build_ahead fuzz tests/fuzz/all && builds_ahead="$builds_ahead fuzz:$!" ;; esac
     case $steps in *tsan*) in_background build_ahead tsan && builds_ahead="$builds_ahead tsan:$!" ;; esac
 }
 

@@ -27,8 +27,8 @@ function(gw_unit_tests folder)
       add_executable(${target})
       target_link_libraries(${target} PRIVATE ${ARGN} gw_unit_runner)
       target_compile_options(${target} PRIVATE "SHELL:-include tests/unit/register.h")
-      # Test code compiles in half the time at this level. The product's libraries keep their own.
-      target_compile_options(${target} PRIVATE $<$<CONFIG:Release,RelWithDebInfo>:-Og>)
+      # Test code compiles much faster without optimisation; _FORTIFY_SOURCE needs -Og. The libraries keep their level.
+      target_compile_options(${target} PRIVATE $<IF:$<CONFIG:Release,RelWithDebInfo>,-Og,-O0>)
       set_target_properties(${target} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
       add_dependencies(units ${target})
     endif()
