@@ -22,9 +22,10 @@ has_backup() { [ -n "$(inside ls /var/backups/quorumgate)" ]; }
 
 test_installation() {
     # The host has run `./run package`; the machine gets its result.
-    put "/root/build/package/${package##*/}" <"$package"
-    echo 'test "$*" = package' | put /root/run
-    inside chmod +x /root/run
+    local home=/root
+    put "$home/build/package/${package##*/}" <"$package"
+    echo 'test "$*" = package' | put "$home/run"
+    inside chmod +x "$home/run"
     echo 'APT::Get::Assume-Yes "true"; APT::Install-Recommends "false";' | put /etc/apt/apt.conf.d/unattended
     put /tmp/next.deb <"$next_package"
     apt_get update >/dev/null
