@@ -41,11 +41,13 @@ trap 'exit 143' TERM
 say "making a minimal $suite"
 "$repository/deploy/debian-root.sh" "$suite" "$work/base" || die "there is no $suite to try in"
 
-# enter ROOT COMMAND: runs in new mount and process namespaces; /proc is the only mount.
+# enter ROOT COMMAND: runs in new mount and process namespaces. Tests need /proc, terminals, and a root that is a mount
+# point, to make namespaces of their own.
 enter() {
     unshare --mount --propagation private --pid --fork --kill-child sh -c '
-        mount -t proc proc "$1/proc" || exit 125
-        mkdir -p "$1/dev/shm"
+        mkdir -p "$1/dev/shm" "$1/dev/pts"
+        mount --bind "$1" "$1" && mount -t proc proc "$1/proc" || exit 125
+        mount -t devpts -o newinstance,ptmxmode=0666 devpts "$1/dev/pts" && ln -sf pts/ptmx "$1/dev/ptmx" || exit 125
         exec env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root TERM=dumb \
             ${http_proxy:+http_proxy="$http_proxy"} ${https_proxy:+https_proxy="$https_proxy"} ${no_proxy:+no_proxy="$no_proxy"} \
             chroot "$1" sh -c "cd /srv/quorumgate && $2"

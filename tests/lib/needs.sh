@@ -51,6 +51,7 @@ needs_e2e_quick() {
     needs_scripts
     echo cmd nghttp nghttp2-client nghttp2-client
     echo cmd ip iproute2 iproute2
+    echo cmd groff groff-base groff-base
     echo cmd dig bind9-dnsutils bind9-dnsutils
 }
 
