@@ -7,6 +7,7 @@
 #include "model/catalog.h"
 
 #include "model/change.h"
+#include "model/review.h"
 #include "model/route_clash.h"
 #include "model/route_passthrough.h"
 #include "model/time_zone.h"
@@ -537,6 +538,8 @@ bool catalog_check(const struct catalog *after, const struct change *change,
         route_clash_check(after, change, problems);
     if (touched.kinds[KIND_ROUTE] || touched.kinds[KIND_LISTENER])
         route_passthrough_check(after, change, problems);
+    if (change != NULL)
+        review_change(after, change, problems);
     catalog_deinit(&scratch);
     return broken == 0 && problems->errors == errors;
 }

@@ -15,8 +15,10 @@ void change_deinit(struct change *change)
 {
     if (change == NULL)
         return;
-    for (size_t i = 0; i < change->count; i++)
+    for (size_t i = 0; i < change->count; i++) {
         resource_unref(change->items[i].resource);
+        resource_unref(change->items[i].stored);
+    }
     for (size_t i = 0; i < change->broken_count; i++)
         resource_unref(change->broken[i].resource);
     table_deinit(&change->index);
@@ -49,6 +51,7 @@ bool change_put(struct change *change, struct resource *resource, int32_t place)
         return false;
     }
     resource_unref(item->resource);
+    resource_unref(item->stored);
     *item = (struct change_item){.kind = resource->kind,
                                  .name = resource->name,
                                  .resource = resource,
@@ -66,6 +69,7 @@ bool change_delete(struct change *change, enum kind kind, struct slice name)
     if (item == NULL || copy.data == NULL)
         return false;
     resource_unref(item->resource);
+    resource_unref(item->stored);
     *item = (struct change_item){.kind = kind, .name = copy, .action = CHANGE_DELETED};
     return true;
 }
@@ -285,6 +289,8 @@ bool change_compare(struct change *change, const struct catalog *before, uint64_
     for (size_t i = 0; i < change->count; i++) {
         struct change_item *item = &change->items[i];
         const struct resource *old = catalog_get(before, item->kind, item->name);
+        resource_unref(item->stored);
+        item->stored = old == NULL ? NULL : resource_ref(old);
         if (item->resource == NULL) {
             item->action = CHANGE_DELETED;
             changed++;

@@ -17,6 +17,8 @@ struct change_item {
     struct resource *resource; /* owned reference; NULL: a delete */
     int32_t place;             /* 1 + index in `objects`; 0: none */
     enum change_action action; /* by change_compare */
+    /* Owned reference, by change_compare: the version before; NULL: there is none. */
+    const struct resource *stored;
 };
 
 struct change {
@@ -29,7 +31,8 @@ struct change {
     struct change_item *broken; /* what had errors; never applied, see catalog_check */
     size_t broken_count, broken_capacity;
     struct slice message;
-    bool is_merged; /* made of what is there: what is absent is meant to be gone */
+    bool is_merged;  /* made of what is there: what is absent is meant to be gone */
+    bool is_restore; /* puts back what was stored before: see review.h */
 };
 
 void change_init(struct change *change);

@@ -81,6 +81,14 @@ void problems_warn_once(struct problems *problems, const struct problem *place,
     va_end(args);
 }
 
+void problems_promote_warnings(struct problems *problems)
+{
+    for (size_t i = 0; i < problems->count; i++)
+        problems->items[i].is_warning = false;
+    problems->errors += problems->warnings;
+    problems->warnings = 0;
+}
+
 /* The line as it stands in the text, without its end. */
 static struct slice line_of(struct slice text, uint32_t line)
 {

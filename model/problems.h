@@ -45,6 +45,8 @@ void problems_add(struct problems *problems, const struct problem *place, const 
 void problems_warn_once(struct problems *problems, const struct problem *place,
                         struct slice key, const char *code, const char *format, ...)
     __attribute__((format(printf, 5, 6)));
+/* Turns the warnings so far into errors. */
+void problems_promote_warnings(struct problems *problems);
 static inline bool problems_failed(const struct problems *problems)
 {
     return problems->errors != 0;

@@ -322,6 +322,8 @@ static void submit(struct request *request, enum write_type type, struct slice b
         write->only_at = *only_at;
     }
     write->dry_run = request_flag(request, "dryRun");
+    write->is_strict = request_flag(request, "strict");
+    write->is_restore = only_at != NULL;
     write->actor = request->actor;
     write->rights = &request->rights;
     write->audit = request_audit(request);

@@ -113,12 +113,18 @@ static enum result check_preconditions(struct write *write, const struct resourc
 static enum result fail_decoded(struct write *write, const struct edition *base)
 {
     struct catalog after;
+    struct problems ignored;
+    size_t changed;
 
     catalog_clone(&base->catalog, &after);
     if (!catalog_apply(&after, &write->change, NULL, NULL)) {
         catalog_deinit(&after);
         return no_memory(write);
     }
+    problems_init(&ignored); /* so that the review knows which objects are unchanged */
+    change_compare(&write->change, &base->catalog, write->wall_ms, write->actor, &changed,
+                   &ignored);
+    problems_deinit(&ignored);
     catalog_check(&after, &write->change, write->regions, write->region_count,
                   &write->problems);
     catalog_deinit(&after);
@@ -383,11 +389,12 @@ static enum result check_after(struct write *write, struct edition *base,
     check_cluster_name(write);
     check_formats(write);
     internal_ca_check(&base->catalog, &write->change, &write->problems);
-    if (!catalog_check(&base->catalog, &write->change, write->regions, write->region_count,
-                       &write->problems) ||
-        problems_failed(&write->problems))
-        return fail_problems(write);
-    return GW_OK;
+    write->change.is_restore = write->is_restore || write->is_rotation;
+    const bool is_valid = catalog_check(&base->catalog, &write->change, write->regions,
+                                        write->region_count, &write->problems);
+    if (write->is_strict)
+        problems_promote_warnings(&write->problems);
+    return is_valid && !problems_failed(&write->problems) ? GW_OK : fail_problems(write);
 }
 
 static void item_key(struct arena *arena, const struct change_item *item,

@@ -35,6 +35,8 @@ struct write {
     bool has_prune;
     struct slice prune; /* selector */
     bool dry_run;
+    bool is_strict;  /* warnings are errors */
+    bool is_restore; /* a rollback */
     bool has_if_revision, has_if_match, if_none_match;
     uint64_t if_revision;
     uint64_t if_match; /* modRevision */
