@@ -65,21 +65,22 @@ static bool is_free_in_request(struct slice name)
     return header_is_free(name) && !slice_equal(name, SLICE("host"));
 }
 
-#define CHANGE_ROWS(check_)                                                       \
+#define CHANGE_ROWS(check_, secrets)                                              \
     MAP(TEMPLATE, 1, struct header_changes, replace, "set", HONOURED,             \
-        .check_name = check_, .help = "Replaces."),                               \
+        .check_name = check_, .takes_secrets = (secrets), .help = "Replaces."),   \
         MAP(TEMPLATE, 2, struct header_changes, add, "add", HONOURED,             \
-            .check_name = check_, .help = "Adds."),                               \
+            .check_name = check_, .takes_secrets = (secrets), .help = "Adds."),   \
         LIST(HEADER, 3, struct header_changes, remove, "remove", HONOURED,        \
              .check = check_,                                                     \
              .expected = "a header that may be changed; it is the gateway's own", \
              .help = "Removes."),                                                 \
         END
 
-static const struct field request_changes_fields[] = {CHANGE_ROWS(is_free_in_request)};
+static const struct field request_changes_fields[] = {
+    CHANGE_ROWS(is_free_in_request, true)};
 SCHEMA(request_changes_schema, struct header_changes, "request",
        .fields = request_changes_fields);
-static const struct field response_changes_fields[] = {CHANGE_ROWS(header_is_free)};
+static const struct field response_changes_fields[] = {CHANGE_ROWS(header_is_free, false)};
 SCHEMA(response_changes_schema, struct header_changes, "response",
        .fields = response_changes_fields);
 

@@ -11,6 +11,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+const struct field schema_secret_value = {
+    .name = "value", .type = FIELD_SECRET, .honoured = true};
+
 static void absent(const struct field *field, void *slot)
 {
     switch ((enum field_type)field->type) {
@@ -202,6 +205,19 @@ struct blob_walk {
     void *context;
 };
 
+static void walk_secret_values(const struct blob_walk *state, void *slot, const char *path)
+{
+    ARRAY(struct pair) *map = slot;
+    char entry[600];
+
+    for (size_t i = 0; i < map->count; i++) {
+        if (map->items[i].secret == NULL)
+            continue;
+        snprintf(entry, sizeof entry, "%s.%.*s", path, SLICE_ARG(map->items[i].name));
+        state->visit(state->context, entry, &schema_secret_value, map->items[i].secret);
+    }
+}
+
 static void walk_blobs(const struct blob_walk *state, const struct schema *schema,
                        void *object, const char *path)
 {
@@ -213,11 +229,14 @@ static void walk_blobs(const struct blob_walk *state, const struct schema *schem
             walk_blobs(state, field->schema, slot, path);
             continue;
         }
-        if ((!is_blob && field->schema == NULL) || !field_is_set(object, field->number))
+        if ((!is_blob && !field->takes_secrets && field->schema == NULL) ||
+            !field_is_set(object, field->number))
             continue;
         snprintf(inner, sizeof inner, "%s%s%s", path, path[0] == '\0' ? "" : ".",
                  field->name);
-        if (is_blob && field->shape == FIELD_MAP) {
+        if (field->takes_secrets) {
+            walk_secret_values(state, slot, inner);
+        } else if (is_blob && field->shape == FIELD_MAP) {
             ARRAY(struct secret_pair) *map = (void *)slot;
             for (size_t i = 0; i < map->count; i++) {
                 char entry[600];

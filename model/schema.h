@@ -77,6 +77,7 @@ struct field {
     const char *honoured_only; /* the values something acts on, space between; NULL: all */
     bool is_binary;            /* of content: a file that is DER becomes base64 */
     bool has_variables;        /* of content: {inline} is a template; files are escaped */
+    bool takes_secrets;        /* of a map of texts: a value may be a secret instead */
     const char *reserved;      /* values that are reserved, space between */
     bool (*check)(struct slice text);      /* of a string beyond its type, or of content */
     const char *expected;                  /* what `check` wants, for the message */
@@ -105,6 +106,9 @@ struct schema {
     /* Checks between fields; reports by decode_error. */
     void (*check)(struct decode *decode, const void *object, const struct value *value);
 };
+
+/* Describes a secret that is a value in a map with `takes_secrets`. */
+extern const struct field schema_secret_value;
 
 /* True where the field of this number was given. `object` begins with `set`. */
 static inline bool field_is_set(const void *object, unsigned number)

@@ -120,6 +120,16 @@ static bool decode_list(struct decode *decode, const struct field *field,
     return ok;
 }
 
+static bool decode_secret_value(struct decode *decode, const struct value *value,
+                                struct pair *pair)
+{
+    pair->value = SLICE("");
+    pair->secret = arena_zalloc(decode->arena, sizeof *pair->secret);
+    if (pair->secret == NULL)
+        return decode_report(decode, value, false, "no_memory", NULL, "out of memory");
+    return decode_blob(decode, &schema_secret_value, value, pair->secret);
+}
+
 static int compare_pairs(const void *a, const void *b)
 {
     const struct pair *left = a, *right = b;
@@ -166,7 +176,10 @@ static bool decode_map(struct decode *decode, const struct field *field,
                                SLICE_ARG(*name));
         void *content = item + (is_secret ? offsetof(struct secret_pair, value)
                                           : offsetof(struct pair, value));
-        ok = decode_one(decode, field, v, content) && ok;
+        if (field->takes_secrets && v->type == VALUE_MAP)
+            ok = decode_secret_value(decode, v, (void *)item) && ok;
+        else
+            ok = decode_one(decode, field, v, content) && ok;
         decode_path_pop(decode, before);
     }
     if (index > 1)

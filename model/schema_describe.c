@@ -36,6 +36,8 @@ void field_type_print(const struct field *field, struct buffer *out)
             buffer_printf(out, "%s%s", i > 0 ? "|" : "", field->values[i]);
     else
         buffer_printf(out, "%s", type_words[field->type]);
+    if (field->takes_secrets)
+        buffer_printf(out, " or %s", type_words[FIELD_SECRET]);
     if (field->shape == FIELD_LIST)
         buffer_append_byte(out, ']');
     if (field->shape == FIELD_MAP)

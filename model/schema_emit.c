@@ -140,6 +140,11 @@ static void emit_value(struct emit *emit, const struct field *field, const void 
         for (size_t i = 0; i < run->count; i++) {
             const char *item = run->items + i * field->item_size;
             emit_key_slice(emit, *(const struct slice *)(const void *)item);
+            const struct pair *pair = (const void *)item;
+            if (field->takes_secrets && pair->secret != NULL) {
+                emit_blob(emit, &schema_secret_value, pair->secret);
+                continue;
+            }
             emit_one(emit, field,
                      item + (field->type == FIELD_SECRET
                                  ? offsetof(struct secret_pair, value)

@@ -44,7 +44,8 @@ static uint64_t format_of(const struct field *field, const void *value)
     const ARRAY(struct pair) *pairs = value;
     uint64_t needed = 0;
     for (size_t i = 0; needed == 0 && i < pairs->count; i++)
-        needed = template_format(pairs->items[i].value);
+        needed =
+            pairs->items[i].secret != NULL ? 7 : template_format(pairs->items[i].value);
     return needed;
 }
 

@@ -75,6 +75,11 @@ static void pack_value(struct buffer *out, const struct field *field, const void
         const char *item = run->items + i * field->item_size;
         if (field->shape == FIELD_MAP) {
             pack_text(out, *(const struct slice *)(const void *)item);
+            const struct pair *pair = (const void *)item;
+            if (field->takes_secrets && pair->secret != NULL) {
+                pack_one(out, &schema_secret_value, pair->secret);
+                continue;
+            }
             item += field->type == FIELD_SECRET ? offsetof(struct secret_pair, value)
                                                 : offsetof(struct pair, value);
         }
@@ -221,6 +226,24 @@ static bool unpack_one(struct unpack *unpack, const struct field *field, void *s
     return true;
 }
 
+/* A secret is packed as an array, a text as a string. */
+static bool is_secret_next(struct wire wire)
+{
+    size_t count;
+    return wire_read_array(&wire, &count);
+}
+
+static bool unpack_secret_value(struct unpack *unpack, struct pair *pair)
+{
+    bool known = true;
+
+    pair->value = SLICE("");
+    pair->secret = arena_zalloc(unpack->arena, sizeof *pair->secret);
+    unpack->no_memory |= pair->secret == NULL;
+    return pair->secret != NULL &&
+           unpack_scalar(unpack, &schema_secret_value, pair->secret, &known);
+}
+
 /* The run grows as items are read: a claimed count alone takes no memory. */
 static bool unpack_run(struct unpack *unpack, const struct field *field, void *slot)
 {
@@ -248,7 +271,9 @@ static bool unpack_run(struct unpack *unpack, const struct field *field, void *s
                                                     : offsetof(struct pair, value));
         }
         bool known = true;
-        if (!unpack_one(unpack, field, content, &known))
+        if (field->takes_secrets && is_secret_next(unpack->wire)
+                ? !unpack_secret_value(unpack, (void *)item)
+                : !unpack_one(unpack, field, content, &known))
             return false;
         if (!known) { /* one value of a newer version: leave it out of the list */
             unpack->unknown++;

@@ -251,9 +251,9 @@ static void load(struct loading *loading, const struct schema *schema, struct va
         bool is_blob = field->type == FIELD_BLOB || field->type == FIELD_SECRET;
         if (is_blob && field->shape == FIELD_ONE)
             load_blob(loading, field, v);
-        else if (is_blob)
+        else if (is_blob || field->takes_secrets)
             for (struct value *w = v->first; w != NULL; w = w->next)
-                load_blob(loading, field, w);
+                load_blob(loading, is_blob ? field : &schema_secret_value, w);
         else if (field->schema != NULL && field->shape == FIELD_ONE)
             load(loading, field->schema, v);
         else if (field->schema != NULL)

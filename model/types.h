@@ -38,6 +38,7 @@ struct cidr {
 struct pair {
     struct slice name;
     struct slice value;
+    struct blob *secret; /* instead of `value`, in a map that takes secrets; else NULL */
 };
 
 /* Content and secrets: by exactly one of these. Only sealed, node-file and

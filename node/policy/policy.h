@@ -25,6 +25,14 @@ struct header_change {
     struct slice name; /* lower case */
     const struct template *value;
     bool add;
+    bool is_secret; /* then `value` is NULL only if the secret could not be opened */
+};
+
+/* Whether a route sets request headers from secrets. */
+enum secret_headers {
+    SECRET_HEADERS_NONE,
+    SECRET_HEADERS_READY,
+    SECRET_HEADERS_UNAVAILABLE /* one could not be opened: no request is forwarded */
 };
 
 struct retry_plan {
@@ -263,6 +271,7 @@ struct policy_set {
     struct retry_plan retry;
     const struct header_change *request_headers, *response_headers;
     uint32_t request_header_count, response_header_count;
+    uint8_t secret_headers;               /* enum secret_headers */
     const struct hedge_plan *hedge;       /* NULL: none */
     const struct cors_plan *cors;         /* NULL: none */
     const struct compress_plan *compress; /* NULL: none */

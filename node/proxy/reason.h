@@ -52,6 +52,8 @@
     X(BULKHEAD_FULL, 503, "bulkhead_full", "too many requests are active or queued")       \
     X(UPSTREAM_TIMEOUT, 504, "upstream_timeout", "the upstream did not respond in time")   \
     X(MAINTENANCE, 503, "maintenance", "the route is down for maintenance")                \
+    X(SECRET_UNAVAILABLE, 503, "secret_unavailable",                                       \
+      "a secret of the route cannot be read")                                              \
     X(REQUEST_TIMEOUT, 504, "request_timeout", "the request took too long")                \
     X(QUEUE_TIMEOUT, 504, "queue_timeout", "the request waited too long in the queue")
 

@@ -192,8 +192,9 @@ struct plan {
     uint32_t timeout_ms; /* whole request; 0: none */
     uint32_t idle_ms;
     struct progress_plan progress;
-    uint64_t body_bytes; /* 0: unlimited */
-    uint8_t tier;        /* of importance, see policy.h */
+    uint64_t body_bytes;    /* 0: unlimited */
+    uint8_t tier;           /* of importance, see policy.h */
+    uint8_t secret_headers; /* enum secret_headers */
     struct retry_plan retry;
     const struct header_change *request_headers, *response_headers;
     uint32_t request_header_count, response_header_count;
