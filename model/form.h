@@ -20,6 +20,11 @@ enum form_kind {
 struct form_field {
     const char *name;
     unsigned kinds; /* enum form_kind, or-ed */
+    /* The rest describes the field in /openapi.json. The handler enforces it. */
+    const char *help;
+    bool is_required;
+    const char *values;      /* the allowed values, separated by spaces; NULL: any */
+    const struct form *item; /* of a list's elements */
 };
 
 struct form {

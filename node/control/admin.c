@@ -9,12 +9,9 @@
 #include "base/instant.h"
 #include "base/log.h"
 #include "net/listener.h"
+#include "node/control/admin_routes.h"
 #include "node/control/credentials.h"
 #include "node/control/dashboard.h"
-#include "node/control/describe.h"
-#include "node/control/events.h"
-#include "node/control/faults.h"
-#include "node/control/listener_status.h"
 #include "node/control/ports.h"
 #include "node/control/quarantine.h"
 
@@ -26,89 +23,6 @@
 #define REQUESTS_MAX      512
 #define SUBJECT_MAX       4096
 #define STRANGER_BODY_MAX (16u << 10)
-
-/* The role that it takes at least. Nobody at all may do what has none. */
-enum least { LEAST_NOBODY, LEAST_VIEWER, LEAST_OPERATOR, LEAST_ADMIN };
-
-struct admin_route {
-    const char *method;
-    const char *path; /* parts; "*" takes any */
-    enum least least;
-    request_fn run;
-    bool is_safe; /* changes nothing that is replicated: also in quarantine */
-};
-
-static const struct admin_route routes[] = {
-    {"POST", "v1/apply", LEAST_OPERATOR, apply_post},
-    {"GET", "v1/resources/*", LEAST_VIEWER, resources_list},
-    {"GET", "v1/resources/*/*", LEAST_VIEWER, resources_get},
-    {"PUT", "v1/resources/*/*", LEAST_OPERATOR, apply_put},
-    {"PATCH", "v1/resources/*/*", LEAST_OPERATOR, apply_patch},
-    {"DELETE", "v1/resources/*/*", LEAST_OPERATOR, apply_delete},
-    {"GET", "v1/history", LEAST_VIEWER, history_list},
-    {"POST", "v1/rollback", LEAST_OPERATOR, rollback_post},
-    {"GET", "v1/watch", LEAST_VIEWER, watch_get},
-    {"GET", "v1/live", LEAST_VIEWER, live_get},
-    {"POST", "v1/dashboard", LEAST_VIEWER, dashboard_invite, true},
-    {"GET", "v1/cluster/status", LEAST_VIEWER, cluster_status},
-    {"GET", "v1/cluster/members", LEAST_VIEWER, cluster_members},
-    {"DELETE", "v1/cluster/members/*", LEAST_ADMIN, membership_remove},
-    {"PATCH", "v1/cluster/members/*", LEAST_ADMIN, membership_role},
-    {"GET", "v1/cluster/leader", LEAST_VIEWER, cluster_leader},
-    {"POST", "v1/cluster/transfer", LEAST_ADMIN, membership_transfer, true},
-    {"POST", "v1/cluster/tokens", LEAST_ADMIN, tokens_create},
-    {"GET", "v1/cluster/tokens", LEAST_VIEWER, tokens_list},
-    {"DELETE", "v1/cluster/tokens/*", LEAST_ADMIN, tokens_revoke},
-    {"GET", "v1/cluster/upgrade", LEAST_VIEWER, upgrade_status},
-    {"POST", "v1/cluster/upgrade/finalize", LEAST_ADMIN, upgrade_finalize},
-    {"GET", "v1/cluster/faults", LEAST_VIEWER, faults_list},
-    {"POST", "v1/cluster/faults", LEAST_ADMIN, faults_create},
-    {"DELETE", "v1/cluster/faults/*", LEAST_ADMIN, faults_delete},
-    {"GET", "v1/cluster/certs", LEAST_VIEWER, certs_list},
-    {"POST", "v1/cluster/certs/rotate", LEAST_ADMIN, certs_rotate},
-    {"GET", "v1/cluster/keys", LEAST_VIEWER, keys_status},
-    {"POST", "v1/cluster/keys/rotate", LEAST_ADMIN, keys_rotate},
-    {"POST", "v1/cluster/keys/export", LEAST_ADMIN, keys_export, true},
-    {"GET", "v1/breakers", LEAST_VIEWER, breakers_list},
-    {"GET", "v1/breakers/*", LEAST_VIEWER, breakers_get},
-    {"POST", "v1/breakers/*/trip", LEAST_OPERATOR, breakers_trip},
-    {"POST", "v1/breakers/*/close", LEAST_OPERATOR, breakers_close},
-    {"POST", "v1/breakers/*/reset", LEAST_OPERATOR, breakers_reset},
-    {"GET", "v1/bans", LEAST_VIEWER, bans_list},
-    {"POST", "v1/bans", LEAST_OPERATOR, bans_add},
-    {"DELETE", "v1/bans/*", LEAST_OPERATOR, bans_remove},
-    {"GET", "v1/limits", LEAST_VIEWER, limits_list},
-    {"GET", "v1/health", LEAST_VIEWER, health_list},
-    {"POST", "v1/health", LEAST_OPERATOR, health_set},
-    {"GET", "v1/jwks", LEAST_VIEWER, jwks_list},
-    {"POST", "v1/jwks/*/refresh", LEAST_OPERATOR, jwks_refresh, true},
-    {"GET", "v1/doctor", LEAST_VIEWER, doctor_get},
-    {"GET", "v1/state/*/*", LEAST_VIEWER, describe_get},
-    {"GET", "v1/events", LEAST_VIEWER, events_list},
-    {"GET", "v1/drills", LEAST_VIEWER, drills_list},
-    {"POST", "v1/drills", LEAST_OPERATOR, drills_run},
-    {"GET", "v1/drills/*", LEAST_VIEWER, drills_get},
-    {"POST", "v1/drills/*/abort", LEAST_OPERATOR, drills_abort},
-    {"GET", "v1/regions", LEAST_VIEWER, regions_list},
-    {"GET", "v1/regions/*", LEAST_VIEWER, regions_explain},
-    {"POST", "v1/regions/*/drain", LEAST_OPERATOR, regions_drain},
-    {"POST", "v1/regions/*/evacuate", LEAST_OPERATOR, regions_evacuate},
-    {"POST", "v1/regions/*/restore", LEAST_OPERATOR, regions_restore},
-    {"GET", "v1/snapshot", LEAST_ADMIN, backup_get},
-    {"POST", "v1/explain", LEAST_VIEWER, explain_post, true},
-    {"GET", "v1/explain/requests/*", LEAST_VIEWER, explain_request},
-    {"GET", "v1/ready", LEAST_VIEWER, cluster_ready},
-    {"GET", "v1/listeners", LEAST_VIEWER, listener_status_get},
-    {"GET", "v1/drain", LEAST_VIEWER, leave_get},
-    {"POST", "v1/drain", LEAST_OPERATOR, leave_begin, true},
-    {"POST", "v1/undrain", LEAST_OPERATOR, leave_end, true},
-    {"GET", "v1/log", LEAST_VIEWER, log_levels_get},
-    {"POST", "v1/log", LEAST_OPERATOR, log_levels_set, true},
-    {"GET", "v1/metrics", LEAST_VIEWER, traffic_metrics},
-    {"GET", "openapi.json", LEAST_VIEWER, openapi_get},
-    {"GET", "v1/version", LEAST_VIEWER, cluster_version},
-    {"GET", "v1/traffic", LEAST_VIEWER, traffic_get},
-};
 
 static bool path_matches(const struct request *request, const char *path)
 {
@@ -142,36 +56,64 @@ static bool is_allowed(struct request *request, enum least least)
     return false;
 }
 
+/* Returns false after it has rejected the request. */
+static bool is_query_valid(struct request *request)
+{
+    const struct query_rules rules = admin_route_query_rules(request->route);
+    struct error err = ERROR_NONE;
+    struct problems warnings;
+    struct emit emit;
+
+    if (request->query.size == 0)
+        return true;
+    problems_init(&warnings);
+    const enum result result = query_check(&rules, request->query, &warnings, &err);
+    /* The node that the client called adds the warnings, whatever the leader's version. */
+    if (warnings.count != 0 && request->forwarded == NULL) {
+        emit_init(&emit, &request->out, false);
+        problems_emit(&warnings, &emit, true);
+        if (!request->out.failed)
+            request->query_warnings =
+                arena_copy(&request->arena, buffer_slice(&request->out));
+        buffer_reset(&request->out);
+    }
+    problems_deinit(&warnings);
+    if (result != GW_OK)
+        request_fail_error(request, &err);
+    return result == GW_OK;
+}
+
 const char *admin_least_role(size_t place, const char **ret_method, const char **ret_path)
 {
-    if (place >= sizeof routes / sizeof routes[0])
+    if (place >= admin_route_count)
         return NULL;
-    *ret_method = routes[place].method;
-    *ret_path = routes[place].path;
-    return routes[place].least == LEAST_NOBODY
+    *ret_method = admin_routes[place].method;
+    *ret_path = admin_routes[place].path;
+    return admin_routes[place].least == LEAST_NOBODY
                ? ""
-               : admin_role_word((enum admin_role)(routes[place].least - LEAST_VIEWER));
+               : admin_role_word(
+                     (enum admin_role)(admin_routes[place].least - LEAST_VIEWER));
 }
 
 void admin_route(struct request *request)
 {
     size_t used = 0;
 
-    for (size_t i = 0; i < sizeof routes / sizeof routes[0]; i++) {
-        if (!path_matches(request, routes[i].path))
+    for (size_t i = 0; i < admin_route_count; i++) {
+        if (!path_matches(request, admin_routes[i].path))
             continue;
-        if (!slice_equal(request->method, slice_from_string(routes[i].method))) {
+        if (!slice_equal(request->method, slice_from_string(admin_routes[i].method))) {
             used += (size_t)snprintf(request->allow + used, sizeof request->allow - used,
-                                     "%s%s", used == 0 ? "" : ", ", routes[i].method);
+                                     "%s%s", used == 0 ? "" : ", ", admin_routes[i].method);
             continue;
         }
         request->allow[0] = '\0';
-        request->route = &routes[i];
-        if (!is_allowed(request, routes[i].least))
+        request->route = &admin_routes[i];
+        if (!is_allowed(request, admin_routes[i].least) || !is_query_valid(request))
             return;
-        if (routes[i].is_safe || slice_equal(request->method, SLICE("GET")) ||
+        if (admin_routes[i].is_safe || slice_equal(request->method, SLICE("GET")) ||
             quarantine_admits(request))
-            routes[i].run(request);
+            admin_routes[i].run(request);
         return;
     }
     if (used != 0)

@@ -279,7 +279,7 @@ static bool read_conditions(struct request *request, struct write *write)
             return false;
         }
     }
-    if (request_query(request, "prune", &text) && write->type == WRITE_APPLY) {
+    if (write->type == WRITE_APPLY && request_query(request, "prune", &text)) {
         if (text.size == 0 || !selector_is_valid(text)) {
             request_fail(request, GW_MALFORMED,
                          "prune is '%.*s': a label selector is needed, as team=apps",

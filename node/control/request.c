@@ -3,6 +3,7 @@
 #include "node/control/request.h"
 
 #include "base/log.h"
+#include "node/control/admin_routes.h"
 #include "node/control/request_inner.h"
 
 #include <stdarg.h>
@@ -147,23 +148,21 @@ struct request *request_from_forwarded(struct control *control,
 
 bool request_query(struct request *request, const char *name, struct slice *ret_value)
 {
-    struct slice rest = request->query;
-    struct slice part;
-    char text[1024];
+    const struct admin_route *route = request->route;
+    struct slice value;
 
-    while (slice_next(&rest, '&', &part)) {
-        size_t equals = slice_find_byte(part, '=');
-        struct slice key = equals == SIZE_MAX ? part : slice_sub(part, 0, equals);
-        if (!slice_equal(key, slice_from_string(name)))
-            continue;
-        struct slice value =
-            equals == SIZE_MAX ? (struct slice){"", 0} : slice_from(part, equals + 1);
-        if (!http_call_decode(value, text, sizeof text))
-            return false;
-        *ret_value = arena_copy(&request->arena, slice_from_string(text));
-        return true;
-    }
-    return false;
+    /* tests/e2e/openapi_test.sh calls every route and fails on this line. */
+    if (route != NULL && query_declared(route->query, slice_from_string(name)) == NULL)
+        log_event(LOG_ERROR, "control", "a handler reads an undeclared query parameter",
+                  LOG_STR("method", route->method), LOG_STR("path", route->path),
+                  LOG_STR("parameter", name));
+    if (!query_find(request->query, name, &value))
+        return false;
+    /* Out of memory, the value stays encoded: an absent dryRun would be a real write. */
+    char *text = arena_alloc(&request->arena, value.size + 1);
+    const bool is_decoded = text != NULL && http_call_decode(value, text, value.size + 1);
+    *ret_value = is_decoded ? slice_from_string(text) : value;
+    return true;
 }
 
 bool request_selector(struct request *request)
@@ -264,7 +263,15 @@ void request_reply_typed(struct request *request, unsigned status, const char *t
                  (unsigned long long)control_lag_ms(control));
         fields[count++] = (struct http_field){SLICE("gw-lag"), slice_from_string(lag_text)};
     }
+    struct buffer merged;
+    buffer_init(&merged, 0);
+    if (request->query_warnings.size != 0 && slice_ends_with(body, SLICE("}"))) {
+        query_merge_warnings(&merged, body, request->query_warnings);
+        if (!merged.failed)
+            body = buffer_slice(&merged);
+    }
     http_server_reply(request->call, status, fields, count, body);
+    buffer_deinit(&merged);
     request_free(request);
 }
 

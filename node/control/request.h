@@ -48,6 +48,7 @@ struct request {
     struct problems *problems; /* borrowed */
     const struct slice *changed;
     size_t changed_count;
+    struct slice query_warnings; /* a JSON array for the response body; empty: none */
 
     struct write *write; /* owned */
     struct job job;
@@ -73,7 +74,8 @@ struct request *request_from_call(struct control *control, struct http_call *cal
 /* From another node: takes `forwarded`. NULL: it did not decode, and is answered. */
 struct request *request_from_forwarded(struct control *control,
                                        struct member_forwarded *forwarded);
-/* A query parameter, decoded into the arena; false when absent. A bare name is "". */
+/* A query parameter, decoded into the arena; false when absent. A bare name is "". The
+ * route must declare it in admin_routes.c. */
 bool request_query(struct request *request, const char *name, struct slice *ret_value);
 /* Reads `selector`, if it is given. False: it is none, and that is answered. */
 bool request_selector(struct request *request);
