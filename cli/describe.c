@@ -2,6 +2,7 @@
 
 #include "cli/findings.h"
 #include "cli/output.h"
+#include "cli/terminal.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -287,13 +288,14 @@ static void print_entries(const struct value *entry)
 {
     for (; entry != NULL; entry = entry->next) {
         if (entry->type == VALUE_SCALAR) {
-            printf("   %.*s: %.*s\n", SLICE_ARG(entry->key), SLICE_ARG(entry->text));
+            printf("   %.*s: %.*s\n", SLICE_ARG(entry->key),
+                   SLICE_ARG(terminal_line(entry->text)));
         } else if (entry->first != NULL && entry->first->type == VALUE_MAP) {
             print_table(entry);
         } else if (entry->first != NULL) {
             printf("   %.*s:", SLICE_ARG(entry->key));
             for (const struct value *item = entry->first; item != NULL; item = item->next)
-                printf(" %.*s", SLICE_ARG(text_of(item)));
+                printf(" %.*s", SLICE_ARG(terminal_line(text_of(item))));
             printf("\n");
         }
     }
@@ -346,7 +348,8 @@ void describe_print_status(const struct value *status)
             printf("\n%.*s status:\n", SLICE_ARG(entry->key));
             print_entries(entry->first);
         } else if (slice_equal(entry->key, SLICE("error"))) {
-            printf("\nthe status is incomplete: %.*s\n", SLICE_ARG(entry->text));
+            printf("\nthe status is incomplete: %.*s\n",
+                   SLICE_ARG(terminal_line(entry->text)));
         }
     }
     if (findings != NULL && findings->first != NULL)

@@ -5,6 +5,7 @@
  * new for a while, and that is all. */
 #include "cli/client.h"
 #include "cli/output.h"
+#include "cli/terminal.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -13,8 +14,9 @@
 
 static void print_line(const struct invocation *invocation, const struct value *event)
 {
-    struct slice object = value_text(event, "object"), region = value_text(event, "region");
-    struct slice message = value_text(event, "message"), by = value_text(event, "by");
+    struct slice object = terminal_text(event, "object"),
+                 region = value_text(event, "region");
+    struct slice message = terminal_text(event, "message"), by = terminal_text(event, "by");
 
     if (invocation->output == OUTPUT_NAME) {
         printf("%.*s\n", SLICE_ARG(value_text(event, "id")));
@@ -26,7 +28,7 @@ static void print_line(const struct invocation *invocation, const struct value *
         printf(" %.*s", SLICE_ARG(object));
     if (region.size > 0 && !slice_starts_with(object, SLICE("region/")))
         printf("@%.*s", SLICE_ARG(region));
-    printf(" %.*s", SLICE_ARG(value_text(event, "value")));
+    printf(" %.*s", SLICE_ARG(terminal_text(event, "value")));
     if (message.size > 0)
         printf(": %.*s", SLICE_ARG(message));
     if (by.size > 0)

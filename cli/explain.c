@@ -2,6 +2,7 @@
 #include "cli/client.h"
 #include "cli/explain_send.h"
 #include "cli/output.h"
+#include "cli/terminal.h"
 
 #include <stdio.h>
 
@@ -66,14 +67,15 @@ static void print_inline(const struct value *value)
         return;
     }
     if (value->type == VALUE_SCALAR) {
-        printf("%.*s", SLICE_ARG(value->text));
+        printf("%.*s", SLICE_ARG(terminal_line(value->text)));
         return;
     }
     if (value->type == VALUE_MAP && value_get(value, "name") != NULL) {
         printf("%.*s", SLICE_ARG(value_text(value, "name")));
         for (const struct value *item = value->first; item != NULL; item = item->next) {
             if (item->type == VALUE_SCALAR && !slice_equal(item->key, SLICE("name")))
-                printf("  %.*s %.*s", SLICE_ARG(item->key), SLICE_ARG(item->text));
+                printf("  %.*s %.*s", SLICE_ARG(item->key),
+                       SLICE_ARG(terminal_line(item->text)));
         }
         return;
     }
@@ -131,7 +133,7 @@ static void print_explained(const struct value *root)
         for (const struct value *item = skipped != NULL ? skipped->first : NULL;
              item != NULL && shown < SKIPPED_SHOWN; item = item->next, shown++)
             printf("            skipped %.*s: %.*s\n", SLICE_ARG(value_text(item, "route")),
-                   SLICE_ARG(value_text(item, "why")));
+                   SLICE_ARG(terminal_text(item, "why")));
         if (skipped != NULL && skipped->count > shown)
             printf("            … and %s%zu more\n",
                    skipped->count >= SKIPPED_TOLD ? "at least " : "",

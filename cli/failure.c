@@ -1,6 +1,7 @@
 #include "cli/failure.h"
 
 #include "cli/command.h"
+#include "cli/terminal.h"
 #include "model/kind.h"
 #include "model/problem_document.h"
 
@@ -34,7 +35,8 @@ static void tell_document(enum result code, const char *next, const char *senten
 
 bool failure_print(struct slice sentence)
 {
-    size_t at = slice_find(sentence, SLICE("; next: "));
+    sentence = terminal_line(sentence);
+    const size_t at = slice_find(sentence, SLICE("; next: "));
 
     if (at == SIZE_MAX) {
         fprintf(stderr, "gwctl: %.*s\n", SLICE_ARG(sentence));

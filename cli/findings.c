@@ -1,5 +1,7 @@
 #include "cli/findings.h"
 
+#include "cli/terminal.h"
+
 static bool is_notice(const struct value *finding)
 {
     return slice_equal(value_text(finding, "severity"), SLICE("notice"));
@@ -10,13 +12,13 @@ static void print_finding(FILE *out, const struct value *finding)
     const struct value *nodes = value_get(finding, "nodes");
 
     fprintf(out, "%-8.*s %.*s: %.*s\n", SLICE_ARG(value_text(finding, "severity")),
-            SLICE_ARG(value_text(finding, "object")),
-            SLICE_ARG(value_text(finding, "fact")));
+            SLICE_ARG(terminal_text(finding, "object")),
+            SLICE_ARG(terminal_text(finding, "fact")));
     for (const struct value *node = nodes == NULL ? NULL : nodes->first; node != NULL;
          node = node->next)
         fprintf(out, "%s%.*s%s", node == nodes->first ? "         reported by: " : ", ",
                 SLICE_ARG(node->text), node->next == NULL ? "\n" : "");
-    fprintf(out, "         next: %.*s\n", SLICE_ARG(value_text(finding, "next")));
+    fprintf(out, "         next: %.*s\n", SLICE_ARG(terminal_text(finding, "next")));
 }
 
 void findings_print(FILE *out, const struct value *findings, bool with_notices)

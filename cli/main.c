@@ -2,6 +2,7 @@
 #include "cli/client.h"
 #include "cli/output.h"
 #include "cli/progress.h"
+#include "cli/terminal.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -41,6 +42,7 @@ int main(int argc, char **argv)
     bool help = false;
 
     signal(SIGPIPE, SIG_IGN);
+    terminal_init();
     int exit_code = command_parse(argc, argv, &invocation, &help);
     if (exit_code != EXIT_OK || help || invocation.command == NULL)
         return exit_code;

@@ -1,5 +1,8 @@
 #include "cli/output.h"
 
+#include "base/escape.h"
+#include "cli/terminal.h"
+
 #include <stdio.h>
 
 void output_table_init(struct output_table *table, const char *const *headings,
@@ -26,8 +29,7 @@ void output_cell(struct output_table *table, struct slice text)
 {
     size_t column = table->rows % table->columns;
 
-    if (text.size == 0)
-        text = SLICE("-");
+    text = text.size == 0 ? SLICE("-") : terminal_line(text);
     if (width_of(text) > table->widths[column])
         table->widths[column] = width_of(text);
     buffer_append_slice(&table->cells, text);
@@ -109,11 +111,11 @@ static bool is_plain(struct slice text)
         if (slice_equal_nocase(text, slice_from_string(words[i])))
             return false;
     }
+    if (escape_is_needed(text))
+        return false;
     bool is_number = true;
     for (size_t i = 0; i < text.size; i++) {
         unsigned char c = (unsigned char)text.data[i];
-        if (c < 0x20 || c == 0x7f)
-            return false;
         if ((c == ':' && i + 1 < text.size && text.data[i + 1] == ' ') ||
             strchr(",[]{}", c) != NULL || (c == '#' && text.data[i - 1] == ' '))
             return false;
@@ -137,7 +139,8 @@ static void print_scalar(const struct value *value)
         buffer_init(&quoted, 0);
         emit_init(&emit, &quoted, false);
         emit_string(&emit, text);
-        fwrite(quoted.data, 1, quoted.size, stdout);
+        const struct slice escaped = terminal_line(buffer_slice(&quoted));
+        fwrite(escaped.data, 1, escaped.size, stdout);
         buffer_deinit(&quoted);
     }
 }

@@ -2,6 +2,7 @@
 #include "cli/progress.h"
 
 #include "base/instant.h"
+#include "cli/terminal.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -38,7 +39,8 @@ __attribute__((format(printf, 1, 0))) static void show(const char *format, va_li
     size_t used = (size_t)snprintf(line, sizeof line, "%llus  ",
                                    (unsigned long long)(now_ms - begun_ms) / 1000);
     vsnprintf(line + used, sizeof line - used, format, args);
-    fprintf(stderr, ERASE "%.*s", window.ws_col - 1, line);
+    terminal_control(STDERR_FILENO, ERASE);
+    fprintf(stderr, "%.*s", window.ws_col - 1, line);
     shown_ms = now_ms;
 }
 
@@ -54,7 +56,7 @@ void progress_show(const char *format, ...)
 void progress_clear(void)
 {
     if (shown_ms != 0)
-        fputs(ERASE, stderr);
+        terminal_control(STDERR_FILENO, ERASE);
     shown_ms = 0;
 }
 

@@ -336,12 +336,15 @@ static int export_one(const char *dir, enum kind kind, struct slice name,
     }
     snprintf(path, sizeof path, "%s/%s-%.*s.yaml", dir, kind_word(kind), SLICE_ARG(name));
     /* output_yaml writes to stdout: send that to the file for as long as it takes. */
-    fflush(stdout);
-    FILE *file = freopen(path, "w", stdout);
+    FILE *file = fopen(path, "we"), *saved = stdout;
     if (file == NULL)
         return fail(GW_FAILED, "choose another --dir", "%s: cannot be written", path);
+    stdout = file;
     output_yaml(value);
-    fflush(stdout);
+    stdout = saved;
+    const bool has_failed = ferror(file) != 0;
+    if (fclose(file) != 0 || has_failed)
+        return fail(GW_FAILED, "choose another --dir", "%s: cannot be written", path);
     fprintf(stderr, "%s\n", path);
     return EXIT_OK;
 }

@@ -6,6 +6,7 @@
 #include "base/table.h"
 #include "cli/client.h"
 #include "cli/output.h"
+#include "cli/terminal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -248,7 +249,7 @@ static void show(const struct invocation *invocation, struct view *view,
     const struct value *root = json_read(&view->arena, buffer_slice(&text), &err);
     if (root != NULL && !output_tree(invocation, root)) {
         if (!is_once && isatty(STDOUT_FILENO))
-            printf("\033[H\033[J");
+            terminal_control(STDOUT_FILENO, "\033[H\033[J");
         print_table(root, "nodes", "NODE", "region", "REGION");
         printf("\n");
         print_table(root, "routes", "ROUTE", NULL, NULL);

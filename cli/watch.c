@@ -6,6 +6,7 @@
 #include "base/instant.h"
 #include "cli/output.h"
 #include "cli/send.h"
+#include "cli/terminal.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -50,7 +51,8 @@ static void print_event(const struct watching *watching, struct slice line)
     arena_init(&arena, 0, 0);
     const struct value *event = json_read(&arena, line, &ignored);
     enum kind kind = kind_by_name(value_text(event, "kind"));
-    struct slice name = value_text(event, "name"), message = value_text(event, "message");
+    struct slice name = value_text(event, "name"),
+                 message = terminal_text(event, "message");
     if (invocation->output == OUTPUT_YAML) {
         printf("---\n");
         output_yaml(event);
@@ -62,7 +64,7 @@ static void print_event(const struct watching *watching, struct slice line)
             printf(" %.*s", SLICE_ARG(value_text(event, "action")));
         if (invocation->output == OUTPUT_WIDE)
             printf(" %.*s by %.*s%s%.*s", SLICE_ARG(value_text(event, "at")),
-                   SLICE_ARG(value_text(event, "by")), message.size > 0 ? ": " : "",
+                   SLICE_ARG(terminal_text(event, "by")), message.size > 0 ? ": " : "",
                    SLICE_ARG(message));
         printf("\n");
     }

@@ -3,6 +3,8 @@
  * compared by name, so that one more endpoint is one line. */
 #include "model/diff.h"
 
+#include "base/escape.h"
+
 struct diff {
     struct buffer *out;
     size_t lines;
@@ -12,7 +14,7 @@ static void print_value(struct buffer *out, const struct value *value)
 {
     struct emit emit;
     if (value->type == VALUE_SCALAR) {
-        buffer_append_slice(out, value->text);
+        escape_controls(out, value->text, ESCAPE_ONE_LINE);
         return;
     }
     emit_init(&emit, out, false);
@@ -22,7 +24,9 @@ static void print_value(struct buffer *out, const struct value *value)
 static void print_line(struct diff *diff, const char *sign, struct slice path,
                        const struct value *before, const struct value *after)
 {
-    buffer_printf(diff->out, "  %s%.*s: ", sign, SLICE_ARG(path));
+    buffer_printf(diff->out, "  %s", sign);
+    escape_controls(diff->out, path, ESCAPE_ONE_LINE);
+    buffer_printf(diff->out, ": ");
     if (before != NULL)
         print_value(diff->out, before);
     if (before != NULL && after != NULL)

@@ -1,6 +1,7 @@
 /* Collecting problems, and printing them as compilers do. */
 #include "model/problems.h"
 
+#include "base/escape.h"
 #include "model/value.h"
 
 #include <stdio.h>
@@ -144,17 +145,20 @@ void problems_print(const struct problems *problems, struct buffer *out,
     for (size_t i = 0; i < problems->count; i++) {
         const struct problem *problem = &problems->items[i];
         if (!slice_is_empty(problem->file)) {
-            buffer_append_slice(out, problem->file);
+            escape_controls(out, problem->file, ESCAPE_ONE_LINE);
             if (problem->line > 0)
                 buffer_printf(out, ":%u", problem->line);
             if (problem->line > 0 && problem->column > 0)
                 buffer_printf(out, ":%u", problem->column);
             buffer_printf(out, ": ");
         }
-        buffer_printf(out, "%s: %.*s", problem->is_warning ? "warning" : "error",
-                      SLICE_ARG(problem->message));
-        if (!slice_is_empty(problem->hint))
-            buffer_printf(out, " (%.*s)", SLICE_ARG(problem->hint));
+        buffer_printf(out, "%s: ", problem->is_warning ? "warning" : "error");
+        escape_controls(out, problem->message, ESCAPE_ONE_LINE);
+        if (!slice_is_empty(problem->hint)) {
+            buffer_printf(out, " (");
+            escape_controls(out, problem->hint, ESCAPE_ONE_LINE);
+            buffer_append_byte(out, ')');
+        }
         buffer_append_byte(out, '\n');
         if (text != NULL && problem->line > 0) {
             struct slice content = text(context, problem->file);

@@ -1,0 +1,104 @@
+#include "cli/terminal.h"
+
+#include "base/escape.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define LINES_KEPT 16
+
+struct stream {
+    int fd;
+    struct buffer pending; /* the start of a character that a write ended in */
+    struct buffer escaped;
+};
+
+static bool write_all(int fd, struct slice bytes)
+{
+    while (bytes.size > 0) {
+        const ssize_t written = write(fd, bytes.data, bytes.size);
+        if (written < 0 && errno != EINTR)
+            return false;
+        if (written > 0)
+            bytes = slice_from(bytes, (size_t)written);
+    }
+    return true;
+}
+
+/* The number of bytes at the end of `text` that begin a UTF-8 character but do not end it.
+ */
+static size_t incomplete_size(struct slice text)
+{
+    for (size_t size = 1; size <= 3 && size <= text.size; size++) {
+        const unsigned char byte = (unsigned char)text.data[text.size - size];
+        if ((byte & 0xc0) != 0x80)
+            return size < (byte >= 0xf0   ? 4u
+                           : byte >= 0xe0 ? 3u
+                           : byte >= 0xc0 ? 2u
+                                          : 1u)
+                       ? size
+                       : 0;
+    }
+    return 0;
+}
+
+/* Returns 0 on failure, as fopencookie(3) requires. */
+static ssize_t stream_write(void *cookie, const char *data, size_t size)
+{
+    struct stream *stream = cookie;
+
+    if (!buffer_append(&stream->pending, data, size))
+        return 0;
+    const struct slice text = buffer_slice(&stream->pending);
+    const size_t kept = incomplete_size(text);
+    buffer_reset(&stream->escaped);
+    escape_controls(&stream->escaped, slice_sub(text, 0, text.size - kept),
+                    ESCAPE_KEEP_LINES);
+    memmove(stream->pending.data, text.data + text.size - kept, kept);
+    stream->pending.size = kept;
+    return !stream->escaped.failed && write_all(stream->fd, buffer_slice(&stream->escaped))
+               ? (ssize_t)size
+               : 0;
+}
+
+static void replace(FILE **file, struct stream *stream, int fd, int buffering)
+{
+    stream->fd = fd;
+    buffer_init(&stream->pending, 0);
+    buffer_init(&stream->escaped, 0);
+    FILE *escaping =
+        fopencookie(stream, "w", (cookie_io_functions_t){.write = stream_write});
+    if (escaping == NULL)
+        return; /* out of memory: the command will report that */
+    setvbuf(escaping, NULL, buffering, BUFSIZ);
+    *file = escaping;
+}
+
+void terminal_init(void)
+{
+    static struct stream out, err;
+
+    replace(&stdout, &out, STDOUT_FILENO, isatty(STDOUT_FILENO) ? _IOLBF : _IOFBF);
+    replace(&stderr, &err, STDERR_FILENO, _IONBF);
+}
+
+void terminal_control(int fd, const char *sequence)
+{
+    fflush(fd == STDOUT_FILENO ? stdout : stderr);
+    write_all(fd, slice_from_string(sequence));
+}
+
+struct slice terminal_line(struct slice text)
+{
+    static struct buffer lines[LINES_KEPT];
+    static size_t next;
+
+    if (!escape_is_needed(text))
+        return text;
+    struct buffer *line = &lines[next++ % LINES_KEPT];
+    buffer_deinit(line);
+    buffer_init(line, 0);
+    escape_controls(line, text, ESCAPE_ONE_LINE);
+    return buffer_slice(line);
+}
