@@ -104,11 +104,13 @@ static bool can_hand_over(const struct invocation *invocation, int *ret_exit)
     if (option_value(invocation, "--out") == NULL)
         return true;
     arena_init(&arena, 0, 0);
-    bool can = context_load(invocation->context, &arena, &context, &err) == GW_OK;
+    *ret_exit = client_context(invocation, &arena, &context, &err);
     arena_deinit(&arena);
-    if (!can)
+    if (*ret_exit == EXIT_OK && err.code != GW_OK) {
+        error_wrap(&err, "--out copies the endpoints and the CA of a context");
         *ret_exit = fail_error(&err, "gwctl context import D/admin.yaml");
-    return can;
+    }
+    return *ret_exit == EXIT_OK;
 }
 
 int run_admins_create(struct invocation *invocation)

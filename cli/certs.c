@@ -163,22 +163,28 @@ static void own_deinit(struct own *own)
     arena_deinit(&own->arena);
 }
 
-/* And the body to ask by: with a request for a certificate, where there is a context. */
-static enum result own_init(struct own *own, const struct invocation *invocation,
-                            struct buffer *body, struct error *err)
+/* Returns an exit code. The context of another cluster is left alone. */
+static int own_init(struct own *own, const struct invocation *invocation)
 {
-    struct error ignored;
-    struct buffer csr;
-    struct emit emit;
+    struct error why_not = ERROR_NONE;
 
     memset(own, 0, sizeof *own);
     arena_init(&own->arena, 0, 0);
     buffer_init(&own->key_pem, PEM_MAX);
     buffer_init(&own->ca, PEM_MAX);
     buffer_init(&own->certificate, PEM_MAX);
+    const int exit_code = client_context(invocation, &own->arena, &own->context, &why_not);
+    own->is_there = why_not.code == GW_OK;
+    return exit_code;
+}
+
+/* The request body, with a certificate request if there is a context to renew. */
+static enum result write_rotation(struct own *own, struct buffer *body, struct error *err)
+{
+    struct buffer csr;
+    struct emit emit;
+
     buffer_init(&csr, PEM_MAX);
-    own->is_there =
-        context_load(invocation->context, &own->arena, &own->context, &ignored) == GW_OK;
     if (key_generate(&own->key, err) == GW_OK &&
         key_to_pem(own->key, &own->key_pem, err) == GW_OK)
         certificate_request_make(own->key, SLICE("admin"), &csr, err);
@@ -302,9 +308,10 @@ static int rotate_authority(struct invocation *invocation, uint64_t wait_ms)
     if (exit_code != EXIT_OK)
         return exit_code;
     buffer_init(&body, PEM_MAX);
-    if (own_init(&own, invocation, &body, &err) != GW_OK)
+    exit_code = own_init(&own, invocation);
+    if (exit_code == EXIT_OK && write_rotation(&own, &body, &err) != GW_OK)
         exit_code = fail_error(&err, NULL);
-    else
+    if (exit_code == EXIT_OK)
         exit_code = client_post(invocation, ROTATE, buffer_slice(&body), &answer);
     if (exit_code == EXIT_OK) {
         buffer_append_slice(&own.ca, value_text(answer.root, "ca"));

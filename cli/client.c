@@ -14,7 +14,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define ENDPOINTS_MAX  16
+#define ENDPOINTS_MAX  64
 #define SHARE_LEAST_MS 3000 /* within it a node says that it has no quorum */
 /* A node lets a change of such a size take longer at its leader (CONTROL_LONG_WAIT_MS). */
 #define LARGE_BODY     (256u << 10)
@@ -28,6 +28,8 @@ struct client {
     size_t first; /* to be asked */
     struct tls_context *tls;
     struct slice token; /* empty: a certificate says who asks, or a socket */
+    /* Of a context that was named: a socket must belong to this cluster. Else empty. */
+    struct slice cluster_id, context_name;
     uint64_t timeout_ms;
     bool verbose;
 };
@@ -59,6 +61,15 @@ static int load_tls(struct client *client, const struct context *context)
     return EXIT_OK;
 }
 
+static struct slice trim_lines(struct slice text)
+{
+    while (text.size > 0 && (unsigned char)text.data[text.size - 1] <= ' ')
+        text.size--;
+    while (text.size > 0 && (unsigned char)text.data[0] <= ' ')
+        text = slice_from(text, 1);
+    return text;
+}
+
 /* That of GWCTL_TOKEN_FILE, else the context's. */
 static enum result load_token(struct client *client, const struct context *context,
                               struct error *err)
@@ -69,9 +80,9 @@ static enum result load_token(struct client *client, const struct context *conte
     client->token = context->token;
     if (path == NULL || path[0] == '\0')
         return GW_OK;
-    buffer_init(&text, TOKEN_FILE_MAX);
+    buffer_init(&text, 0);
     if (keyfile_read(path, TOKEN_FILE_MAX, &text, err) == GW_OK)
-        client->token = arena_copy(&client->arena, slice_trim(buffer_slice(&text)));
+        client->token = arena_copy(&client->arena, trim_lines(buffer_slice(&text)));
     if (err->code == GW_OK &&
         (client->token.size == 0 || slice_find_byte(client->token, '\n') != SIZE_MAX))
         error_set(err, GW_MALFORMED, "GWCTL_TOKEN_FILE '%s' has no token, or more than one",
@@ -105,9 +116,18 @@ int client_open(const struct invocation *invocation, struct client **ret_client)
     client->verbose = invocation->verbose;
     has_context =
         context_load(invocation->context, &client->arena, &context, &err) == GW_OK;
-    if (!has_context && invocation->context != NULL) {
+    /* A current context that cannot be read must not send the command to the local node. */
+    const bool is_socket =
+        slice_starts_with(slice_from_string(invocation->endpoints), SLICE("unix:"));
+    if (!has_context &&
+        (invocation->context != NULL || (err.code != GW_NOT_FOUND && !is_socket))) {
         exit_code = fail_error(&err, "gwctl context list");
         goto fail;
+    }
+    err = ERROR_NONE;
+    if (invocation->context != NULL) {
+        client->cluster_id = context.cluster_id;
+        client->context_name = context.name;
     }
 
     struct slice rest = invocation->endpoints != NULL && invocation->endpoints[0] != '\0'
@@ -145,8 +165,11 @@ int client_open(const struct invocation *invocation, struct client **ret_client)
             if (exit_code != EXIT_OK)
                 goto fail;
         }
-        if (client->endpoint_count < ENDPOINTS_MAX)
-            client->endpoints[client->endpoint_count++] = endpoint;
+        if (client->endpoint_count == ENDPOINTS_MAX) {
+            exit_code = fail(GW_USAGE, NULL, "more than %d endpoints", ENDPOINTS_MAX);
+            goto fail;
+        }
+        client->endpoints[client->endpoint_count++] = endpoint;
     }
     *ret_client = client;
     return EXIT_OK;
@@ -239,6 +262,69 @@ static struct call by_whom(const struct client *client, const struct call *call)
     return with_token;
 }
 
+/* Over TLS the handshake checks the cluster. A socket has no such check. */
+static enum result check_cluster(const struct client *client, struct slice endpoint,
+                                 const struct call_deadlines *by, struct error *err)
+{
+    const struct call call = {.method = "GET", .target = SLICE("/v1/cluster/status")};
+    struct answer status;
+    bool was_sent;
+
+    if (client->cluster_id.size == 0 || !slice_starts_with(endpoint, SLICE("unix:")))
+        return GW_OK;
+    answer_init(&status);
+    enum result result = call_run(&call, endpoint, NULL, NULL, by, &status, &was_sent, err);
+    if (result == GW_OK) {
+        const struct slice id = value_text(
+            json_read(&status.arena, buffer_slice(&status.body), err), "clusterId");
+        if (!slice_equal(id, client->cluster_id))
+            result =
+                error_set(err, GW_USAGE,
+                          "'%.*s' belongs to cluster '%.*s', but context '%.*s' is for "
+                          "cluster '%.*s'; next: give only the endpoint or only the "
+                          "context, and check GWCTL_ENDPOINTS and GWCTL_CONTEXT",
+                          SLICE_ARG(endpoint), SLICE_ARG(id),
+                          SLICE_ARG(client->context_name), SLICE_ARG(client->cluster_id));
+    }
+    answer_free(&status);
+    return result;
+}
+
+static enum result call_endpoint(const struct client *client, const struct call *call,
+                                 struct slice endpoint, const char *request_id,
+                                 const struct call_deadlines *by, struct answer *answer,
+                                 bool *ret_was_sent, struct error *err)
+{
+    const enum result result = check_cluster(client, endpoint, by, err);
+
+    *ret_was_sent = false;
+    return result != GW_OK ? result
+                           : call_run(call, endpoint, client->tls, request_id, by, answer,
+                                      ret_was_sent, err);
+}
+
+int client_context(const struct invocation *invocation, struct arena *arena,
+                   struct context *ret_context, struct error *ret_why_not)
+{
+    struct answer status;
+
+    if (context_load(invocation->context, arena, ret_context, ret_why_not) != GW_OK ||
+        invocation->endpoints == NULL)
+        return EXIT_OK;
+    const int exit_code = client_get(invocation, SLICE("/v1/cluster/status"), &status);
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    const struct slice id = value_text(status.root, "clusterId");
+    if (!slice_equal(id, ret_context->cluster_id))
+        error_set(ret_why_not, GW_USAGE,
+                  "the current context '%.*s' is for cluster '%.*s', but '%s' belongs to "
+                  "cluster '%.*s'",
+                  SLICE_ARG(ret_context->name), SLICE_ARG(ret_context->cluster_id),
+                  invocation->endpoints, SLICE_ARG(id));
+    answer_free(&status);
+    return EXIT_OK;
+}
+
 enum result client_call(struct client *client, const struct call *asked,
                         struct answer *ret_answer, struct error *err)
 {
@@ -263,9 +349,9 @@ enum result client_call(struct client *client, const struct call *asked,
             err->code = GW_OK;
             answer_init(ret_answer);
             ret_answer->taker = call->taker;
-            enum result result =
-                call_run(call, client->endpoints[i], client->tls,
-                         is_write ? request_id : NULL, &by, ret_answer, &was_sent, err);
+            enum result result = call_endpoint(client, call, client->endpoints[i],
+                                               is_write ? request_id : NULL, &by,
+                                               ret_answer, &was_sent, err);
             progress_clear(); /* the body taker may have shown progress */
             if (client->verbose)
                 fprintf(stderr, "gwctl: %s %.*s at %.*s: %s\n", call->method,
@@ -314,7 +400,7 @@ enum result client_follow(struct client *client, const struct call *asked,
         answer_init(ret_answer);
         ret_answer->taker = call->taker;
         enum result result =
-            call_run(call, endpoint, client->tls, NULL, &by, ret_answer, &was_sent, err);
+            call_endpoint(client, call, endpoint, NULL, &by, ret_answer, &was_sent, err);
         progress_clear(); /* the body taker may have shown progress */
         if (client->verbose)
             fprintf(stderr, "gwctl: %s %.*s at %.*s: %s\n", call->method,

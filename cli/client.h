@@ -16,6 +16,7 @@
 #include <stdio.h>
 
 struct client;
+struct context;
 
 /* Finds the endpoints and credentials of the invocation. After a sentence on
  * stderr returns an exit code. */
@@ -23,6 +24,11 @@ int client_open(const struct invocation *invocation, struct client **ret_client)
 void client_close(struct client *client);
 /* Asks that endpoint alone from now on. False: there are not so many. */
 bool client_only(struct client *client, size_t number);
+
+/* Loads the invocation's context into `arena`. Sets *ret_why_not if there is none, or if
+ * the endpoints belong to another cluster. Returns an exit code: that of asking them. */
+int client_context(const struct invocation *invocation, struct arena *arena,
+                   struct context *ret_context, struct error *ret_why_not);
 
 /* GW_OK when there was an answer, whatever its status. */
 enum result client_call(struct client *client, const struct call *call,

@@ -202,6 +202,11 @@ static int set_global(struct invocation *invocation, const struct option *option
 {
     static const char *const formats[] = {"table", "wide", "json", "yaml", "name"};
 
+    /* An unset shell variable must not select the current cluster. */
+    if (value[0] == '\0' &&
+        (strcmp(option->name, "--context") == 0 || strcmp(option->name, "--endpoint") == 0))
+        return fail(GW_USAGE, "gwctl context list", "the value of '%s' is empty",
+                    option->name);
     if (strcmp(option->name, "--context") == 0)
         invocation->context = value;
     else if (strcmp(option->name, "--endpoint") == 0) {
@@ -250,7 +255,8 @@ static int sort_out(int argc, char **argv, const struct command *command, char *
         char *text = argv[i];
         if (only_words || text[0] != '-' || text[1] == '\0') {
             if (count == COMMAND_ARGS_MAX)
-                return fail(GW_USAGE, "gwctl --help", "too many arguments");
+                return fail(GW_USAGE, "gwctl --help", "more than %d arguments",
+                            COMMAND_ARGS_MAX);
             words[count++] = text;
             continue;
         }
@@ -290,10 +296,20 @@ static int sort_out(int argc, char **argv, const struct command *command, char *
         } else if (invocation->option_count < COMMAND_OPTIONS_MAX) {
             invocation->options[invocation->option_count++] =
                 (struct given_option){own, value};
+        } else {
+            return fail_help(command, "more than %d options", COMMAND_OPTIONS_MAX);
         }
     }
     *ret_words = count;
     return EXIT_OK;
+}
+
+/* NULL if the variable is unset or empty. */
+static const char *variable(const char *name)
+{
+    const char *value = getenv(name);
+
+    return value != NULL && value[0] != '\0' ? value : NULL;
 }
 
 int command_parse(int argc, char **argv, struct invocation *ret_invocation, bool *ret_help)
@@ -303,10 +319,10 @@ int command_parse(int argc, char **argv, struct invocation *ret_invocation, bool
     char *words[COMMAND_ARGS_MAX];
     int count, used;
 
-    invocation.context = getenv("GWCTL_CONTEXT");
-    invocation.endpoints = getenv("GWCTL_ENDPOINTS");
-    const char *output = getenv("GWCTL_OUTPUT");
-    if (output != NULL && output[0] != '\0') {
+    invocation.context = variable("GWCTL_CONTEXT");
+    invocation.endpoints = variable("GWCTL_ENDPOINTS");
+    const char *output = variable("GWCTL_OUTPUT");
+    if (output != NULL) {
         int exit_code =
             set_global(&invocation, find_option(global_options, "-o", 2), output, ret_help);
         if (exit_code != EXIT_OK)

@@ -16,6 +16,7 @@
 
 #define CONTEXT_FILE_MAX (1u << 20)
 #define PATH_SIZE        1024
+#define ID_IN_NAME       8
 
 /* The folder, which need not be there; false without a home. */
 static bool folder(char out[PATH_SIZE])
@@ -249,6 +250,38 @@ enum result context_write_token(const struct context *context, struct slice toke
     return write_file(&fresh, path, err);
 }
 
+/* Whether a context of this name exists and is not known to be for the same cluster. */
+static bool is_taken(const char *name, const struct context *imported, struct arena *arena)
+{
+    struct error ignored = ERROR_NONE;
+    struct context stored = {0};
+    char path[PATH_SIZE];
+    struct buffer text;
+
+    if (!path_of(name, path) || access(path, F_OK) != 0)
+        return false;
+    buffer_init(&text, CONTEXT_FILE_MAX);
+    if (keyfile_read(path, CONTEXT_FILE_MAX, &text, &ignored) == GW_OK)
+        parse(arena_copy(arena, buffer_slice(&text)), path, arena, &stored, &ignored);
+    key_buffer_wipe(&text);
+    return imported->cluster_id.size > 0
+               ? !slice_equal(stored.cluster_id, imported->cluster_id)
+               : !slice_equal(stored.ca, imported->ca);
+}
+
+/* The cluster's name. Clusters often share one, so the start of the id may be added. */
+static void default_name(const struct context *context, struct arena *arena, char *out,
+                         size_t size)
+{
+    const struct slice name =
+        context->cluster_name.size > 0 ? context->cluster_name : SLICE("default");
+
+    snprintf(out, size, "%.*s", SLICE_ARG(name));
+    if (is_taken(out, context, arena) && context->cluster_id.size > 0)
+        snprintf(out, size, "%.*s-%.*s", SLICE_ARG(name),
+                 SLICE_ARG(slice_sub(context->cluster_id, 0, ID_IN_NAME)));
+}
+
 int run_context_import(struct invocation *invocation)
 {
     const char *file = invocation->arguments[0];
@@ -265,13 +298,16 @@ int run_context_import(struct invocation *invocation)
     if (keyfile_read(file, CONTEXT_FILE_MAX, &text, &err) == GW_OK &&
         parse(buffer_slice(&text), file, &arena, &context, &err) == GW_OK) {
         if (name == NULL) {
-            struct slice chosen =
-                context.cluster_name.size > 0 ? context.cluster_name : SLICE("default");
-            snprintf(own, sizeof own, "%.*s", SLICE_ARG(chosen));
+            default_name(&context, &arena, own, sizeof own);
             name = own;
         }
         if (!path_of(name, path)) {
             error_set(&err, GW_USAGE, "'%s' is no name for a context", name);
+        } else if (is_taken(name, &context, &arena)) {
+            error_set(&err, GW_CONFLICT,
+                      "context '%s' is for another cluster; next: choose another --name, "
+                      "or run 'gwctl context rm %s' first",
+                      name, name);
         } else if (!invocation->has_endpoints ||
                    with_endpoints(&context, invocation->endpoints, &other, &err) == GW_OK) {
             make_folder();
@@ -327,10 +363,14 @@ int run_context_use(struct invocation *invocation)
 
 int run_context_rm(struct invocation *invocation)
 {
-    char path[PATH_SIZE];
+    const char *name = invocation->arguments[0];
+    char path[PATH_SIZE], current[128] = "";
 
-    if (!path_of(invocation->arguments[0], path) || unlink(path) != 0)
-        return fail(GW_NOT_FOUND, "gwctl context list", "no context '%s'",
-                    invocation->arguments[0]);
+    if (!path_of(name, path) || unlink(path) != 0)
+        return fail(GW_NOT_FOUND, "gwctl context list", "no context '%s'", name);
+    if (current_name(current, sizeof current) && strcmp(current, name) == 0 &&
+        !invocation->quiet)
+        fprintf(stderr, "'%s' was the current context: commands go to the local node\n",
+                name);
     return EXIT_OK;
 }

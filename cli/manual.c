@@ -93,7 +93,12 @@ static void put_overview(struct buffer *page)
     put_item(page, "GW_DATA_DIR", NULL,
              "The data directory of the local node, which is used when there is no "
              "endpoint and no context (default: " DATA_DIR_DEFAULT ").");
-    put_item(page, "GWCTL_TOKEN_FILE", NULL, "A file with an administrator's token.");
+    put_item(page, "GWCTL_TOKEN_FILE", NULL,
+             "A file with an administrator's token. It replaces the credentials of the "
+             "context at https:// endpoints. A UNIX socket needs no token.");
+    put_item(page, "XDG_CONFIG_HOME", NULL,
+             "Contexts are kept in its folder gwctl (default: ~/.config).");
+    put_item(page, "VISUAL, EDITOR", NULL, "The editor for gwctl edit (default: vi).");
     buffer_printf(page, ".SH EXIT STATUS\n" EXIT_CODES_TEXT ".SH SEE ALSO\n");
     for (const struct command *command = commands; command->words != NULL; command++)
         if (is_first_of_group(command))

@@ -1,0 +1,103 @@
+#!/usr/bin/env bash
+# gwctl with two clusters: contexts never mix, the environment variables work, and users' text cannot control a terminal.
+. "$GW_ROOT/tests/lib/tap.sh"
+. "$GW_ROOT/tests/lib/cluster.sh"
+cluster_open
+export XDG_CONFIG_HOME=$dir/config
+gwctl=$GW_BIN/gwctl
+contexts=$XDG_CONFIG_HOME/gwctl
+id_of() { sed -n 's/^clusterId: "\(.*\)"/\1/p' "${data[$1]}/admin.yaml"; }
+reaches() { [ "$("${@:2}" cluster status -o json | jq -r .clusterId)" = "$(id_of "$1")" ]; } # I COMMAND…
+
+python3 -c 'import socket, sys
+s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+s.bind(sys.argv[1])
+while True: print(s.recv(4096).decode(), flush=True)' "$dir/notify" >"$dir/notified" &
+wait_until 20 test -S "$dir/notify" || not_ok "the notification socket is open"
+for i in 1 2; do node_init $i || not_ok "cluster $i is created"; done
+NOTIFY_SOCKET=$dir/notify node_start 1
+node_start 2
+for i in 1 2; do wait_until 20 healthy $i || not_ok "cluster $i is healthy"; done
+check "NOTIFY_SOCKET is told that the node is ready" wait_until 20 grep -q READY=1 "$dir/notified"
+socket_two=unix:${data[2]}/admin.sock
+
+# Both clusters have the same name.
+expect 0 "the first context is imported" "$gwctl" context import "${data[1]}/admin.yaml"
+check "it is kept below XDG_CONFIG_HOME" test -f "$contexts/default.yaml"
+expect 0 "the second context is imported" "$gwctl" context import "${data[2]}/admin.yaml"
+two=default-$(id_of 2 | cut -c1-8)
+says "under a name of its own" "'$two'"
+check "the first still reaches its cluster" reaches 1 "$gwctl" --context default
+check "the second is the current one" reaches 2 "$gwctl"
+expect 0 "the second is imported again" "$gwctl" context import "${data[2]}/admin.yaml"
+says "under the same name" "'$two'"
+expect 5 "--name does not replace another cluster's context" "$gwctl" context import "${data[2]}/admin.yaml" --name default
+says "and says how to go on" "another cluster" "context rm default"
+"$gwctl" context use default
+cp "$contexts/default.yaml" "$dir/before.yaml"
+
+expect 2 "--out does not pair a token with another cluster's context" gw 2 admins create ann --role viewer --out "$dir/ann.yaml"
+says "and names both clusters" "$(id_of 1).*$(id_of 2)"
+expect 4 "no Admin was created" gw 2 get admin ann
+expect 0 "--out works through the socket of the context's cluster" gw 1 admins create ann --role viewer --out "$dir/ann.yaml"
+expect 0 "the other cluster's CA is rotated" gw 2 cluster certs rotate --ca --yes
+check "which leaves the current context alone" cmp "$dir/before.yaml" "$contexts/default.yaml"
+expect 2 "a named context and another cluster's socket are refused" env GWCTL_ENDPOINTS="$socket_two" "$gwctl" --context default apply -f \
+    <(echo '{apiVersion: gw/v1, kind: Policy, metadata: {name: stray}}')
+says "with both clusters" "$(id_of 2).*$(id_of 1)"
+expect 4 "and nothing was written" gw 2 get policy stray
+check "a named context and its own socket work" reaches 1 gw 1 --context default
+expect 2 "an empty --context is refused" "$gwctl" --context '' cluster status
+expect 2 "an empty --endpoint is refused" "$gwctl" -e '' cluster status
+chmod 644 "$contexts/default.yaml"
+expect 7 "an unusable current context does not fall back to the local node" env GW_DATA_DIR="${data[2]}" "$gwctl" cluster status
+says "and the cause is named" "chmod 600"
+chmod 600 "$contexts/default.yaml"
+
+# Environment variables.
+"$gwctl" -q context import "${data[2]}/admin.yaml"
+check "GWCTL_CONTEXT selects a context" reaches 1 env GWCTL_CONTEXT=default "$gwctl"
+check "--context overrides it" reaches 2 env GWCTL_CONTEXT=default "$gwctl" --context "$two"
+check "GWCTL_ENDPOINTS selects a node" reaches 1 env GWCTL_ENDPOINTS="unix:${data[1]}/admin.sock" "$gwctl"
+check "GW_DATA_DIR selects the local node, and empty variables count as unset" \
+    reaches 1 env XDG_CONFIG_HOME="$dir/none" GWCTL_CONTEXT= GWCTL_ENDPOINTS= GW_DATA_DIR="${data[1]}" "$gwctl"
+check "GWCTL_OUTPUT selects the format" prints '^clusterId: ' env GWCTL_OUTPUT=yaml "$gwctl" cluster status
+expect 0 "NO_COLOR is accepted" env NO_COLOR=1 "$gwctl" cluster status
+check "and the output has no escape sequence" test "$(grep -c $'\e' "$dir/out")" = 0
+
+"$gwctl" -q context import "$dir/ann.yaml" --name ann
+token=$(gw 1 admins create bob --role admin -q)
+expect 7 "a viewer cannot create a join token" "$gwctl" cluster token create
+for form in '%s' '%s\n' '%s\r\n'; do
+    # shellcheck disable=SC2059
+    (umask 077 && printf "$form" "$token" >"$dir/bob")
+    expect 0 "GWCTL_TOKEN_FILE replaces the context's token ($form)" env GWCTL_TOKEN_FILE="$dir/bob" "$gwctl" cluster token create
+done
+expect 4 "a missing GWCTL_TOKEN_FILE is an error" env GWCTL_TOKEN_FILE="$dir/missing" "$gwctl" --context default cluster status
+says "that names the file" "$dir/missing"
+
+echo '{apiVersion: gw/v1, kind: Policy, metadata: {name: p}, spec: {timeout: 1s}}' | apply 1 >/dev/null
+EDITOR='sed -i s/1s/2s/' gw 1 -q edit policy p
+check "EDITOR edits an object" prints 'timeout: 2s' gw 1 get policy p -o yaml
+VISUAL='sed -i s/2s/3s/' EDITOR=false gw 1 -q edit policy p
+check "VISUAL takes precedence" prints 'timeout: 3s' gw 1 get policy p -o yaml
+
+# Control characters: ESC, CR, LF, the C1 character CSI and a right-to-left override.
+text=$'fix\e[31m\rx\xc2\x9b\xe2\x80\xae\n99 forged'
+policy() { jq -an --arg text "$1" '{apiVersion: "gw/v1", kind: "Policy", metadata: {name: "p", annotations: {note: $text}}}'; }
+is_escaped() { # COMMAND…: prints the text, but none of its control characters
+    "$@" >"$dir/out" 2>&1
+    grep -q 'u001b.*u009b.*u202e.*forged' "$dir/out" && ! grep -qaP '\e|\r|\xc2\x9b|\xe2\x80\xae|^99 forged' "$dir/out"
+}
+policy "$text" | apply 1 -m "$text" >/dev/null
+gw 1 -q bans add 192.0.2.7 --for 1h --reason "$text" >/dev/null
+for command in history events bans 'history -o json' 'history -o yaml' 'get policy p -o yaml' export; do
+    read -ra words <<<"$command"
+    LC_ALL=C check "$command escapes control characters" is_escaped gw 1 "${words[@]}"
+done
+LC_ALL=C check "diff escapes them" is_escaped gw 1 diff -f <(policy other)
+LC_ALL=C check "an error in a file escapes them" is_escaped gw 1 validate -f <(policy x | jq -a --arg text "$text" '.spec[$text] = 1')
+LC_ALL=C check "an error about an argument escapes them" is_escaped gw 1 get "$text"
+check "JSON output keeps the text" is_true --arg text "$text" '.metadata.annotations.note == $text' <(gw 1 get policy p -o json)
+check "and so does an export" prints 'policy/p unchanged' gw 1 apply -f <(gw 1 export)
+tap_end
