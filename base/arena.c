@@ -11,6 +11,8 @@
  * which shall see who uses what was given back. */
 #include "base/arena.h"
 
+#include "base/memory_failure.h"
+
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -98,8 +100,10 @@ static struct arena_block *block_new(size_t size)
     } else {
         block = malloc(sizeof *block + size);
     }
-    if (block == NULL)
+    if (block == NULL) {
+        memory_failure_report();
         return NULL;
+    }
     block->next = NULL;
     block->size = size;
     block->used = 0;

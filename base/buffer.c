@@ -5,6 +5,8 @@
  * look whole [curl DYNBUF.md]. */
 #include "base/buffer.h"
 
+#include "base/memory_failure.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -29,6 +31,7 @@ static bool make_room(struct buffer *buffer, size_t size)
         capacity *= 2;
     char *data = realloc(buffer->data, capacity);
     if (data == NULL) {
+        memory_failure_report();
         buffer->failed = true;
         return false;
     }

@@ -7,6 +7,7 @@
 #include "base/table.h"
 
 #include "base/hash.h"
+#include "base/memory_failure.h"
 
 #include <stdlib.h>
 
@@ -47,8 +48,10 @@ static bool rebuild(struct table *table)
     while (capacity < (table->count + 1) * 2)
         capacity *= 2;
     struct table_slot *slots = calloc(capacity, sizeof *slots);
-    if (slots == NULL)
+    if (slots == NULL) {
+        memory_failure_report();
         return false;
+    }
     struct table grown = {.slots = slots, .capacity = capacity};
     for (size_t i = 0; i < table->capacity; i++) {
         struct table_slot *slot = &table->slots[i];
