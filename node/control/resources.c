@@ -94,50 +94,64 @@ struct listing {
     struct slice after;
     uint64_t limit;
     bool has_limit;
-    bool has_revision; /* not the present, but as of then */
+    uint64_t max_bytes; /* the page ends with the object that reaches it; 0: none */
+    bool has_revision;  /* not the present, but as of then */
     uint64_t revision;
     bool is_one; /* not a list */
     struct error err;
 };
 
-/* Pool. "all" lists every kind, in the order in which `apply` can take them. */
+/* The first object of `kind` that may follow the previous page. */
+static struct shelf_cursor page_start(const struct listing *listing, enum kind kind)
+{
+    const struct shelf *shelf = &listing->edition->catalog.shelves[kind];
+
+    if (listing->after.size != 0 && kind == listing->after_kind)
+        return shelf_seek(shelf, shelf_name_order(listing->after));
+    return shelf_first(shelf);
+}
+
+static bool is_page_full(const struct listing *listing, uint64_t count)
+{
+    return (listing->has_limit && count == listing->limit) ||
+           (listing->max_bytes != 0 && count > 0 &&
+            listing->request->out.size >= listing->max_bytes);
+}
+
+/* Pool. "all" lists every kind. */
 static void write_list(struct listing *listing)
 {
     struct request *request = listing->request;
-    const struct catalog *catalog = &listing->edition->catalog;
     struct slice last = {0};
     uint64_t count = 0;
     bool more = false;
     struct emit emit;
 
-    request_begin(request, &emit, catalog->revision);
+    request_begin(request, &emit, listing->edition->catalog.revision);
     emit_key(&emit, "items");
     emit_array(&emit);
-    for (int kind = 0; kind < KIND_COUNT; kind++) {
+    for (enum kind kind = listing->after_kind; kind < KIND_COUNT && !more; kind++) {
+        struct shelf_cursor cursor = page_start(listing, kind);
         const struct resource *resource;
-        if (request->kind != KIND_NONE && (int)request->kind != kind)
+        if (request->kind != KIND_NONE && request->kind != kind)
             continue;
-        catalog_each(catalog, kind, resource)
-        {
-            if (listing->after.size != 0 &&
-                (kind < (int)listing->after_kind ||
-                 (kind == (int)listing->after_kind &&
-                  slice_compare(resource->name, listing->after) <= 0)))
+        while ((resource = shelf_next(&cursor)) != NULL) {
+            if (kind == listing->after_kind &&
+                slice_compare(resource->name, listing->after) <= 0)
                 continue;
             if (request->selector.size != 0 &&
                 !selector_matches(request->selector, resource))
                 continue;
-            if (listing->has_limit && count == listing->limit) {
-                more = true;
+            more = is_page_full(listing, count);
+            if (more)
                 break;
-            }
             count++;
             last = resource->key;
             resource_emit(&emit, resource, listing->view);
         }
     }
     emit_array_end(&emit);
-    if (listing->has_limit) {
+    if (listing->has_limit || listing->max_bytes != 0) {
         emit_key(&emit, "continue");
         if (more)
             emit_string(&emit, last);
@@ -219,6 +233,13 @@ static void list(struct request *request)
     if (request_query(request, "limit", &text))
         listing->has_limit = slice_parse_u64(text, &listing->limit) && listing->limit > 0 &&
                              listing->limit <= LIST_LIMIT_MAX;
+    if (request_query(request, "maxBytes", &text) &&
+        !slice_parse_u64(text, &listing->max_bytes)) {
+        free(listing);
+        request_fail(request, GW_MALFORMED, "invalid maxBytes '%.*s': expected a number",
+                     SLICE_ARG(text));
+        return;
+    }
     listing->has_revision = request_query(request, "revision", &text);
     if (listing->has_revision && !slice_parse_u64(text, &listing->revision)) {
         free(listing);
