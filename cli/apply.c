@@ -52,8 +52,7 @@ int run_validate(struct invocation *invocation)
         else if (!invocation->quiet)
             printf("%zu objects valid\n", files.change.count);
     }
-    files_close(&files);
-    return exit_code;
+    return files_finish(&files, exit_code);
 }
 
 static const char *prune_selector(const struct invocation *invocation, int *ret_exit)
@@ -176,7 +175,7 @@ int run_diff(struct invocation *invocation)
     catalog_deinit(&known);
     if (asked.root != NULL)
         answer_free(&asked);
-    files_close(&files);
+    files_finish(&files, EXIT_OK);
     return lines == 0 ? EXIT_OK : 1;
 }
 
@@ -222,6 +221,5 @@ int run_apply(struct invocation *invocation)
         exit_code = send_run(&send);
         send_deinit(&send);
     }
-    files_close(&files);
-    return exit_code;
+    return files_finish(&files, exit_code);
 }

@@ -17,10 +17,12 @@ const struct option global_options[] = {
     {0},
 };
 
-#define FILES                                                                \
-    {                                                                        \
-        "--file", 'f', "PATH",                                               \
-            "A file, a directory, or - for standard input. May be repeated." \
+#define FILES                                                             \
+    {"--file", 'f', "PATH",                                               \
+     "A file, a directory, or - for standard input. May be repeated."},   \
+    {                                                                     \
+        "--recursive", 'R', NULL,                                         \
+            "Read the subdirectories of each -f too, except hidden ones." \
     }
 #define SELECTOR                                                         \
     {                                                                    \
@@ -102,7 +104,7 @@ static const struct option patch_options[] = {
     CHANGES,
     {0}};
 static const struct option history_options[] = {
-    {"--limit", 0, "N", "At most so many revisions; 100."}, {0}};
+    {"--limit", 0, "N", "List at most N revisions, or all with 0 (default: 100)."}, {0}};
 static const struct option watch_options[] = {
     {"--since", 0, "R", "What changed after this revision first; else from now on."}, {0}};
 static const struct option events_options[] = {

@@ -1,6 +1,7 @@
 #include "cli/files.h"
 
 #include "cli/client.h"
+#include "cli/progress.h"
 #include "model/problem_document.h"
 #include "model/source_files.h"
 #include "pki/base64.h"
@@ -16,7 +17,7 @@ static int add_path(struct files *files, const char *path)
     if (strcmp(path, "-") == 0)
         source_files_add_stream(&files->source, stdin, path, &files->problems, &err);
     else
-        source_files_add_path(&files->source, path, &files->problems, &err);
+        source_walk_add(&files->walk, path, &files->source, &files->problems, &err);
     return err.code == GW_OK ? EXIT_OK : fail_error(&err, "gwctl … -f FILE");
 }
 
@@ -117,16 +118,24 @@ static bool seal(void *context, struct arena *arena, struct slice plain,
     return is_sealed;
 }
 
+static void init(struct files *files, bool is_recursive)
+{
+    memset(files, 0, sizeof *files);
+    source_init(&files->source);
+    change_init(&files->change);
+    problems_init(&files->problems);
+    source_walk_init(&files->walk, is_recursive);
+    source_init(&files->skipped);
+    problems_init(&files->skipped_problems);
+}
+
 static int open_files(struct files *files, const struct invocation *invocation,
                       bool is_sealing)
 {
     const char *path;
     int exit_code = EXIT_OK, position = 0;
 
-    memset(files, 0, sizeof *files);
-    source_init(&files->source);
-    change_init(&files->change);
-    problems_init(&files->problems);
+    init(files, option_value(invocation, "--recursive") != NULL);
     while (exit_code == EXIT_OK &&
            (path = option_next(invocation, "--file", &position)) != NULL)
         exit_code = add_path(files, path);
@@ -135,6 +144,13 @@ static int open_files(struct files *files, const struct invocation *invocation,
             fail(GW_USAGE, "gwctl … -f FILE", "-f is needed: a file, a directory or -");
     if (exit_code != EXIT_OK)
         return exit_code;
+    source_walk_inspect(
+        &files->walk, option_value(invocation, "--prune") != NULL ? &files->skipped : NULL,
+        &files->skipped_problems);
+    if (files->walk.skipped_count > 0 && option_value(invocation, "--strict") != NULL)
+        return fail(GW_INVALID, "add -R, or name the files with -f",
+                    "--strict: the skipped directory '%s' holds resource files",
+                    files->walk.skipped[0]);
 
     const char *names = option_value(invocation, "--env");
     struct environment environment = {
@@ -142,8 +158,14 @@ static int open_files(struct files *files, const struct invocation *invocation,
         .allowed = names != NULL ? allowed_names(&files->source.arena, names) : NULL,
     };
     bool is_read = !problems_failed(&files->problems);
-    if (is_read && option_value(invocation, "--no-env") == NULL)
+    progress_show("checking %zu objects", files->source.object_count);
+    if (is_read && option_value(invocation, "--no-env") == NULL) {
+        struct problems ignored; /* only the names of skipped objects matter */
         source_substitute(&files->source, &environment, &files->problems);
+        problems_init(&ignored);
+        source_substitute(&files->skipped, &environment, &ignored);
+        problems_deinit(&ignored);
+    }
     if (is_read)
         source_load_content(&files->source, source_files_read, NULL, &environment,
                             &files->problems);
@@ -153,6 +175,7 @@ static int open_files(struct files *files, const struct invocation *invocation,
                             &sealing, &environment, &files->problems);
     if (is_read && sealing.exit_code == EXIT_OK)
         decode(files);
+    progress_clear();
     files->is_decoded = is_read;
     return sealing.exit_code;
 }
@@ -169,10 +192,7 @@ int files_open_sealing(struct files *files, const struct invocation *invocation)
 
 int files_open_one(struct files *files, const char *path)
 {
-    memset(files, 0, sizeof *files);
-    source_init(&files->source);
-    change_init(&files->change);
-    problems_init(&files->problems);
+    init(files, false);
     struct error err = ERROR_NONE;
     int exit_code =
         source_files_add_file(&files->source, path, &files->problems, &err) == GW_OK
@@ -189,6 +209,25 @@ void files_close(struct files *files)
     change_deinit(&files->change);
     problems_deinit(&files->problems);
     source_deinit(&files->source);
+    source_walk_deinit(&files->walk);
+    source_deinit(&files->skipped);
+    problems_deinit(&files->skipped_problems);
+}
+
+int files_finish(struct files *files, int exit_code)
+{
+    /* Under -o json, a failure is one document with nothing beside it. */
+    const bool warns =
+        files->is_decoded && (exit_code == EXIT_OK || !failure_is_document());
+
+    for (size_t i = 0; warns && i < files->walk.skipped_count; i++)
+        fprintf(
+            stderr,
+            "warning: skipped the directory '%s', which %s resource files; -R reads it\n",
+            files->walk.skipped[i],
+            problems_failed(&files->skipped_problems) ? "may hold" : "holds");
+    files_close(files);
+    return exit_code;
 }
 
 /* References to names that nobody defines may be to what the cluster holds, or to what

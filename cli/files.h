@@ -3,7 +3,7 @@
 #define GW_CLI_FILES_H
 
 #include "cli/command.h"
-#include "model/source.h"
+#include "model/source_walk.h"
 
 /* The public key that the cluster's status shows: SEAL_PUBLIC_SIZE bytes. False after a
  * sentence, with the exit code. */
@@ -14,6 +14,11 @@ struct files {
     struct change change; /* decoded objects */
     struct problems problems;
     bool is_decoded; /* every text could be read: nothing is missing from `change` */
+    struct source_walk walk;
+    /* With --prune: the objects of the skipped directories, and what was unreadable there.
+     */
+    struct source skipped;
+    struct problems skipped_problems;
 };
 
 /* Reads every -f. Returns EXIT_OK, or the exit code after a sentence (a file that
@@ -24,6 +29,9 @@ int files_open_sealing(struct files *files, const struct invocation *invocation)
 /* The same of one file alone, in which nothing is filled in. */
 int files_open_one(struct files *files, const char *path);
 void files_close(struct files *files);
+/* Ends a command with -f: warns of the skipped directories that hold resource files, and
+ * closes. Returns `exit_code`. */
+int files_finish(struct files *files, int exit_code);
 /* Checks what was decoded, what had errors too, against itself and `known`, a catalog of
  * what the cluster holds. NULL: there is none (validate). */
 void files_check(struct files *files, const struct catalog *known);

@@ -94,10 +94,6 @@ static struct value *convert(struct arena *arena, const json_t *json)
 
 struct value *json_read(struct arena *arena, struct slice text, struct error *err)
 {
-    if (text.size > VALUE_DOCUMENT_MAX) {
-        error_set(err, GW_TOO_LARGE, "the text is larger than 16 MiB");
-        return NULL;
-    }
     if (is_too_deep(text)) {
         error_set(err, GW_MALFORMED, "nested more than 64 deep");
         return NULL;

@@ -2,12 +2,11 @@
 
 #include "pki/keyfile.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 
 #define FILE_MAX   VALUE_DOCUMENT_MAX
+#define INPUT_MAX  (1u << 30) /* ends an endless stream, such as /dev/zero */
 #define CHUNK_SIZE 65536
 
 const char *source_files_getenv(void *context, const char *name)
@@ -36,77 +35,61 @@ bool source_files_read(void *context, struct arena *arena, struct slice file,
     return is_read;
 }
 
-enum result source_files_add_stream(struct source *source, FILE *stream, const char *name,
-                                    struct problems *problems, struct error *err)
+static enum result read_stream(FILE *stream, const char *name, struct buffer *text,
+                               struct error *err)
 {
-    enum result result = GW_OK;
-    struct buffer text;
+    char chunk[CHUNK_SIZE];
 
-    buffer_init(&text, FILE_MAX);
-    while (result == GW_OK && !feof(stream)) {
-        char *room = buffer_reserve(&text, CHUNK_SIZE);
-        if (room == NULL) {
-            result = error_set(err, GW_INVALID,
-                               "%s: larger than 16 MiB; next: split it into several files",
-                               name);
-            break;
-        }
-        buffer_commit(&text, fread(room, 1, CHUNK_SIZE, stream));
+    while (!feof(stream)) {
+        const size_t size = fread(chunk, 1, sizeof chunk, stream);
         if (ferror(stream))
-            result = error_set(err, GW_FAILED, "%s: %s", name, strerror(errno));
+            return error_set(err, GW_FAILED, "%s: %s", name, strerror(errno));
+        if (text->size + size > INPUT_MAX)
+            return error_set(err, GW_INVALID,
+                             "%s: larger than 1 GiB; next: split it into several files",
+                             name);
+        if (!buffer_append(text, chunk, size))
+            return error_set(err, GW_NO_MEMORY, "%s: out of memory", name);
     }
-    if (result == GW_OK)
-        source_add(source, slice_from_string(name), buffer_slice(&text), problems);
-    buffer_deinit(&text);
-    return result;
+    return GW_OK;
 }
 
-enum result source_files_add_file(struct source *source, const char *path,
-                                  struct problems *problems, struct error *err)
+enum result source_files_load(const char *path, struct buffer *text, struct error *err)
 {
     FILE *stream = fopen(path, "rbe");
 
     if (stream == NULL)
         return error_set(err, GW_FAILED, "%s: %s", path, strerror(errno));
-    enum result result = source_files_add_stream(source, stream, path, problems, err);
+    const enum result result = read_stream(stream, path, text, err);
     fclose(stream);
     return result;
 }
 
-static bool is_configuration(const char *name)
+/* Reads `stream`, or the file `name` if that is NULL. */
+static enum result add(struct source *source, FILE *stream, const char *name,
+                       struct problems *problems, struct error *err)
 {
-    const char *ending = strrchr(name, '.');
+    struct buffer text;
 
-    return name[0] != '.' && ending != NULL &&
-           (strcmp(ending, ".yaml") == 0 || strcmp(ending, ".yml") == 0 ||
-            strcmp(ending, ".json") == 0);
+    buffer_init(&text, 0);
+    enum result result = stream != NULL ? read_stream(stream, name, &text, err)
+                                        : source_files_load(name, &text, err);
+    if (result == GW_OK &&
+        !source_add(source, slice_from_string(name), buffer_slice(&text), problems) &&
+        !problems_failed(problems))
+        result = error_set(err, GW_NO_MEMORY, "%s: out of memory", name);
+    buffer_deinit(&text);
+    return result;
 }
 
-static bool is_directory(const char *path)
+enum result source_files_add_stream(struct source *source, FILE *stream, const char *name,
+                                    struct problems *problems, struct error *err)
 {
-    struct stat info;
-
-    return stat(path, &info) == 0 && S_ISDIR(info.st_mode);
+    return add(source, stream, name, problems, err);
 }
 
-enum result source_files_add_path(struct source *source, const char *path,
+enum result source_files_add_file(struct source *source, const char *path,
                                   struct problems *problems, struct error *err)
 {
-    enum result result = GW_OK;
-    struct dirent **entries;
-
-    if (!is_directory(path))
-        return source_files_add_file(source, path, problems, err);
-    const int count = scandir(path, &entries, NULL, alphasort);
-    if (count < 0)
-        return error_set(err, GW_FAILED, "%s: cannot be read: %s", path, strerror(errno));
-    for (int i = 0; i < count; i++) {
-        char full[4400];
-        snprintf(full, sizeof full, "%s/%s", path, entries[i]->d_name);
-        if (result == GW_OK && is_configuration(entries[i]->d_name) && !is_directory(full))
-            result = source_files_add_file(source, full, problems, err);
-        free(entries[i]);
-    }
-    free(entries);
-    return result;
+    return add(source, NULL, path, problems, err);
 }

@@ -13,9 +13,8 @@ enum result source_files_add_stream(struct source *source, FILE *stream, const c
                                     struct problems *problems, struct error *err);
 enum result source_files_add_file(struct source *source, const char *path,
                                   struct problems *problems, struct error *err);
-/* A file, or the .yaml, .yml and .json files of a directory in alphabetical order. */
-enum result source_files_add_path(struct source *source, const char *path,
-                                  struct problems *problems, struct error *err);
+/* Appends the text of a file to `text`. */
+enum result source_files_load(const char *path, struct buffer *text, struct error *err);
 
 /* The `get` of a struct environment: this process's variables. */
 const char *source_files_getenv(void *context, const char *name);

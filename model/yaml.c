@@ -300,11 +300,6 @@ struct value *yaml_read(struct arena *arena, struct slice file, struct slice tex
                         struct problems *problems)
 {
     struct reader reader = {.arena = arena, .problems = problems, .file = file};
-    if (text.size > VALUE_DOCUMENT_MAX) {
-        problems_add(problems, &(struct problem){.file = file}, "too_large",
-                     "the text is larger than 16 MiB");
-        return NULL;
-    }
     reader.roots = value_new(arena, VALUE_LIST);
     if (reader.roots == NULL || !yaml_parser_initialize(&reader.parser)) {
         report_no_memory(&reader);

@@ -22,6 +22,7 @@ static const char usage[] =
     "  --config FILE           Read the node's settings from FILE (default: DIR/gwd.yaml)\n"
     "  -f, --file PATH         Apply a resource file or directory at start and on SIGHUP,\n"
     "                          if it changed since this node last applied it; repeatable\n"
+    "  -R, --recursive         Read the subdirectories of each -f too, except hidden ones\n"
     "  --peer-seed HOST:PORT   Look for members at this address if they have moved;\n"
     "                          repeatable, replaces peer.seeds and is not saved\n"
     "  --version               Print the version\n"
@@ -96,6 +97,7 @@ static const struct option other_options[] = {
     {"wait", required_argument, NULL, OPTION_WAIT},
     {"peer-seed", required_argument, NULL, OPTION_PEER_SEED},
     {"file", required_argument, NULL, 'f'},
+    {"recursive", no_argument, NULL, 'R'},
     {"version", no_argument, NULL, OPTION_VERSION},
     {"help", no_argument, NULL, 'h'},
     {NULL, 0, NULL, 0},
@@ -186,6 +188,9 @@ static int take_option(struct arguments *arguments, int option, const char *word
         return 0;
     case 'f':
         return take_file(arguments, optarg);
+    case 'R':
+        arguments->is_recursive = true;
+        return ARGUMENTS_RUN;
     case OPTION_PEER_SEED:
         return take_peer_seed(arguments, optarg);
     case OPTION_INIT:
@@ -240,7 +245,7 @@ int arguments_parse(int argc, char **argv, struct arguments *ret_arguments)
     memset(ret_arguments, 0, sizeof *ret_arguments);
     for (;;) {
         const char *word = argv[optind];
-        const int option = getopt_long(argc, argv, "+:f:h", options, NULL);
+        const int option = getopt_long(argc, argv, "+:Rf:h", options, NULL);
         if (option == -1)
             break;
         const int code = take_option(ret_arguments, option, word);

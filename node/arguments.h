@@ -16,6 +16,7 @@ struct arguments {
     const char *join_token_file;
     const char *files[ARGUMENTS_FILES_MAX];
     size_t file_count;
+    bool is_recursive;
     struct slice peer_seeds[SETTINGS_SEEDS_MAX];
     size_t peer_seed_count;
     bool has_data_dir; /* --data-dir was given */

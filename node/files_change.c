@@ -3,6 +3,7 @@
 #include "base/instant.h"
 #include "base/log.h"
 #include "model/source_files.h"
+#include "model/source_walk.h"
 #include "net/admin_call.h"
 #include "pki/base64.h"
 #include "pki/key.h"
@@ -150,20 +151,39 @@ static enum result resolve(struct files_change *change, struct error *err)
     return err->code;
 }
 
+static void log_skipped(struct source_walk *walk)
+{
+    struct problems ignored;
+
+    problems_init(&ignored);
+    source_walk_inspect(walk, NULL, &ignored);
+    problems_deinit(&ignored);
+    for (size_t i = 0; i < walk->skipped_count; i++)
+        log_event(LOG_WARN, "main", "a directory with resource files was skipped",
+                  LOG_STR("directory", walk->skipped[i]),
+                  LOG_STR("next", "start gwd with -R, or name the directory with -f"));
+}
+
 static enum result read_paths(struct files_change *change, struct error *err)
 {
-    for (size_t i = 0; i < change->options->path_count; i++) {
+    struct source_walk walk;
+
+    source_walk_init(&walk, change->options->is_recursive);
+    for (size_t i = 0; i < change->options->path_count && err->code == GW_OK; i++) {
         const char *path = change->options->paths[i];
         struct stat info;
 
         /* A pipe could block, and cannot be read again on SIGHUP. */
         if (stat(path, &info) == 0 && !S_ISREG(info.st_mode) && !S_ISDIR(info.st_mode))
-            return error_set(err, GW_INVALID, "%s: not a regular file or a directory",
-                             path);
-        if (source_files_add_path(&change->source, path, &change->problems, err) != GW_OK)
-            return err->code = GW_INVALID;
+            error_set(err, GW_INVALID, "%s: not a regular file or a directory", path);
+        else if (source_walk_add(&walk, path, &change->source, &change->problems, err) !=
+                 GW_OK)
+            err->code = GW_INVALID;
     }
-    return GW_OK;
+    if (err->code == GW_OK)
+        log_skipped(&walk);
+    source_walk_deinit(&walk);
+    return err->code;
 }
 
 /* The admin API checks everything else, but it cannot name the file of the first copy. */
@@ -201,6 +221,10 @@ enum result files_change_load(struct files_change *change, struct error *err)
     emit_key(&emit, "message");
     emit_cstring(&emit, message);
     emit_object_end(&emit);
+    if (change->body.size > VALUE_DOCUMENT_MAX)
+        return error_set(err, GW_INVALID,
+                         "the files are larger than one transaction (16 MiB of JSON); "
+                         "gwctl apply can apply them in parts");
     return change->body.failed ? error_set(err, GW_NO_MEMORY, "out of memory") : GW_OK;
 }
 

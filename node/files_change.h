@@ -11,6 +11,7 @@
 struct files_options {
     const char *const *paths;
     size_t path_count;
+    bool is_recursive;
     const char *data_dir, *admin_socket, *cluster_id, *node_name;
 };
 

@@ -187,6 +187,7 @@ static void start_files(struct node *node)
 {
     const struct files_options options = {.paths = node->arguments.files,
                                           .path_count = node->arguments.file_count,
+                                          .is_recursive = node->arguments.is_recursive,
                                           .data_dir = node->data_dir,
                                           .admin_socket = node->admin_socket,
                                           .cluster_id = node->identity.cluster_id,

@@ -1,0 +1,213 @@
+#include "model/source_walk.h"
+
+#include "model/source_files.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+struct visit {
+    struct source_walk *walk;
+    struct source *source;
+    struct problems *problems;
+    struct error *err;
+    bool is_inspection;
+    bool has_resources; /* inspection: a resource file was found */
+};
+
+void source_walk_init(struct source_walk *walk, bool is_recursive)
+{
+    *walk = (struct source_walk){.is_recursive = is_recursive};
+    arena_init(&walk->arena, 0, 0);
+    table_init(&walk->visited);
+}
+
+void source_walk_deinit(struct source_walk *walk)
+{
+    table_deinit(&walk->visited);
+    arena_deinit(&walk->arena);
+}
+
+static enum result no_memory(struct visit *visit)
+{
+    return error_set(visit->err, GW_NO_MEMORY, "out of memory");
+}
+
+static enum result unreadable(struct visit *visit, const char *path)
+{
+    return error_set(visit->err, GW_FAILED, "%s: cannot be read: %s", path,
+                     strerror(errno));
+}
+
+static enum result mark_visited(struct visit *visit, const struct stat *info,
+                                bool *ret_is_new)
+{
+    struct source_walk *walk = visit->walk;
+    const uint64_t identity[2] = {info->st_dev, info->st_ino};
+    struct slice key = slice_of(identity, sizeof identity);
+
+    *ret_is_new = table_get(&walk->visited, key) == NULL;
+    if (!*ret_is_new)
+        return GW_OK;
+    key = arena_copy(&walk->arena, key);
+    return key.data != NULL && table_put(&walk->visited, key, walk) ? GW_OK
+                                                                    : no_memory(visit);
+}
+
+static bool has_resource_suffix(const char *name)
+{
+    const char *suffix = strrchr(name, '.');
+
+    return suffix != NULL && (strcmp(suffix, ".yaml") == 0 || strcmp(suffix, ".yml") == 0 ||
+                              strcmp(suffix, ".json") == 0);
+}
+
+/* Other tools keep YAML and JSON in the same trees. UTF-16 hides the words. */
+static bool may_hold_resources(struct slice text)
+{
+    return slice_find(text, SLICE(GW_API_VERSION)) != SIZE_MAX ||
+           slice_find(text, SLICE("gw\\/")) != SIZE_MAX ||
+           slice_starts_with(text, SLICE("\xff\xfe")) ||
+           slice_starts_with(text, SLICE("\xfe\xff"));
+}
+
+static enum result inspect_file(struct visit *visit, const char *path)
+{
+    struct buffer text;
+
+    buffer_init(&text, 0);
+    const enum result result = source_files_load(path, &text, visit->err);
+    if (result == GW_OK && may_hold_resources(buffer_slice(&text))) {
+        visit->has_resources = true;
+        if (visit->source != NULL)
+            source_add(visit->source, slice_from_string(path), buffer_slice(&text),
+                       visit->problems);
+    }
+    buffer_deinit(&text);
+    return result;
+}
+
+static enum result visit_file(struct visit *visit, const char *path,
+                              const struct stat *info)
+{
+    bool is_new;
+
+    if (mark_visited(visit, info, &is_new) != GW_OK)
+        return visit->err->code;
+    if (visit->is_inspection)
+        return is_new && S_ISREG(info->st_mode) ? inspect_file(visit, path) : GW_OK;
+    /* In a tree, a link and its target are both found. */
+    if (!is_new && visit->walk->is_recursive)
+        return GW_OK;
+    return source_files_add_file(visit->source, path, visit->problems, visit->err);
+}
+
+static enum result note_skipped(struct visit *visit, const char *path)
+{
+    struct source_walk *walk = visit->walk;
+    const char **entry =
+        arena_grow(&walk->arena, (void **)&walk->skipped, &walk->skipped_count,
+                   &walk->skipped_capacity, sizeof *entry);
+
+    if (entry == NULL)
+        return no_memory(visit);
+    *entry = path;
+    return GW_OK;
+}
+
+static enum result visit_directory(struct visit *visit, const char *path,
+                                   const struct stat *info);
+
+static enum result visit_entry(struct visit *visit, const char *directory, const char *name)
+{
+    const bool has_slash = slice_ends_with(slice_from_string(directory), SLICE("/"));
+    const char *path =
+        arena_printf(&visit->walk->arena, "%s%s%s", directory, has_slash ? "" : "/", name)
+            .data;
+    const bool descends = visit->is_inspection || visit->walk->is_recursive;
+    struct stat info;
+
+    if (path == NULL)
+        return no_memory(visit);
+    if (stat(path, &info) != 0) {
+        const bool is_dangling = errno == ENOENT || errno == ELOOP;
+        if (has_resource_suffix(name) || (descends && !is_dangling))
+            return unreadable(visit, path);
+        return is_dangling ? GW_OK : note_skipped(visit, path);
+    }
+    if (S_ISDIR(info.st_mode))
+        return descends ? visit_directory(visit, path, &info) : note_skipped(visit, path);
+    return has_resource_suffix(name) ? visit_file(visit, path, &info) : GW_OK;
+}
+
+/* `lost+found` is at the root of many volumes, and only root may read it. */
+static int is_visible(const struct dirent *entry)
+{
+    return entry->d_name[0] != '.' && strcmp(entry->d_name, "lost+found") != 0;
+}
+
+static int compare_names(const struct dirent **a, const struct dirent **b)
+{
+    return strcmp((*a)->d_name, (*b)->d_name);
+}
+
+static enum result visit_directory(struct visit *visit, const char *path,
+                                   const struct stat *info)
+{
+    struct dirent **entries;
+    bool is_new;
+
+    enum result result = mark_visited(visit, info, &is_new);
+    if (result != GW_OK || !is_new)
+        return result;
+    const int count = scandir(path, &entries, is_visible, compare_names);
+    if (count < 0)
+        return unreadable(visit, path);
+    for (int i = 0; i < count; i++) {
+        if (result == GW_OK && !(visit->has_resources && visit->source == NULL))
+            result = visit_entry(visit, path, entries[i]->d_name);
+        free(entries[i]);
+    }
+    free(entries);
+    return result;
+}
+
+static enum result visit_path(struct visit *visit, const char *path)
+{
+    struct stat info;
+
+    if (stat(path, &info) != 0)
+        return error_set(visit->err, GW_FAILED, "%s: %s", path, strerror(errno));
+    return S_ISDIR(info.st_mode) ? visit_directory(visit, path, &info)
+                                 : visit_file(visit, path, &info);
+}
+
+enum result source_walk_add(struct source_walk *walk, const char *path,
+                            struct source *source, struct problems *problems,
+                            struct error *err)
+{
+    struct visit visit = {.walk = walk, .source = source, .problems = problems, .err = err};
+
+    return visit_path(&visit, path);
+}
+
+void source_walk_inspect(struct source_walk *walk, struct source *source,
+                         struct problems *problems)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < walk->skipped_count; i++) {
+        struct error err = ERROR_NONE;
+        struct visit visit = {.walk = walk,
+                              .source = source,
+                              .problems = problems,
+                              .err = &err,
+                              .is_inspection = true};
+        if (visit_path(&visit, walk->skipped[i]) != GW_OK)
+            problems_add(problems, NULL, "unreadable", "%s", err.text);
+        if (visit.has_resources || err.code != GW_OK)
+            walk->skipped[kept++] = walk->skipped[i];
+    }
+    walk->skipped_count = kept;
+}
