@@ -1,108 +1,17 @@
 /* Parsing and printing units: plain loops over the text, no locale, no strtod. */
 #include "model/units.h"
 
+#include "base/text.h"
 #include "model/url_format.h"
 
 #include <arpa/inet.h>
-#include <inttypes.h>
 #include <stdio.h>
-
-struct unit {
-    const char *name;
-    uint64_t factor;
-};
-
-/* From the largest: printing takes the first that divides. */
-static const struct unit duration_units[] = {{"d", 86400000}, {"h", 3600000}, {"m", 60000},
-                                             {"s", 1000},     {"ms", 1},      {NULL, 0}};
-static const struct unit size_units[] = {
-    {"GiB", 1ull << 30}, {"MiB", 1ull << 20}, {"KiB", 1ull << 10}, {"B", 1}, {NULL, 0}};
-
-/* Largest value of either: far above any use, far below overflow of sums. */
-#define UNIT_MAX ((uint64_t)1 << 53)
-
-static bool unit_parse(const struct unit *units, struct slice text, uint64_t *ret_value)
-{
-    size_t digits = 0;
-    while (digits < text.size && text.data[digits] >= '0' && text.data[digits] <= '9')
-        digits++;
-    uint64_t number;
-    if (!slice_parse_u64(slice_sub(text, 0, digits), &number))
-        return false;
-    struct slice name = slice_from(text, digits);
-    for (const struct unit *u = units; u->name != NULL; u++)
-        if (slice_equal(name, slice_from_string(u->name))) {
-            if (number > UNIT_MAX / u->factor)
-                return false;
-            *ret_value = number * u->factor;
-            return true;
-        }
-    return false;
-}
-
-/* Zero is printed in `zero`, a unit that people expect. */
-static void unit_print(const struct unit *units, uint64_t value, const char *zero,
-                       char *out)
-{
-    if (value == 0) {
-        snprintf(out, UNIT_TEXT_SIZE, "0%s", zero);
-        return;
-    }
-    const struct unit *u = units;
-    while (value % u->factor != 0)
-        u++;
-    snprintf(out, UNIT_TEXT_SIZE, "%" PRIu64 "%s", value / u->factor, u->name);
-}
-
-bool duration_parse(struct slice text, uint64_t *ret_ms)
-{
-    return unit_parse(duration_units, text, ret_ms);
-}
-
-void duration_print(uint64_t ms, char *out)
-{
-    unit_print(duration_units, ms, "s", out);
-}
-
-bool size_parse(struct slice text, uint64_t *ret_bytes)
-{
-    /* Nothing needs no unit; where it is allowed it means unlimited. */
-    if (slice_equal(text, SLICE("0"))) {
-        *ret_bytes = 0;
-        return true;
-    }
-    return unit_parse(size_units, text, ret_bytes);
-}
-
-void size_print(uint64_t bytes, char *out)
-{
-    unit_print(size_units, bytes, "B", out);
-}
-
-bool rate_parse(struct slice text, struct rate *ret_rate)
-{
-    size_t slash = slice_find_byte(text, '/');
-    struct rate rate;
-    if (slash == SIZE_MAX || !slice_parse_u64(slice_sub(text, 0, slash), &rate.count) ||
-        !duration_parse(slice_from(text, slash + 1), &rate.per_ms) || rate.per_ms == 0 ||
-        rate.count > UNIT_MAX)
-        return false;
-    *ret_rate = rate;
-    return true;
-}
-
-void rate_print(struct rate rate, char *out)
-{
-    char per[UNIT_TEXT_SIZE];
-    duration_print(rate.per_ms, per);
-    snprintf(out, UNIT_TEXT_SIZE, "%" PRIu64 "/%.20s", rate.count, per);
-}
 
 bool share_parse(struct slice text, uint32_t *ret_share)
 {
     if (text.size < 2 || text.data[text.size - 1] != '%')
         return false;
-    text.size--;
+    text = text_trim(slice_sub(text, 0, text.size - 1));
     uint64_t whole, part = 0;
     size_t point = slice_find_byte(text, '.');
     if (point != SIZE_MAX) {
@@ -135,7 +44,7 @@ bool status_parse(struct slice text, uint16_t *ret_status)
     if (text.size != 3 || text.data[0] < '1' || text.data[0] > '5')
         return false;
     uint64_t number;
-    if (text.data[1] == 'x' && text.data[2] == 'x')
+    if (slice_equal_nocase(slice_from(text, 1), SLICE("xx")))
         number = (uint64_t)(text.data[0] - '0');
     else if (!slice_parse_u64(text, &number))
         return false;
@@ -154,16 +63,6 @@ void status_print(uint16_t status, char *out)
 bool status_matches(uint16_t pattern, unsigned status)
 {
     return pattern < 10 ? status / 100 == pattern : status == pattern;
-}
-
-bool number_parse(struct slice text, int64_t *ret_number)
-{
-    bool negative = text.size > 0 && text.data[0] == '-';
-    uint64_t number;
-    if (!slice_parse_u64(slice_from(text, negative ? 1 : 0), &number) || number > INT64_MAX)
-        return false;
-    *ret_number = negative ? -(int64_t)number : (int64_t)number;
-    return true;
 }
 
 bool cidr_parse(struct slice text, struct cidr *ret_cidr)
@@ -210,11 +109,9 @@ size_t cidr_lines(struct slice text, struct cidr *out, size_t *ret_count)
     struct cidr cidr;
     size_t number = 0, count = 0;
 
-    while (slice_next(&text, '\n', &line)) {
+    while (text_next_line(&text, &line)) {
         number++;
-        line = slice_trim(slice_sub(line, 0, slice_find_byte(line, '#')));
-        if (line.size > 0 && line.data[line.size - 1] == '\r')
-            line = slice_trim(slice_sub(line, 0, line.size - 1));
+        line = text_trim(slice_sub(line, 0, slice_find_byte(line, '#')));
         if (line.size == 0)
             continue;
         if (!cidr_parse(line, &cidr))

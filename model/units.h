@@ -1,21 +1,13 @@
-/* Texts of units, both ways: "800ms", "64KiB", "100/1s", "20%", "5xx",
- * "10.0.0.0/8", "host:8080". Pure functions, any thread.
+/* Parses and prints shares, statuses and addresses: "20%", "5xx", "10.0.0.0/8",
+ * "host:8080". Pure functions, any thread.
  *
  * Parsers accept the whole slice or return false and write nothing. Printers
  * write the canonical form, NUL-terminated, into UNIT_TEXT_SIZE bytes. */
 #ifndef GW_MODEL_UNITS_H
 #define GW_MODEL_UNITS_H
 
-#include "model/types.h"
+#include "model/quantity.h"
 
-#define UNIT_TEXT_SIZE 64
-
-bool duration_parse(struct slice text, uint64_t *ret_ms);
-void duration_print(uint64_t ms, char *out);
-bool size_parse(struct slice text, uint64_t *ret_bytes);
-void size_print(uint64_t bytes, char *out);
-bool rate_parse(struct slice text, struct rate *ret_rate);
-void rate_print(struct rate rate, char *out);
 /* Hundredths of a percent; two decimals at most, 100000 % at most. */
 bool share_parse(struct slice text, uint32_t *ret_share);
 void share_print(uint32_t share, char *out);
@@ -23,7 +15,6 @@ void share_print(uint32_t share, char *out);
 bool status_parse(struct slice text, uint16_t *ret_status);
 void status_print(uint16_t status, char *out);
 bool status_matches(uint16_t pattern, unsigned status);
-bool number_parse(struct slice text, int64_t *ret_number);
 /* An address alone is a prefix of all its bits. Bits outside the prefix are cleared. */
 bool cidr_parse(struct slice text, struct cidr *ret_cidr);
 /* Prefixes of a text, one a line; '#' begins a comment. Into `out`, NULL: they are only

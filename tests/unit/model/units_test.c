@@ -23,7 +23,6 @@ static void durations_print_in_their_largest_whole_unit(void **state)
     uint64_t ms;
     assert_false(duration_parse(SLICE("5"), &ms));
     assert_false(duration_parse(SLICE("-5s"), &ms));
-    assert_false(duration_parse(SLICE("5 s"), &ms));
     assert_false(duration_parse(SLICE("99999999999999999d"), &ms));
     assert_false(duration_parse(SLICE(""), &ms));
 }
