@@ -1,6 +1,7 @@
 /* cluster init and join: the two commands that work on a directory rather than
  * on a running node. */
 #include "base/data_dir.h"
+#include "base/text.h"
 #include "cli/command.h"
 #include "cli/node_options.h"
 
@@ -120,13 +121,15 @@ static int read_token(const struct invocation *invocation, struct buffer *token)
         return fail(GW_USAGE, "gwctl cluster token create, on a node of the cluster",
                     "a token is needed: as an argument, as - for standard input, or by "
                     "--token-file");
-    if (file != NULL && keyfile_read(file, TOKEN_MAX, token, &err) != GW_OK)
+    if (file != NULL && keyfile_read_text(file, TOKEN_MAX, token, &err) != GW_OK)
         return fail_error(&err, "gwctl cluster token create > FILE");
     if (argument != NULL && strcmp(argument, "-") != 0)
         buffer_append_slice(token, slice_from_string(argument));
     if (argument != NULL && strcmp(argument, "-") == 0) {
         while ((size = fread(chunk, 1, sizeof chunk, stdin)) > 0)
             buffer_append(token, chunk, size);
+        if (text_normalize(token, &err) != GW_OK)
+            return fail_error(&err, NULL);
     }
     return EXIT_OK;
 }

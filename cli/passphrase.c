@@ -1,6 +1,7 @@
 /* Never an argument or a variable of the environment, which others can see. */
 #include "pki/passphrase.h"
 
+#include "base/text.h"
 #include "cli/passphrase.h"
 #include "pki/key.h"
 #include "pki/keyfile.h"
@@ -55,8 +56,27 @@ static int ask_twice(bool twice, struct buffer *passphrase)
     return exit_code;
 }
 
-int passphrase_read(const struct invocation *invocation, bool twice,
-                    struct buffer *passphrase)
+static void append_first_line(struct buffer *out, struct slice text)
+{
+    buffer_append_slice(out, slice_sub(text, 0, slice_find_byte(text, '\n')));
+}
+
+/* A file of random bytes is not text, so it is left as it is. */
+static void append_passphrase(struct buffer *passphrase, struct slice file)
+{
+    struct buffer normal;
+    struct error ignored;
+
+    buffer_init(&normal, 0);
+    const bool is_text = text_append_normalized(&normal, file, &ignored) == GW_OK &&
+                         slice_is_utf8(buffer_slice(&normal));
+    append_first_line(passphrase, is_text ? buffer_slice(&normal) : file);
+    key_buffer_wipe(&normal);
+}
+
+/* `verbatim` (may be NULL) receives the bytes of the file up to its first LF. */
+static int read_passphrase(const struct invocation *invocation, bool twice,
+                           struct buffer *passphrase, struct buffer *verbatim)
 {
     const char *file = option_value(invocation, "--passphrase-file");
     struct error err = ERROR_NONE;
@@ -74,33 +94,54 @@ int passphrase_read(const struct invocation *invocation, bool twice,
         key_buffer_wipe(&text);
         return fail_error(&err, "write the passphrase into a file, mode 0600");
     }
-    struct slice rest = buffer_slice(&text), line = {"", 0};
-    slice_next(&rest, '\n', &line);
-    buffer_append_slice(passphrase, line);
+    append_passphrase(passphrase, buffer_slice(&text));
+    if (verbatim != NULL)
+        append_first_line(verbatim, buffer_slice(&text));
     key_buffer_wipe(&text);
     explicit_bzero(chunk, sizeof chunk);
     return EXIT_OK;
+}
+
+int passphrase_read(const struct invocation *invocation, bool twice,
+                    struct buffer *passphrase)
+{
+    return read_passphrase(invocation, twice, passphrase, NULL);
+}
+
+/* A gwctl of stored format 6 includes a file's CR or byte order mark in the passphrase. */
+static enum result unwrap(struct slice text, struct slice passphrase, struct slice verbatim,
+                          struct seal_key *ret_key, struct passphrase_about *ret_about,
+                          struct error *err)
+{
+    const enum result result = passphrase_unwrap(text, passphrase, ret_key, ret_about, err);
+
+    if (result != GW_UNAUTHORISED || verbatim.size == 0 ||
+        slice_equal(passphrase, verbatim))
+        return result;
+    *err = ERROR_NONE;
+    return passphrase_unwrap(text, verbatim, ret_key, ret_about, err);
 }
 
 int passphrase_open(const struct invocation *invocation, const char *file,
                     struct seal_key *ret_key, struct passphrase_about *ret_about)
 {
     struct passphrase_about about;
-    struct buffer text, passphrase;
+    struct buffer text, passphrase, verbatim;
     struct error err = ERROR_NONE;
     char why[512];
 
     buffer_init(&text, 0);
     buffer_init(&passphrase, LINE_MAX_BYTES);
+    buffer_init(&verbatim, LINE_MAX_BYTES);
     int exit_code = EXIT_OK;
-    if (keyfile_read(file, PASSPHRASE_FILE_MAX, &text, &err) != GW_OK)
+    if (keyfile_read_text(file, PASSPHRASE_FILE_MAX, &text, &err) != GW_OK)
         exit_code =
             fail_error(&err, "gwctl cluster keys export F, while the cluster lives");
     else
-        exit_code = passphrase_read(invocation, false, &passphrase);
+        exit_code = read_passphrase(invocation, false, &passphrase, &verbatim);
     if (exit_code == EXIT_OK &&
-        passphrase_unwrap(buffer_slice(&text), buffer_slice(&passphrase), ret_key, &about,
-                          &err) != GW_OK) {
+        unwrap(buffer_slice(&text), buffer_slice(&passphrase), buffer_slice(&verbatim),
+               ret_key, &about, &err) != GW_OK) {
         snprintf(why, sizeof why, "%s", err.text);
         error_set(&err, err.code, "'%s' %s", file, why);
         exit_code = fail_error(&err, "the same again with the right file and passphrase");
@@ -108,6 +149,7 @@ int passphrase_open(const struct invocation *invocation, const char *file,
         *ret_about = about;
     }
     key_buffer_wipe(&passphrase);
+    key_buffer_wipe(&verbatim);
     buffer_deinit(&text);
     return exit_code;
 }

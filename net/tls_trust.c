@@ -2,6 +2,7 @@
 #include "net/tls_trust.h"
 
 #include "net/dns_config.h"
+#include "pki/pem.h"
 
 #include <arpa/inet.h>
 #include <openssl/err.h>
@@ -11,7 +12,7 @@
 
 size_t tls_trust_add_bundle(SSL_CTX *context, struct slice pem)
 {
-    BIO *bio = pem.size == 0 ? NULL : BIO_new_mem_buf(pem.data, (int)pem.size);
+    BIO *bio = pem_open(pem);
     size_t count = 0;
     X509 *x;
 

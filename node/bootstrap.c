@@ -31,7 +31,7 @@ static enum result read_token(const char *path, uint64_t wait_ms, struct buffer 
     for (;;) {
         *err = ERROR_NONE;
         buffer_reset(text);
-        if (keyfile_read(path, TOKEN_FILE_MAX, text, err) == GW_OK &&
+        if (keyfile_read_text(path, TOKEN_FILE_MAX, text, err) == GW_OK &&
             token_parse(buffer_slice(text), ret_token, err) == GW_OK)
             return GW_OK;
         if (instant_monotonic_ms() >= deadline_ms)

@@ -2,6 +2,7 @@
  * parser reports. An edit counts only if the result parses and has the intended value. */
 #include "node/overrides.h"
 
+#include "base/text.h"
 #include "node/setup/directory.h"
 #include "pki/keyfile.h"
 
@@ -74,18 +75,9 @@ unsigned overrides_apply(const struct offline_options *options, struct settings 
 
 /* ---- editing the file ---- */
 
-/* Lines and columns count from 1; columns count UTF-8 characters. */
 static size_t offset_of(struct slice text, uint32_t line, uint32_t column)
 {
-    size_t at = 0;
-
-    for (; line > 1 && at < text.size; at++)
-        line -= text.data[at] == '\n';
-    for (; column > 1 && at < text.size; column--)
-        do
-            at++;
-        while (at < text.size && ((unsigned char)text.data[at] & 0xc0) == 0x80);
-    return at;
+    return text_offset_of(text, (struct text_position){line, column});
 }
 
 /* Appends `text` with one setting replaced or added. `root` is the parsed `text`. */
@@ -171,6 +163,8 @@ enum result overrides_save(const char *path, const struct settings *settings,
         return error_set(err, GW_INVALID, "'%s' is not a regular file", path);
     buffer_init(&text, 0);
     enum result result = keyfile_read(path, FILE_MAX, &text, err);
+    if (result == GW_OK && !text_is_normal_or_crlf(buffer_slice(&text)))
+        result = text_normalize(&text, err);
     for (unsigned i = 0; result == GW_OK && i < COUNT; i++)
         if ((changed & 1u << i) != 0 &&
             !edit(&text, &table[i], value_of(settings, &table[i])))

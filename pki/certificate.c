@@ -4,6 +4,7 @@
  * which a comma in a name would begin another name. */
 #include "pki/certificate.h"
 
+#include "pki/pem.h"
 #include "pki/random.h"
 
 #include <arpa/inet.h>
@@ -275,7 +276,7 @@ enum result certificate_request_read(struct slice pem, EVP_PKEY **ret_public_key
         return error_set(err, GW_MALFORMED,
                          "a certificate request of %zu bytes, not 1 to %d", pem.size,
                          REQUEST_LIMIT);
-    BIO *bio = BIO_new_mem_buf(pem.data, (int)pem.size);
+    BIO *bio = pem_open(pem);
     ERR_clear_error();
     X509_REQ *request = bio == NULL ? NULL : PEM_read_bio_X509_REQ(bio, NULL, NULL, NULL);
     BIO_free(bio);
@@ -410,7 +411,7 @@ enum result certificate_from_pem(struct slice pem, X509 **ret_certificate,
     if (pem.size == 0 || pem.size > PEM_LIMIT)
         return error_set(err, GW_MALFORMED,
                          "read a certificate: not PEM of at most 256 KiB");
-    BIO *bio = BIO_new_mem_buf(pem.data, (int)pem.size);
+    BIO *bio = pem_open(pem);
     ERR_clear_error();
     X509 *x = bio == NULL ? NULL : PEM_read_bio_X509(bio, NULL, NULL, NULL);
     BIO_free(bio);
@@ -450,7 +451,7 @@ void certificate_validity(X509 *certificate, uint64_t *ret_from_ms, uint64_t *re
 
 bool certificate_is_pem(struct slice text)
 {
-    BIO *bio = text.size == 0 ? NULL : BIO_new_mem_buf(text.data, (int)text.size);
+    BIO *bio = pem_open(text);
     size_t count = 0;
     X509 *x;
 

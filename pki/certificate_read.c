@@ -2,6 +2,7 @@
 #include "pki/certificate.h"
 
 #include "base/instant.h"
+#include "pki/pem.h"
 
 #include <arpa/inet.h>
 #include <openssl/bio.h>
@@ -144,7 +145,7 @@ enum result certificate_bundle_from_pem(struct slice pem,
     if (pem.size == 0 || pem.size > PEM_LIMIT)
         return error_set(err, GW_MALFORMED,
                          "read certificates: not PEM of at most 256 KiB");
-    BIO *bio = BIO_new_mem_buf(pem.data, (int)pem.size);
+    BIO *bio = pem_open(pem);
     while (bio != NULL && bundle.count < CERTIFICATE_BUNDLE_MAX &&
            (x = PEM_read_bio_X509(bio, NULL, NULL, NULL)) != NULL)
         bundle.items[bundle.count++] = x;

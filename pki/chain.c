@@ -7,6 +7,7 @@
 #include "pki/base64.h"
 #include "pki/certificate.h"
 #include "pki/key.h"
+#include "pki/pem.h"
 
 #include <openssl/bio.h>
 #include <openssl/err.h>
@@ -78,7 +79,7 @@ enum result chain_from_pem(struct slice pem, struct chain *ret_chain, struct err
 
     if (pem.size > PEM_LIMIT)
         return error_set(err, GW_MALFORMED, "the chain is larger than 256 KiB");
-    BIO *bio = pem.size == 0 ? NULL : BIO_new_mem_buf(pem.data, (int)pem.size);
+    BIO *bio = pem_open(pem);
     while (bio != NULL && result == GW_OK &&
            PEM_read_bio(bio, &label, &header, &data, &size) == 1) {
         result = take(&chain, label, data, size, err);

@@ -3,6 +3,7 @@
  * bad generator at signing time would leak the key, which Ed25519 would not. */
 #include "pki/key.h"
 
+#include "pki/pem.h"
 #include "pki/random.h"
 
 #include <openssl/bio.h>
@@ -46,9 +47,9 @@ enum result key_from_pem(struct slice pem, EVP_PKEY **ret_key, struct error *err
 {
     if (pem.size == 0 || pem.size > PEM_LIMIT)
         return error_set(err, GW_MALFORMED, "read a private key: not PEM of at most 1 MiB");
-    BIO *bio = BIO_new_mem_buf(pem.data, (int)pem.size);
+    BIO *bio = pem_open(pem);
     if (bio == NULL)
-        return error_set(err, GW_NO_MEMORY, "read a private key");
+        return error_set(err, GW_MALFORMED, "read a private key: it is not PEM text");
     ERR_clear_error();
     EVP_PKEY *key = PEM_read_bio_PrivateKey(bio, NULL, no_passphrase, NULL);
     BIO_free(bio);

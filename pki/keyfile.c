@@ -3,6 +3,7 @@
 #include "pki/keyfile.h"
 
 #include "base/off_limits.h"
+#include "base/text.h"
 #include "pki/random.h"
 
 #include <errno.h>
@@ -135,6 +136,16 @@ enum result keyfile_read(const char *path, size_t limit, struct buffer *out,
         return error_set(err, errno == ENOENT ? GW_NOT_FOUND : GW_IO, "read '%s': %s", path,
                          strerror(errno));
     return read_all(fd, path, limit, out, err);
+}
+
+enum result keyfile_read_text(const char *path, size_t limit, struct buffer *out,
+                              struct error *err)
+{
+    const enum result result = keyfile_read(path, limit, out, err);
+
+    if (result != GW_OK)
+        return result;
+    return text_normalize(out, err) == GW_OK ? GW_OK : error_wrap(err, "read '%s'", path);
 }
 
 enum result keyfile_read_named(const char *path, size_t limit, struct buffer *out,

@@ -17,7 +17,11 @@ enum result keyfile_rename(const char *from, const char *to, struct error *err);
 /* Appends the whole file. GW_NOT_FOUND, GW_TOO_LARGE above `limit`, GW_IO. */
 enum result keyfile_read(const char *path, size_t limit, struct buffer *out,
                          struct error *err);
-/* The same of a path that a resource names: a regular file that is not off limits
+/* Reads a file that a person may have written into the empty `out`, in the normal form of
+ * base/text.h. Also GW_MALFORMED. */
+enum result keyfile_read_text(const char *path, size_t limit, struct buffer *out,
+                              struct error *err);
+/* keyfile_read() of a path that a resource names: a regular file that is not off limits
  * (GW_FORBIDDEN). */
 enum result keyfile_read_named(const char *path, size_t limit, struct buffer *out,
                                struct error *err);

@@ -5,6 +5,7 @@
  * sent. Decoding checks each length and takes no text but the one it would write. */
 #include "pki/token.h"
 
+#include "base/text.h"
 #include "pki/base64.h"
 #include "pki/key.h"
 #include "pki/random.h"
@@ -104,16 +105,6 @@ static bool read_fields(struct slice rest, struct token *token)
     return rest.size == 0;
 }
 
-static struct slice trim(struct slice s)
-{
-    while (s.size > 0 && strchr(" \t\r\n", s.data[0]) != NULL && s.data[0] != '\0')
-        s = slice_from(s, 1);
-    while (s.size > 0 && strchr(" \t\r\n", s.data[s.size - 1]) != NULL &&
-           s.data[s.size - 1] != '\0')
-        s.size--;
-    return s;
-}
-
 enum result token_parse(struct slice text, struct token *ret_token, struct error *err)
 {
     struct token token = {0};
@@ -121,7 +112,7 @@ enum result token_parse(struct slice text, struct token *ret_token, struct error
     struct buffer binary;
     bool fine = false;
 
-    text = trim(text);
+    text = text_trim(text);
     if (!slice_starts_with(text, PREFIX))
         return error_set(err, GW_MALFORMED,
                          "not a join token: it does not begin with 'gwj1.'; next: make one "

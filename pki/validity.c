@@ -1,6 +1,7 @@
 #include "pki/validity.h"
 
 #include "pki/certificate.h"
+#include "pki/pem.h"
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -31,7 +32,7 @@ struct validity validity_of_chain(const struct chain *chain)
 
 struct validity validity_of_authorities(struct slice pem)
 {
-    BIO *bio = pem.size == 0 ? NULL : BIO_new_mem_buf(pem.data, (int)pem.size);
+    BIO *bio = pem_open(pem);
     struct validity all = {0};
     X509 *ca;
 

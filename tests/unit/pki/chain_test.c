@@ -77,6 +77,44 @@ static void the_leaf_comes_first(void **state)
     assert_int_equal(read_both(&leaf_pem, &leaf_pem, &chain), GW_INVALID);
 }
 
+static void append_reformatted(struct buffer *out, const struct buffer *pem,
+                               const char *const *format)
+{
+    struct slice rest = buffer_slice(pem), line;
+
+    buffer_printf(out, "%s", format[0]);
+    while (slice_next(&rest, '\n', &line))
+        buffer_printf(out, "%s%.*s%s", format[1], SLICE_ARG(line),
+                      rest.size > 0 ? format[2] : format[3]);
+}
+
+static void no_block_is_skipped_for_its_layout(void **state)
+{
+    /* Before the file, before each line, after each line, after the last line. */
+    static const char *const formats[][4] = {
+        {"\xef\xbb\xbf", "", "\r\n", "\r\n"}, {"", "", "\r", "\r"},   {"", "", "\n", ""},
+        {"# note\n", "\t  ", " \n", "\n"},    {"", "", "\n\n", "\n"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof formats / sizeof *formats; i++) {
+        struct buffer text;
+        struct chain chain;
+        EVP_PKEY *key;
+        buffer_init(&text, 0);
+        append_reformatted(&text, &leaf_pem, formats[i]);
+        append_reformatted(&text, &ca_pem, formats[i]);
+        assert_int_equal(chain_from_pem(buffer_slice(&text), &chain, &err), GW_OK);
+        assert_int_equal(chain.count, 2);
+        assert_true(certificate_is_pem(buffer_slice(&text)));
+        append_reformatted(&text, &key_pem, formats[i]);
+        assert_int_equal(key_from_pem(buffer_slice(&text), &key, &err), GW_OK);
+        key_free(key);
+        chain_deinit(&chain);
+        buffer_deinit(&text);
+    }
+}
+
 static void what_is_no_certificate_is_refused(void **state)
 {
     struct chain chain;
@@ -111,6 +149,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_leaf_comes_first),
+        cmocka_unit_test(no_block_is_skipped_for_its_layout),
         cmocka_unit_test(what_is_no_certificate_is_refused),
         cmocka_unit_test(a_wildcard_is_for_one_label),
     };
