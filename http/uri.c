@@ -215,6 +215,23 @@ struct slice uri_host_lower(struct slice host, char *out)
     return (struct slice){out, host.size};
 }
 
+struct slice uri_host_normalise(struct slice host, char *out)
+{
+    struct in6_addr address;
+
+    if (host.size < 2 || host.data[0] != '[')
+        return uri_host_lower(host, out);
+    memcpy(out, host.data + 1, host.size - 2);
+    out[host.size - 2] = '\0';
+    if (inet_pton(AF_INET6, out, &address) != 1) /* it has a zone */
+        return uri_host_lower(host, out);
+    out[0] = '[';
+    inet_ntop(AF_INET6, &address, out + 1, INET6_ADDRSTRLEN);
+    const size_t size = strlen(out);
+    out[size] = ']';
+    return slice_of(out, size + 1);
+}
+
 bool uri_host_equal(const struct uri_host *a, const struct uri_host *b,
                     uint16_t default_port)
 {

@@ -54,6 +54,9 @@ uint16_t uri_host_port(struct slice authority);
 uint16_t uri_port_parse(struct slice text);
 /* In lower case; `out` holds at least host.size bytes. */
 struct slice uri_host_lower(struct slice host, char *out);
+/* The form that hosts are matched in: lower case, and an IPv6 address as in RFC 5952.
+ * `host` is from uri_host_split, and `out` holds URI_HOST_MAX + 1 bytes. */
+struct slice uri_host_normalise(struct slice host, char *out);
 /* Same host, any case, and same port, where none means `default_port`. */
 bool uri_host_equal(const struct uri_host *a, const struct uri_host *b,
                     uint16_t default_port);

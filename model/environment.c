@@ -112,6 +112,9 @@ static void substitute(struct pass *pass, struct value *value)
         report(pass, value, 0, 1, "too_large", NULL, "does not fit", SLICE("..."));
     else if (found)
         value->text = copy.data == NULL ? SLICE("") : copy;
+    /* "${NAME:-}" asks for the empty text. */
+    value->is_empty_variable =
+        value->text.size == 0 && slice_find(text, SLICE(":-")) == SIZE_MAX;
     buffer_deinit(&out);
 }
 

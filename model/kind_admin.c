@@ -25,7 +25,7 @@ static const struct field token_fields[] = {
     STRING(2, struct admin_token, sha256, "sha256", .required = true, .check = is_sha256,
            .expected = "64 hex digits: printf %s TOKEN | sha256sum", HONOURED,
            .help = "SHA-256 of the token, in hex."),
-    TIME(3, struct admin_token, expires, "expires", HONOURED,
+    TIME(3, struct admin_token, expires, "expires", HONOURED, .empty = EMPTY_NOT_NULL,
          .help = "Until when it is good."),
     END,
 };
@@ -39,11 +39,12 @@ static const struct field fields[] = {
     STRUCT_LIST(2, struct admin_spec, tokens, "tokens", token_schema, HONOURED,
                 .help = "Sent as `authorization: Bearer TOKEN`; gwctl admins makes them."),
     LIST(STRING, 3, struct admin_spec, certificates, "certificates", HONOURED,
+         .empty = EMPTY_NOT_NULL,
          .help = "Subject of a client certificate that the cluster's authority signed."),
-    LIST(CIDR, 4, struct admin_spec, sources, "sources", HONOURED,
+    LIST(CIDR, 4, struct admin_spec, sources, "sources", HONOURED, .empty = EMPTY_REJECTED,
          .help = "Where he may come from; default: anywhere."),
     LIST(STRING, 5, struct admin_spec, kinds, "kinds", .check = is_kind, HONOURED,
-         .expected = "a kind of resource, as Route",
+         .empty = EMPTY_REJECTED, .expected = "a kind of resource, as Route",
          .help = "What he may write; default: all that his role may."),
     END,
 };

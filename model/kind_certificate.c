@@ -5,6 +5,7 @@
 
 #include "base/instant.h"
 #include "model/rows.h"
+#include "model/schema_url.h"
 #include "pki/certificate.h"
 #include "pki/chain.h"
 
@@ -18,6 +19,7 @@ SCHEMA(internal_schema, struct certificate_internal, "internal", .fields = inter
 
 static const struct field fields[] = {
     LIST(PATTERN, 1, struct certificate_spec, hosts, "hosts", HONOURED,
+         .convert = schema_url_drop_dot,
          .help = "Names that it answers; default: all in the certificate."),
     BLOB(2, struct certificate_spec, chain, "chain", .required_unless = "internal",
          HONOURED,

@@ -66,12 +66,14 @@ static const struct field fields[] = {
             "Where the keys are, by https; default: the issuer says so (OpenID Connect)."),
     BLOB(3, struct jwks_spec, keys, "keys", HONOURED, .value_format = keys_format,
          .help = "Or the keys themselves: a JWKS document."),
-    BLOB(4, struct jwks_spec, ca, "ca", HONOURED, .value_format = ca_bundle_format,
+    BLOB(4, struct jwks_spec, ca, "ca", HONOURED, .empty = EMPTY_NOT_NULL,
+         .value_format = ca_bundle_format,
          .help = "Who vouches for url; default: the system's."),
     LIST(
         STRING, 5, struct jwks_spec, algorithms, "algorithms",
         .initial = "[RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384, ES512, EdDSA]",
         .check = is_algorithm, .value_format = algorithm_format, HONOURED,
+        .empty = EMPTY_REJECTED,
         .expected =
             "RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384, ES512, EdDSA or HS256",
         .help = "Accepted signature algorithms. HS256 may be added with `keys`."),

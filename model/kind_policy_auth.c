@@ -4,6 +4,7 @@
 #include "model/claim_format.h"
 #include "model/rows.h"
 #include "model/schema_private.h"
+#include "model/schema_url.h"
 #include "model/units.h"
 
 #include <stdio.h>
@@ -68,15 +69,16 @@ static const struct field jwt_fields[] = {
     REF(1, struct auth_jwt, jwks, "jwks", KIND_JWKS, .required = true, HONOURED,
         .help = "Keys."),
     LIST(STRING, 2, struct auth_jwt, audience, "audience", HONOURED,
-         .help = "One must be named."),
+         .empty = EMPTY_REJECTED, .help = "One must be named."),
     LIST(STRING, 3, struct auth_jwt, from, "from", .initial = "[header.authorization]",
          .check = is_place, .expected = "header.NAME or query.NAME", HONOURED,
-         .help = "Where the token stands."),
-    LIST(STRING, 4, struct auth_jwt, scopes, "scopes", HONOURED, .help = "All needed."),
+         .empty = EMPTY_REJECTED, .help = "Where the token stands."),
+    LIST(STRING, 4, struct auth_jwt, scopes, "scopes", HONOURED, .empty = EMPTY_REJECTED,
+         .help = "All needed."),
     MAP(STRING, 5, struct auth_jwt, claims_to_headers, "claimsToHeaders",
         .check = is_own_header,
         .expected = "a header of your own, in lower case (entries are CLAIM: HEADER)",
-        HONOURED, .value_format = claims_format,
+        HONOURED, .empty = EMPTY_NOT_NULL, .value_format = claims_format,
         .help = "Claims to send to the upstream. The key is the claim (a name or dotted "
                 "path) and the value is the header: `{sub: x-user}`."),
     BOOL(6, struct auth_jwt, forward, "forward", .initial = "true", HONOURED,
@@ -179,7 +181,8 @@ static const struct field forward_fields[] = {
     REF(1, struct auth_forward, service, "service", KIND_SERVICE, .required = true,
         HONOURED, .help = "The auth service, which gets a subrequest for each request."),
     PATH(2, struct auth_forward, path, "path", .initial = "/", .check = target_is_valid,
-         HONOURED, .help = "Path and query of the subrequest."),
+         HONOURED, .convert = schema_url_escape, .empty = EMPTY_NOT_NULL,
+         .help = "Path and query of the subrequest."),
     DURATION(3, struct auth_forward, timeout_ms, "timeout", .min = 1, .max = 600000,
              HONOURED,
              .help = "Limit for the subrequest and its retries (default: 10s, or 500ms "
@@ -192,6 +195,7 @@ static const struct field forward_fields[] = {
     LIST(HEADER, 6, struct auth_forward, take, "take", .check = is_taken_header,
          .value_format = taken_header_format,
          .expected = "a header of your own or authorization, in lower case", HONOURED,
+         .empty = EMPTY_NOT_NULL,
          .help = "Headers of a 2xx response to add to the upstream request."),
     DURATION(7, struct auth_forward, cache_ms, "cache", .initial = "0s", .min = 0,
              .max = 86400000, HONOURED,
@@ -210,19 +214,19 @@ SCHEMA(forward_schema, struct auth_forward, "forward", .fields = forward_fields)
 
 static const struct field auth_fields[] = {
     CHOICE(1, struct auth_policy, require, "require", .values = requires, .initial = "any",
-           HONOURED, .help = "Of those given."),
+           HONOURED, .empty = EMPTY_NOT_NULL, .help = "Of those given."),
     BOOL(2, struct auth_policy, optional, "optional", .initial = "false", HONOURED,
          .help = "Anonymous may pass, wrong credentials may not."),
-    SECTION(3, struct auth_policy, jwt, "jwt", jwt_schema, HONOURED,
+    SECTION(3, struct auth_policy, jwt, "jwt", jwt_schema, HONOURED, .empty = EMPTY_ENABLES,
             .help = "Bearer tokens."),
     SECTION(4, struct auth_policy, api_key, "apiKey", api_key_schema, HONOURED,
-            .help = "API keys."),
+            .empty = EMPTY_ENABLES, .help = "API keys."),
     SECTION(5, struct auth_policy, basic, "basic", basic_schema, HONOURED,
-            .help = "Basic."),
+            .empty = EMPTY_ENABLES, .help = "Basic."),
     SECTION(6, struct auth_policy, client_cert, "clientCert", client_cert_schema, HONOURED,
-            .help = "Client certificates."),
+            .empty = EMPTY_ENABLES, .help = "Client certificates."),
     SECTION(7, struct auth_policy, forward, "forward", forward_schema, HONOURED,
-            .help = "Asks a Service."),
+            .empty = EMPTY_ENABLES, .help = "Asks a Service."),
     RESERVED(8, "oidc"),
     END,
 };
@@ -230,23 +234,24 @@ PUBLIC_SCHEMA(policy_auth_schema, struct auth_policy, "auth", .fields = auth_fie
 
 static const struct field rule_fields[] = {
     CHOICE(1, struct authorize_rule, effect, "effect", .values = effects,
-           .initial = "allow", HONOURED, .help = "What it does."),
+           .initial = "allow", HONOURED, .empty = EMPTY_NOT_NULL, .help = "What it does."),
     LIST(METHOD, 2, struct authorize_rule, methods, "methods", HONOURED,
-         .help = "Of these."),
-    LIST(PATH, 3, struct authorize_rule, paths, "paths", HONOURED,
+         .empty = EMPTY_REJECTED, .help = "Of these."),
+    LIST(PATH, 3, struct authorize_rule, paths, "paths", HONOURED, .empty = EMPTY_REJECTED,
          .help = "And what is below."),
     REF_LIST(4, struct authorize_rule, consumers, "consumers", KIND_CONSUMER, HONOURED,
-             .help = "Who are known by name."),
+             .empty = EMPTY_REJECTED, .help = "Who are known by name."),
     LIST(STRING, 5, struct authorize_rule, groups, "groups", HONOURED,
-         .help = "Of Consumers."),
+         .empty = EMPTY_REJECTED, .help = "Of Consumers."),
     LIST(STRING, 6, struct authorize_rule, scopes, "scopes", HONOURED,
-         .help = "Of tokens."),
+         .empty = EMPTY_REJECTED, .help = "Of tokens."),
     MAP(STRING, 7, struct authorize_rule, claims, "claims", HONOURED,
-        .value_format = claims_format,
+        .empty = EMPTY_REJECTED, .value_format = claims_format,
         .help = "Token claims that must match, by name or dotted path."),
     LIST(CIDR, 8, struct authorize_rule, sources, "sources", HONOURED,
-         .help = "Client addresses."),
+         .empty = EMPTY_REJECTED, .help = "Client addresses."),
     LIST(STRING, 9, struct authorize_rule, certificates, "certificates", HONOURED,
+         .empty = EMPTY_REJECTED,
          .help = "Subjects of client certificates, as `CN=ann,O=Shop`."),
     END,
 };
@@ -258,7 +263,7 @@ static const struct field authorize_fields[] = {
     CHOICE(2, struct authorize_policy, mode, "mode", .values = modes, .initial = "enforce",
            HONOURED, .help = "dry-run: only tell."),
     STRUCT_LIST(3, struct authorize_policy, rules, "rules", rule_schema, HONOURED,
-                .help = "The first match wins."),
+                .empty = EMPTY_NOT_NULL, .help = "The first match wins."),
     END,
 };
 PUBLIC_SCHEMA(policy_authorize_schema, struct authorize_policy, "authorize",

@@ -161,17 +161,18 @@ static const struct field pool_fields[] = {
 SCHEMA(pool_schema, struct service_pool, "pool", .fields = pool_fields);
 
 static const struct field tls_fields[] = {
-    HOST(1, struct service_tls, sni, "sni", HONOURED,
+    HOST(1, struct service_tls, sni, "sni", HONOURED, .empty = EMPTY_NOT_NULL,
          .help = "Name sent and verified. Default: the configured host or dns name."),
     CHOICE(2, struct service_tls, verify, "verify", .values = verifies, .initial = "full",
            HONOURED, .help = "What of the certificate is checked."),
-    BLOB(3, struct service_tls, ca, "ca", HONOURED, .check = certificate_is_pem,
-         .value_format = ca_bundle_format, .expected = "certificates in PEM",
-         .help = "Default: the system's."),
+    BLOB(3, struct service_tls, ca, "ca", HONOURED, .empty = EMPTY_NOT_NULL,
+         .check = certificate_is_pem, .value_format = ca_bundle_format,
+         .expected = "certificates in PEM", .help = "Default: the system's."),
     REF(4, struct service_tls, client_certificate, "clientCertificate", KIND_CERTIFICATE,
-        HONOURED, .help = "Shown to the endpoint."),
+        HONOURED, .empty = EMPTY_NOT_NULL, .help = "Shown to the endpoint."),
     CHOICE(5, struct service_tls, min_version, "minVersion", .values = tls_versions,
-           .initial = "1.2", HONOURED, .help = "Oldest TLS version."),
+           .initial = "1.2", HONOURED, .empty = EMPTY_NOT_NULL,
+           .help = "Oldest TLS version."),
     END,
 };
 SCHEMA(tls_schema, struct service_tls, "tls", .fields = tls_fields);
@@ -193,7 +194,7 @@ SCHEMA(tls_schema, struct service_tls, "tls", .fields = tls_fields);
         STRUCT(8, struct service_spec, slow_start, "slowStart", slow_start_schema,         \
                HONOURED, .help = "New endpoints get their share slowly."),                 \
         CHOICE(9, struct service_spec, locality, "locality", .values = localities,         \
-               .initial = "prefer", HONOURED,                                              \
+               .initial = "prefer", HONOURED, .empty = EMPTY_NOT_NULL,                     \
                .help = "Zone, region, failover list; strict: never leave the region."),    \
         REF_LIST(10, struct service_spec, failover, "failover", KIND_REGION, HONOURED,     \
                  .help = "Overrides Region.failover."),                                    \
@@ -225,7 +226,7 @@ SCHEMA(tls_schema, struct service_tls, "tls", .fields = tls_fields);
                .values = proxy_protocols, .initial = "none", HONOURED,                     \
                .help = "The PROXY protocol's header, sent first on each connection."),     \
         SECTION(22, struct service_spec, tls, "tls", tls_schema, HONOURED,                 \
-                .help = "Absent: plain."),                                                 \
+                .empty = EMPTY_NOT_NULL, .help = "Absent: plain."),                        \
         BOOL(23, struct service_spec, buffer_requests, "bufferRequests",                   \
              .initial = "false", HONOURED, .format = 7,                                    \
              .help = "Read a request's whole body first, and send it with "                \

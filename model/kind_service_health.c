@@ -3,6 +3,7 @@
 #include "model/kind_service.h"
 
 #include "model/rows.h"
+#include "model/schema_url.h"
 #include "model/units.h"
 
 extern const struct schema service_health_schema, service_breaker_schema,
@@ -20,7 +21,7 @@ static const struct field health_fields[] = {
            .help = "auto: tcp without path, else https with tls, else http. https without "
                    "tls believes any certificate; grpc goes by tls."),
     PATH(2, struct service_health, path, "path", .check = target_is_valid, HONOURED,
-         .help = "What is asked for."),
+         .convert = schema_url_escape, .help = "What is asked for."),
     HOST(3, struct service_health, host, "host", HONOURED,
          .help = "Default: the endpoint's."),
     METHOD(4, struct service_health, method, "method", .initial = "GET", HONOURED,

@@ -47,7 +47,7 @@ static const struct field fields[] = {
          .help = "Which; * is all."),
     REF_LIST(3, struct webhook_spec, regions, "regions", KIND_REGION, HONOURED,
              .help = "Of which regions; default: all, and what has none."),
-    SECRET(4, struct webhook_spec, secret, "secret", HONOURED,
+    SECRET(4, struct webhook_spec, secret, "secret", HONOURED, .empty = EMPTY_NOT_NULL,
            .help = "Signs: gw-signature has an HMAC-SHA256 of time and body."),
     SECRET_MAP(5, struct webhook_spec, headers, "headers", HONOURED, .help = "Sent along."),
     DURATION(6, struct webhook_spec, timeout_ms, "timeout", .initial = "5s", .min = 100,

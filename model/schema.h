@@ -57,6 +57,16 @@ enum field_shape {
     FIELD_MAP,  /* ARRAY(struct pair), or of struct secret_pair */
 };
 
+/* What an empty value means. The last three are for fields where it would weaken a check:
+ * they reject null, and an environment variable that expands to nothing. */
+enum field_empty {
+    EMPTY_ALLOWED,  /* null is the same as leaving the field out */
+    EMPTY_ENABLES,  /* of a section: null is the same as {} */
+    EMPTY_NOT_NULL, /* [], {} and "" are explicit, and accepted */
+    EMPTY_WARNS,    /* [] and "" get a warning */
+    EMPTY_REJECTED, /* [], {}, "" and a list item "" are errors */
+};
+
 struct schema;
 
 struct field {
@@ -78,7 +88,10 @@ struct field {
     bool is_binary;            /* of content: a file that is DER becomes base64 */
     bool has_variables;        /* of content: {inline} is a template; files are escaped */
     bool takes_secrets;        /* of a map of texts: a value may be a secret instead */
-    const char *reserved;      /* values that are reserved, space between */
+    uint8_t empty;             /* enum field_empty */
+    /* Turns another spelling of a text into the stored one, before it is checked. */
+    struct slice (*convert)(struct arena *arena, struct slice text);
+    const char *reserved;                  /* values that are reserved, space between */
     bool (*check)(struct slice text);      /* of a string beyond its type, or of content */
     const char *expected;                  /* what `check` wants, for the message */
     bool (*check_name)(struct slice name); /* of a map's names, in lower case */

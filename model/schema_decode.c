@@ -6,7 +6,9 @@
  * and path, not once per object. */
 #include "model/schema.h"
 
+#include "model/schema_empty.h"
 #include "model/schema_private.h"
+#include "model/schema_url.h"
 #include "model/units.h"
 
 #include <stdio.h>
@@ -92,7 +94,7 @@ static bool decode_one(struct decode *decode, const struct field *field,
         return ok;
     }
     default:
-        return decode_scalar(decode, field, value, slot);
+        return schema_url_decode(decode, field, value, slot);
     }
 }
 
@@ -307,7 +309,13 @@ static bool decode_entry(struct decode *decode, const struct schema *schema,
     if (field->type == FIELD_RESERVED) {
         ok = decode_report(decode, entry, true, "reserved", NULL,
                            "this field is reserved until it is built");
-    } else if (entry->type != VALUE_NULL) {
+    } else if (!schema_empty_check(decode, field, entry)) {
+        ok = false;
+    } else if (entry->type != VALUE_NULL || field->empty == EMPTY_ENABLES) {
+        struct value empty_map = *entry;
+        empty_map.type = VALUE_MAP;
+        if (entry->type == VALUE_NULL)
+            entry = &empty_map;
         if (!field->honoured) {
             decode_warn(decode, entry, true, SLICE(""));
             decode->quiet = true;

@@ -20,9 +20,10 @@ enum value_type { VALUE_NULL, VALUE_SCALAR, VALUE_LIST, VALUE_MAP };
 
 struct value {
     enum value_type type;
-    bool quoted;           /* scalar: a quoted or block scalar, or a JSON string */
-    bool is_number;        /* scalar that came as a JSON number or boolean */
-    uint32_t line, column; /* from 1; 0: unknown (JSON) */
+    bool quoted;            /* scalar: a quoted or block scalar, or a JSON string */
+    bool is_number;         /* scalar that came as a JSON number or boolean */
+    bool is_empty_variable; /* scalar that environment variables left empty */
+    uint32_t line, column;  /* from 1; 0: unknown (JSON) */
     uint32_t key_line, key_column;
     struct slice key;           /* when an entry of a map */
     struct slice text;          /* scalar */
