@@ -2,3 +2,4 @@
  * is called for every resource, whatever its kind. This file is included several times, so
  * it has no include guard. */
 
+REVIEW_CHECK(review_limits)

@@ -9,6 +9,7 @@
 
 #include "base/instant.h"
 #include "base/log.h"
+#include "model/config_limits.h"
 #include "model/kind_cluster.h"
 #include "model/kind_region.h"
 #include "node/control/admin.h"
@@ -99,8 +100,20 @@ static void name_regions(const struct control *control, struct region_act *act)
     const struct resource *resource;
 
     if (control->visible != NULL) {
-        catalog_each(&control->visible->catalog, KIND_REGION, resource)
-            add_sight(act, &control->nodes, resource->name);
+        const struct catalog *catalog = &control->visible->catalog;
+        const struct resource *first_excess =
+            config_limits_first_excess(catalog, KIND_REGION, REGIONS_MAX);
+        catalog_each(catalog, KIND_REGION, resource)
+        {
+            if (!config_limits_is_excess(resource, first_excess))
+                add_sight(act, &control->nodes, resource->name);
+        }
+        /* The Regions of witnesses take no place, so there may be room for newer ones. */
+        catalog_each(catalog, KIND_REGION, resource)
+        {
+            if (config_limits_is_excess(resource, first_excess))
+                add_sight(act, &control->nodes, resource->name);
+        }
     }
     bool has_objects = act->sight_count > 0;
     for (size_t i = 0; i < control->nodes.count && !has_objects; i++)

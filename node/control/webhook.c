@@ -4,6 +4,7 @@
 
 #include "base/instant.h"
 #include "base/log.h"
+#include "model/config_limits.h"
 #include "model/wire.h"
 #include "net/http_client.h"
 #include "node/control/admin.h"
@@ -18,7 +19,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define HOOKS_MAX     64
+#define HOOKS_MAX     CONFIG_WEBHOOKS_MAX
 #define LOOK_MAX      256 /* events in a turn */
 #define FRESH_MS      60000
 #define RETRY_MS      1000
@@ -329,9 +330,13 @@ static void lead(struct webhooks *webhooks, uint64_t now_ms)
 
     if (visible == NULL)
         return;
+    const struct resource *first_excess =
+        config_limits_first_excess(&visible->catalog, KIND_WEBHOOK, HOOKS_MAX);
     see_none(webhooks);
     catalog_each(&visible->catalog, KIND_WEBHOOK, resource)
     {
+        if (config_limits_is_excess(resource, first_excess))
+            continue;
         struct hook *hook = hook_of(webhooks, resource->name);
         if (hook == NULL)
             continue;

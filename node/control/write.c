@@ -4,6 +4,7 @@
 #include "node/control/write.h"
 
 #include "base/plant.h"
+#include "model/config_limits.h"
 #include "node/control/internal_ca.h"
 #include "node/control/secrets.h"
 #include "store/format.h"
@@ -390,6 +391,7 @@ static enum result check_after(struct write *write, struct edition *base,
     check_formats(write);
     internal_ca_check(&base->catalog, &write->change, &write->problems);
     write->change.is_restore = write->is_restore || write->is_rotation;
+    config_limits_check(&base->catalog, &write->change, write->format, &write->problems);
     const bool is_valid = catalog_check(&base->catalog, &write->change, write->regions,
                                         write->region_count, &write->problems);
     if (write->is_strict)
