@@ -17,9 +17,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define VARIABLE    "GWD_HANDOVER"
-#define CHILD_FD    3
-#define ENVIRON_MAX 4096
+#define VARIABLE "GWD_HANDOVER"
+#define CHILD_FD 3
 
 extern char **environ;
 
@@ -131,18 +130,11 @@ void handover_close(struct handover *handover)
     close_handles(handover);
 }
 
-enum result handover_start(struct handover *handover, const char *program, char **argv,
-                           struct error *err)
+static enum result spawn(struct handover *handover, const char *program, char **argv,
+                         char **environment, struct error *err)
 {
-    static char variable[] = VARIABLE "=3";
-    char *environment[ENVIRON_MAX + 2];
-    size_t count = 0;
     int pair[2];
 
-    for (char **at = environ; *at != NULL && count < ENVIRON_MAX; at++)
-        environment[count++] = *at;
-    environment[count++] = variable;
-    environment[count] = NULL;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0)
         return error_set(err, GW_IO, "make a socket pair: %s", strerror(errno));
     fcntl(pair[0], F_SETFL, O_NONBLOCK);
@@ -183,6 +175,24 @@ enum result handover_start(struct handover *handover, const char *program, char 
     uv_poll_start(&handover->poll, UV_READABLE, on_message);
     uv_timer_start(&handover->timer, on_timeout, HANDOVER_HELLO_MS, 0);
     return GW_OK;
+}
+
+enum result handover_start(struct handover *handover, const char *program, char **argv,
+                           struct error *err)
+{
+    static char variable[] = VARIABLE "=3";
+    size_t count = 0;
+
+    while (environ[count] != NULL)
+        count++;
+    char **environment = calloc(count + 2, sizeof(char *));
+    if (environment == NULL)
+        return error_set(err, GW_NO_MEMORY, "copy the environment");
+    memcpy((void *)environment, (const void *)environ, count * sizeof(char *));
+    environment[count] = variable;
+    const enum result result = spawn(handover, program, argv, environment, err);
+    free((void *)environment);
+    return result;
 }
 
 static bool send_one(int fd, const struct message *message, int passed)
@@ -321,10 +331,12 @@ static bool listens(int fd)
     return getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &value, &size) == 0 && value != 0;
 }
 
-enum result handover_take(int fd, struct control_listener *ret_listeners, size_t *ret_count,
-                          struct error *err)
+enum result handover_take(int fd, struct control_listener **ret_listeners,
+                          size_t *ret_count, struct error *err)
 {
     const struct message hello = {.type = 'H'};
+    struct control_listener *listeners = NULL;
+    const char *why = "the process before ended or thought better of it";
     struct message message;
     size_t count = 0;
     int passed;
@@ -346,25 +358,31 @@ enum result handover_take(int fd, struct control_listener *ret_listeners, size_t
             continue;
         }
         if (message.type == 'G') {
+            *ret_listeners = listeners;
             *ret_count = count;
             return GW_OK;
         }
-        if (message.type != 'S' || passed < 0 || !listens(passed) ||
-            count == HANDOVER_SOCKETS) {
+        if (message.type != 'S' || passed < 0 || !listens(passed)) {
             if (passed >= 0)
                 close(passed);
             continue;
         }
-        struct control_listener *listener = &ret_listeners[count++];
+        struct control_listener *more = realloc(listeners, (count + 1) * sizeof *more);
+        if (more == NULL) {
+            close(passed);
+            why = "out of memory";
+            break;
+        }
+        listeners = more;
+        struct control_listener *listener = &listeners[count++];
         snprintf(listener->name, sizeof listener->name, "%s", message.name);
         snprintf(listener->bind, sizeof listener->bind, "%s", message.bind);
         listener->fd = passed;
     }
     while (count > 0)
-        close(ret_listeners[--count].fd);
-    return error_set(err, GW_CLOSED,
-                     "take the sockets over: the process before ended or thought better of "
-                     "it");
+        close(listeners[--count].fd);
+    free(listeners);
+    return error_set(err, GW_CLOSED, "take the sockets over: %s", why);
 }
 
 void handover_ready(int fd)

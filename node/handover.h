@@ -22,7 +22,6 @@
 
 #define HANDOVER_HELLO_MS 10000 /* to start and read the settings */
 #define HANDOVER_READY_MS 60000 /* to open the data and serve */
-#define HANDOVER_SOCKETS  4096
 
 /* ---- the old process ---- */
 
@@ -70,9 +69,10 @@ void handover_close(struct handover *handover);
 
 /* The descriptor where this process was started so, else -1. Cleans the environment. */
 int handover_inherited(void);
-/* Says H and waits for all the sockets, whose descriptors are the caller's. */
-enum result handover_take(int fd, struct control_listener *ret_listeners, size_t *ret_count,
-                          struct error *err);
+/* Says H and waits for all the sockets, whose descriptors are the caller's, as is the
+ * array. */
+enum result handover_take(int fd, struct control_listener **ret_listeners,
+                          size_t *ret_count, struct error *err);
 /* Says R and closes. */
 void handover_ready(int fd);
 

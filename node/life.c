@@ -74,8 +74,12 @@ static bool give_over(struct node *node)
     control_let_go(node->control);
     stop_files(node);
     if (handover->state == HANDOVER_WAITING) {
-        size_t count = control_listeners(node->control, node->kept, HANDOVER_SOCKETS);
-        handover_give(handover, node->kept, count);
+        size_t count;
+        struct control_listener *listeners = control_listeners(node->control, &count);
+        if (listeners == NULL)
+            handover_cancel(handover, "out of memory");
+        handover_give(handover, listeners, count);
+        free(listeners);
     }
     handover_hold(handover);
     while (handover->state == HANDOVER_GIVEN)
@@ -104,7 +108,10 @@ static enum result take_back(struct node *node, struct error *err)
 
     *err = ERROR_NONE;
     if (old != NULL) {
-        node->kept_count = control_listeners(old, node->kept, HANDOVER_SOCKETS);
+        free(node->kept);
+        node->kept = control_listeners(old, &node->kept_count);
+        if (node->kept == NULL)
+            return error_set(err, GW_NO_MEMORY, "open control");
         for (size_t i = 0; i < node->kept_count; i++)
             node->kept[i].fd = fcntl(node->kept[i].fd, F_DUPFD_CLOEXEC, 3);
         node->phase = NODE_LET_GO;

@@ -135,7 +135,7 @@ static int run(struct node *node, struct error *err)
         return 0;
     }
     if (node->inherited_fd >= 0 &&
-        handover_take(node->inherited_fd, node->kept, &node->kept_count, err) != GW_OK)
+        handover_take(node->inherited_fd, &node->kept, &node->kept_count, err) != GW_OK)
         return 1;
     tune_allocator();
     raise_descriptor_limit();
@@ -156,9 +156,6 @@ int main(int argc, char **argv)
     confine_process();
     find_program(&node, argv);
     node.inherited_fd = handover_inherited();
-    node.kept = calloc(HANDOVER_SOCKETS, sizeof *node.kept);
-    if (node.kept == NULL)
-        return 1;
     code = run(&node, &err);
     if (code != 0)
         ownership_explain(node.data_dir, &err);

@@ -13,7 +13,7 @@
 #define TICK_MS         10
 #define PEERS_MS        50
 #define VIEW_MS         1000
-#define STATUS_MAX      (16u << 10)
+#define STATUS_MAX      (30u << 10)
 #define SMALL_MAP_BYTES (256u << 20)
 
 /* Mail to the member thread; calls come as themselves. */

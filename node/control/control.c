@@ -531,6 +531,7 @@ void control_close(struct control *control)
     }
     control_forget_listeners(control);
     ports_close_all();
+    free(control->publish.listeners);
     lives_deinit(&control->lives);
     free(control->findings.own);
     findings_scan_deinit(&control->findings.services);

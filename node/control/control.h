@@ -188,9 +188,9 @@ bool control_has_started(const struct control *control);
  * is what their snapshots lean on, and the listening sockets. Again is fine. */
 void control_let_go(struct control *control);
 /* After control_let_go: the listening sockets; they stay control's, until they are
- * forgotten or the end. Returns how many, `max` at most. */
-size_t control_listeners(const struct control *control, struct control_listener *listeners,
-                         size_t max);
+ * forgotten or the end. The caller frees the array. NULL: out of memory. */
+struct control_listener *control_listeners(const struct control *control,
+                                           size_t *ret_count);
 /* Closes control's descriptors; the workers have their own. */
 void control_forget_listeners(struct control *control);
 /* Lets go, then frees: no worker may be left. NULL is fine. */

@@ -8,8 +8,10 @@
 
 #define STATUS_KEY        "failedListeners"
 #define ITEMS_PER_FAILURE 4
-/* A status message holds 16 KiB. Further failures are sent without their error text. */
+/* A status message has a limited size. Further failures are sent without their error text,
+ * and only those of the newest Listeners are sent at all. */
 #define ERROR_TEXTS_MAX 8
+#define FAILURES_MAX    64
 
 static struct slice cause_of(const struct listener_entry *entry)
 {
@@ -23,17 +25,28 @@ static bool has_failed(const struct listener_entry *entry)
     return entry->state == LISTENER_FAILED && entry->why[0] != '\0';
 }
 
-static void pack_failures(const struct publish *publish, struct buffer *out)
+static size_t count_failures(const struct publish *publish, size_t first_rank)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < publish->listener_count; i++)
-        count += has_failed(&publish->listeners[i]);
+        count += has_failed(&publish->listeners[i]) &&
+                 publish->listeners[i].age_rank >= first_rank;
+    return count;
+}
+
+/* Packs the failures of the newest Listeners, `max` at most. */
+static void pack_failures(const struct publish *publish, size_t max, struct buffer *out)
+{
+    size_t first_rank = 0, count;
+
+    while ((count = count_failures(publish, first_rank)) > max)
+        first_rank += count - max;
     pack_array(out, count * ITEMS_PER_FAILURE);
     count = 0;
     for (size_t i = 0; i < publish->listener_count; i++) {
         const struct listener_entry *entry = &publish->listeners[i];
-        if (!has_failed(entry))
+        if (!has_failed(entry) || entry->age_rank < first_rank)
             continue;
         pack_text(out, slice_from_string(entry->name));
         pack_text(out, cause_of(entry));
@@ -46,7 +59,7 @@ static void pack_failures(const struct publish *publish, struct buffer *out)
 void listener_status_pack(const struct control *control, struct buffer *status)
 {
     pack_text(status, SLICE(STATUS_KEY));
-    pack_failures(&control->publish, status);
+    pack_failures(&control->publish, FAILURES_MAX, status);
 }
 
 static void emit_node_failures(struct emit *emit, struct wire *wire, const char *node,
@@ -97,7 +110,7 @@ void listener_status_emit_failed(struct emit *emit, const struct request *reques
     if (request->awaited_count == 0)
         return;
     buffer_init(&own, 0);
-    pack_failures(&control->publish, &own);
+    pack_failures(&control->publish, SIZE_MAX, &own);
     emit->buffer->failed |= own.failed;
     members_gather(control, &list);
     for (size_t i = 0; i < list.count; i++) {

@@ -3,8 +3,12 @@
  * A listener whose bind is as it was keeps what each worker has (-1); a new one is opened
  * once for each worker, probed with a plain bind first. One that cannot be opened leaves
  * the others alone: it is `failed`, told in status and log, and tried again every
- * CONTROL_REDIAL_MS. */
+ * CONTROL_REDIAL_MS.
+ *
+ * Only open files limit the number of Listeners. They are opened oldest first, so a new one
+ * never costs an older one its port. */
 #include "base/log.h"
+#include "model/config_limits.h"
 #include "net/address.h"
 #include "node/control/room.h"
 
@@ -12,15 +16,32 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <unistd.h>
+
+/* Returns the index of the first entry whose name is not less than `name`. */
+static size_t position_of(const struct publish *publish, struct slice name)
+{
+    size_t low = 0, high = publish->listener_count;
+
+    while (low < high) {
+        const size_t middle = low + (high - low) / 2;
+        if (slice_compare(slice_from_string(publish->listeners[middle].name), name) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
 
 static struct listener_entry *find_entry(struct publish *publish, struct slice name)
 {
-    for (size_t i = 0; i < publish->listener_count; i++) {
-        if (slice_equal(slice_from_string(publish->listeners[i].name), name))
-            return &publish->listeners[i];
-    }
-    return NULL;
+    const size_t at = position_of(publish, name);
+
+    return at < publish->listener_count &&
+                   slice_equal(slice_from_string(publish->listeners[at].name), name)
+               ? &publish->listeners[at]
+               : NULL;
 }
 
 /* The address is ours already, under another name that goes away with this very publish:
@@ -95,13 +116,13 @@ static void see_to_sockets(struct control *control, struct listener_entry *entry
 
 /* The rows of one Listener for one worker: its sockets, or, where nothing has changed or no
  * descriptor is to be had, one that says to keep what there is. */
-static size_t fill_rows(const struct listener_entry *entry, bool is_new, unsigned worker,
+static size_t fill_rows(const struct listener_entry *entry, unsigned worker,
                         unsigned workers, struct control_socket *rows)
 {
     const struct sockets *sockets = entry->sockets;
     size_t count = 0;
 
-    for (size_t s = 0; is_new && s < sockets->count; s++) {
+    for (size_t s = 0; entry->has_new_sockets && s < sockets->count; s++) {
         if (!sockets_are_of(s, sockets->count, worker, workers))
             continue;
         int fd = fcntl(sockets->items[s].fd, F_DUPFD_CLOEXEC, 3);
@@ -149,50 +170,106 @@ unsigned listeners_blocking_readiness(const struct control *control)
     return count;
 }
 
-/* The Listeners of this snapshot, with what there is of the ones before. True in `is_new`
- * where the sockets are others than they were. */
-static size_t make_entries(struct control *control, struct snapshot *snapshot,
-                           struct listener_entry *entries, bool *is_new)
+static size_t socket_count(const struct listener_entry *entry)
 {
-    struct publish *publish = &control->publish;
-    const bool was_serving = is_any_serving(publish);
-    size_t entry_count = 0;
+    return entry->sockets == NULL ? 0 : entry->sockets->count;
+}
 
-    for (uint32_t i = 0; i < snapshot_listener_count(snapshot); i++) {
-        const struct snapshot_listener *listener = snapshot_listener_at(snapshot, i);
-        if (entry_count == CONTROL_LISTENERS_MAX) {
-            log_event(LOG_ERROR, "control", "listener failed",
-                      LOG_SLICE("listener", listener->name),
-                      LOG_STR("why", "a node runs at most 64 listeners"));
-            continue;
-        }
-        struct listener_entry *old = find_entry(publish, listener->name);
-        struct listener_entry *entry = &entries[entry_count];
-        memset(entry, 0, sizeof *entry);
-        entry->state = LISTENER_FAILED;
-        entry->is_optional = was_serving;
-        if (old != NULL)
-            *entry = *old;
-        snprintf(entry->name, sizeof entry->name, "%.*s", SLICE_ARG(listener->name));
-        snprintf(entry->bind, sizeof entry->bind, "%s", listener->bind);
+/* Fills in the entry of a Listener, and takes over the sockets that it had. */
+static void carry_over(struct control *control, const struct snapshot_listener *listener,
+                       bool was_serving, struct listener_entry *entry)
+{
+    struct listener_entry *old = find_entry(&control->publish, listener->name);
+    const struct resource *resource =
+        control->visible == NULL
+            ? NULL
+            : catalog_get(&control->visible->catalog, KIND_LISTENER, listener->name);
+
+    *entry = (struct listener_entry){.state = LISTENER_FAILED, .is_optional = was_serving};
+    if (old != NULL) {
+        *entry = *old;
+        old->sockets = NULL;
+    }
+    snprintf(entry->name, sizeof entry->name, "%.*s", SLICE_ARG(listener->name));
+    snprintf(entry->bind, sizeof entry->bind, "%s", listener->bind);
+    entry->create_revision = resource == NULL ? UINT64_MAX : resource->create_revision;
+}
+
+/* Listening sockets may take half of the open files, so that clients, peers and the admin
+ * API keep the rest. Control and a worker each hold a descriptor of every socket. */
+static bool has_files_for(const struct control *control, struct listener_entry *entry,
+                          size_t open_sockets)
+{
+    const size_t needed = 2 * (open_sockets + control->side.workers);
+    struct rlimit limit;
+    char why[200];
+
+    if (entry->sockets != NULL || entry->age_rank < CONFIG_FORMAT_6_LISTENERS_MAX ||
+        getrlimit(RLIMIT_NOFILE, &limit) != 0 || needed <= limit.rlim_cur / 2)
+        return true;
+    snprintf(why, sizeof why,
+             "the Listeners would take more than half of the limit of %llu open files: "
+             "raise it (ulimit -Hn, LimitNOFILE) or use fewer workers",
+             (unsigned long long)limit.rlim_cur);
+    fail_listener(entry, why);
+    return false;
+}
+
+static int by_age(const void *a, const void *b)
+{
+    const struct listener_entry *left = *(struct listener_entry *const *)a,
+                                *right = *(struct listener_entry *const *)b;
+
+    if (left->create_revision != right->create_revision)
+        return left->create_revision < right->create_revision ? -1 : 1;
+    return strcmp(left->name, right->name);
+}
+
+/* Returns the entries for the snapshot's Listeners, in its order. NULL: out of memory. */
+static struct listener_entry *make_entries(struct control *control,
+                                           struct snapshot *snapshot)
+{
+    const bool was_serving = is_any_serving(&control->publish);
+    const uint32_t count = snapshot_listener_count(snapshot);
+    struct listener_entry *entries = calloc(count + 1, sizeof *entries);
+    struct listener_entry **oldest_first =
+        calloc(count + 1, sizeof(struct listener_entry *));
+    size_t open_sockets = 0;
+
+    if (entries == NULL || oldest_first == NULL) {
+        free(entries);
+        free((void *)oldest_first);
+        return NULL;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        carry_over(control, snapshot_listener_at(snapshot, i), was_serving, &entries[i]);
+        open_sockets += socket_count(&entries[i]);
+        oldest_first[i] = &entries[i];
+    }
+    qsort((void *)oldest_first, count, sizeof(struct listener_entry *), by_age);
+    for (uint32_t i = 0; i < count; i++) {
+        struct listener_entry *entry = oldest_first[i];
+        const struct slice failure =
+            snapshot_listener_at(snapshot, (uint32_t)(entry - entries))->failure;
         const struct sockets *before = entry->sockets;
-        size_t count_before = before == NULL ? 0 : before->count;
-        if (old != NULL)
-            old->sockets = NULL;           /* moved */
-        if (listener->failure.size != 0) { /* what it had is closed: it cannot be served */
+        const size_t count_before = socket_count(entry);
+        entry->age_rank = i;
+        if (failure.size != 0) { /* what it had is closed: it cannot be served */
             char why[256];
-            snprintf(why, sizeof why, "%.*s", SLICE_ARG(listener->failure));
+            snprintf(why, sizeof why, "%.*s", SLICE_ARG(failure));
             fail_listener(entry, why);
             sockets_free(entry->sockets);
             entry->sockets = NULL;
-        } else if (!control->is_draining) {
+        } else if (!control->is_draining && has_files_for(control, entry, open_sockets)) {
             see_to_sockets(control, entry);
         }
-        is_new[entry_count++] =
-            publish->are_workers_new || entry->sockets != before ||
-            (entry->sockets != NULL && entry->sockets->count != count_before);
+        open_sockets = open_sockets - count_before + socket_count(entry);
+        entry->has_new_sockets = control->publish.are_workers_new ||
+                                 entry->sockets != before ||
+                                 socket_count(entry) != count_before;
     }
-    return entry_count;
+    free((void *)oldest_first);
+    return entries;
 }
 
 /* What each worker gets. The descriptors that control has of Listeners that are gone are
@@ -201,23 +278,20 @@ void listeners_hand_over(struct control *control, struct snapshot *snapshot)
 {
     struct publish *publish = &control->publish;
     unsigned workers = control->side.workers;
-    struct listener_entry *entries = calloc(CONTROL_LISTENERS_MAX, sizeof *entries);
-    bool is_new[CONTROL_LISTENERS_MAX];
+    struct listener_entry *entries = make_entries(control, snapshot);
+    const size_t count = snapshot_listener_count(snapshot);
     size_t most = 0;
 
     if (entries == NULL) {
         log_event(LOG_ERROR, "control", "publish failed", LOG_STR("why", "out of memory"));
         return;
     }
-    size_t count = make_entries(control, snapshot, entries, is_new);
     control_forget_listeners(control);
-    memcpy(publish->listeners, entries, count * sizeof *entries);
+    free(publish->listeners);
+    publish->listeners = entries;
     publish->listener_count = count;
-    free(entries);
     for (size_t i = 0; i < count; i++)
-        most += publish->listeners[i].sockets == NULL
-                    ? 0
-                    : publish->listeners[i].sockets->count;
+        most += socket_count(&entries[i]);
     struct control_socket *rows = calloc(most + 1, sizeof *rows);
     if (rows == NULL) {
         log_event(LOG_ERROR, "control", "publish failed", LOG_STR("why", "out of memory"));
@@ -227,8 +301,8 @@ void listeners_hand_over(struct control *control, struct snapshot *snapshot)
         size_t row_count = 0;
         for (size_t i = 0; i < count; i++) {
             if (publish->listeners[i].sockets != NULL)
-                row_count += fill_rows(&publish->listeners[i], is_new[i], w, workers,
-                                       rows + row_count);
+                row_count +=
+                    fill_rows(&publish->listeners[i], w, workers, rows + row_count);
         }
         control->side.publish(control->side.owner, w, snapshot_ref(snapshot), rows,
                               row_count);
@@ -245,6 +319,28 @@ void control_forget_listeners(struct control *control)
     }
 }
 
+/* Adds the entry of an inherited socket. NULL: out of memory. */
+static struct listener_entry *insert_entry(struct publish *publish,
+                                           const struct control_listener *listener)
+{
+    const size_t at = position_of(publish, slice_from_string(listener->name));
+    struct listener_entry *entries =
+        realloc(publish->listeners, (publish->listener_count + 1) * sizeof *entries);
+
+    if (entries == NULL)
+        return NULL;
+    memmove(&entries[at + 1], &entries[at],
+            (publish->listener_count - at) * sizeof *entries);
+    publish->listeners = entries;
+    publish->listener_count++;
+    struct listener_entry *entry = &entries[at];
+    *entry = (struct listener_entry){.state = LISTENER_OPEN};
+    snprintf(entry->name, sizeof entry->name, "%s", listener->name);
+    snprintf(entry->bind, sizeof entry->bind, "%s", listener->bind);
+    snprintf(entry->held, sizeof entry->held, "%s", listener->bind);
+    return entry;
+}
+
 void control_inherit(struct control *control, const struct control_listener *listeners,
                      size_t count)
 {
@@ -253,14 +349,8 @@ void control_inherit(struct control *control, const struct control_listener *lis
     for (size_t i = 0; i < count; i++) {
         struct slice name = slice_from_string(listeners[i].name);
         struct listener_entry *entry = find_entry(publish, name);
-        if (entry == NULL && publish->listener_count < CONTROL_LISTENERS_MAX) {
-            entry = &publish->listeners[publish->listener_count++];
-            memset(entry, 0, sizeof *entry);
-            snprintf(entry->name, sizeof entry->name, "%s", listeners[i].name);
-            snprintf(entry->bind, sizeof entry->bind, "%s", listeners[i].bind);
-            snprintf(entry->held, sizeof entry->held, "%s", listeners[i].bind);
-            entry->state = LISTENER_OPEN;
-        }
+        if (entry == NULL)
+            entry = insert_entry(publish, &listeners[i]);
         if (entry == NULL)
             close(listeners[i].fd);
         else
@@ -269,22 +359,25 @@ void control_inherit(struct control *control, const struct control_listener *lis
     publish->are_workers_new = true;
 }
 
-size_t control_listeners(const struct control *control, struct control_listener *listeners,
-                         size_t max)
+struct control_listener *control_listeners(const struct control *control, size_t *ret_count)
 {
+    const struct publish *publish = &control->publish;
     size_t count = 0;
 
-    for (size_t i = 0; i < control->publish.listener_count; i++) {
-        const struct listener_entry *entry = &control->publish.listeners[i];
-        for (size_t s = 0; entry->sockets != NULL && s < entry->sockets->count; s++) {
-            if (count == max)
-                return count;
+    for (size_t i = 0; i < publish->listener_count; i++)
+        count += socket_count(&publish->listeners[i]);
+    struct control_listener *listeners = calloc(count + 1, sizeof *listeners);
+    count = 0;
+    for (size_t i = 0; listeners != NULL && i < publish->listener_count; i++) {
+        const struct listener_entry *entry = &publish->listeners[i];
+        for (size_t s = 0; s < socket_count(entry); s++) {
             memcpy(listeners[count].name, entry->name, sizeof entry->name);
             memcpy(listeners[count].bind, entry->sockets->bind, sizeof entry->bind);
             listeners[count++].fd = entry->sockets->items[s].fd;
         }
     }
-    return count;
+    *ret_count = count;
+    return listeners;
 }
 
 void control_workers_set(struct control *control, unsigned workers)

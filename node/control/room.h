@@ -40,12 +40,11 @@
 #define CONTROL_BODIES_MAX (64u << 20) /* of requests in work, in all */
 /* For a leader, an index; then no_quorum. gwctl says so within 3 s, also on a busy machine.
  */
-#define CONTROL_WAIT_MS       2000
-#define CONTROL_LONG_WAIT_MS  10000 /* for a large change at a leader that is there */
-#define CONTROL_LARGE_BODY    (256u << 10)
-#define CONTROL_LISTENERS_MAX 64
-#define CONTROL_WORKERS_MAX   256
-#define CONTROL_REDIAL_MS     2000 /* a busy listener is tried again so often */
+#define CONTROL_WAIT_MS      2000
+#define CONTROL_LONG_WAIT_MS 10000 /* for a large change at a leader that is there */
+#define CONTROL_LARGE_BODY   (256u << 10)
+#define CONTROL_WORKERS_MAX  256
+#define CONTROL_REDIAL_MS    2000 /* a busy listener is tried again so often */
 
 struct control;
 struct credentials;
@@ -74,6 +73,9 @@ struct listener_entry {
     struct sockets *sockets; /* owned; NULL: none, or given away */
     char held[80];           /* the bind they have; where FAILED, perhaps that of before */
     bool is_optional;        /* added while the node was serving, and not open since */
+    uint64_t create_revision;
+    size_t age_rank;      /* 0: the oldest Listener of this node */
+    bool has_new_sockets; /* the workers do not have them yet */
 };
 
 /* apply.c: writes that were answered in this turn of the loop and are not logged yet. */
@@ -110,9 +112,9 @@ struct publish {
     bool has_followed;
     uint64_t worker_served[CONTROL_WORKERS_MAX];
     bool worker_has[CONTROL_WORKERS_MAX];
-    uint64_t served; /* by all workers */
-    bool is_served;  /* anything at all */
-    struct listener_entry listeners[CONTROL_LISTENERS_MAX];
+    uint64_t served;                  /* by all workers */
+    bool is_served;                   /* anything at all */
+    struct listener_entry *listeners; /* owned; sorted by name */
     size_t listener_count;
     bool are_workers_new; /* since the last hand-over of sockets: all go to all again */
     uint64_t failures;    /* compiles that failed */

@@ -158,7 +158,7 @@ void control_status_send(struct control *control)
         return;
     snprintf(digest, sizeof digest, "%016llx",
              (unsigned long long)control->nodes.state.digest);
-    buffer_init(&blob, 16384);
+    buffer_init(&blob, 30u << 10); /* a peer accepts 32 KiB */
     pack_map(&blob, 22 + CLOCKS_STATUS_KEYS + STEERING_KEYS + RESOLVER_KEYS + LEAVE_KEYS +
                         LISTENER_STATUS_KEYS + LIMIT_STATUS_KEYS +
                         MEMBER_PROBLEMS_STATUS_KEYS + MAP_SPACE_STATUS_KEYS +

@@ -41,6 +41,7 @@ unsigned steering_ports(const struct control *control, struct chart_port *ports)
         struct slice host;
         uint16_t port;
         if (entry->state != LISTENER_OPEN || count == CHART_PORTS ||
+            entry->age_rank >= CHART_PORTS ||
             !host_port_parse(slice_from_string(entry->bind), true, &host, &port) ||
             port == 0)
             continue;

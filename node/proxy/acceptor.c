@@ -256,7 +256,8 @@ void acceptor_update_all(struct worker *worker, const struct worker_socket *sock
         while (i + more < count &&
                strcmp(sockets[i + more].listener, sockets[i].listener) == 0)
             more++;
-        update(worker, sockets + i, more);
+        if (more > 1 || sockets[i].fd >= 0) /* else the Listener keeps its sockets */
+            update(worker, sockets + i, more);
         i += more;
     }
 }

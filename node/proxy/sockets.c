@@ -3,6 +3,7 @@
  * one several, to make up for it. */
 #include "node/proxy/sockets.h"
 
+#include "node/proxy/acceptor.h"
 #include "node/proxy/client.h"
 #include "node/proxy/h2_session.h"
 #include "node/proxy/h2_stream.h"
@@ -55,10 +56,27 @@ uint64_t sockets_publish(struct worker *worker)
     return all;
 }
 
+/* Listening sockets may fill half of the reserve, and the rest of them reduce the limit.
+ * Control and a worker each hold a descriptor of every one. */
+static uint64_t listening_excess(const struct worker *worker)
+{
+    const uint64_t descriptors = worker->sockets.descriptors;
+    uint64_t held = 0;
+
+    list_each (&worker->acceptors, link) {
+        if (!container_of(link, struct acceptor, link)->is_closing)
+            held += 2 * (uint64_t)worker->count;
+    }
+    if (held > descriptors / 2)
+        held = descriptors / 2;
+    return held > reserve_of(descriptors) / 2 ? held - reserve_of(descriptors) / 2 : 0;
+}
+
 void sockets_update(struct worker *worker)
 {
     struct sockets *sockets = &worker->sockets;
-    const uint64_t limit = sockets->descriptors - reserve_of(sockets->descriptors);
+    const uint64_t limit =
+        sockets->descriptors - reserve_of(sockets->descriptors) - listening_excess(worker);
 
     if (limit == 0)
         return;

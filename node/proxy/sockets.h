@@ -29,7 +29,7 @@ struct sockets {
 };
 
 void sockets_init(struct worker *worker, struct metrics *metrics, uint64_t descriptors);
-/* To the number of workers. */
+/* Call it when the number of workers or Listeners changes. */
 void sockets_update(struct worker *worker);
 /* Adds this worker's changes to the node's count, and returns that count. */
 uint64_t sockets_publish(struct worker *worker);

@@ -88,9 +88,16 @@ const struct snapshot_listener *snapshot_listener_at(const struct snapshot *snap
 const struct snapshot_listener *snapshot_listener_named(const struct snapshot *snapshot,
                                                         struct slice name)
 {
-    for (uint32_t i = 0; i < snapshot->listener_count; i++)
-        if (slice_equal(snapshot->listeners[i].name, name))
-            return &snapshot->listeners[i];
+    for (uint32_t low = 0, high = snapshot->listener_count; low < high;) {
+        const uint32_t middle = low + (high - low) / 2;
+        const int order = slice_compare(snapshot->listeners[middle].name, name);
+        if (order == 0)
+            return &snapshot->listeners[middle];
+        if (order < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
     if (snapshot->relay != NULL && slice_equal(snapshot->relay->listener.name, name))
         return &snapshot->relay->listener;
     return NULL;

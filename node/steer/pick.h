@@ -23,7 +23,7 @@
 
 #define CHART_NODES     32
 #define CHART_ADDRESSES 4  /* of a node, of each family */
-#define CHART_PORTS     16 /* listeners of a node that have SRV records */
+#define CHART_PORTS     64 /* listeners of a node that have SRV records */
 
 struct chart_port {
     char listener[64];
