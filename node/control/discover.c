@@ -1,10 +1,11 @@
-/* Rounds begin from one timer, set to the next that is due; with at most 1,024 names
- * looking through all of them costs microseconds. */
+/* Rounds begin from one timer, set to the next that is due. Finding it walks all names, so
+ * the end of a round only moves the timer forward. */
 #include "node/control/discover.h"
 
 #include "base/instant.h"
 #include "base/list.h"
 #include "base/log.h"
+#include "base/table.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -22,7 +23,8 @@ struct name {
     struct list_link link;
     char text[DNS_NAME_SIZE];
     bool is_srv, is_wanted;
-    bool is_answered; /* well or badly */
+    bool is_answered;  /* well or badly */
+    bool is_truncated; /* its last answer had too many addresses */
     uint64_t min_ttl_ms, max_ttl_ms;
     struct discover_accord accord;
     uint64_t due_ms, logged_ms;
@@ -32,7 +34,8 @@ struct name {
 
 struct discover {
     uv_timer_t timer;
-    struct list_link names;
+    struct list_link names;  /* the least recently looked up first */
+    struct table by_text[2]; /* indexed by is_srv */
     uint64_t next_burst_ms;
     discover_fn changed;
     void *owner;
@@ -46,6 +49,7 @@ struct discover {
 };
 
 static void schedule(struct discover *discover);
+static void schedule_by(struct discover *discover, uint64_t due_ms);
 
 /* ---- and what comes of it ---- */
 
@@ -58,6 +62,7 @@ static void name_free(struct name *name)
 
 static void forget(struct name *name)
 {
+    table_remove(&name->discover->by_text[name->is_srv], slice_from_string(name->text));
     name->discover->counts.names--;
     name_free(name);
 }
@@ -125,6 +130,8 @@ static void ended(void *owner, const struct discover_finding *finding)
     uint64_t now_ms = instant_monotonic_ms();
 
     discover->counts.addresses_dropped += finding->dropped;
+    if (finding->has_answer)
+        name->is_truncated = finding->dropped > 0;
     if (finding->has_answer || (finding->is_withdrawn && discover->allows_empty))
         succeeded(name, &finding->set, now_ms);
     else
@@ -135,7 +142,9 @@ static void ended(void *owner, const struct discover_finding *finding)
     bool is_told = discover_accord_has_news(&name->accord, discover->role);
     discover->has_news |= is_told || !name->is_answered;
     name->is_answered |= !is_told;
-    schedule(discover);
+    const uint64_t due_ms = discover->has_news ? now_ms : name->due_ms;
+    schedule_by(discover,
+                due_ms > discover->next_burst_ms ? due_ms : discover->next_burst_ms);
 }
 
 static void begin(struct name *name)
@@ -156,22 +165,40 @@ static void on_timer(uv_timer_t *timer)
 
     /* Starts are paced. A limit on lookups under way would let slow names block others. */
     unsigned room = now_ms < discover->next_burst_ms ? 0 : DISCOVER_BURST_MAX;
+    struct list_link begun, *first;
+    list_init(&begun);
     list_each (&discover->names, link) {
         struct name *name = container_of(link, struct name, link);
         if (room == 0 || discover->role == DISCOVER_FOLLOWS)
             break;
         if (name->round == NULL && name->due_ms <= now_ms) {
+            list_remove(link);
+            list_append(&begun, link);
             begin(name);
             if (--room == 0)
                 discover->next_burst_ms = now_ms + DISCOVER_BURST_MS;
         }
     }
+    /* They go to the end, so that names with a short TTL cannot starve the others. */
+    while ((first = list_take_first(&begun)) != NULL)
+        list_append(&discover->names, first);
     bool is_over = discover->hold_until_ms != 0 && discover->hold_until_ms <= now_ms;
     bool has_news = discover->has_news;
     discover->has_news = false;
     schedule(discover);
     if (is_over || has_news)
         discover->changed(discover->owner);
+}
+
+/* Makes the timer fire no later than `due_ms`. */
+static void schedule_by(struct discover *discover, uint64_t due_ms)
+{
+    const uint64_t now_ms = instant_monotonic_ms();
+    const uint64_t wait_ms = due_ms > now_ms ? due_ms - now_ms : 0;
+
+    if (!uv_is_active((uv_handle_t *)&discover->timer) ||
+        wait_ms < uv_timer_get_due_in(&discover->timer))
+        uv_timer_start(&discover->timer, on_timer, wait_ms, 0);
 }
 
 /* The timer, to what is due next. */
@@ -200,27 +227,19 @@ static void schedule(struct discover *discover)
 
 /* ---- what the configuration wants ---- */
 
-static struct name *find(struct discover *discover, struct slice text, bool is_srv)
-{
-    list_each (&discover->names, link) {
-        struct name *name = container_of(link, struct name, link);
-        if (name->is_srv == is_srv && slice_equal(slice_from_string(name->text), text))
-            return name;
-    }
-    return NULL;
-}
-
 static struct name *add(struct discover *discover, const struct service_dns *dns)
 {
-    struct name *name;
+    struct name *name = dns->name.size < DNS_NAME_SIZE ? calloc(1, sizeof *name) : NULL;
 
-    if (discover->counts.names >= DISCOVER_NAMES_MAX || dns->name.size >= DNS_NAME_SIZE ||
-        (name = calloc(1, sizeof *name)) == NULL) {
+    if (name != NULL)
+        memcpy(name->text, dns->name.data, dns->name.size);
+    if (name == NULL || !table_put(&discover->by_text[dns->type == DNS_SRV],
+                                   slice_from_string(name->text), name)) {
+        free(name);
         discover->counts.names_refused++;
         return NULL;
     }
     name->discover = discover;
-    memcpy(name->text, dns->name.data, dns->name.size);
     name->is_srv = dns->type == DNS_SRV;
     list_append(&discover->names, &name->link);
     discover->counts.names++;
@@ -231,7 +250,7 @@ static struct name *add(struct discover *discover, const struct service_dns *dns
 
 static void want(struct discover *discover, const struct service_dns *dns)
 {
-    struct name *name = find(discover, dns->name, dns->type == DNS_SRV);
+    struct name *name = table_get(&discover->by_text[dns->type == DNS_SRV], dns->name);
 
     if (name == NULL && (name = add(discover, dns)) == NULL)
         return;
@@ -274,8 +293,7 @@ void discover_follow(struct discover *discover, const struct catalog *catalog)
             forget(name);
     }
     if (discover->counts.names_refused > 0 && !discover->has_refused)
-        log_event(LOG_ERROR, "control", "too many dns names",
-                  LOG_U64("limit", DISCOVER_NAMES_MAX),
+        log_event(LOG_ERROR, "control", "no memory for dns names",
                   LOG_U64("not_resolved", discover->counts.names_refused));
     discover->has_refused = discover->counts.names_refused > 0;
     schedule(discover);
@@ -324,7 +342,7 @@ const struct discover_counts *discover_counts(struct discover *discover)
 {
     struct discover_counts *counts = &discover->counts;
 
-    counts->endpoints = counts->alone = 0;
+    counts->endpoints = counts->alone = counts->unrecorded = counts->truncated = 0;
     counts->index = 0;
     list_each (&discover->names, link) {
         const struct name *name = container_of(link, struct name, link);
@@ -332,6 +350,11 @@ const struct discover_counts *discover_counts(struct discover *discover)
             continue;
         counts->endpoints += name->accord.set.count;
         counts->alone += name->accord.is_own;
+        counts->unrecorded += name->accord.index == 0 &&
+                              discover_accord_has_news(&name->accord, discover->role);
+        if (name->is_truncated && discover->role != DISCOVER_FOLLOWS &&
+            (counts->truncated++ == 0 || strcmp(name->text, counts->truncated_name) < 0))
+            counts->truncated_name = name->text;
         if (name->accord.index > counts->index)
             counts->index = name->accord.index;
     }
@@ -427,6 +450,8 @@ enum result discover_open(uv_loop_t *loop, discover_fn changed, void *owner,
     discover->changed = changed;
     discover->owner = owner;
     list_init(&discover->names);
+    table_init(&discover->by_text[0]);
+    table_init(&discover->by_text[1]);
     uv_timer_init(loop, &discover->timer);
     discover->timer.data = discover;
     *ret_discover = discover;
@@ -446,5 +471,7 @@ void discover_close(struct discover *discover)
         return;
     while ((link = list_take_first(&discover->names)) != NULL)
         name_free(container_of(link, struct name, link));
+    table_deinit(&discover->by_text[0]);
+    table_deinit(&discover->by_text[1]);
     uv_close((uv_handle_t *)&discover->timer, closed);
 }

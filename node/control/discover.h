@@ -7,8 +7,8 @@
  * same in another order is the same. Of SRV records those of the best priority count
  * whose targets have any address.
  *
- * Bounded: DISCOVER_NAMES_MAX names per node, DISCOVER_ADDRESSES_MAX addresses per name,
- * DISCOVER_BURST_MAX lookups started in DISCOVER_BURST_MS. Loop's thread. */
+ * Bounded: DISCOVER_ADDRESSES_MAX addresses per name, and DISCOVER_BURST_MAX
+ * lookups started in DISCOVER_BURST_MS. Loop's thread. */
 #ifndef GW_NODE_DISCOVER_H
 #define GW_NODE_DISCOVER_H
 
@@ -17,7 +17,6 @@
 #include "node/control/discover_round.h"
 #include "node/snapshot/discovered.h"
 
-#define DISCOVER_NAMES_MAX 1024
 #define DISCOVER_BURST_MAX 16
 #define DISCOVER_BURST_MS  10
 /* So long a configuration with new names waits for their first answers. */
@@ -34,7 +33,10 @@ struct discover_counts {
     size_t names, endpoints;
     size_t alone;   /* names that stand for what this node found, and nobody agreed on */
     uint64_t index; /* of the newest entry about any of them */
-    size_t names_refused; /* of the present configuration, over the limit */
+    size_t names_refused;       /* of the present configuration, for lack of memory */
+    size_t unrecorded;          /* names whose first answer waits to be recorded */
+    size_t truncated;           /* names whose last answer had too many addresses */
+    const char *truncated_name; /* the least of them; borrowed until discover_follow() */
 };
 
 extern const char *const discover_result_names[DISCOVER_RESULTS];

@@ -354,8 +354,8 @@ static void update_discovery(struct control *control)
           counts->changes);
     total(control, "gw_dns_dropped_total", "Addresses and targets over the limit of 64.",
           none, counts->addresses_dropped);
-    set(control, "gw_dns_names_refused", "Names over the limit, which nobody asks for.",
-        none, counts->names_refused);
+    set(control, "gw_dns_names_refused", "Names not looked up for lack of memory.", none,
+        counts->names_refused);
 }
 
 static void update_webhooks(struct control *control)

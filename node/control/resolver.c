@@ -193,7 +193,12 @@ static void told(struct control_call *call)
     control->resolver.is_telling = false;
     if (call->member.type == MEMBER_PROPOSE)
         control->resolver.is_writing = false;
-    control->resolver.again_ms = control_now_ms(control) + PAUSE_MS;
+    /* A new name has no endpoints until it is recorded, so a backlog of them is not paced.
+     */
+    const bool has_backlog =
+        call->member.result == GW_OK && control->discover != NULL &&
+        discover_counts(control->discover)->unrecorded > RESOLVER_BATCH;
+    control->resolver.again_ms = control_now_ms(control) + (has_backlog ? 0 : PAUSE_MS);
     control_call_free(call);
 }
 
