@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define NODES_MAX 16
+#define NODES_MAX 32 /* of a cluster */
 #define SHOWN     10 /* routes and services, the busiest */
 #define BUCKETS   14
 #define ONCE_US   1000000

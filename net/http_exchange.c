@@ -9,8 +9,6 @@
 #include <nghttp2/nghttp2.h>
 #include <stdlib.h>
 
-#define REQUEST_FIELDS_MAX 32
-
 struct http_exchange_h2 {
     nghttp2_session *session;
     int32_t stream_id;
@@ -141,21 +139,22 @@ static bool h2_submit(struct http_exchange_h2 *h2, const struct http_request *re
             : arena_printf(&h2->arena, "%.*s?%.*s", SLICE_ARG(request->path),
                            SLICE_ARG(request->query));
     struct slice lines[] = {request->headers, request->secret_headers}, name, value;
-    nghttp2_nv fields[REQUEST_FIELDS_MAX];
-    size_t count = 0;
+    size_t count = 0, capacity = 4; /* the pseudo-headers */
 
+    for (size_t i = 0; i < 2; i++)
+        for (struct slice rest = lines[i]; http_request_next_header(&rest, &name, &value);)
+            capacity++;
+    nghttp2_nv *fields = arena_alloc(&h2->arena, capacity * sizeof *fields);
+    if (fields == NULL)
+        return false;
     fields[count++] = field_of(SLICE(":method"), request->method);
     fields[count++] =
         field_of(SLICE(":scheme"), request->is_https ? SLICE("https") : SLICE("http"));
     fields[count++] = field_of(SLICE(":authority"), request->host);
     fields[count++] = field_of(SLICE(":path"), target);
-    for (size_t i = 0; i < 2; i++) {
-        while (http_request_next_header(&lines[i], &name, &value)) {
-            if (count == REQUEST_FIELDS_MAX)
-                return false;
+    for (size_t i = 0; i < 2; i++)
+        while (http_request_next_header(&lines[i], &name, &value))
             fields[count++] = field_of(name, value);
-        }
-    }
     h2->unsent = arena_copy(&h2->arena, request->body);
     if (target.size == 0 || h2->unsent.size != request->body.size ||
         nghttp2_submit_settings(h2->session, NGHTTP2_FLAG_NONE, &no_push, 1) != 0)

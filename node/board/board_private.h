@@ -10,7 +10,7 @@
 #include <stdatomic.h>
 
 #define CHUNK_SLOTS 256u
-#define CHUNKS_MAX  4096u /* a million slots */
+#define CHUNKS_MAX  65536u /* 16 million slots: the store and memory run out first */
 
 /* See extra_trial.c. */
 #define FAILURE_CELLS 8192u

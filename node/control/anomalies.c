@@ -21,7 +21,7 @@
 #define TEXT_SIZE        256
 
 struct watched_route {
-    uint64_t id; /* 0: free */
+    uint64_t id;
     uint64_t seen_ms;
     struct anomaly_watch watch;
     /* Of the step in work: */
@@ -140,13 +140,36 @@ static void tell(struct control *control, struct slice route, const struct cidr 
     buffer_deinit(&payload);
 }
 
-/* Of id 0: a free one. */
+static struct slice key_of(const uint64_t *id)
+{
+    return slice_of((const char *)id, sizeof *id);
+}
+
 static struct watched_route *route_of(struct anomaly_desk *desk, uint64_t id)
 {
-    for (unsigned i = 0; i < PULSES_MAX; i++)
-        if (desk->routes[i].id == id)
-            return &desk->routes[i];
+    return table_get(&desk->routes, key_of(&id));
+}
+
+/* NULL: out of memory. */
+static struct watched_route *add_route(struct anomaly_desk *desk, uint64_t id)
+{
+    struct watched_route *route = calloc(1, sizeof *route);
+
+    if (route == NULL)
+        return NULL;
+    route->id = id;
+    if (table_put(&desk->routes, key_of(&route->id), route))
+        return route;
+    free(route);
     return NULL;
+}
+
+/* Start with *position 0. The route that it returns may be removed. */
+static struct watched_route *next_route(struct anomaly_desk *desk, size_t *position)
+{
+    const struct table_slot *slot = table_next(&desk->routes, position);
+
+    return slot == NULL ? NULL : slot->value;
 }
 
 static void look(struct control *control, const struct plan *plan, uint64_t now_ms)
@@ -156,10 +179,9 @@ static void look(struct control *control, const struct plan *plan, uint64_t now_
     struct anomaly_sample sample;
 
     if (route == NULL)
-        route = route_of(&control->anomalies, 0);
+        route = add_route(&control->anomalies, plan->pulse);
     if (route == NULL || route->seen_ms == now_ms) /* another Listener's plan of it */
         return;
-    route->id = plan->pulse;
     route->seen_ms = now_ms;
     if (!pulses_take(control->side.pulses, plan->pulse, &sample))
         return;
@@ -239,9 +261,10 @@ static void end_step(struct control *control, struct watched_route *route, uint6
         control->anomalies.learnt += route->watch.busiest.steps >= warm_up;
         route->plan = NULL;
         route->busiest = route->told = 0;
-    } else if (route->id != 0 && route->seen_ms != now_ms) {
+    } else if (route->seen_ms != now_ms) {
         pulses_drop(control->side.pulses, route->id);
-        memset(route, 0, sizeof *route);
+        table_remove(&control->anomalies.routes, key_of(&route->id));
+        free(route);
     }
 }
 
@@ -262,8 +285,9 @@ static void follow_regions(struct control *control)
     if (away == desk->away)
         return;
     desk->away = away;
-    for (unsigned i = 0; i < PULSES_MAX; i++)
-        anomaly_route_moved(&desk->routes[i].watch);
+    struct watched_route *route;
+    for (size_t at = 0; (route = next_route(desk, &at)) != NULL;)
+        anomaly_route_moved(&route->watch);
     for (uint32_t i = 0; i < PULSE_CLIENTS; i++)
         anomaly_client_moved(&desk->clients[i].watch);
 }
@@ -273,10 +297,10 @@ static void discard_step(struct control *control)
 {
     struct anomaly_sample sample;
     struct pulse_report report;
+    struct watched_route *route;
 
-    for (unsigned i = 0; i < PULSES_MAX; i++)
-        if (control->anomalies.routes[i].id != 0)
-            pulses_take(control->side.pulses, control->anomalies.routes[i].id, &sample);
+    for (size_t at = 0; (route = next_route(&control->anomalies, &at)) != NULL;)
+        pulses_take(control->side.pulses, route->id, &sample);
     for (uint32_t i = 0; i < PULSE_CLIENTS; i++)
         pulses_take_client(control->side.pulses, i, &report);
 }
@@ -290,15 +314,13 @@ void anomalies_tick(struct control *control, uint64_t now_ms)
         !control->has_side || control->side.pulses == NULL)
         return;
     const bool was_paused =
-        desk->routes != NULL && now_ms > desk->looked_ms + ANOMALY_STEP_MS + LATE_MS;
+        desk->clients != NULL && now_ms > desk->looked_ms + ANOMALY_STEP_MS + LATE_MS;
     desk->looked_ms = now_ms;
-    if (!snapshot_settings(snapshot)->watches_routes && desk->routes == NULL)
+    if (!snapshot_settings(snapshot)->watches_routes && desk->clients == NULL)
         return;
-    if (desk->routes == NULL)
-        desk->routes = calloc(PULSES_MAX, sizeof *desk->routes);
     if (desk->clients == NULL)
         desk->clients = calloc(PULSE_CLIENTS, sizeof *desk->clients);
-    if (desk->routes == NULL || desk->clients == NULL)
+    if (desk->clients == NULL)
         return;
     follow_regions(control);
     if (was_paused) {
@@ -313,16 +335,21 @@ void anomalies_tick(struct control *control, uint64_t now_ms)
     for (uint32_t i = 0; i < PULSE_CLIENTS; i++)
         judge_client(control, i, now_ms);
     desk->learnt = 0;
-    for (unsigned i = 0; i < PULSES_MAX; i++)
-        end_step(control, &desk->routes[i], now_ms);
+    struct watched_route *route;
+    for (size_t at = 0; (route = next_route(desk, &at)) != NULL;)
+        end_step(control, route, now_ms);
     if (!snapshot_settings(snapshot)->watches_routes)
         anomalies_close(control);
 }
 
 void anomalies_close(struct control *control)
 {
-    free(control->anomalies.routes);
+    struct watched_route *route;
+
+    for (size_t at = 0; (route = next_route(&control->anomalies, &at)) != NULL;)
+        free(route);
+    table_deinit(&control->anomalies.routes);
+    table_init(&control->anomalies.routes);
     free(control->anomalies.clients);
-    control->anomalies.routes = NULL;
     control->anomalies.clients = NULL;
 }

@@ -7,18 +7,19 @@
 #ifndef GW_NODE_ANOMALIES_H
 #define GW_NODE_ANOMALIES_H
 
+#include "base/table.h"
+
 #include <stdint.h>
 
 struct control;
 struct member_forwarded;
 struct watched_client;
-struct watched_route;
 
 #define ANOMALIES_TOLD 64
 
 struct anomaly_desk {
-    struct watched_route *routes;   /* owned; NULL before the first */
-    struct watched_client *clients; /* likewise; as their places in struct pulses */
+    struct table routes;            /* struct watched_route by id; owned */
+    struct watched_client *clients; /* owned, or NULL; indexed as in struct pulses */
     uint32_t learnt;                /* routes that are past their warm-up */
     uint64_t away; /* a hash of the regions that do not take all their traffic */
     uint64_t looked_ms;

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#define TRIES      8u
+#define TRIES      64u
 #define WAYS       4u
 #define WEIGHT_MAX 1024u
 #define LEAD_BITS  24u
@@ -103,12 +103,13 @@ bool pulses_take(struct pulses *pulses, uint64_t route, struct anomaly_sample *r
 void pulses_drop(struct pulses *pulses, uint64_t route)
 {
     struct anomaly_sample rest;
-    struct pulse *pulse = find(pulses, route, false);
+    struct pulse *pulse;
 
-    if (pulse == NULL)
-        return;
-    pulses_take(pulses, route, &rest);
-    atomic_store_explicit(&pulse->route, 0, memory_order_relaxed);
+    /* A route has a second place if an earlier one in its sequence became free. */
+    for (unsigned i = 0; i < TRIES && (pulse = find(pulses, route, false)) != NULL; i++) {
+        pulses_take(pulses, route, &rest);
+        atomic_store_explicit(&pulse->route, 0, memory_order_relaxed);
+    }
 }
 
 /* ---- clients ---- */

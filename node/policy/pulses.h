@@ -21,7 +21,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-#define PULSES_MAX    512u
+#define PULSES_MAX    32768u
 #define PULSE_BOXES   8u
 #define PULSE_CLIENTS 8192u /* of all routes together */
 

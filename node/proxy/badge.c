@@ -33,7 +33,7 @@ static bool keep_name(struct badge *badge, struct slice text, bool is_uri)
     for (size_t i = 0; i < text.size; i++)
         if (text.data[i] <= ' ' || text.data[i] >= 0x7f)
             return true;
-    if (badge->name_count == BADGE_NAMES || text.size == 0)
+    if (text.size == 0)
         return true;
     char *copy = slice_to_string(text);
     for (char *at = copy; copy != NULL && !is_uri && *at != '\0'; at++)
@@ -47,8 +47,10 @@ static bool keep_name(struct badge *badge, struct slice text, bool is_uri)
 static bool put_names(struct badge *badge, struct buffer *out, X509 *certificate)
 {
     GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
-    bool fine = true;
-
+    if (names == NULL)
+        return true;
+    badge->names = calloc((size_t)sk_GENERAL_NAME_num(names) + 1, sizeof *badge->names);
+    bool fine = badge->names != NULL;
     for (int i = 0; fine && i < sk_GENERAL_NAME_num(names); i++) {
         const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
         const ASN1_IA5STRING *text = name->type == GEN_URI
@@ -109,5 +111,6 @@ void badge_free(struct badge *badge)
     free((void *)(uintptr_t)badge->header.data);
     for (unsigned i = 0; i < badge->name_count; i++)
         free((void *)(uintptr_t)badge->names[i].text.data);
+    free(badge->names);
     free(badge);
 }

@@ -12,14 +12,13 @@ struct badge_name {
     bool is_uri; /* else of the DNS, in lower case */
     struct slice text;
 };
-#define BADGE_NAMES 16u /* kept; more name nobody */
 
 struct badge {
     struct slice subject; /* as RFC 2253 writes it; ${cert.subject} */
     /* As x-forwarded-client-cert has it: Hash, Subject, and the URIs and names for which
      * it was made. */
     struct slice header;
-    struct badge_name names[BADGE_NAMES]; /* texts are owned */
+    struct badge_name *names; /* owned, and so are their texts */
     unsigned name_count;
 };
 
