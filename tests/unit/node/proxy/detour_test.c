@@ -291,7 +291,7 @@ static void who_was_removed_relays_nothing(void **state)
     const struct snapshot_relay relay = {.node_ids = nodes, .node_count = 2};
     struct identity identity = {.kind = IDENTITY_NODE, .node_id = 3};
     char uri[IDENTITY_URI_SIZE];
-    struct badge badge = {.name_count = 1, .names = {{.is_uri = true}}};
+    struct badge badge = {.name_count = 1, .names = &(struct badge_name){.is_uri = true}};
 
     (void)state;
     identity_make_cluster_id(identity.cluster_id);
