@@ -47,6 +47,8 @@ int run_validate(struct invocation *invocation)
         files_check(&files, has_server ? &known : NULL);
         if (has_server)
             catalog_deinit(&known);
+        if (option_value(invocation, "--strict") != NULL)
+            problems_promote_warnings(&files.problems);
         if (files_complain(&files, invocation))
             exit_code = EXIT_INVALID;
         else if (!invocation->quiet)

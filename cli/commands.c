@@ -52,6 +52,10 @@ const struct option global_options[] = {
         "--if-needed", 0, NULL, "Succeed when the directory already is that node."       \
     }
 
+#define STRICT                                           \
+    {                                                    \
+        "--strict", 0, NULL, "Treat warnings as errors." \
+    }
 #define CHANGES                                                               \
     {"--dry-run", 0, NULL, "Check and say what would change."},               \
         {"--if-revision", 0, "R",                                             \
@@ -68,6 +72,7 @@ static const struct option apply_options[] = {
     FILES,
     SELECTOR,
     {"--prune", 0, NULL, "Delete what the selector matches and the files do not hold."},
+    STRICT,
     CHANGES,
     VARIABLES,
     {0},
@@ -87,7 +92,7 @@ static const struct option unexpose_options[] = {
     {"--message", 'm', "TEXT", "Record this message in the history."},
     {0}};
 static const struct option validate_options[] = {
-    FILES, {"--server", 0, NULL, "Check against the cluster too."}, VARIABLES, {0}};
+    FILES, {"--server", 0, NULL, "Check against the cluster too."}, STRICT, VARIABLES, {0}};
 static const struct option diff_options[] = {
     FILES,
     SELECTOR,
@@ -101,6 +106,7 @@ static const struct option get_options[] = {
     {0}};
 static const struct option patch_options[] = {
     {"--patch", 'p', "JSON", "A merge patch, as {\"spec\": {\"timeout\": \"2s\"}}."},
+    STRICT,
     CHANGES,
     {0}};
 static const struct option history_options[] = {

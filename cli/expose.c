@@ -210,6 +210,7 @@ static int report(struct send *send, const struct expose_plan *plan, struct answ
         answer_free(answer);
         return exit_code;
     }
+    send_print_warnings(send->invocation, answer);
     if (plan->warnings.size > 0)
         fprintf(stderr, "%.*s", SLICE_ARG(plan->warnings));
     return is_dry_run(send->invocation) ? report_dry_run(send, plan, answer)

@@ -255,6 +255,12 @@ static void check(struct files *files, const struct catalog *known, bool is_all)
     else
         catalog_init(&catalog);
     catalog_apply(&catalog, &files->change, NULL, NULL);
+    if (known != NULL) { /* so that the review knows which objects are unchanged */
+        size_t changed;
+        problems_init(&found);
+        change_compare(&files->change, known, 0, SLICE(""), &changed, &found);
+        problems_deinit(&found);
+    }
     problems_init(&found);
     catalog_check(&catalog, &files->change, NULL, 0, is_all ? &files->problems : &found);
     if (!is_all)

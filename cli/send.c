@@ -56,6 +56,8 @@ void send_init_waiting(struct send *send, const struct invocation *invocation,
     buffer_append_slice(&send->target, path);
     if (option_value(invocation, "--dry-run") != NULL)
         send_query(send, "dryRun", SLICE("true"));
+    if (option_value(invocation, "--strict") != NULL)
+        send_query(send, "strict", SLICE("true"));
     if (if_revision != NULL)
         send_query(send, "ifRevision", slice_from_string(if_revision));
     /* Committed is done; the short wait is only for the line that says where it is
@@ -148,6 +150,35 @@ static void print_objects(const struct invocation *invocation, const struct valu
     }
 }
 
+void send_print_warnings(const struct invocation *invocation, const struct answer *answer)
+{
+    struct problems warnings;
+    struct buffer text;
+
+    if (invocation->quiet)
+        return;
+    problems_init(&warnings);
+    buffer_init(&text, 0);
+    problems_read(&warnings, value_get(answer->root, "warnings"), true);
+    problems_print(&warnings, &text, NULL, NULL);
+    fprintf(stderr, "%.*s", SLICE_ARG(buffer_slice(&text)));
+    buffer_deinit(&text);
+    problems_deinit(&warnings);
+}
+
+/* A node of an older version ignores ?strict=true. */
+static int check_strict(const struct send *send, const struct answer *answer)
+{
+    const struct value *warnings = value_get(answer->root, "warnings");
+
+    if (option_value(send->invocation, "--strict") == NULL || warnings == NULL ||
+        warnings->count == 0)
+        return EXIT_OK;
+    return fail(
+        GW_INVALID, "upgrade every node",
+        "the leader does not support --strict, and accepted the change with warnings");
+}
+
 static void print_done(struct send *send, const struct answer *answer)
 {
     const struct invocation *invocation = send->invocation;
@@ -162,6 +193,8 @@ static void print_done(struct send *send, const struct answer *answer)
     if (send->files != NULL) {
         problems_read(&send->files->problems, value_get(answer->root, "warnings"), true);
         files_complain(send->files, invocation);
+    } else {
+        send_print_warnings(invocation, answer);
     }
     print_objects(invocation, value_get(answer->root, "objects"), is_dry);
     if (invocation->output == OUTPUT_NAME || invocation->quiet)
@@ -253,6 +286,8 @@ int send_tell(struct send *send, struct answer *answer)
     if (answer->status < 300) {
         print_done(send, answer);
         exit_code = report_failed_listeners(send, answer);
+        if (exit_code == EXIT_OK)
+            exit_code = check_strict(send, answer);
         if (exit_code == EXIT_OK && send->wait_for != NULL && answer->laggards[0] != '\0')
             exit_code =
                 fail(GW_TIMEOUT, "gwctl cluster members",

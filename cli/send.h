@@ -44,5 +44,7 @@ int send_run(struct send *send);
 /* Appends a description of one item of a response's "failedListeners", without the
  * node's advice. Returns that advice; it is empty if there is none. */
 struct slice send_describe_failure(struct buffer *out, const struct value *failure);
+/* Prints the warnings of a write's response on stderr, unless -q is given. */
+void send_print_warnings(const struct invocation *invocation, const struct answer *answer);
 
 #endif
