@@ -92,6 +92,16 @@ void off_limits_set(const char *const *paths)
     places = paths;
 }
 
+enum result off_limits_check(const char *path, const char *real, struct error *err)
+{
+    if (!is_off_limits(real))
+        return GW_OK;
+    return error_set(err, GW_FORBIDDEN,
+                     "'%s' is the node's own: name a file outside of its data "
+                     "directory, settings and backups",
+                     path);
+}
+
 enum result off_limits_open(const char *path, int flags, mode_t mode, int *ret_fd,
                             struct error *err)
 {
@@ -99,11 +109,8 @@ enum result off_limits_open(const char *path, int flags, mode_t mode, int *ret_f
     int fd = -1;
 
     if (resolve(path, real)) {
-        if (is_off_limits(real))
-            return error_set(err, GW_FORBIDDEN,
-                             "'%s' is the node's own: name a file outside of its data "
-                             "directory, settings and backups",
-                             path);
+        if (off_limits_check(path, real, err) != GW_OK)
+            return GW_FORBIDDEN;
         fd = open(real, flags | O_NOFOLLOW | O_CLOEXEC | O_NOCTTY, mode);
     }
     if (fd < 0)

@@ -11,6 +11,8 @@
 /* Files, and directories with all that is below; NULL ends the list. Borrowed for good.
  * Before there are threads. */
 void off_limits_set(const char *const *paths);
+/* GW_FORBIDDEN if `real`, which is `path` without links, is off limits. */
+enum result off_limits_check(const char *path, const char *real, struct error *err);
 /* As open(2), of a path that a resource names. GW_FORBIDDEN, GW_NOT_FOUND, GW_IO. */
 enum result off_limits_open(const char *path, int flags, mode_t mode, int *ret_fd,
                             struct error *err);

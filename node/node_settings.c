@@ -1,6 +1,7 @@
 /* What a node is told by its own files, and what of it control is to know. */
 #include "base/instant.h"
 #include "base/log.h"
+#include "base/node_file.h"
 #include "base/off_limits.h"
 #include "model/kind_cluster.h"
 #include "model/units.h"
@@ -147,6 +148,9 @@ enum result node_settings_load(struct node *node, struct error *err)
     node->off_limits[2] = node->backup_dir;
     node->off_limits[3] = node->admin_socket;
     off_limits_set(node->off_limits);
+    if (field_is_set(&document->node_files, SETTINGS_NODE_FILES_DIRECTORIES))
+        node_file_limit(document->node_files.directories.items,
+                        document->node_files.directories.count);
     host_port_outside(slice_from_string(node->admin_listen),
                       slice_from_string(node->peer_advertise), node->admin_advertise,
                       sizeof node->admin_advertise);

@@ -151,6 +151,22 @@ static const struct field backup_fields[] = {
 };
 SCHEMA(backup_schema, struct settings_backup, "backup", .fields = backup_fields);
 
+static bool is_absolute(struct slice path)
+{
+    return slice_starts_with(path, SLICE("/"));
+}
+
+static const struct field node_files_fields[] = {
+    LIST(STRING, SETTINGS_NODE_FILES_DIRECTORIES, struct settings_node_files, directories,
+         "directories", .honoured = true, .check = is_absolute,
+         .expected = "an absolute path",
+         .help = "The directories that a nodeFile must be in (default: any). An empty list "
+                 "allows none."),
+    END,
+};
+SCHEMA(node_files_schema, struct settings_node_files, "nodeFiles",
+       .fields = node_files_fields);
+
 static const char *const levels[] = {"info", "debug", "warn", "error", NULL};
 static const char *const formats[] = {"json", "text", NULL};
 static const struct field log_fields[] = {
@@ -201,6 +217,8 @@ static const struct field document_fields[] = {
            .help = "Periodic backups taken by this node."),
     STRUCT(15, struct settings_document, log, "log", log_schema, .honoured = true,
            .help = "The log on standard error."),
+    STRUCT(16, struct settings_document, node_files, "nodeFiles", node_files_schema,
+           .honoured = true, .help = "The files that resources may make this node read."),
     END,
 };
 PUBLIC_SCHEMA(settings_schema, struct settings_document, "gwd.yaml",

@@ -62,6 +62,11 @@ struct settings_backup {
     struct slice dir;
     int64_t keep;
 };
+struct settings_node_files {
+    uint64_t set;
+    ARRAY(struct slice) directories; /* not set: any */
+};
+#define SETTINGS_NODE_FILES_DIRECTORIES 1 /* the field's number */
 struct settings_log {
     uint64_t set;
     int level, format; /* places in the lists of the schema, see settings_log_level */
@@ -84,6 +89,7 @@ struct settings_document {
     struct settings_drain drain;
     struct settings_backup backup;
     struct settings_log log;
+    struct settings_node_files node_files;
 };
 
 /* Describes struct settings_document. */

@@ -2,7 +2,6 @@
  * directory. The price is two syncs a file; they are written once. */
 #include "pki/keyfile.h"
 
-#include "base/off_limits.h"
 #include "base/text.h"
 #include "pki/random.h"
 
@@ -148,17 +147,12 @@ enum result keyfile_read_text(const char *path, size_t limit, struct buffer *out
     return text_normalize(out, err) == GW_OK ? GW_OK : error_wrap(err, "read '%s'", path);
 }
 
-enum result keyfile_read_named(const char *path, size_t limit, struct buffer *out,
-                               struct error *err)
+enum result keyfile_read_named(const char *path, enum node_file_use use, size_t limit,
+                               struct buffer *out, struct error *err)
 {
-    struct stat info;
     int fd = -1;
 
-    /* A pipe would keep this thread for ever. */
-    if (off_limits_open(path, O_RDONLY | O_NONBLOCK, 0, &fd, err) != GW_OK)
+    if (node_file_open(path, use, &fd, err) != GW_OK)
         return err->code;
-    if (fstat(fd, &info) == 0 && S_ISREG(info.st_mode))
-        return read_all(fd, path, limit, out, err);
-    close(fd);
-    return error_set(err, GW_IO, "read '%s': it is no regular file", path);
+    return read_all(fd, path, limit, out, err);
 }

@@ -5,6 +5,7 @@
 
 #include "base/buffer.h"
 #include "base/error.h"
+#include "base/node_file.h"
 
 #include <sys/types.h>
 
@@ -23,7 +24,7 @@ enum result keyfile_read_text(const char *path, size_t limit, struct buffer *out
                               struct error *err);
 /* keyfile_read() of a path that a resource names: a regular file that is not off limits
  * (GW_FORBIDDEN). */
-enum result keyfile_read_named(const char *path, size_t limit, struct buffer *out,
-                               struct error *err);
+enum result keyfile_read_named(const char *path, enum node_file_use use, size_t limit,
+                               struct buffer *out, struct error *err);
 
 #endif

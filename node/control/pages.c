@@ -8,13 +8,13 @@
 #include "pki/keyfile.h"
 
 #include <stdlib.h>
-#include <sys/stat.h>
 
 struct page {
     char *path; /* owned */
     struct buffer marks, content;
     bool is_sent; /* to clients */
     bool has_content;
+    enum result access;  /* node_file_check() before the last reading */
     struct error err;    /* of the last reading */
     uint64_t round;      /* last used */
     struct slice copied; /* in the snapshot of that round; data NULL: not yet */
@@ -27,20 +27,22 @@ static void page_deinit(struct page *page)
     key_buffer_wipe(&page->content);
 }
 
-/* Who may write Routes would else read any file of the node's through them, its keys too.
- */
-static enum result check_open(const char *path, struct error *err)
+static enum node_file_use use_of(const struct page *page)
 {
-    struct stat info;
-
-    if (stat(path, &info) == 0 && (!S_ISREG(info.st_mode) || !(info.st_mode & S_IROTH)))
-        return error_set(err, GW_INVALID,
-                         "'%s' is no file that everybody may read, as they will: chmod o+r",
-                         path);
-    return GW_OK;
+    return page->is_sent ? NODE_FILE_SERVED : NODE_FILE_PRIVATE;
 }
 
-/* Takes what is there now; what cannot be read leaves what was. */
+/* A change of permissions, of the file or of a directory above it, leaves the marks alone.
+ */
+static bool is_stale(const struct page *page)
+{
+    struct error err;
+
+    return file_marks_are_stale(&page->marks) ||
+           node_file_check(page->path, use_of(page), &err) != page->access;
+}
+
+/* A file that cannot be read keeps its last content, unless it has become forbidden. */
 static void read_page(struct page *page)
 {
     struct buffer fresh;
@@ -48,16 +50,21 @@ static void read_page(struct page *page)
     buffer_reset(&page->marks);
     file_marks_note(&page->marks, page->path);
     buffer_init(&fresh, 0);
+    page->access = node_file_check(page->path, use_of(page), &page->err);
     page->err = ERROR_NONE;
-    if ((!page->is_sent || check_open(page->path, &page->err) == GW_OK) &&
-        keyfile_read_named(page->path, page->is_sent ? PAGES_FILE_MAX : PAGES_LIST_MAX,
-                           &fresh, &page->err) == GW_OK) {
+    if (keyfile_read_named(page->path, use_of(page),
+                           page->is_sent ? PAGES_FILE_MAX : PAGES_LIST_MAX, &fresh,
+                           &page->err) == GW_OK) {
         key_buffer_wipe(&page->content);
         page->content = fresh;
         page->has_content = true;
         return;
     }
     key_buffer_wipe(&fresh);
+    if (page->err.code == GW_FORBIDDEN) {
+        key_buffer_wipe(&page->content);
+        page->has_content = false;
+    }
     if (page->has_content)
         log_event(LOG_ERROR, "http",
                   page->is_sent ? "an answer's body stays as it was"
@@ -102,7 +109,7 @@ static struct page *current_page(struct pages *pages, struct slice path, bool is
     if (page->round != pages->round) {
         page->round = pages->round;
         page->copied = (struct slice){NULL, 0};
-        if (!page->has_content || file_marks_are_stale(&page->marks))
+        if (!page->has_content || is_stale(page))
             read_page(page);
     }
     if (!page->has_content) {
@@ -184,7 +191,7 @@ void pages_begin(struct pages *pages, const struct secret_keys *keys)
 bool pages_are_stale(const struct pages *pages)
 {
     for (size_t i = 0; i < pages->count; i++)
-        if (file_marks_are_stale(&pages->items[i].marks))
+        if (is_stale(&pages->items[i]))
             return true;
     return false;
 }

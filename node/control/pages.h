@@ -2,7 +2,8 @@
  * Jwks), and what it has unsealed.
  *
  * Each is read once and again when it changes, and stands once in a snapshot, however many
- * Routes name it. Where it can be read no more, what it held goes on being used.
+ * Routes name it. A file that can no longer be read keeps its last content, unless it has
+ * become forbidden (base/node_file.h).
  *
  * One compile at a time, on the pool; the rest on the loop, while there is none. */
 #ifndef GW_NODE_PAGES_H

@@ -189,7 +189,7 @@ static enum result respond_from_file(struct compile *compile, struct slice path,
         return GW_OK;
     if (err.code == GW_NO_MEMORY)
         return GW_NO_MEMORY;
-    compile_warn(compile, "respond.body: %s", err.text);
+    unreadable_note(compile, false, "respond.body", err.text);
     plan->status = plan->status < 400 ? 503 : plan->status;
     plan->respond_header_count = 0;
     plan->body = SLICE("this node cannot read the file of this answer\n");
