@@ -66,6 +66,8 @@ void upgrade_status(struct request *request);
 void upgrade_finalize(struct request *request);
 /* Whether the stored format has reached `format`, which `what` needs; false: refused. */
 bool upgrade_allows(struct request *request, uint64_t format, const char *what);
+/* Whether the leader's version knows this stored format, even before it is finalized. */
+bool upgrade_leader_knows(const struct control *control, uint64_t format);
 
 /* keys.c */
 void keys_export(struct request *request);

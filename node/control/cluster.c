@@ -87,6 +87,11 @@ void cluster_status(struct request *request)
     members_emit(&emit, list);
     emit_key(&emit, "sealKey");
     emit_seal_key(&emit, control);
+    /* An older leader cannot open a secret that names its owner. */
+    if (request->rights.role == ADMIN_OPERATOR && upgrade_leader_knows(control, 7)) {
+        emit_key(&emit, "sealFor");
+        emit_string(&emit, rights_operator_name(&request->rights));
+    }
     emit_key(&emit, "clusterName");
     emit_cstring(&emit, control->nodes.cluster_name);
     emit_key(&emit, "stale");

@@ -2,6 +2,7 @@
  * one that is a file of the node is read on the loop. */
 #include "node/control/outgoing.h"
 
+#include "model/secret_header.h"
 #include "node/control/room.h"
 #include "node/control/secrets.h"
 #include "pki/key.h"
@@ -35,8 +36,9 @@ bool outgoing_headers(const struct control *control, const struct resource *reso
         char at[300];
         snprintf(at, sizeof at, "%s.%.*s", path, SLICE_ARG(pairs[i].name));
         ok = outgoing_secret(control, resource, at, &pairs[i].value, &plain, err);
-        struct slice value = slice_trim(buffer_slice(&plain));
-        if (ok && token_is_valid(pairs[i].name) && header_value_is_valid(value))
+        struct slice value;
+        if (ok && token_is_valid(pairs[i].name) &&
+            secret_header_value(buffer_slice(&plain), &value))
             buffer_printf(out, "%.*s: %.*s\r\n", SLICE_ARG(pairs[i].name),
                           SLICE_ARG(value));
     }

@@ -172,6 +172,16 @@ bool rights_read_bearer(struct slice header, struct slice *ret_token)
     return true;
 }
 
+struct slice rights_operator_name(const struct rights *rights)
+{
+    const struct slice prefix = SLICE("admin:");
+
+    if (rights == NULL || rights->role == ADMIN_ADMIN)
+        return SLICE("");
+    const struct slice actor = slice_from_string(rights->actor);
+    return slice_starts_with(actor, prefix) ? slice_from(actor, prefix.size) : actor;
+}
+
 bool rights_may_write(const struct rights *rights, enum kind kind, struct error *err)
 {
     if (kind == KIND_ADMIN && rights->role < ADMIN_ADMIN)

@@ -43,6 +43,8 @@ bool rights_may_come_from(const struct admin_spec *spec, const struct address *a
 /* "Bearer TOKEN" of an authorization header. False: something else. */
 bool rights_read_bearer(struct slice header, struct slice *ret_token);
 
+/* The name of the caller's Admin; empty if the role is admin or `rights` is NULL. */
+struct slice rights_operator_name(const struct rights *rights);
 /* Whether he may write such a resource; false: why is in `err`. */
 bool rights_may_write(const struct rights *rights, enum kind kind, struct error *err);
 /* Whether the caller may replace `old` with `resource` (either may be NULL). Only an admin

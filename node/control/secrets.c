@@ -1,6 +1,7 @@
 /* A resource is not shared before it is applied, so its content is changed in place. */
 #include "node/control/secrets.h"
 
+#include "model/secret_header.h"
 #include "model/units.h"
 #include "node/control/file_marks.h"
 #include "pki/certificate.h"
@@ -37,7 +38,7 @@ enum result secrets_read(const struct secret_keys *keys, const struct resource *
         snprintf(file, sizeof file, "%.*s", SLICE_ARG(blob->value));
         if (marks != NULL)
             file_marks_note(marks, file);
-        return keyfile_read_named(file, out->limit - 1, out, err);
+        return keyfile_read_named(file, NODE_FILE_PRIVATE, out->limit - 1, out, err);
     default:
         return error_set(err, GW_INVALID, "there is no content");
     }
@@ -70,14 +71,36 @@ static void *spec_of(const struct resource *resource)
     return spec.out;
 }
 
+void secrets_each(const struct resource *resource, blob_fn visit, void *context)
+{
+    if (kind_has_secrets(resource->kind))
+        schema_blobs(kind_schema(resource->kind), spec_of(resource), "spec", visit,
+                     context);
+}
+
 static const struct blob *blob_before(const struct resource *old, const char *path,
                                       int form)
 {
     struct finding finding = {.path = path};
 
     if (old != NULL)
-        schema_blobs(kind_schema(old->kind), spec_of(old), "spec", find, &finding);
+        secrets_each(old, find, &finding);
     return finding.found != NULL && finding.found->form == form ? finding.found : NULL;
+}
+
+bool secrets_is_unchanged(const struct resource *old, const char *path,
+                          const struct blob *blob)
+{
+    const struct blob *before = blob_before(old, path, blob->form);
+
+    return before != NULL && slice_equal(before->value, blob->value);
+}
+
+bool secrets_is_owned(const struct secret_author *author, const struct blob *blob)
+{
+    return blob->form == BLOB_SEALED && author->operator_name.size > 0 &&
+           (slice_equal(secret_owner(blob->value), author->operator_name) ||
+            table_get(&author->supplied, blob->value) != NULL);
 }
 
 struct naming {
@@ -93,8 +116,7 @@ static void find_new_file(void *context, const char *path, const struct field *f
     if (field->type != FIELD_SECRET || blob->form != BLOB_NODE_FILE ||
         blob->value.size == 0)
         return;
-    const struct blob *old = blob_before(naming->old, path, BLOB_NODE_FILE);
-    if (old == NULL || !slice_equal(old->value, blob->value))
+    if (!secrets_is_unchanged(naming->old, path, blob))
         naming->file = blob->value;
 }
 
@@ -104,8 +126,7 @@ struct slice secrets_newly_sent_file(const struct resource *old,
     struct naming naming = {.old = old};
 
     if (resource->kind != KIND_CERTIFICATE) /* its key stays in the node */
-        schema_blobs(kind_schema(resource->kind), spec_of(resource), "spec", find_new_file,
-                     &naming);
+        secrets_each(resource, find_new_file, &naming);
     return naming.file;
 }
 
@@ -116,8 +137,17 @@ struct settling {
     struct resource *resource;
     const struct resource *old;
     int32_t item;
-    bool is_rotation;
+    struct secret_author *author;
     struct problems *problems;
+};
+
+/* A secret as the change has it. */
+struct submission {
+    struct slice plain;
+    struct slice owner;
+    char origin[SECRET_FINGERPRINT_SIZE];
+    bool is_stored; /* from an export, the history or a patched object */
+    bool is_private_key;
 };
 
 static void complain(const struct settling *settling, const char *path, const char *text)
@@ -133,9 +163,29 @@ static void complain(const struct settling *settling, const char *path, const ch
                  text);
 }
 
+/* Whether equal content may leave the stored text in place. An operator could otherwise
+ * test guesses with a dry run, which reports "unchanged". A text without an origin is
+ * always compared: nothing else shows that a file in git still matches it. */
+static bool may_keep(const struct settling *settling, const struct submission *given,
+                     struct slice stored)
+{
+    const struct slice caller = settling->author->operator_name;
+    char origin[SECRET_FINGERPRINT_SIZE];
+
+    if (given->is_stored || given->is_private_key)
+        return true;
+    if (caller.size == 0) /* an admin hands a secret over by sealing it for an operator */
+        return given->owner.size == 0 || !settling->author->stores_owners ||
+               slice_equal(given->owner, secret_owner(stored));
+    if (!secret_has_origin(stored))
+        return true;
+    secret_origin(stored, origin);
+    return slice_equal(secret_owner(stored), caller) || strcmp(origin, given->origin) == 0;
+}
+
 /* Takes over what is stored, if it is the same: *ret_is_kept. */
-static void keep_same(const struct settling *settling, const char *path, struct slice plain,
-                      struct blob *blob, bool *ret_is_kept)
+static void keep_same(const struct settling *settling, const char *path,
+                      const struct submission *given, struct blob *blob, bool *ret_is_kept)
 {
     const struct blob *old = blob_before(settling->old, path, BLOB_SEALED);
     struct buffer before;
@@ -144,12 +194,13 @@ static void keep_same(const struct settling *settling, const char *path, struct 
     bool is_old = false;
 
     *ret_is_kept = false;
-    if (old == NULL)
+    if (old == NULL || !may_keep(settling, given, old->value))
         return;
     buffer_init(&before, SECRET_MAX);
     if (secret_open(settling->keys, secret_place(settling->resource, path, place),
                     old->value, &before, &is_old, &err) == GW_OK &&
-        slice_equal(buffer_slice(&before), plain) && !(is_old && settling->is_rotation)) {
+        slice_equal(buffer_slice(&before), given->plain) &&
+        !(is_old && settling->author->is_rotation)) {
         struct slice copy = arena_copy(&settling->resource->arena, old->value);
         *ret_is_kept = copy.data != NULL;
         if (*ret_is_kept)
@@ -158,16 +209,22 @@ static void keep_same(const struct settling *settling, const char *path, struct 
     key_buffer_wipe(&before);
 }
 
-static void store(const struct settling *settling, const char *path, struct slice plain,
-                  struct blob *blob)
+static void store(const struct settling *settling, const char *path,
+                  const struct submission *given, struct blob *blob)
 {
     struct buffer text;
     char place[256];
     struct error err;
 
     buffer_init(&text, 0);
-    if (secret_store(&settling->keys->key, secret_place(settling->resource, path, place),
-                     plain, &text, &err) == GW_OK) {
+    const struct seal_key *key = &settling->keys->key;
+    const struct slice at = secret_place(settling->resource, path, place);
+    const enum result result =
+        settling->author->stores_owners && !given->is_private_key
+            ? secret_store_owned(key, at, given->origin, given->owner, given->plain, &text,
+                                 &err)
+            : secret_store(key, at, given->plain, &text, &err);
+    if (result == GW_OK) {
         struct slice copy = arena_copy(&settling->resource->arena, buffer_slice(&text));
         if (copy.data == NULL)
             error_set(&err, GW_NO_MEMORY, "out of memory");
@@ -219,12 +276,34 @@ static bool check_content(const struct settling *settling, const char *path,
     return false;
 }
 
+/* A header that was stored before is not checked again, so that it can be restored. */
+static void seal(const struct settling *settling, const char *path,
+                 const struct field *field, const struct submission *given,
+                 struct blob *blob)
+{
+    const bool is_header = field == &schema_secret_value || field->shape == FIELD_MAP;
+    struct secret_author *author = settling->author;
+    struct slice value;
+    bool is_kept = false;
+
+    keep_same(settling, path, given, blob, &is_kept);
+    if (!is_kept && is_header && !given->is_stored &&
+        !secret_header_value(given->plain, &value))
+        complain(settling, path, SECRET_HEADER_EXPECTED);
+    if (!is_kept)
+        store(settling, path, given, blob);
+    if (author->operator_name.size > 0 &&
+        slice_equal(given->owner, author->operator_name) &&
+        !table_put(&author->supplied, blob->value, author))
+        complain(settling, path, "out of memory");
+}
+
 static void settle(void *context, const char *path, const struct field *field,
                    struct blob *blob)
 {
     const struct settling *settling = context;
     bool is_clear = field->type == FIELD_SECRET && blob->form == BLOB_INLINE;
-    bool is_old = false, is_kept = false;
+    bool is_old = false;
     struct buffer plain;
     struct error err = ERROR_NONE;
     char place[256];
@@ -248,19 +327,23 @@ static void settle(void *context, const char *path, const struct field *field,
     }
     if (err.code != GW_OK) {
         /* What nobody opens any more, and nobody changes, is not in the way of the rest. */
-        const struct blob *old = blob_before(settling->old, path, BLOB_SEALED);
-        if (old == NULL || !slice_equal(old->value, blob->value))
+        if (!secrets_is_unchanged(settling->old, path, blob))
             complain(settling, path, err.text);
     } else if (check_content(settling, path, field, buffer_slice(&plain))) {
-        keep_same(settling, path, buffer_slice(&plain), blob, &is_kept);
-        if (!is_kept)
-            store(settling, path, buffer_slice(&plain), blob);
+        struct submission given = {
+            .plain = buffer_slice(&plain),
+            .owner = is_clear ? settling->author->operator_name : secret_owner(blob->value),
+            .is_stored = secret_is_stored(blob->value),
+            .is_private_key = field->type == FIELD_SECRET &&
+                              settling->resource->kind == KIND_CERTIFICATE};
+        secret_origin(blob->value, given.origin);
+        seal(settling, path, field, &given, blob);
     }
     key_buffer_wipe(&plain);
 }
 
 void secrets_settle(const struct secret_keys *keys, struct change *change,
-                    const struct catalog *before, bool is_rotation,
+                    const struct catalog *before, struct secret_author *author,
                     struct problems *problems)
 {
     for (size_t i = 0; i < change->count; i++) {
@@ -271,10 +354,9 @@ void secrets_settle(const struct secret_keys *keys, struct change *change,
                                     .resource = item->resource,
                                     .old = catalog_get(before, item->kind, item->name),
                                     .item = item->place,
-                                    .is_rotation = is_rotation,
+                                    .author = author,
                                     .problems = problems};
-        schema_blobs(kind_schema(item->kind), spec_of(item->resource), "spec", settle,
-                     &settling);
+        secrets_each(item->resource, settle, &settling);
     }
 }
 
@@ -309,7 +391,7 @@ bool secrets_of_are_old(const struct secret_keys *keys, const struct resource *r
 {
     struct looking looking = {.keys = keys, .resource = resource};
 
-    schema_blobs(kind_schema(resource->kind), spec_of(resource), "spec", look, &looking);
+    secrets_each(resource, look, &looking);
     return looking.is_old;
 }
 

@@ -7,13 +7,30 @@
 #define GW_NODE_SECRETS_H
 
 #include "model/change.h"
+#include "model/schema.h"
 #include "pki/secret.h"
 
-/* Problems are placed at the objects. `is_rotation`: what only the other key opens is
- * sealed anew. */
+/* The source of a change. */
+struct secret_author {
+    struct slice operator_name; /* empty: an admin, or the cluster itself */
+    bool is_rotation;           /* what only the other key opens is sealed again */
+    bool stores_owners;         /* the stored format is 7 or later */
+    /* Stored texts whose content the operator supplied in this change. secrets_settle()
+     * fills it; the keys borrow from the change. */
+    struct table supplied;
+};
+
+/* Problems are placed at the objects. */
 void secrets_settle(const struct secret_keys *keys, struct change *change,
-                    const struct catalog *before, bool is_rotation,
+                    const struct catalog *before, struct secret_author *author,
                     struct problems *problems);
+/* After secrets_settle(): whether the secret is the operator's own. */
+bool secrets_is_owned(const struct secret_author *author, const struct blob *blob);
+/* Whether `old`, which may be NULL, has the same blob at `path`. */
+bool secrets_is_unchanged(const struct resource *old, const char *path,
+                          const struct blob *blob);
+/* schema_blobs() for a resource. `visit` must not change a resource that is shared. */
+void secrets_each(const struct resource *resource, blob_fn visit, void *context);
 /* Whether anything in the catalog is sealed by the other key. */
 bool secrets_are_old(const struct secret_keys *keys, const struct catalog *catalog);
 bool secrets_of_are_old(const struct secret_keys *keys, const struct resource *resource);

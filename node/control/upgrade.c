@@ -57,6 +57,12 @@ static struct reading reading_of(const struct control *control, uint64_t id)
     return (struct reading){0};
 }
 
+bool upgrade_leader_knows(const struct control *control, uint64_t format)
+{
+    return control->nodes.format >= format ||
+           reading_of(control, control_leader(control)).format >= format;
+}
+
 /* Who stands in the way, and why. */
 struct standing {
     struct member_list members;

@@ -6,7 +6,8 @@
 #include "base/plant.h"
 #include "model/config_limits.h"
 #include "node/control/internal_ca.h"
-#include "node/control/secrets.h"
+#include "node/control/node_files.h"
+#include "node/control/secret_rights.h"
 #include "store/format.h"
 
 void write_init(struct write *write)
@@ -359,6 +360,28 @@ static enum result check_rights(struct write *write, const struct catalog *befor
     return GW_OK;
 }
 
+/* Seals the secrets, finds what changes, and checks that the caller may change it. */
+static enum result compare_and_authorize(struct write *write, const struct catalog *before)
+{
+    struct secret_author author = {.operator_name = rights_operator_name(write->rights),
+                                   .is_rotation = write->is_rotation,
+                                   .stores_owners = write->format >= 7};
+
+    table_init(&author.supplied);
+    if (write->has_keys)
+        secrets_settle(&write->keys, &write->change, before, &author, &write->problems);
+    enum result result =
+        change_compare(&write->change, before, write->wall_ms, write->actor,
+                       &write->changed_count, &write->problems)
+            ? check_rights(write, before)
+            : fail_problems(write);
+    if (result == GW_OK && secret_rights_check(&author, before, &write->change,
+                                               write->is_restore, &write->err) != GW_OK)
+        result = fail(write, write->err.code);
+    table_deinit(&author.supplied);
+    return result;
+}
+
 static bool has_kind(const struct change *change, enum kind kind)
 {
     for (size_t i = 0; i < change->count; i++)
@@ -392,6 +415,7 @@ static enum result check_after(struct write *write, struct edition *base,
     internal_ca_check(&base->catalog, &write->change, &write->problems);
     write->change.is_restore = write->is_restore || write->is_rotation;
     config_limits_check(&base->catalog, &write->change, write->format, &write->problems);
+    node_files_review(&write->change, &write->problems);
     const bool is_valid = catalog_check(&base->catalog, &write->change, write->regions,
                                         write->region_count, &write->problems);
     if (write->is_strict)
@@ -515,15 +539,7 @@ void write_check(struct write *write, struct edition *base)
         fail(write, write->err.code);
         return;
     }
-    if (write->has_keys)
-        secrets_settle(&write->keys, &write->change, &base->catalog, write->is_rotation,
-                       &write->problems);
-    if (!change_compare(&write->change, &base->catalog, write->wall_ms, write->actor,
-                        &write->changed_count, &write->problems)) {
-        fail_problems(write);
-        return;
-    }
-    if (check_rights(write, &base->catalog) != GW_OK)
+    if (compare_and_authorize(write, &base->catalog) != GW_OK)
         return;
     if (write->changed_count == 0 && write->name.size != 0 && !write->dry_run) {
         /* The answer has an ETag, which what is in flight has not yet. */

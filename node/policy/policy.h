@@ -315,6 +315,10 @@ struct policy_compile {
     enum result (*open)(void *context, const struct resource *resource, const char *path,
                         const struct blob *blob, struct slice *ret_content,
                         struct error *err);
+    /* The value of a secret request header; *ret_value is NULL if the secret cannot be
+     * used. False: out of memory. May be NULL. */
+    bool (*secret_header)(void *context, const struct resource *resource, bool is_added,
+                          const struct pair *pair, const struct template **ret_value);
 };
 
 static inline bool policy_note(struct policy_compile *compile, enum policy_note note,

@@ -4,6 +4,7 @@
 
 #include "node/snapshot/router.h"
 #include "node/snapshot/snapshot.h"
+#include "node/snapshot/unreadable.h"
 
 #include <stdatomic.h>
 
@@ -49,6 +50,8 @@ struct snapshot {
     size_t pattern_count, pattern_capacity;
     struct slice *warnings;
     size_t warning_count, warning_capacity;
+    struct unreadable unreadable[UNREADABLE_MAX];
+    uint32_t unreadable_count;
 
     struct key_set *key_sets; /* by name, each with a reference to its keys */
     uint32_t key_set_count;
@@ -67,12 +70,16 @@ struct compile {
     struct arena scratch;
     const struct consumers *consumers; /* NULL: no Policy asks who calls */
     struct table addresses;            /* addresses sections so far, by name */
+    struct table secrets;              /* secret headers that were opened so far */
     struct slice subject;              /* "Route/hello", for warnings */
     const struct target_watch *watch;  /* of the Service before */
 };
 
 void compile_warn(struct compile *compile, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* compile_secret.c: the hook `secret_header` of struct policy_compile. */
+bool compile_secret_header(void *context, const struct resource *resource, bool is_added,
+                           const struct pair *pair, const struct template **ret_value);
 /* A pattern that the snapshot owns. */
 enum result compile_pattern(struct compile *compile, struct slice text,
                             const struct pattern **ret_pattern, struct error *err);

@@ -131,7 +131,8 @@ static size_t settle(struct change *change, const struct catalog *before, bool r
     struct problems problems;
 
     problems_init(&problems);
-    secrets_settle(&keys, change, before, rotates, &problems);
+    secrets_settle(&keys, change, before, &(struct secret_author){.is_rotation = rotates},
+                   &problems);
     size_t errors = problems.errors;
     problems_deinit(&problems);
     return errors;
