@@ -1,3 +1,4 @@
+#define PCRE2_CODE_UNIT_WIDTH 8
 #include "model/match_form.h"
 
 #include "base/buffer.h"
@@ -7,6 +8,7 @@
 #include "model/regex_token.h"
 
 #include <ctype.h>
+#include <pcre2.h>
 
 struct slice match_form_path(struct arena *arena, struct slice path)
 {
@@ -72,6 +74,17 @@ static bool may_change(struct slice regex)
     return slice_find(regex, SLICE("\\x")) != SIZE_MAX;
 }
 
+static bool compiles(struct slice regex)
+{
+    int code;
+    PCRE2_SIZE offset;
+    pcre2_code *compiled =
+        pcre2_compile((PCRE2_SPTR)regex.data, regex.size, 0, &code, &offset, NULL);
+
+    pcre2_code_free(compiled);
+    return compiled != NULL;
+}
+
 struct slice match_form_regex(struct arena *arena, struct slice regex)
 {
     struct regex_scanner scanner = {.rest = regex};
@@ -89,7 +102,7 @@ struct slice match_form_regex(struct arena *arena, struct slice regex)
     const struct slice normal =
         out.failed ? (struct slice){NULL, 0} : arena_copy(arena, buffer_slice(&out));
     buffer_deinit(&out);
-    return normal;
+    return normal.data == NULL || compiles(normal) ? normal : regex;
 }
 
 bool match_form_covers(struct slice prefix, struct slice path)

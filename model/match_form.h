@@ -13,7 +13,8 @@ struct slice match_form_path(struct arena *arena, struct slice path);
 /* `host` is a name, "*.suffix" or an IP address, as the decoder accepts them. */
 struct slice match_form_host(struct arena *arena, struct slice host);
 /* Turns literal spaces and non-ASCII characters into their escapes, and writes escapes in
- * upper case. Character classes stay as they are. */
+ * upper case. Character classes stay as they are. Returns the input itself if the result
+ * would not compile, as with a lookbehind whose branches get different lengths. */
 struct slice match_form_regex(struct arena *arena, struct slice regex);
 
 /* Whether a prefix matches a path: "/a" matches "/a" and "/a/b", but not "/ab". */

@@ -91,7 +91,7 @@ static struct regex_token read_parenthesis(struct regex_scanner *scanner)
 
 static struct regex_token read_brace(struct slice rest)
 {
-    const size_t end = skip_bytes(rest, 1, "0123456789,");
+    const size_t end = skip_bytes(rest, 1, "0123456789, ");
 
     return end > 1 && end < rest.size && rest.data[end] == '}'
                ? token_of(REGEX_QUANTIFIER, rest, end + 1)

@@ -3,3 +3,9 @@
  * it has no include guard. */
 
 REVIEW_CHECK(review_limits)
+REVIEW_CHECK(review_empty)
+REVIEW_CHECK(review_match)
+REVIEW_CHECK(review_conditions)
+REVIEW_CHECK(review_targets)
+REVIEW_CHECK(review_rules)
+REVIEW_CHECK(review_hosts)

@@ -7,6 +7,8 @@
 #include "model/route_clash.h"
 
 #include "base/hash.h"
+#include "http/uri.h"
+#include "model/match_form.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -71,6 +73,32 @@ static bool ties(const struct route_match *a, const struct route_match *b)
     return !is_apart(a, b);
 }
 
+/* Whether the change leaves what the route matches as it was stored. */
+static bool keeps_match(const struct change *change, const struct resource *route)
+{
+    const struct change_item *item = change_given(change, KIND_ROUTE, route->name);
+    const struct schema *match = schema_field(&route_schema, SLICE("match"), NULL)->schema;
+
+    return item == NULL || change->is_restore ||
+           (item->stored != NULL &&
+            item->stored->route->priority == route->route->priority &&
+            schema_equal(match, &item->stored->route->match, &route->route->match));
+}
+
+/* Of two matches that tie. Stored format 6 can hold both if their spellings differ. */
+static bool differ_in_spelling(const struct route_match *a, const struct route_match *b)
+{
+    static const struct path_match any = {.set = 0};
+    const struct path_match *x = a->path != NULL ? a->path : &any;
+    const struct path_match *y = b->path != NULL ? b->path : &any;
+
+    return !slice_equal(x->exact, y->exact) || !slice_equal(x->regex, y->regex) ||
+           !slice_equal(uri_without_final_slash(x->prefix),
+                        uri_without_final_slash(y->prefix)) ||
+           (a->hosts.count > 0 &&
+            !shares_item(a->hosts.items, a->hosts.count, b->hosts.items, b->hosts.count));
+}
+
 static void report(const struct resource *a, const struct resource *b, struct slice host,
                    const struct change *change, struct problems *problems)
 {
@@ -83,6 +111,8 @@ static void report(const struct resource *a, const struct resource *b, struct sl
         .path = SLICE("spec.match"),
         .item = item == NULL ? 0 : item->place,
         .hint = SLICE("give one of them a higher priority, or another match"),
+        .is_warning = change != NULL && keeps_match(change, a) && keeps_match(change, b) &&
+                      differ_in_spelling(&a->route->match, &b->route->match),
     };
     problems_add(problems, &place, "ambiguous_route",
                  "%s and Route/%.*s match the same requests%s%.*s with the same precedence",
@@ -103,7 +133,9 @@ size_t route_clash_hosts(const struct route_match *match)
     return match->hosts.count == 0 ? 1 : match->hosts.count;
 }
 
-static struct bucket bucket_of(const struct route_spec *spec, size_t host)
+/* The path and the host are in normal form. */
+static struct bucket bucket_of(struct arena *arena, const struct route_spec *spec,
+                               size_t host)
 {
     const struct route_match *match = &spec->match;
     struct bucket bucket = {.priority = spec->priority,
@@ -121,9 +153,12 @@ static struct bucket bucket_of(const struct route_spec *spec, size_t host)
         bucket.kind = 'r';
     } else if (match->path != NULL && match->path->prefix.size > 0) {
         bucket.path = match->path->prefix;
-        while (bucket.path.size > 1 && bucket.path.data[bucket.path.size - 1] == '/')
-            bucket.path.size--; /* /a and /a/ match alike */
     }
+    bucket.host = match_form_host(arena, bucket.host);
+    bucket.path = bucket.kind == 'r' ? match_form_regex(arena, bucket.path)
+                                     : match_form_path(arena, bucket.path);
+    if (bucket.kind == 'p' && bucket.path.size > 1)
+        bucket.path = uri_without_final_slash(bucket.path); /* /a and /a/ match alike */
     return bucket;
 }
 
@@ -142,11 +177,16 @@ static struct slice bucket_key(struct arena *arena, const struct bucket *bucket)
 
 uint64_t route_clash_order(const struct resource *route, size_t host)
 {
-    struct bucket bucket = bucket_of(route->route, host);
+    struct arena arena;
+
+    arena_init(&arena, 0, 0);
+    struct bucket bucket = bucket_of(&arena, route->route, host);
     uint64_t seed =
         (uint64_t)bucket.priority << 16 ^ bucket.matches << 8 ^ (uint8_t)bucket.kind;
-
-    return hash_stable_seeded(bucket.path, hash_stable_seeded(bucket.host, seed));
+    const uint64_t order =
+        hash_stable_seeded(bucket.path, hash_stable_seeded(bucket.host, seed));
+    arena_deinit(&arena);
+    return order;
 }
 
 /* --- by the index --------------------------------------------------------------------- */
@@ -188,7 +228,8 @@ static void note_ties(struct ties *found, const struct resource *a,
         return;
     for (size_t i = 0; i < route_clash_hosts(&later->route->match); i++)
         for (size_t j = 0; j < route_clash_hosts(&earlier->route->match); j++) {
-            struct bucket x = bucket_of(later->route, i), y = bucket_of(earlier->route, j);
+            struct bucket x = bucket_of(found->arena, later->route, i),
+                          y = bucket_of(found->arena, earlier->route, j);
             if (!same_bucket(&x, &y))
                 continue;
             struct tie *tie = arena_grow(found->arena, (void **)&found->items,
@@ -231,7 +272,7 @@ static bool check_by_index(const struct catalog *after, const struct change *cha
         const struct tie *tie = &found.items[i];
         if (i > 0 && compare_ties(tie, tie - 1) == 0)
             continue; /* found from both sides, or by two hosts */
-        struct slice host = bucket_of(tie->later->route, tie->later_host).host;
+        struct slice host = bucket_of(&arena, tie->later->route, tie->later_host).host;
         if (is_changed(change, tie->later))
             report(tie->earlier, tie->later, host, change, problems);
         else
@@ -259,7 +300,7 @@ static bool check_all(const struct catalog *after, const struct change *change,
         const struct route_match *match = &route->route->match;
         bool is_new = is_changed(change, route);
         for (size_t i = 0; i < route_clash_hosts(match) && !no_memory; i++) {
-            struct bucket bucket = bucket_of(route->route, i);
+            struct bucket bucket = bucket_of(&arena, route->route, i);
             struct slice key = bucket_key(&arena, &bucket);
             struct entry *entry = arena_zalloc(&arena, sizeof *entry);
             if (key.data == NULL || entry == NULL) {

@@ -1,6 +1,7 @@
 /* The files given to gwctl and where everything in them stands. */
 #include "model/source.h"
 
+#include "model/schema_empty.h"
 #include "pki/base64.h"
 #include "pki/certificate.h"
 #include "pki/chain.h"
@@ -224,6 +225,13 @@ static void load_blob(struct loading *loading, const struct field *field,
         }
         content = arena_copy(&loading->source->arena, slice_from_string(text));
     }
+    /* An empty file is a valid list, but not a valid secret. */
+    if (content.size == 0 && field->empty >= EMPTY_NOT_NULL &&
+        (!is_file || loading->is_secrets)) {
+        load_error(loading, entry,
+                   is_file ? "this file is empty" : "this environment variable is empty");
+        return;
+    }
     if (loading->is_secrets) {
         seal_content(loading, entry, content);
         return;
@@ -324,8 +332,11 @@ void source_emit_objects(struct emit *emit, const struct source *source)
     emit_object(emit);
     emit_key(emit, "objects");
     emit_array(emit);
-    for (size_t i = 0; i < source->object_count; i++)
-        value_emit(emit, source->objects[i].root);
+    for (size_t i = 0; i < source->object_count; i++) {
+        const struct source_object *object = &source->objects[i];
+        schema_empty_expand(kind_schema(object->kind), value_get(object->root, "spec"));
+        value_emit(emit, object->root);
+    }
     emit_array_end(emit);
 }
 

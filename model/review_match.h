@@ -1,0 +1,33 @@
+/* What the reviews of rules share: checks of single paths, regexes and methods.
+ * `field` is the value's place, such as "spec.match.path.prefix". */
+#ifndef GW_MODEL_REVIEW_MATCH_H
+#define GW_MODEL_REVIEW_MATCH_H
+
+#include "model/review.h"
+
+/* Limits a value that is quoted in a message. */
+#define REVIEW_SHOWN(text) SLICE_ARG(slice_sub(text, 0, 160))
+
+/* The sections of a Policy or those inline in a Route. NULL for other kinds and for NULL.
+ */
+static inline const struct policy_spec *review_match_policy(const struct resource *resource)
+{
+    if (resource != NULL && resource->kind == KIND_ROUTE)
+        return &resource->route->policy;
+    return resource != NULL && resource->kind == KIND_POLICY ? resource->policy : NULL;
+}
+
+/* Checks an exact path or a prefix. Returns false if it reported something. */
+bool review_match_path(struct review *review, const char *field, struct slice path,
+                       bool is_prefix);
+/* Checks a regex that is matched against paths. Returns false if it reported something. */
+bool review_match_regex(struct review *review, const char *field, struct slice regex);
+void review_match_methods(struct review *review, const char *field,
+                          const struct slice *methods, size_t count);
+
+/* Returns the text that every path starts with if the regex matches it, in normal form. */
+struct slice review_match_regex_start(struct review *review, struct slice regex);
+/* The same for the paths that a Route matches. `path` may be NULL. */
+struct slice review_match_route_start(struct review *review, const struct path_match *path);
+
+#endif
