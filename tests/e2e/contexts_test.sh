@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # gwctl with two clusters: contexts never mix, the environment variables work, and users' text cannot control a terminal.
+# shellcheck source=tests/lib/tap.sh
 . "$GW_ROOT/tests/lib/tap.sh"
+# shellcheck source=tests/lib/cluster.sh
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open
 export XDG_CONFIG_HOME=$dir/config
@@ -98,6 +100,7 @@ done
 LC_ALL=C check "diff escapes them" is_escaped gw 1 diff -f <(policy other)
 LC_ALL=C check "an error in a file escapes them" is_escaped gw 1 validate -f <(policy x | jq -a --arg text "$text" '.spec[$text] = 1')
 LC_ALL=C check "an error about an argument escapes them" is_escaped gw 1 get "$text"
+# shellcheck disable=SC2016 # $ in a jq program
 check "JSON output keeps the text" is_true --arg text "$text" '.metadata.annotations.note == $text' <(gw 1 get policy p -o json)
 check "and so does an export" prints 'policy/p unchanged' gw 1 apply -f <(gw 1 export)
 tap_end
