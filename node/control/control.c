@@ -166,6 +166,7 @@ static void on_tick(uv_timer_t *timer)
     leave_tick(control);
     map_space_tick(control);
     doctor_services_tick(control);
+    doctor_review_tick(control);
     steering_look(control);
     drills_tick(control, now_ms);
     resolver_tick(control);
@@ -534,6 +535,7 @@ void control_close(struct control *control)
     free(control->publish.listeners);
     lives_deinit(&control->lives);
     free(control->findings.own);
+    free(control->findings.review.findings);
     findings_scan_deinit(&control->findings.services);
     board_free(control->board);
     free(control);

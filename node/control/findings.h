@@ -74,6 +74,8 @@ void findings_pack(struct control *control, struct buffer *status);
 /* Continues a scan of the Services that did not finish in one slice. Call it on every tick.
  */
 void doctor_services_tick(struct control *control);
+/* Starts the review of a large configuration when one is due. Call it on every tick. */
+void doctor_review_tick(struct control *control);
 /* The part of doctor_check_services() that covers a Service with TLS. */
 void doctor_check_service_certificates(struct findings *findings,
                                        const struct target_service *service);

@@ -18,6 +18,7 @@ CLUSTER_CHECK(doctor_check_limits)
 CLUSTER_CHECK(doctor_check_config_limits)
 CLUSTER_CHECK(doctor_check_breakers)
 CLUSTER_CHECK(doctor_check_upkeep)
+CLUSTER_CHECK(doctor_check_review)
 CLUSTER_CHECK(doctor_check_peer_certificates)
 
 NODE_CHECK(doctor_check_published)

@@ -14,11 +14,19 @@ struct late_checks {
 /* Takes a reading of the counter. Returns whether health checks are running late. */
 bool late_checks_update(struct late_checks *late, uint64_t total, uint64_t now_ms);
 
+struct review_state {
+    struct findings *findings; /* owned; NULL before the first pass */
+    uint64_t revision;         /* that they are for */
+    uint64_t next_ms;          /* no pass starts on the pool before then */
+    bool is_running;
+};
+
 struct findings_state {
     struct findings *own;  /* owned: the last result of the node checks; may be NULL */
     uint64_t own_until_us; /* status messages reuse it until then */
     struct late_checks late_checks;
     struct findings_scan services;
+    struct review_state review;
 };
 
 #endif
