@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "model/route_clash.h"
+#include "model/route_shadow.h"
 
 uint64_t catalog_reference_order(enum kind kind, struct slice name)
 {
@@ -18,8 +19,9 @@ struct visit {
     bool is_removal, failed;
 };
 
-static void change_item(struct visit *visit, uint64_t order)
+static void change_item(void *context, uint64_t order)
 {
+    struct visit *visit = context;
     const struct resource *resource = visit->resource;
     bool found;
 
@@ -52,7 +54,7 @@ static bool change_index(struct catalog *catalog, const struct resource *resourc
     visit.shelf = &catalog->matches;
     for (size_t i = 0; i < route_clash_hosts(match); i++)
         change_item(&visit, route_clash_order(resource, i));
-    return !visit.failed;
+    return route_shadow_orders(resource, change_item, &visit) && !visit.failed;
 }
 
 bool catalog_index_put(struct catalog *catalog, const struct resource *resource)

@@ -109,13 +109,19 @@ static void review_patched(struct review *review)
 void review_change(const struct catalog *after, const struct change *change,
                    struct problems *problems)
 {
+    struct catalog indexed;
     struct arena scratch;
 
+    if (!after->is_indexed) {
+        catalog_clone(after, &indexed);
+        if (!catalog_index(&indexed))
+            problems_add(problems, NULL, "no_memory", "out of memory");
+    }
     arena_init(&scratch, 0, 0);
     for (size_t i = 0; i < change->count; i++) {
         const struct change_item *item = &change->items[i];
         struct review review = {
-            .catalog = after,
+            .catalog = after->is_indexed ? after : &indexed,
             .change = change,
             .resource = item->resource,
             .stored = item->stored,
@@ -131,5 +137,7 @@ void review_change(const struct catalog *after, const struct change *change,
         else
             run_checks(&review);
     }
+    if (!after->is_indexed)
+        catalog_deinit(&indexed);
     arena_deinit(&scratch);
 }

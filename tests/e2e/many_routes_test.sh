@@ -40,6 +40,11 @@ check "the first is served as well" all_serve "/r$round/1"
 check "no election came of it" [ "$(state)" = "$before" ]
 check "nobody even asked for one" [ "$(campaigns)" = "$asked" ]
 
+echo '{apiVersion: gw/v1, kind: Route, metadata: {name: hidden},
+       spec: {match: {hosts: [demo.example], path: {regex: ^/hello/a}}, service: hello}}' | apply 1 >/dev/null 2>&1
+check "doctor finds a shadowed Route among them" wait_until 60 prints 'route/hidden: .*Route/hello shadows' gw 2 doctor
+gw 1 -q delete route hidden --yes
+
 check "the three hold the same" wait_until 10 in_sync 1 2 3
 
 # CPU microseconds per request: two nodes alone, one with 10,000 routes and one with 10, in turn, so that whatever else

@@ -80,6 +80,10 @@ apiVersion: gw/v1
 kind: Listener
 metadata: {name: https}
 spec: {bind: "127.0.0.1:8443", tls: {certificates: [demo]}}
+---
+{apiVersion: gw/v1, kind: Route, metadata: {name: unmatchable}, spec: {match: {path: {exact: "/a?x=1"}}, service: hello}}
+---
+{apiVersion: gw/v1, kind: Route, metadata: {name: office}, spec: {match: {path: {prefix: /büro}}, respond: {status: 403}}}
 YAML
 expect 0 "it stores a configuration with TLS and authentication" old_gw 1 apply -f "$dir/released.yaml" --wait all
 serves_configuration() {
@@ -135,6 +139,18 @@ for i in 1 2 3; do
     check "no request to node $i failed" is_true '.requests > 0 and .failures == 0' "$dir/load"
 done
 
+check "a stored rule with non-ASCII text is enforced" [ "$(status_of 1 /b%C3%BCro)" = 403 ]
+check "doctor lists a stored rule that cannot match" prints 'warning +route/unmatchable: spec.match.path.exact' gw 1 doctor
+expect 0 "it can be applied unchanged" gw 1 apply -f "$dir/export"
+says "with a warning" 'warning: Route/unmatchable'
+expect 8 "but not with --strict" gw 1 apply --strict -f "$dir/export"
+expect 0 "it can be patched" gw 1 patch route unmatchable -p '{"spec": {"timeout": "3s"}}'
+says "with a warning" 'warning: Route/unmatchable'
+gw 1 -q delete route unmatchable --yes
+expect 8 "it cannot be created again" gw 1 apply -f "$dir/export"
+expect 0 "but its deletion can be rolled back" gw 1 rollback route unmatchable
+says "with a warning" 'warning: Route/unmatchable'
+
 node_plan 4
 mapfile -t options < <(node_options 4)
 secure[4]=$(ports 1)
@@ -143,4 +159,5 @@ expect 0 "the released version's backup is restored" "$GW_BIN/gwctl" snapshot re
 node_start 4
 check "and served, with its key and its authentication" wait_until 30 serves_configuration 4
 check "with every resource unchanged" wait_until 20 exports_the_same 4
+check "and doctor lists the rule that cannot match" prints 'warning +route/unmatchable' gw 4 doctor
 tap_end
