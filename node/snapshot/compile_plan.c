@@ -5,6 +5,7 @@
 
 #include "http/fields.h"
 #include "http/uri.h"
+#include "model/match_form.h"
 
 #include <stdio.h>
 
@@ -95,6 +96,15 @@ static struct slice stripped_prefix(struct slice matched, struct slice replaceme
                : SLICE("");
 }
 
+enum result compile_path_pattern(struct compile *compile, struct slice text,
+                                 const struct pattern **ret_pattern, struct error *err)
+{
+    const struct slice normal = match_form_regex(&compile->scratch, text);
+
+    return normal.data == NULL ? error_set(err, GW_NO_MEMORY, "compile regex")
+                               : compile_pattern(compile, normal, ret_pattern, err);
+}
+
 static enum result plan_rewrite(struct compile *compile, const struct rewrite_spec *spec,
                                 const struct router_route *route, struct plan *plan,
                                 struct error *err)
@@ -123,7 +133,7 @@ static enum result plan_rewrite(struct compile *compile, const struct rewrite_sp
     if ((result = target_template(compile, spec->path, &regex->path, err)) != GW_OK)
         return error_wrap(err, "path");
     if (spec->regex.size > 0)
-        result = compile_pattern(compile, spec->regex, &regex->pattern, err);
+        result = compile_path_pattern(compile, spec->regex, &regex->pattern, err);
     plan->rewrite_regex = regex;
     return result;
 }
@@ -151,7 +161,9 @@ static enum result plan_redirect(struct compile *compile, const struct redirect_
         parts[count++].text =
             spec->scheme == REDIRECT_HTTPS ? SLICE("https") : SLICE("http");
     parts[count++].text = SLICE("://");
-    if (spec->host.size > 0)
+    if (slice_find_byte(spec->host, ':') != SIZE_MAX)
+        parts[count++].text = arena_printf(arena, "[%.*s]", SLICE_ARG(spec->host));
+    else if (spec->host.size > 0)
         parts[count++].text = arena_copy(arena, spec->host);
     else
         parts[count++].variable = TEMPLATE_HOST;

@@ -83,6 +83,9 @@ bool compile_secret_header(void *context, const struct resource *resource, bool 
 /* A pattern that the snapshot owns. */
 enum result compile_pattern(struct compile *compile, struct slice text,
                             const struct pattern **ret_pattern, struct error *err);
+/* The same for a regex that is matched against the normal form of paths. */
+enum result compile_path_pattern(struct compile *compile, struct slice text,
+                                 const struct pattern **ret_pattern, struct error *err);
 struct bulkhead_limits compile_bulkhead(const struct bulkhead_spec *spec);
 /* compile_dns.c: one as configured, or as though; `dns` is the name it was found by. */
 struct compile_endpoint {
