@@ -75,6 +75,25 @@ size_t fields_value_span(struct slice s)
     return i;
 }
 
+static char cgi_byte(char byte)
+{
+    const char lower = (char)(byte | 0x20);
+
+    if (lower >= 'a' && lower <= 'z')
+        return lower;
+    return byte >= '0' && byte <= '9' ? byte : '-';
+}
+
+bool fields_same_cgi_name(struct slice a, struct slice b)
+{
+    if (a.size != b.size)
+        return false;
+    for (size_t i = 0; i < a.size; i++)
+        if (cgi_byte(a.data[i]) != cgi_byte(b.data[i]))
+            return false;
+    return true;
+}
+
 bool fields_is_value(struct slice s)
 {
     return fields_value_span(s) == s.size;

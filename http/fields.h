@@ -27,6 +27,9 @@ static inline uint64_t fields_equal_bytes(uint64_t word, unsigned char byte)
 }
 /* Not empty, and token characters only. */
 bool fields_is_token(struct slice s);
+/* Whether two header names are the same CGI variable: case is ignored, and all punctuation
+ * is equal. WSGI servers read "x_a" as "x-a", and PHP and lighttpd also read "x.a" so. */
+bool fields_same_cgi_name(struct slice a, struct slice b);
 /* No control bytes but HTAB. */
 bool fields_is_value(struct slice s);
 /* Offset of the first byte that may not stand in a value; s.size when all may. */

@@ -2,6 +2,8 @@
  * came before. */
 #include "model/effective.h"
 
+#include "model/auth_strength.h"
+
 static bool push(struct arena *arena, struct effective_stack *stack, const void *section,
                  struct effective_origin origin)
 {
@@ -56,17 +58,57 @@ static bool lay(struct arena *arena, struct effective *effective,
     return true;
 }
 
+static bool is_mandatory(const struct resource *listener, struct slice name)
+{
+    for (size_t i = 0; listener != NULL && i < listener->listener->mandatory_policies.count;
+         i++)
+        if (slice_equal(listener->listener->mandatory_policies.items[i], name))
+            return true;
+    return false;
+}
+
+/* Skips the mandatory Policies of `listener`, so that they apply only once. */
 static bool lay_list(struct arena *arena, struct effective *effective,
                      const struct catalog *catalog, const struct slice *names, size_t count,
-                     const struct resource *through)
+                     const struct resource *through, const struct resource *listener)
 {
     for (size_t i = 0; i < count; i++) {
         const struct resource *policy = catalog_get(catalog, KIND_POLICY, names[i]);
-        if (policy != NULL && !lay(arena, effective, policy->policy,
-                                   (struct effective_origin){policy, through}))
+        if (policy != NULL && !is_mandatory(listener, names[i]) &&
+            !lay(arena, effective, policy->policy,
+                 (struct effective_origin){.resource = policy, .through = through}))
             return false;
     }
     return true;
+}
+
+static bool lay_mandatory(struct arena *arena, struct effective *effective,
+                          const struct catalog *catalog, const struct resource *listener)
+{
+    static const struct authorize_policy deny_all = {.initial = DEFAULT_DENY};
+    const struct listener_spec *spec = listener->listener;
+    const struct auth_policy *own = effective->auth;
+    const struct effective_origin own_origin = effective->auth_origin;
+
+    for (size_t i = 0; i < spec->mandatory_policies.count; i++) {
+        const struct resource *policy =
+            catalog_get(catalog, KIND_POLICY, spec->mandatory_policies.items[i]);
+        if (policy != NULL && !lay(arena, effective, policy->policy,
+                                   (struct effective_origin){policy, listener, true}))
+            return false;
+    }
+    if (!effective->auth_origin.is_mandatory || !effective_is_from_route(own_origin))
+        return true;
+    if (auth_strength_weakening(effective->auth, own) == NULL) {
+        effective->auth = own;
+        effective->auth_origin = own_origin;
+        return true;
+    }
+    effective->has_auth_conflict = auth_strength_is_required(own) &&
+                                   auth_strength_weakening(own, effective->auth) != NULL;
+    return !effective->has_auth_conflict ||
+           push(arena, &effective->authorize, &deny_all,
+                (struct effective_origin){.resource = listener, .is_mandatory = true});
 }
 
 /* A `timeout` or `retry.perTry` says how long a response may take, so it replaces the
@@ -104,7 +146,7 @@ bool effective_policy(struct arena *arena, const struct catalog *catalog,
             effective.timeout_origin.resource = cluster;
         }
         if (!lay_list(arena, &effective, catalog, defaults->policies.items,
-                      defaults->policies.count, cluster))
+                      defaults->policies.count, cluster, listener))
             return false;
     }
     if (listener != NULL) {
@@ -114,16 +156,19 @@ bool effective_policy(struct arena *arena, const struct catalog *catalog,
             effective.body_bytes_origin.resource = listener;
         }
         if (!lay_list(arena, &effective, catalog, spec->policies.items,
-                      spec->policies.count, listener))
+                      spec->policies.count, listener, listener))
             return false;
     }
     if (route != NULL) {
         const struct route_spec *spec = route->route;
         if (!lay_list(arena, &effective, catalog, spec->policies.items,
-                      spec->policies.count, route) ||
-            !lay(arena, &effective, &spec->policy, (struct effective_origin){route, NULL}))
+                      spec->policies.count, route, listener) ||
+            !lay(arena, &effective, &spec->policy,
+                 (struct effective_origin){.resource = route}))
             return false;
     }
+    if (listener != NULL && !lay_mandatory(arena, &effective, catalog, listener))
+        return false;
     settle_header_timeout(&effective);
     *ret_effective = effective;
     return true;
@@ -164,6 +209,10 @@ static void emit_section(struct emit *emit, const char *name,
     emit_object(emit);
     emit_row(emit, name, holder);
     emit_origin(emit, "origin", origin);
+    if (origin.is_mandatory) {
+        emit_key(emit, "mandatory");
+        emit_bool(emit, true);
+    }
     emit_object_end(emit);
 }
 

@@ -1,8 +1,10 @@
 /* The policy that holds for a route on a listener: Cluster defaults, then the
- * Listener's list, then the Route's list, then the Route's own sections.
+ * Listener's list, then the Route's list, then the Route's own sections, then the
+ * Listener's mandatory list.
  *
  * headers, rateLimit, inFlight, ban, addresses and authorize stack: all apply,
  * in that order. Any other section is replaced whole by the later one.
+ * One exception: a Route's `auth` that is stricter than a mandatory one stays.
  * Everything is borrowed from the catalog's resources. */
 #ifndef GW_MODEL_EFFECTIVE_H
 #define GW_MODEL_EFFECTIVE_H
@@ -13,6 +15,7 @@
 struct effective_origin {
     const struct resource *resource; /* Policy or Route or Cluster; NULL: built in */
     const struct resource *through;  /* whose list named the Policy; NULL: own section */
+    bool is_mandatory;               /* that list is a Listener's mandatoryPolicies */
 };
 
 struct effective_section { /* of a stack */
@@ -62,7 +65,19 @@ struct effective {
 #define X(member, type) struct effective_stack member;
     EFFECTIVE_STACKS(X)
 #undef X
+    /* The Route's `auth` and the mandatory one each require something that the other does
+     * not. Only one can run, so `authorize` ends with a section that denies everything. */
+    bool has_auth_conflict;
 };
+
+/* Whether the section is the Route's own, or of a Policy that the Route names. */
+static inline bool effective_is_from_route(struct effective_origin origin)
+{
+    const struct resource *owner =
+        origin.through != NULL ? origin.through : origin.resource;
+
+    return owner != NULL && owner->kind == KIND_ROUTE;
+}
 
 /* `listener` may be NULL (any), and `route` where a listener has none. Lists go into
  * `arena`. False: out of memory. Policies that do not exist are passed over: catalog_check

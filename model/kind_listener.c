@@ -181,6 +181,10 @@ static const struct field fields[] = {
     CHOICE(15, struct listener_spec, paths, "paths", .values = path_modes,
            .initial = "preserve", HONOURED, .format = 7,
            .help = "Forward the path as the client sent it, or in normal form."),
+    REF_LIST(16, struct listener_spec, mandatory_policies, "mandatoryPolicies", KIND_POLICY,
+             HONOURED, .format = 7,
+             .help = "Policies that no Route can weaken or replace. They apply after the "
+                     "Route's own."),
     END,
 };
 

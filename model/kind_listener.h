@@ -78,6 +78,7 @@ struct listener_spec {
     ARRAY(struct slice) regions;
     struct slice service;
     ARRAY(struct slice) policies;
+    ARRAY(struct slice) mandatory_policies;
     const struct listener_tls *tls; /* NULL: plain text */
     int proxy_protocol;
     ARRAY(struct cidr) trusted_proxies;

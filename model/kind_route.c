@@ -257,6 +257,10 @@ static const struct field fields[] = {
     REF_LIST(14, struct route_spec, policies, "policies", KIND_POLICY, HONOURED,
              .help = "In order, after the Listener's."),
     INLINE(15, struct route_spec, policy, policy_schema),
+    BOOL(16, struct route_spec, overrides_auth, "overridesAuth", .initial = "false",
+         HONOURED, .format = 7,
+         .help = "Confirm that this Route's `auth` is meant to weaken or replace the one "
+                 "that it inherits. Without it, apply and doctor warn."),
     END,
 };
 

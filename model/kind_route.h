@@ -122,6 +122,7 @@ struct route_spec {
     struct bulkhead_spec bulkhead;
     ARRAY(struct slice) policies;
     struct policy_spec policy; /* sections given inline */
+    bool overrides_auth;       /* its `auth` is meant to be weaker than the inherited one */
 };
 
 extern const struct schema route_schema;

@@ -268,6 +268,22 @@ static void emit_policies(struct emit *emit, struct request *request,
     emit_array_end(emit);
 }
 
+/* Absent unless the Listener has any. */
+static void emit_mandatory(struct emit *emit, const struct request *request,
+                           struct slice listener_name)
+{
+    const struct resource *listener =
+        catalog_get(&request->control->visible->catalog, KIND_LISTENER, listener_name);
+
+    if (listener == NULL || listener->listener->mandatory_policies.count == 0)
+        return;
+    emit_key(emit, "mandatoryPolicies");
+    emit_array(emit);
+    for (size_t i = 0; i < listener->listener->mandatory_policies.count; i++)
+        emit_string(emit, listener->listener->mandatory_policies.items[i]);
+    emit_array_end(emit);
+}
+
 static void emit_timeout(struct emit *emit, const char *key, uint64_t timeout_ms)
 {
     char text[UNIT_TEXT_SIZE];
@@ -474,7 +490,9 @@ void explain_post(struct request *request)
         request_fail(request, GW_NOT_FOUND, "this node runs no such listener");
         return;
     }
+    struct match_state state = {0};
     struct route_query query = {.listener = listener,
+                                .state = &state,
                                 .host = question->host,
                                 .query = question->query,
                                 .message = &question->message};
@@ -489,9 +507,12 @@ void explain_post(struct request *request)
     const struct plan *plan = told->plan;
     if (plan == NULL && is_http)
         snapshot_plan(snapshot, &query, &allowed);
-    if (plan != NULL && is_http &&
-        !path_passes(request, request_path_check(snapshot, &query, plan, &request->arena),
-                     question->path, plan))
+    const enum result path_result =
+        plan != NULL && is_http
+            ? request_path_check(snapshot, &query, plan, &request->arena)
+            : GW_OK;
+    if (!match_state_has_failed(&state) &&
+        !path_passes(request, path_result, question->path, plan))
         return;
 
     struct foresight sight = {.snapshot = snapshot,
@@ -533,6 +554,7 @@ void explain_post(struct request *request)
     emit_array_end(&emit);
     emit_key(&emit, "policies");
     emit_policies(&emit, request, plan, listener->name);
+    emit_mandatory(&emit, request, listener->name);
     emit_key(&emit, "service");
     if (service != NULL)
         emit_string(&emit, service->name);

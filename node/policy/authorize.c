@@ -207,14 +207,21 @@ static bool is_from(const struct authorize_rule_plan *rule, const struct cidr *a
     return false;
 }
 
-/* In all but its paths. */
+static bool has_method(const struct authorize_rule_plan *rule, struct slice method)
+{
+    for (uint32_t i = 0; i < rule->methods.count; i++)
+        if (slice_equal_nocase(rule->methods.items[i], method))
+            return true;
+    return rule->methods.count == 0;
+}
+
+/* In all but its paths and methods. */
 static bool fits(const struct authorize_rule_plan *rule, const struct authorize_call *call,
                  const struct cidr *address)
 {
     const struct consumer *known = call->principal->known;
 
-    return (rule->methods.count == 0 || has(&rule->methods, call->method)) &&
-           (rule->consumers.count == 0 ||
+    return (rule->consumers.count == 0 ||
             (known != NULL && has(&rule->consumers, known->name))) &&
            (rule->certificates.count == 0 ||
             (call->subject.size > 0 && has(&rule->certificates, call->subject))) &&
@@ -223,15 +230,25 @@ static bool fits(const struct authorize_rule_plan *rule, const struct authorize_
            (rule->source_count == 0 || is_from(rule, address));
 }
 
+/* Upstreams serve HEAD with the handler for GET. So a rule that denies GET also denies
+ * HEAD, unless an earlier rule allows that GET. A rule that allows GET does not allow HEAD.
+ */
 static bool allows_reading(const struct authorize_plan *plan,
                            const struct authorize_call *call, const struct cidr *address,
                            const struct reading *reading)
 {
+    bool follows_get = slice_equal_nocase(call->method, SLICE("HEAD"));
+
     for (uint32_t i = 0; i < plan->rule_count; i++) {
-        const struct texts *paths = &plan->rules[i].paths;
-        if ((paths->count == 0 || is_below(paths, reading)) &&
-            fits(&plan->rules[i], call, address))
-            return plan->rules[i].allows;
+        const struct authorize_rule_plan *rule = &plan->rules[i];
+        const bool is_listed = has_method(rule, call->method);
+        if (!(is_listed || (follows_get && has_method(rule, SLICE("GET")))) ||
+            (rule->paths.count > 0 && !is_below(&rule->paths, reading)) ||
+            !fits(rule, call, address))
+            continue;
+        if (is_listed || !rule->allows)
+            return rule->allows;
+        follows_get = false;
     }
     return plan->allows;
 }

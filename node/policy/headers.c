@@ -88,16 +88,20 @@ static enum result add_section(struct policy_compile *compile,
     return GW_OK;
 }
 
-/* Who sets or removes a name speaks for all before: their changes to it go. */
-static uint32_t drop_overruled(struct header_change *changes, uint32_t count)
+/* Who sets or removes a name speaks for all before: their changes to it go. The
+ * changes from index `mandatory` on also overrule other spellings in those before it. */
+static uint32_t drop_overruled(struct header_change *changes, uint32_t count,
+                               uint32_t mandatory)
 {
     uint32_t kept = 0;
 
     for (uint32_t i = 0; i < count; i++) {
         bool is_overruled = false;
         for (uint32_t j = i + 1; j < count && !is_overruled; j++)
-            is_overruled =
-                !changes[j].add && slice_equal_nocase(changes[i].name, changes[j].name);
+            is_overruled = !changes[j].add &&
+                           (i < mandatory && j >= mandatory
+                                ? fields_same_cgi_name(changes[i].name, changes[j].name)
+                                : slice_equal_nocase(changes[i].name, changes[j].name));
         if (!is_overruled)
             changes[kept++] = changes[i];
     }
@@ -110,7 +114,7 @@ static enum result compile_direction(struct policy_compile *compile,
                                      uint32_t *ret_count, struct error *err)
 {
     size_t total = 0;
-    uint32_t count = 0;
+    uint32_t count = 0, mandatory = UINT32_MAX;
 
     for (size_t i = 0; i < stack->count; i++) {
         const struct headers_policy *policy = stack->items[i].section;
@@ -125,6 +129,8 @@ static enum result compile_direction(struct policy_compile *compile,
         return error_set(err, GW_NO_MEMORY, "compile header changes");
     for (size_t i = 0; i < stack->count; i++) {
         const struct headers_policy *policy = stack->items[i].section;
+        if (is_request && stack->items[i].origin.is_mandatory && count < mandatory)
+            mandatory = count;
         enum result result =
             add_section(compile, is_request ? &policy->request : &policy->response,
                         is_request, changes, &count, err);
@@ -132,7 +138,7 @@ static enum result compile_direction(struct policy_compile *compile,
             return error_wrap(err, "%s", is_request ? "request" : "response");
     }
     *ret_changes = changes;
-    *ret_count = drop_overruled(changes, count);
+    *ret_count = drop_overruled(changes, count, mandatory);
     return GW_OK;
 }
 

@@ -27,7 +27,8 @@ bool ban_refuses(struct exchange *exchange, struct slice client_ip)
                                  exchange->client_ip, exchange->is_client_ip6);
     if (!is_out && !counts)
         return false;
-    if (plan != NULL && addresses_allow(plan->addresses, plan->addresses_count, client_ip))
+    if (plan != NULL &&
+        addresses_allow(plan->ban_exemptions, plan->ban_exemption_count, client_ip))
         return false;
     exchange->is_watched = counts && !(is_peer && forwarded_is_trusted(exchange->caller));
     return is_out;

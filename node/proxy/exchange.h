@@ -81,6 +81,7 @@ struct exchange {
     uint8_t minor;
     bool client_keep_alive;
     uint8_t reason; /* enum reason of what went wrong */
+    struct match_state match;
     struct slice request_id;
     struct slice
         consumer; /* who calls, as far as he was asked or has shown a certificate */

@@ -40,6 +40,7 @@
 #include "node/proxy/retry.h"
 #include "node/proxy/tracing.h"
 #include "node/proxy/tunnel.h"
+#include "node/snapshot/request_method.h"
 #include "node/snapshot/request_path.h"
 
 #include <assert.h>
@@ -180,6 +181,8 @@ static enum reason write_head(struct exchange *exchange, const struct http_messa
         return REASON_OVERLOADED;
     h1_write_init(&out, exchange->worker->head, CORE_HEAD_BYTES);
     forwarded_request(&out, exchange, message, target, host, vars);
+    if (match_state_has_failed(&exchange->match))
+        return REASON_REGEX_LIMIT;
     return !out.failed && patience_keep_head(exchange, h1_write_slice(&out))
                ? REASON_NONE
                : REASON_HEADER_TOO_LARGE;
@@ -557,6 +560,7 @@ void exchange_begin(struct caller *caller, const struct http_message *message,
         .host = uri_host_lower(message->host_name, lower),
         .query = message->query,
         .message = message,
+        .state = &exchange->match,
     };
     enum result path_result = request_path_parse(&query, message->path, &exchange->arena);
     if (path_result != GW_OK) {
@@ -583,6 +587,10 @@ void exchange_begin(struct caller *caller, const struct http_message *message,
                                   : snapshot_plan(snapshot, &query, &allowed);
     if (plan != NULL && !exchange->is_guest && preflight == NULL)
         path_result = request_path_check(snapshot, &query, plan, &exchange->arena);
+    if (match_state_has_failed(&exchange->match)) {
+        refuse(exchange, REASON_REGEX_LIMIT, 0, rest);
+        return;
+    }
     if (path_result != GW_OK) {
         refuse_path(exchange, path_result, SLICE("the path could select another route"),
                     SLICE("the path is ambiguous: a server that reads its escapes, "
@@ -608,6 +616,12 @@ void exchange_begin(struct caller *caller, const struct http_message *message,
         return;
     }
     fits = begin_body(exchange, message);
+    const enum result method_result = request_method_settle(&query, plan, &exchange->arena);
+    if (method_result != GW_OK) {
+        refuse_path(exchange, method_result, SLICE("invalid method"),
+                    SLICE("the methods HEAD and CONNECT must be in upper case"), rest);
+        return;
+    }
     struct template_vars vars = {
         .snapshot = exchange->serving->snapshot,
         .plan = exchange->plan,

@@ -7,6 +7,7 @@
 #include "node/proxy/affinity.h"
 #include "node/proxy/cors.h"
 #include "node/proxy/guard.h"
+#include "node/snapshot/request_method.h"
 
 static bool is_banned(const struct foresight *sight)
 {
@@ -15,7 +16,8 @@ static bool is_banned(const struct foresight *sight)
 
     return sight->banned != NULL && cidr_set_has_text(sight->banned->set, ip) &&
            !cidr_set_has_text(snapshot_settings(sight->snapshot)->never_ban, ip) &&
-           (plan == NULL || !addresses_allow(plan->addresses, plan->addresses_count, ip));
+           (plan == NULL ||
+            !addresses_allow(plan->ban_exemptions, plan->ban_exemption_count, ip));
 }
 
 static bool is_denied(struct foresight *sight)
@@ -34,13 +36,45 @@ static bool is_denied(struct foresight *sight)
     return refuses != NULL;
 }
 
+static bool has_regex_failed(struct foresight *sight)
+{
+    if (!match_state_has_failed(sight->query->state))
+        return false;
+    sight->by = match_state_failure(sight->query->state, sight->arena);
+    return true;
+}
+
+static bool has_invalid_method(struct foresight *sight)
+{
+    struct route_query query = *sight->query;
+
+    if (request_method_settle(&query, sight->plan, sight->arena) != GW_MALFORMED)
+        return false;
+    sight->by = SLICE("the method, which must be in upper case");
+    return true;
+}
+
+static bool has_rewrite_failed(struct foresight *sight)
+{
+    struct template_vars vars = {
+        .snapshot = sight->snapshot, .plan = sight->plan, .query = sight->query};
+
+    if (sight->plan->action == PLAN_PROXY)
+        plan_rewrite_target(sight->plan, &vars, sight->arena);
+    return has_regex_failed(sight);
+}
+
 static enum reason refusal_of(struct foresight *sight, bool is_http)
 {
     const struct plan *plan = sight->plan;
     enum reason reason = REASON_NONE;
 
+    if (has_regex_failed(sight))
+        return REASON_REGEX_LIMIT;
     if (is_banned(sight))
         return REASON_BANNED;
+    if (plan != NULL && is_http && has_invalid_method(sight))
+        return REASON_BAD_REQUEST;
     if (plan != NULL && is_denied(sight))
         return REASON_ADDRESS_DENIED;
     if (plan == NULL || sight->is_preflight)
@@ -50,6 +84,8 @@ static enum reason refusal_of(struct foresight *sight, bool is_http)
     if (reason == REASON_NONE && plan->maintenance != NULL &&
         !cidr_set_has_text(plan->maintenance->allow, sight->client_ip))
         return REASON_MAINTENANCE;
+    if (reason == REASON_NONE && is_http && has_rewrite_failed(sight))
+        return REASON_REGEX_LIMIT;
     return reason;
 }
 

@@ -11,6 +11,7 @@
 #include "http/uri.h"
 #include "node/proxy/cors.h"
 #include "node/proxy/guest.h"
+#include "node/proxy/header_alias.h"
 #include "node/proxy/location.h"
 #include "node/proxy/public_url.h"
 #include "node/proxy/tracing.h"
@@ -163,7 +164,7 @@ bool forwarded_is_disguised(struct slice name)
     if (name.size > sizeof lower)
         return false;
     for (size_t i = 0; i < name.size; i++)
-        lower[i] = name.data[i] == '_' ? '-' : name.data[i];
+        lower[i] = name.data[i] == '_' || name.data[i] == '.' ? '-' : name.data[i];
     return http_header_id_of(slice_of(lower, name.size)) != HTTP_HEADER_OTHER;
 }
 
@@ -223,8 +224,16 @@ static bool goes_upstream(const struct http_header *header, bool is_trusted,
         return true;
     if (is_forwarding(header->id))
         return false;
-    return (header->flags & HTTP_HEADER_UNDERSCORE) == 0 ||
-           !forwarded_is_disguised(header->name);
+    if (header->id != HTTP_HEADER_OTHER)
+        return true;
+    /* PHP also reads '.' as '-'. The headers that the gateway vouches for begin with 'x'.
+     */
+    const bool is_unusual = (header->flags & HTTP_HEADER_UNDERSCORE) != 0 ||
+                            ((header->name.data[0] | 0x20) == 'x' &&
+                             slice_find_byte(header->name, '.') != SIZE_MAX);
+    return !(is_unusual && forwarded_is_disguised(header->name)) &&
+           !(header_alias_matters(exchange) &&
+             header_alias_is_dropped(exchange, header->name));
 }
 
 static bool is_changed(const struct header_change *changes, uint32_t count,

@@ -2,18 +2,7 @@
  * copy of its list of headers, whose texts stay where they are. */
 #include "node/proxy/nametag.h"
 
-static bool is_same_name(struct slice sent, struct slice name)
-{
-    if (sent.size != name.size)
-        return false;
-    for (size_t i = 0; i < name.size; i++) {
-        char c = sent.data[i];
-        c = c == '_' ? '-' : c >= 'A' && c <= 'Z' ? (char)(c | 0x20) : c;
-        if (c != name.data[i] && !(c == '-' && name.data[i] == '_'))
-            return false;
-    }
-    return true;
-}
+#include "http/fields.h"
 
 static bool is_listed(const struct snapshot_settings *settings, struct slice name)
 {
@@ -22,15 +11,15 @@ static bool is_listed(const struct snapshot_settings *settings, struct slice nam
     if ((settings->identity_sizes >> name.size % 64 & 1) == 0)
         return false;
     for (uint32_t i = 0; i < names->count; i++)
-        if (is_same_name(name, names->items[i]))
+        if (fields_same_cgi_name(name, names->items[i]))
             return true;
     return false;
 }
 
 bool nametag_is_ours(const struct exchange *exchange, struct slice name)
 {
-    return is_same_name(name, SLICE("x-consumer")) ||
-           is_same_name(name, SLICE("x-consumer-groups")) ||
+    return fields_same_cgi_name(name, SLICE("x-consumer")) ||
+           fields_same_cgi_name(name, SLICE("x-consumer-groups")) ||
            is_listed(snapshot_settings(exchange->serving->snapshot), name);
 }
 

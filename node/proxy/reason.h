@@ -9,6 +9,7 @@
 #define REASONS(X)                                                                         \
     X(NONE, 200, "", "")                                                                   \
     X(BAD_REQUEST, 400, "bad_request", "the request is not valid HTTP")                    \
+    X(REGEX_LIMIT, 400, "regex_limit", "a route's regex could not be evaluated")           \
     X(BODY_TOO_SLOW, 408, "request_timeout", "the request body arrived too slowly")        \
     X(AUTH_MISSING, 401, "auth_missing", "this route requires authentication")             \
     X(AUTH_INVALID, 401, "auth_invalid", "the credentials are invalid")                    \

@@ -214,6 +214,11 @@ static bool reply_denial(struct exchange *exchange, struct slice problem)
 void reply_problem(struct exchange *exchange, enum reason reason, uint32_t allowed)
 {
     struct worker *worker = exchange->worker;
+    /* Whichever step failed because a regex had no result, that is the reason. */
+    if (match_state_has_failed(&exchange->match)) {
+        reason = REASON_REGEX_LIMIT;
+        exchange->reason_detail = match_state_failure(&exchange->match, &exchange->arena);
+    }
     struct reason_text specific = *reason_text(reason);
     if (reason == REASON_BAD_REQUEST && exchange->bad_request_cause.size > 0)
         specific.detail = exchange->bad_request_cause;
@@ -345,6 +350,7 @@ void reply_plan(struct exchange *exchange, const struct template_vars *vars)
     }
     write_reason(&out, exchange);
     write_changes(&out, exchange, SLICE(""));
+    out.failed |= match_state_has_failed(&exchange->match);
     if (out.failed) { /* a template made a header that cannot be sent */
         exchange->bad_request_cause = SLICE(
             "a value from the request is not valid in a response header of this route");

@@ -10,6 +10,7 @@
 
 #include "http/fields.h"
 #include "node/proxy/forwarded.h"
+#include "node/proxy/header_alias.h"
 #include "node/proxy/nametag.h"
 
 bool trailers_add(struct exchange *exchange, struct block **kept, struct slice piece)
@@ -31,8 +32,11 @@ static bool may_pass(const struct exchange *exchange, struct slice name, bool is
     for (size_t i = 0; i < sizeof late / sizeof late[0]; i++)
         if (slice_equal_nocase(name, late[i]))
             return false;
+    if (is_request &&
+        (nametag_is_ours(exchange, name) || header_alias_is_checked(exchange->plan, name) ||
+         header_alias_is_dropped(exchange, name)))
+        return false;
     return !forwarded_is_disguised(name) &&
-           !(is_request && nametag_is_ours(exchange, name)) &&
            !forwarded_is_changed(exchange, name, is_request);
 }
 

@@ -500,10 +500,15 @@ static bool same_class(const struct resource *a, const struct resource *b)
     const struct listener_spec *left = a->listener, *right = b->listener;
 
     if (left->policies.count != right->policies.count ||
+        left->mandatory_policies.count != right->mandatory_policies.count ||
         left->limits.body_bytes != right->limits.body_bytes)
         return false;
     for (size_t i = 0; i < left->policies.count; i++)
         if (!slice_equal(left->policies.items[i], right->policies.items[i]))
+            return false;
+    for (size_t i = 0; i < left->mandatory_policies.count; i++)
+        if (!slice_equal(left->mandatory_policies.items[i],
+                         right->mandatory_policies.items[i]))
             return false;
     return true;
 }

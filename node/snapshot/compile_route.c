@@ -131,6 +131,11 @@ static enum result compile_methods(struct compile *compile, const struct route_m
         route->methods |= 1u << method;
         route->other_method_count += method == HTTP_METHOD_OTHER;
     }
+    /* Upstreams serve HEAD with the handler for GET (RFC 9110 §9.3.2). */
+    if ((route->methods & 1u << HTTP_METHOD_GET) != 0)
+        route->methods |= 1u << HTTP_METHOD_HEAD;
+    else
+        route->is_for_head = (route->methods & 1u << HTTP_METHOD_HEAD) != 0;
     if (route->other_method_count == 0)
         return GW_OK;
     struct slice *others = arena_alloc(arena, route->other_method_count * sizeof *others);
@@ -252,8 +257,38 @@ static void plan_policy(struct plan *plan, const struct policy_set *set)
     plan->tier = set->tier;
     plan->addresses = set->addresses;
     plan->addresses_count = set->addresses_count;
+    plan->ban_exemptions = set->addresses;
+    plan->ban_exemption_count = set->addresses_count;
     plan->bans = set->bans;
     plan->ban_count = set->ban_count;
+}
+
+/* A Route's own `addresses.allow` must not lift the bans of a mandatory Policy. */
+static enum result limit_ban_exemptions(struct arena *arena,
+                                        const struct effective *effective,
+                                        struct plan *plan, struct error *err)
+{
+    const struct effective_stack *bans = &effective->ban, *stack = &effective->addresses;
+    const bool has_mandatory_bans =
+        effective->anomaly_origin.is_mandatory ||
+        (bans->count > 0 && bans->items[bans->count - 1].origin.is_mandatory);
+
+    if (!has_mandatory_bans || stack->count == 0)
+        return GW_OK;
+    const struct addresses_plan **kept =
+        arena_alloc(arena, stack->count * sizeof(struct addresses_plan *));
+    if (kept == NULL)
+        return error_set(err, GW_NO_MEMORY, "compile addresses");
+    plan->ban_exemptions = kept;
+    plan->ban_exemption_count = 0;
+    for (size_t i = 0, at = 0; i < stack->count; i++) {
+        if (policy_is_repeated(stack, i))
+            continue;
+        if (!effective_is_from_route(stack->items[i].origin))
+            kept[plan->ban_exemption_count++] = plan->addresses[at];
+        at++;
+    }
+    return GW_OK;
 }
 
 static void warn_policy(void *context, const char *text)
@@ -287,8 +322,10 @@ static enum result compile_policy(struct compile *compile, const struct resource
     enum result result = policies_compile(&policy, &effective, &set, err);
     if (result == GW_OK)
         result = compile_guard(compile, &set, plan, err);
-    if (result == GW_OK)
+    if (result == GW_OK) {
         plan_policy(plan, &set);
+        result = limit_ban_exemptions(policy.arena, &effective, plan, err);
+    }
     if (result == GW_OK && set.anomaly != NULL) {
         plan->pulse = hash_stable(plan->route) | 1;
         plan->anomaly = set.anomaly;
@@ -311,6 +348,7 @@ static enum result compile_one(struct compile *compile, const struct resource *r
     result = compile_plan(compile, resource, route, &plans[0], err);
     for (uint32_t class = 0; class < snapshot->class_count && result == GW_OK; class ++) {
         plans[class] = plans[0];
+        plans[class].match = route;
         plans[class].number = (uint32_t)(&plans[class] - snapshot->plans);
         result = compile_policy(compile, resource, class, &plans[class], err);
     }

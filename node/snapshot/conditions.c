@@ -3,12 +3,17 @@
  * A header line of that name whose value fits is enough, however many lines
  * there are. Query parameters are those of HTML forms: separated by '&',
  * percent-encoded, '+' for a space; compared byte by byte as they are decoded,
- * so nothing is copied but for a regex, which sees 8 KiB at most. */
+ * so nothing is copied but for a regex. */
 #include "node/snapshot/conditions.h"
 
-#define DECODED_MAX 8192u
+#include "http/fields.h"
 
-static bool value_fits(const struct condition *condition, struct slice value)
+#include <stdlib.h>
+
+#define DECODED_ON_STACK 8192u
+
+static bool value_fits(const struct condition *condition, struct slice value,
+                       struct match_state *state)
 {
     switch (condition->type) {
     case CONDITION_EXACT:
@@ -16,19 +21,46 @@ static bool value_fits(const struct condition *condition, struct slice value)
     case CONDITION_PREFIX:
         return slice_starts_with(value, condition->text);
     case CONDITION_REGEX:
-        return pattern_matches(condition->pattern, value);
+        return pattern_match(condition->pattern, value, match_state_budget(state)) ==
+               PATTERN_MATCH;
     default:
         return true;
     }
 }
 
+static bool has_alias(const struct http_message *message, struct slice name)
+{
+    for (size_t i = 0; i < message->header_count; i++) {
+        const struct slice sent = message->headers[i].name;
+        if (sent.size == name.size && !slice_equal_nocase(sent, name) &&
+            fields_same_cgi_name(sent, name))
+            return true;
+    }
+    return false;
+}
+
+static void note_alias(struct match_state *state, const struct slice *name)
+{
+    if (state->aliased_count > MATCH_STATE_ALIASES)
+        return;
+    for (uint32_t i = 0; i < state->aliased_count; i++)
+        if (slice_equal(*state->aliased[i], *name))
+            return;
+    if (state->aliased_count < MATCH_STATE_ALIASES)
+        state->aliased[state->aliased_count] = name;
+    state->aliased_count++;
+}
+
 static bool header_holds(const struct condition *condition,
-                         const struct http_message *message)
+                         const struct http_message *message, struct match_state *state)
 {
     const struct http_header *header = NULL;
 
     if (message == NULL)
         return condition->type == CONDITION_ABSENT;
+    if (condition->id == HTTP_HEADER_OTHER && state != NULL &&
+        has_alias(message, condition->name))
+        note_alias(state, &condition->name);
     if (condition->id != HTTP_HEADER_OTHER)
         header = message_header(message, condition->id);
     else
@@ -36,7 +68,7 @@ static bool header_holds(const struct condition *condition,
     if (condition->type == CONDITION_ABSENT)
         return header == NULL;
     while (header != NULL) {
-        if (value_fits(condition, header->value))
+        if (value_fits(condition, header->value, state))
             return true;
         header = message_find(message, condition->name, header);
     }
@@ -80,24 +112,34 @@ static bool decoded_equal(struct slice encoded, struct slice text)
     return at == text.size;
 }
 
-static bool parameter_fits(const struct condition *condition, struct slice value)
+static bool parameter_fits(const struct condition *condition, struct slice value,
+                           struct match_state *state)
 {
-    char decoded[DECODED_MAX];
+    char on_stack[DECODED_ON_STACK];
     size_t size = 0;
 
     if (condition->type == CONDITION_EXACT)
         return decoded_equal(value, condition->text);
     if (condition->type != CONDITION_REGEX)
         return true;
-    while (value.size > 0) {
-        if (size == sizeof decoded)
-            return false;
-        decoded[size++] = decode_next(&value);
+    /* Only a Listener with a raised targetBytes accepts a longer value. */
+    char *decoded = value.size <= sizeof on_stack ? on_stack : malloc(value.size);
+    if (decoded == NULL) {
+        if (state != NULL)
+            state->regex = (struct pattern_budget){.failed = condition->pattern,
+                                                   .cause = "out of memory"};
+        return false;
     }
-    return pattern_matches(condition->pattern, slice_of(decoded, size));
+    while (value.size > 0)
+        decoded[size++] = decode_next(&value);
+    const bool fits = value_fits(condition, slice_of(decoded, size), state);
+    if (decoded != on_stack)
+        free(decoded);
+    return fits;
 }
 
-static bool parameter_holds(const struct condition *condition, struct slice query)
+static bool parameter_holds(const struct condition *condition, struct slice query,
+                            struct match_state *state)
 {
     struct slice part;
 
@@ -109,7 +151,7 @@ static bool parameter_holds(const struct condition *condition, struct slice quer
             continue;
         if (condition->type == CONDITION_ABSENT)
             return false;
-        if (parameter_fits(condition, value))
+        if (parameter_fits(condition, value, state))
             return true;
     }
     return condition->type == CONDITION_ABSENT;
@@ -127,12 +169,12 @@ bool conditions_hold(const struct conditions_of_route *conditions,
     }
     for (uint32_t i = 0; i < conditions->header_count; i++) {
         *ret_miss = &conditions->headers[i];
-        if (!header_holds(*ret_miss, query->message))
+        if (!header_holds(*ret_miss, query->message, query->state))
             return false;
     }
     for (uint32_t i = 0; i < conditions->query_count; i++) {
         *ret_miss = &conditions->query[i];
-        if (!parameter_holds(*ret_miss, query->query))
+        if (!parameter_holds(*ret_miss, query->query, query->state))
             return false;
     }
     return true;

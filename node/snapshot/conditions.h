@@ -28,7 +28,8 @@ struct conditions_of_route {
     const struct condition *headers, *query;
 };
 
-/* False: *ret_miss is the condition that failed, NULL if it was the listener. */
+/* False: *ret_miss is the condition that failed, NULL if it was the listener. A
+ * regex without a result counts as false, and is recorded in query->state. */
 bool conditions_hold(const struct conditions_of_route *conditions,
                      const struct route_query *query, const struct condition **ret_miss);
 

@@ -269,9 +269,11 @@ static struct slice expand(const struct template *template,
         .template = template, .quoting = quoting, .vars = vars, .arena = arena};
 
     if (template->uses_captures && vars->capture_count == 0 &&
-        vars->plan->match_regex != NULL)
-        pattern_captures(vars->plan->match_regex, vars->query->path, expansion.captures,
-                         &expansion.capture_count);
+        vars->plan->match_regex != NULL &&
+        pattern_captures(vars->plan->match_regex, vars->query->path,
+                         match_state_budget(vars->query->state), expansion.captures,
+                         &expansion.capture_count) == PATTERN_FAILED)
+        return (struct slice){NULL, 0};
     return template_write(template, value, &expansion, arena);
 }
 
@@ -403,11 +405,19 @@ static struct slice rewrite_path(const struct plan *plan, struct template_vars *
 
     if (plan->has_prefix_rewrite)
         return replace_prefix(plan, query, arena);
-    if (regex == NULL ||
-        (regex->pattern != NULL && !pattern_captures(regex->pattern, query->path,
-                                                     vars->captures, &vars->capture_count)))
+    if (regex == NULL)
         return route_query_sent_path(query);
+    const enum pattern_result result =
+        regex->pattern == NULL ? PATTERN_MATCH
+                               : pattern_captures(regex->pattern, query->path,
+                                                  match_state_budget(query->state),
+                                                  vars->captures, &vars->capture_count);
+    if (result != PATTERN_MATCH)
+        return result == PATTERN_FAILED ? (struct slice){NULL, 0}
+                                        : route_query_sent_path(query);
     struct slice text = expand(regex->path, vars, arena, BODY_PLAIN, rewrite_value_of);
+    if (match_state_has_failed(query->state))
+        return (struct slice){NULL, 0};
     if (text.size == 0 || text.data[0] != '/')
         text = arena_printf(arena, "/%.*s", SLICE_ARG(text));
     return text.data == NULL ? text : check_path(text, query, arena);

@@ -76,6 +76,12 @@ void snapshot_explain(const struct snapshot *snapshot, const struct route_query 
 
     ret_explained->plan = snapshot_plan(snapshot, query, &allowed);
     ret_explained->skipped_count = 0;
+    if (match_state_has_failed(query->state))
+        return;
+    /* The walk tries regexes that the request never reaches, so it has its own state. */
+    struct match_state state = {0};
+    struct route_query walk = *query;
+    walk.state = &state;
     for (int pass = 0; pass < 3; pass++) {
         if (pass == 2 && ret_explained->plan != NULL)
             break;
@@ -87,15 +93,18 @@ void snapshot_explain(const struct snapshot *snapshot, const struct route_query 
                 slice_equal(ret_explained->plan->route, route->name))
                 continue;
             bool host = router_host_fits(route, query->host);
-            if (host != (pass < 2) || router_path_fits(route, query->path) != (pass != 1))
+            if (host != (pass < 2) ||
+                router_path_fits(route, query->path, &state) != (pass != 1))
                 continue;
             if (pass == 0)
-                why_not(route, query, ret_explained->plan, why, sizeof why);
+                why_not(route, &walk, ret_explained->plan, why, sizeof why);
             else if (pass == 1)
                 why_not_path(route, why, sizeof why);
             else
                 snprintf(why, sizeof why, "host %.*s is not among its hosts",
                          SLICE_ARG(query->host));
+            if (match_state_has_failed(&state))
+                return;
             skip(ret_explained, route, why);
         }
     }

@@ -18,6 +18,8 @@ static int precedence_compare(const struct router_route *a, const struct router_
         return a->has_methods ? -1 : 1;
     if (a_matches != b_matches)
         return a_matches > b_matches ? -1 : 1;
+    if (a->is_for_head != b->is_for_head)
+        return a->is_for_head ? -1 : 1;
     return slice_compare(a->name, b->name); /* a tie is refused at apply */
 }
 

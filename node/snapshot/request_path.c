@@ -98,7 +98,7 @@ static bool route_still_matches(const struct check *check, struct slice path,
         return (named & reading) != 0;
     }
     route.path = path_reading_apply(route.path, reading, check->route_buffer);
-    return router_path_fits(&route, path);
+    return router_path_fits(&route, path, check->query->state);
 }
 
 /* Whether two routes are for the same path, spelled in two ways: "/a:b" and "/a%3Ab". */
@@ -116,8 +116,19 @@ static bool is_other_spelling(const struct check *check, const struct router_rou
            slice_equal(decoded[other - routes].path, decoded[check->route - routes].path);
 }
 
+/* Whether `plan` could stop, limit or sanitise a request that `chosen` forwards. */
+static bool restricts(const struct plan *plan, const struct plan *chosen)
+{
+    return plan->action != PLAN_PROXY || plan->guard != NULL || plan->maintenance != NULL ||
+           plan->addresses_count > 0 || plan->rate_limit_count > 0 ||
+           plan->in_flight_count > 0 || plan->ban_count > 0 || plan->anomaly != NULL ||
+           plan->bulkhead.in_flight > 0 || plan->request_header_count > 0 ||
+           (plan->body_bytes != 0 &&
+            (chosen->body_bytes == 0 || plan->body_bytes < chosen->body_bytes));
+}
+
 /* With `paths: normalize`, only "%2F" must keep the route. Other readings may lead to any
- * route that has no access control. */
+ * route that restricts nothing. */
 static bool is_tolerated(const struct check *check, const struct router_route *other,
                          unsigned reading)
 {
@@ -126,8 +137,7 @@ static bool is_tolerated(const struct check *check, const struct router_route *o
         return false;
     if (other == NULL)
         return true;
-    const struct plan *plan = &other->plans[check->plan - check->route->plans];
-    return plan->guard == NULL && plan->addresses_count == 0;
+    return !restricts(&other->plans[check->plan - check->route->plans], check->plan);
 }
 
 static bool reading_keeps_route(const struct check *check, struct slice path,
@@ -136,12 +146,15 @@ static bool reading_keeps_route(const struct check *check, struct slice path,
     const struct slice read = path_reading_apply(path, reading, check->request_buffer);
     const struct router_route *other = find_route(check, read, reading);
 
+    if (match_state_has_failed(check->query->state))
+        return false;
     if (other == check->route || is_tolerated(check, other, reading))
         return true;
     if (other != NULL && is_other_spelling(check, other))
         return true;
     /* A route that also matches the normal form has already lost to this one. */
-    return (other == NULL || router_path_fits(other, check->query->path)) &&
+    return (other == NULL ||
+            router_path_fits(other, check->query->path, check->query->state)) &&
            route_still_matches(check, read, reading);
 }
 

@@ -16,7 +16,7 @@ enum result request_path_parse(struct route_query *query, struct slice raw,
  * the query. Merges the slashes of query->sent_path if they would change the route or an
  * authorization rule, and normalises an obfuscated one for forward auth. Returns GW_OK,
  * GW_MALFORMED (400: ambiguous), GW_LIMIT (400: too many readings to check) or
- * GW_NO_MEMORY. */
+ * GW_NO_MEMORY. Whatever it returns, query->state may record a regex without a result. */
 enum result request_path_check(const struct snapshot *snapshot, struct route_query *query,
                                const struct plan *plan, struct arena *arena);
 

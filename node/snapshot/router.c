@@ -11,6 +11,7 @@
 #include "base/hash.h"
 #include "base/prefetch.h"
 #include "base/table.h"
+#include "node/snapshot/request_method.h"
 
 #ifdef __SSE2__
 #include <emmintrin.h>
@@ -163,16 +164,24 @@ struct search {
 #define CLASS_AHEAD_BYTES ((size_t)15 * ROUTER_LINE)
 #define NOTHING_FOUND     INT16_MIN /* priorities are -1000 to 1000 */
 
+static inline unsigned method_of(const struct http_message *message)
+{
+    if (message == NULL)
+        return HTTP_METHOD_GET;
+    return message->method != HTTP_METHOD_OTHER ? message->method
+                                                : request_method_of(message->method_name);
+}
+
 bool router_method_fits(const struct router_route *route, const struct route_query *query)
 {
-    unsigned method = query->message == NULL ? HTTP_METHOD_GET : query->message->method;
+    const unsigned method = method_of(query->message);
 
     if ((route->methods & 1u << method) == 0)
         return false;
     if (method != HTTP_METHOD_OTHER || !route->has_methods)
         return true;
     for (uint32_t i = 0; i < route->other_method_count; i++)
-        if (slice_equal(route->other_methods[i], query->message->method_name))
+        if (slice_equal_nocase(route->other_methods[i], query->message->method_name))
             return true;
     return false;
 }
@@ -322,7 +331,8 @@ static void class_search(struct search *search, const struct host_class *class)
         const struct candidate *candidate = &class->regexes[i];
         if (candidate->priority <= search->priority)
             return;
-        if (!pattern_matches(candidate->route->pattern, search->query->path) ||
+        if (pattern_match(candidate->route->pattern, search->query->path,
+                          &search->query->state->regex) != PATTERN_MATCH ||
             !candidate_fits(search, candidate))
             continue;
         search->found = candidate->plans;
@@ -370,22 +380,36 @@ void router_expect(const struct router *router, struct slice host)
         prefetch(&router->exact.slots[hash_stable(host) & router->exact.mask], 1);
 }
 
-const struct plan *router_find(const struct router *router, const struct route_query *query,
+static const struct plan *find(const struct router *router, const struct route_query *query,
                                uint32_t *ret_allowed)
 {
     struct search search = {.query = query, .priority = NOTHING_FOUND};
     const struct host_class *class;
 
-    search.method =
-        1u << (query->message == NULL ? HTTP_METHOD_GET : query->message->method);
+    search.method = 1u << method_of(query->message);
     if (router->exact.count > 0 && (class = host_find(&router->exact, query->host)) != NULL)
         class_search(&search, class);
     if (router->wildcards.count > 0)
         wildcard_search(&search, router, query->host);
     if (router->any != NULL)
         class_search(&search, router->any);
+    if (match_state_has_failed(query->state)) {
+        *ret_allowed = 0;
+        return NULL;
+    }
     *ret_allowed = search.found != NULL ? 0 : search.allowed;
     return search.found;
+}
+
+const struct plan *router_find(const struct router *router, const struct route_query *query,
+                               uint32_t *ret_allowed)
+{
+    if (query->state != NULL)
+        return find(router, query, ret_allowed);
+    struct match_state state = {0};
+    struct route_query with_state = *query;
+    with_state.state = &state;
+    return find(router, &with_state, ret_allowed);
 }
 
 /* --- one route alone ------------------------------------------------------ */
@@ -405,7 +429,8 @@ bool router_host_fits(const struct router_route *route, struct slice host)
     return route->host_count == 0;
 }
 
-bool router_path_fits(const struct router_route *route, struct slice path)
+bool router_path_fits(const struct router_route *route, struct slice path,
+                      struct match_state *state)
 {
     switch (route->path_type) {
     case ROUTE_PATH_EXACT:
@@ -415,7 +440,8 @@ bool router_path_fits(const struct router_route *route, struct slice path)
                (path.size == route->path.size || path.data[route->path.size] == '/' ||
                 route->path.data[route->path.size - 1] == '/');
     default:
-        return pattern_matches(route->pattern, path);
+        return pattern_match(route->pattern, path, match_state_budget(state)) ==
+               PATTERN_MATCH;
     }
 }
 

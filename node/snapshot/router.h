@@ -28,6 +28,7 @@ struct router_route {
     uint8_t path_type; /* enum route_path */
     bool has_methods;
     bool is_conditional; /* has conditions or other methods */
+    bool is_for_head;    /* lists HEAD but not GET, so it outranks a route for GET */
     uint32_t methods;    /* bits of enum http_method; all when none were given */
     struct slice path;   /* exact or prefix; text of the regex */
     const struct pattern *pattern;
@@ -43,7 +44,8 @@ struct router;
 struct router *router_build(struct arena *arena, const struct router_route *routes,
                             size_t count);
 /* The plans of the route, or NULL. *ret_allowed: bits of the methods that routes
- * matching in all but the method would take; 0 when there is a route. */
+ * matching in all but the method would take; 0 when there is a route. If a regex has no
+ * result, no route is found and query->state says why. */
 const struct plan *router_find(const struct router *router, const struct route_query *query,
                                uint32_t *ret_allowed);
 
@@ -52,7 +54,8 @@ void router_expect(const struct router *router, struct slice host);
 
 /* One route alone, for explain. */
 bool router_host_fits(const struct router_route *route, struct slice host);
-bool router_path_fits(const struct router_route *route, struct slice path);
+bool router_path_fits(const struct router_route *route, struct slice path,
+                      struct match_state *state);
 bool router_method_fits(const struct router_route *route, const struct route_query *query);
 /* Whether it takes connections of which only a name is seen. One that asks for more than
  * that, or answers by itself, is passed over: taken by its hosts alone it would let through

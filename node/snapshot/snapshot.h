@@ -22,6 +22,7 @@
 #include "node/policy/cidr_set.h"
 #include "node/policy/policy.h"
 #include "node/snapshot/discovered.h"
+#include "node/snapshot/match_state.h"
 #include "verdict/breaker.h"
 
 struct snapshot;
@@ -136,6 +137,7 @@ struct plan_split {
 };
 
 struct plan;
+struct router_route;
 
 struct plan_maintenance {
     const struct cidr_set *allow; /* who pass all the same */
@@ -217,7 +219,11 @@ struct plan {
     uint32_t log_sample;   /* in 1/10,000; GW_ABSENT_SHARE: as the Cluster says */
     uint32_t trace_sample; /* the same */
     uint32_t number;       /* dense 0..n-1 within the snapshot: for metrics cells */
-    bool any_upgrade;      /* of those that get here: another gateway has looked at them */
+    const struct router_route *match; /* NULL: the plan belongs to no Route */
+    /* Those of `addresses` whose `allow` exempts a client from bans. */
+    const struct addresses_plan *const *ban_exemptions;
+    uint32_t ban_exemption_count;
+    bool any_upgrade; /* of those that get here: another gateway has looked at them */
 };
 
 struct board_slot *plan_find_route_board(const struct plan *plan,
@@ -307,6 +313,7 @@ struct route_query {
     /* A trusted proxy received the request over HTTPS, so a redirect would loop. Set only
      * on Listeners that have httpsRedirects. */
     bool is_forwarded_https;
+    struct match_state *state; /* written by routing and rewrites; may be NULL */
 };
 
 /* The host name for a URL. HTTP/1.0 without Host gets the address that it connected to. */

@@ -42,7 +42,7 @@ static const char *const whole[] = {
     "kind: Listener\nmetadata: {name: http}\nspec:\n  bind: \"[::1]:8080\"\n  mode: http\n"
     "  protocols: [http/1.1]\n  regions: [eu]\n  policies: [p]\n  proxyProtocol: any\n"
     "  trustedProxies: [127.0.0.0/8]\n  forwarded: none\n  drain: 5s\n"
-    "  paths: normalize\n"
+    "  paths: normalize\n  mandatoryPolicies: [p]\n"
     "  limits: {headerBytes: 16KiB, headerCount: 50, targetBytes: 4KiB, bodyBytes: 0B,\n"
     "    bodyGrace: 9s, halfClose: 1s, linger: 4s,\n"
     "    headerTimeout: 5s, idle: 30s, bodyRate: 2KiB, writeStall: 10s, connections: 5,\n"
@@ -134,7 +134,7 @@ static const char *const whole[] = {
        "  maintenance: {enabled: true, retryAfter: 5s, allow: [127.0.0.1]}\n"
        "  upgrades: [websocket, x]\n  bulkhead: {inFlight: 1, queue: 2, wait: 3s}\n  "
        "policies: [p]\n"
-       "  timeout: 800ms\n  retry: {max: 0}\n  importance: batch\n",
+       "  timeout: 800ms\n  retry: {max: 0}\n  importance: batch\n  overridesAuth: true\n",
 
     GW "kind: Route\nmetadata: {name: r2}\nspec:\n  match: {path: {exact: /a}}\n"
        "  respond: {status: 404, headers: {X-A: \"${path}\"}, body: {inline: \"{}\"}}\n",

@@ -290,10 +290,9 @@ static void a_runaway_regex_is_stopped(void **state)
     assert_int_equal(pattern_new(SLICE("^(a+)+$"), &pattern, &err), GW_OK);
     memset(subject, 'a', sizeof subject);
     subject[sizeof subject - 1] = '!';
-    uint64_t before = instant_monotonic_ms();
-    assert_false(pattern_matches(pattern, slice_of(subject, sizeof subject)));
-    assert_true(instant_monotonic_ms() - before < 2000);
-    assert_true(pattern_matches(pattern, SLICE("aaa")));
+    assert_int_equal(pattern_match(pattern, slice_of(subject, sizeof subject), NULL),
+                     PATTERN_FAILED);
+    assert_int_equal(pattern_match(pattern, SLICE("aaa"), NULL), PATTERN_MATCH);
     pattern_free(pattern);
     assert_int_equal(pattern_new(SLICE("a("), &pattern, &err), GW_INVALID);
     assert_int_equal(pattern_new(SLICE("\\C"), &pattern, &err), GW_INVALID);
@@ -446,7 +445,7 @@ static int naive_host(const struct router_route *route, struct slice host)
 static int naive_path(const struct router_route *route, struct slice path)
 {
     if (route->path_type == ROUTE_PATH_REGEX)
-        return pattern_matches(route->pattern, path) ? 0 : -1;
+        return pattern_match(route->pattern, path, NULL) == PATTERN_MATCH ? 0 : -1;
     if (route->path_type == ROUTE_PATH_EXACT)
         return slice_equal(route->path, path) ? 10000 : -1;
     if (route->path.size > path.size ||
