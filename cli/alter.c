@@ -154,7 +154,7 @@ static bool write_yaml(int fd, const struct value *root)
     if (saved < 0 || dup2(fd, STDOUT_FILENO) < 0)
         return false;
     output_yaml(root);
-    bool ok = fflush(stdout) == 0;
+    bool ok = fflush(stdout) == 0 && !ferror(stdout);
     dup2(saved, STDOUT_FILENO);
     close(saved);
     return ok;

@@ -1,52 +1,22 @@
 /* validate, diff, apply: what is in files against what is in the cluster. */
+#include "cli/pages.h"
+#include "cli/prune.h"
 #include "cli/send.h"
 #include "model/diff.h"
 
 #include <stdio.h>
 
-/* Every object of the kinds that there are, decoded. */
-static int fetch_catalog(const struct invocation *invocation, struct catalog *ret_catalog)
-{
-    catalog_init(ret_catalog);
-    for (enum kind kind = 0; kind < KIND_COUNT; kind++) {
-        struct answer answer;
-        struct problems problems;
-        if (!kind_is_supported(kind))
-            continue;
-        int exit_code = client_list(invocation, kind, &answer);
-        if (exit_code != EXIT_OK) {
-            catalog_deinit(ret_catalog);
-            return exit_code;
-        }
-        problems_init(&problems);
-        const struct value *items = value_get(answer.root, "items");
-        for (const struct value *item = items != NULL ? items->first : NULL; item != NULL;
-             item = item->next) {
-            struct resource *resource = resource_decode(item, SLICE(""), 0, &problems);
-            if (resource != NULL) {
-                catalog_put(ret_catalog, resource);
-                resource_unref(resource);
-            }
-        }
-        problems_deinit(&problems);
-        answer_free(&answer);
-    }
-    return EXIT_OK;
-}
-
 int run_validate(struct invocation *invocation)
 {
     struct files files;
-    struct catalog known;
+    struct catalog known = {0};
     bool has_server = option_value(invocation, "--server") != NULL;
     int exit_code = files_open(&files, invocation);
 
     if (exit_code == EXIT_OK && has_server)
-        exit_code = fetch_catalog(invocation, &known);
+        exit_code = pages_catalog(invocation, NULL, &known);
     if (exit_code == EXIT_OK) {
         files_check(&files, has_server ? &known : NULL);
-        if (has_server)
-            catalog_deinit(&known);
         if (option_value(invocation, "--strict") != NULL)
             problems_promote_warnings(&files.problems);
         if (files_complain(&files, invocation))
@@ -54,20 +24,8 @@ int run_validate(struct invocation *invocation)
         else if (!invocation->quiet)
             printf("%zu objects valid\n", files.change.count);
     }
+    catalog_deinit(&known);
     return files_finish(&files, exit_code);
-}
-
-static const char *prune_selector(const struct invocation *invocation, int *ret_exit)
-{
-    const char *selector = option_value(invocation, "--selector");
-
-    *ret_exit = EXIT_OK;
-    if (option_value(invocation, "--prune") == NULL)
-        return NULL;
-    if (selector == NULL)
-        *ret_exit = fail(GW_USAGE, "gwctl apply --prune -l team=apps -f FILE",
-                         "--prune needs a selector, so that it deletes only what is yours");
-    return selector;
 }
 
 static void write_body(struct buffer *body, const struct files *files, const char *message);
@@ -124,26 +82,26 @@ static bool is_unchanged(const struct answer *answer, const struct change_item *
 int run_diff(struct invocation *invocation)
 {
     struct files files;
-    struct catalog known;
+    struct catalog known = {0};
     struct answer asked;
     struct buffer text;
     size_t lines = 0;
-    int exit_code;
-    const char *selector = prune_selector(invocation, &exit_code);
+    const char *selector;
+    int exit_code = prune_selector(invocation, &selector);
 
     if (exit_code != EXIT_OK)
         return exit_code;
     exit_code = files_open_sealing(&files, invocation);
     if (exit_code == EXIT_OK && files_complain(&files, invocation))
         exit_code = EXIT_INVALID;
+    if (exit_code == EXIT_OK && selector != NULL)
+        exit_code = prune_check_skipped(invocation, &files, selector);
     if (exit_code == EXIT_OK)
-        exit_code = fetch_catalog(invocation, &known);
-    if (exit_code == EXIT_OK) {
+        exit_code = pages_catalog(invocation, NULL, &known);
+    if (exit_code == EXIT_OK)
         exit_code = ask_unchanged(invocation, &files, &asked);
-        if (exit_code != EXIT_OK)
-            catalog_deinit(&known);
-    }
     if (exit_code != EXIT_OK) {
+        catalog_deinit(&known);
         files_close(&files);
         return exit_code == EXIT_ERROR ? EXIT_USAGE
                                        : exit_code; /* above 1: diff's own "trouble" */
@@ -198,8 +156,8 @@ int run_apply(struct invocation *invocation)
 {
     struct files files;
     struct send send;
-    int exit_code;
-    const char *selector = prune_selector(invocation, &exit_code);
+    const char *selector;
+    int exit_code = prune_selector(invocation, &selector);
 
     if (exit_code == EXIT_OK)
         exit_code = send_check(invocation);
@@ -211,6 +169,10 @@ int run_apply(struct invocation *invocation)
         files_complain(&files, invocation);
         exit_code = EXIT_INVALID;
     }
+    if (exit_code == EXIT_OK && selector != NULL)
+        exit_code = prune_check_skipped(invocation, &files, selector);
+    if (exit_code == EXIT_OK && selector != NULL)
+        exit_code = prune_check_empty(invocation, &files, selector);
     if (exit_code == EXIT_OK) {
         send_init(&send, invocation, "POST", SLICE("/v1/apply"));
         if (selector != NULL)

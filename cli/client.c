@@ -5,6 +5,7 @@
 #include "cli/context.h"
 #include "cli/local_node.h"
 #include "cli/output.h"
+#include "cli/pages.h"
 #include "cli/progress.h"
 #include "model/problems.h"
 #include "pki/keyfile.h"
@@ -325,6 +326,29 @@ int client_context(const struct invocation *invocation, struct arena *arena,
     return EXIT_OK;
 }
 
+/* Frees the response. */
+static enum result reject_body(const struct call *call, struct answer *answer,
+                               const char *cause, struct error *err)
+{
+    answer_free(answer);
+    return error_set(
+        err, GW_FAILED, "cannot read the response%s: %s",
+        strcmp(call->method, "GET") == 0 ? "" : ", although it reports success", cause);
+}
+
+/* A body need not be JSON, but one that starts as JSON must be complete. */
+static enum result parse_body(const struct call *call, struct answer *answer,
+                              struct error *err)
+{
+    const struct slice body = buffer_slice(&answer->body);
+    struct error cause = ERROR_NONE;
+
+    answer->root = json_read(&answer->arena, body, &cause);
+    if (answer->root == NULL && answer->status < 300 && slice_starts_with(body, SLICE("{")))
+        return reject_body(call, answer, cause.text, err);
+    return GW_OK;
+}
+
 enum result client_call(struct client *client, const struct call *asked,
                         struct answer *ret_answer, struct error *err)
 {
@@ -357,12 +381,8 @@ enum result client_call(struct client *client, const struct call *asked,
                 fprintf(stderr, "gwctl: %s %.*s at %.*s: %s\n", call->method,
                         SLICE_ARG(call->target), SLICE_ARG(client->endpoints[i]),
                         result == GW_OK ? "answered" : err->text);
-            if (result == GW_OK && !is_worth_asking_again(ret_answer)) {
-                struct error ignored = ERROR_NONE;
-                ret_answer->root = json_read(&ret_answer->arena,
-                                             buffer_slice(&ret_answer->body), &ignored);
-                return GW_OK;
-            }
+            if (result == GW_OK && !is_worth_asking_again(ret_answer))
+                return parse_body(call, ret_answer, err);
             may_have_run = may_have_run || (was_sent && is_write);
             answer_free(ret_answer);
         }
@@ -378,6 +398,17 @@ enum result client_call(struct client *client, const struct call *asked,
             "no answer within %llu ms: whether it was done is unknown (request id %s)",
             (unsigned long long)client->timeout_ms, request_id);
     return err->code;
+}
+
+enum result client_call_json(struct client *client, const struct call *call,
+                             struct answer *ret_answer, struct error *err)
+{
+    const enum result result = client_call(client, call, ret_answer, err);
+
+    if (result == GW_OK && ret_answer->status < 300 &&
+        (ret_answer->root == NULL || ret_answer->root->type != VALUE_MAP))
+        return reject_body(call, ret_answer, "expected a JSON object", err);
+    return result;
 }
 
 /* Another node may have what this one refuses for now: room, a leader, time to live. */
@@ -503,17 +534,24 @@ static int exit_of_status(int status)
     }
 }
 
-int answer_fail(const struct invocation *invocation, const struct answer *answer)
+int answer_exit_code(const struct answer *answer)
 {
-    struct slice code = value_text(answer->root, "code");
-    struct slice detail = value_text(answer->root, "detail");
-    int exit_code = exit_of_status(answer->status);
+    const struct slice code = value_text(answer->root, "code");
 
     if (answer->status == 503 &&
         (slice_equal(code, SLICE("no_quorum")) || slice_equal(code, SLICE("not_leader")) ||
          slice_equal(code, SLICE("member_halted")) ||
          slice_equal(code, SLICE("unreachable"))))
-        exit_code = EXIT_UNREACHABLE;
+        return EXIT_UNREACHABLE;
+    return exit_of_status(answer->status);
+}
+
+int answer_fail(const struct invocation *invocation, const struct answer *answer)
+{
+    struct slice code = value_text(answer->root, "code");
+    struct slice detail = value_text(answer->root, "detail");
+    const int exit_code = answer_exit_code(answer);
+
     /* Not everything that answers is a gwd: a problem is printed whatever came. */
     if (invocation->output == OUTPUT_JSON && code.size > 0) {
         fprintf(stderr, "%.*s\n", SLICE_ARG(buffer_slice(&answer->body)));
@@ -562,7 +600,7 @@ static int ask(const struct invocation *invocation, const struct call *call,
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (client_call(client, call, ret_answer, &err) != GW_OK) {
+    if (client_call_json(client, call, ret_answer, &err) != GW_OK) {
         exit_code = fail_error(&err, next);
     } else if (ret_answer->status >= 300) {
         exit_code = answer_fail(invocation, ret_answer);
@@ -576,21 +614,13 @@ int client_get(const struct invocation *invocation, struct slice target,
                struct answer *ret_answer)
 {
     return ask(invocation, &(struct call){.method = "GET", .target = target},
-               "check that gwd runs, and the endpoint: gwctl -e unix:PATH …", ret_answer);
+               CLIENT_UNREACHABLE_ADVICE, ret_answer);
 }
 
 int client_list(const struct invocation *invocation, enum kind kind,
                 struct answer *ret_answer)
 {
-    struct buffer target;
-
-    buffer_init(&target, 256);
-    target_object(&target, kind, NULL);
-    if (invocation->stale)
-        buffer_append_slice(&target, SLICE("?consistency=stale"));
-    int exit_code = client_get(invocation, buffer_slice(&target), ret_answer);
-    buffer_deinit(&target);
-    return exit_code;
+    return pages_collect(invocation, &(struct pages_query){.kind = kind}, ret_answer);
 }
 
 int client_post(struct invocation *invocation, struct slice target, struct slice body,
@@ -605,7 +635,7 @@ int client_delete(struct invocation *invocation, const char *path, const char *n
     struct buffer target;
     struct answer answer;
 
-    buffer_init(&target, 1024);
+    buffer_init(&target, 0);
     buffer_append_slice(&target, slice_from_string(path));
     target_encode(&target, slice_from_string(name));
     int exit_code =

@@ -15,6 +15,9 @@
 
 #include <stdio.h>
 
+#define CLIENT_UNREACHABLE_ADVICE \
+    "check that gwd runs, and the endpoint: gwctl -e unix:PATH …"
+
 struct client;
 struct context;
 
@@ -33,6 +36,9 @@ int client_context(const struct invocation *invocation, struct arena *arena,
 /* GW_OK when there was an answer, whatever its status. */
 enum result client_call(struct client *client, const struct call *call,
                         struct answer *ret_answer, struct error *err);
+/* The same, but a success whose body is not a JSON object is a failure. */
+enum result client_call_json(struct client *client, const struct call *call,
+                             struct answer *ret_answer, struct error *err);
 /* The same for an answer without end. One that is cut off, or that an endpoint refuses for
  * now, is asked of the next until each had its turn; `after` is read anew. GW_OK: it ended,
  * or was refused; the next call begins behind the endpoint that did. */
@@ -41,13 +47,15 @@ enum result client_follow(struct client *client, const struct call *call,
 /* Prints the problem document of an answer that is no success: as JSON with -o json, else
  * as sentences with the next step. Returns the exit code. */
 int answer_fail(const struct invocation *invocation, const struct answer *answer);
+/* The exit code that answer_fail() returns. */
+int answer_exit_code(const struct answer *answer);
 /* Of when an answer is that says to be stale, in a line; nothing of one that does not. */
 void answer_tell_age(const struct answer *answer, FILE *out);
 
 /* The usual: opens, calls, complains. EXIT_OK: *ret_answer is to be freed. */
 int client_get(const struct invocation *invocation, struct slice target,
                struct answer *ret_answer);
-/* All objects of a kind; with --stale those that the node has that is asked. */
+/* All objects of a kind (pages.h); with --stale those of the node that is asked. */
 int client_list(const struct invocation *invocation, enum kind kind,
                 struct answer *ret_answer);
 /* Likewise of a write; what is wrong with the answer is said, too. */

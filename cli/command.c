@@ -2,6 +2,7 @@
  * The table has some dozens of rows and is walked once, so a list will do. */
 #include "cli/command.h"
 
+#include "base/arena.h"
 #include "model/units.h"
 
 #include <stdarg.h>
@@ -254,9 +255,6 @@ static int sort_out(int argc, char **argv, const struct command *command, char *
     for (int i = 1; i < argc; i++) {
         char *text = argv[i];
         if (only_words || text[0] != '-' || text[1] == '\0') {
-            if (count == COMMAND_ARGS_MAX)
-                return fail(GW_USAGE, "gwctl --help", "more than %d arguments",
-                            COMMAND_ARGS_MAX);
             words[count++] = text;
             continue;
         }
@@ -312,12 +310,23 @@ static const char *variable(const char *name)
     return value != NULL && value[0] != '\0' ? value : NULL;
 }
 
+static bool names_one_object(const struct command *command)
+{
+    return command->run == run_describe || command->run == run_set ||
+           command->run == run_patch || command->run == run_edit ||
+           command->run == run_history || command->run == run_rollback;
+}
+
 int command_parse(int argc, char **argv, struct invocation *ret_invocation, bool *ret_help)
 {
     struct invocation invocation = {.timeout_ms = 10000,
                                     .color = getenv("NO_COLOR") == NULL};
-    char *words[COMMAND_ARGS_MAX];
+    static struct arena arena;
     int count, used;
+
+    arena_init(&arena, 0, 0);
+    char **words = arena_zalloc(&arena, (size_t)argc * sizeof *words);
+    invocation.arguments = arena_zalloc(&arena, ((size_t)argc + 2) * sizeof *words);
 
     invocation.context = variable("GWCTL_CONTEXT");
     invocation.endpoints = variable("GWCTL_ENDPOINTS");
@@ -358,8 +367,16 @@ int command_parse(int argc, char **argv, struct invocation *ret_invocation, bool
         sort_out(argc, argv, invocation.command, words, &count, &invocation, ret_help);
     if (exit_code != EXIT_OK)
         return exit_code;
-    for (int i = used; i < count; i++)
-        invocation.arguments[invocation.argument_count++] = words[i];
+    for (int i = used; i < count; i++) {
+        const char *word = words[i], *slash = strchr(word, '/');
+        /* What -o name prints, "route/shop", stands for two arguments. */
+        if (i == used && slash != NULL && names_one_object(invocation.command)) {
+            invocation.arguments[invocation.argument_count++] =
+                arena_string(&arena, slice_of(word, (size_t)(slash - word)));
+            word = slash + 1;
+        }
+        invocation.arguments[invocation.argument_count++] = word;
+    }
     if (invocation.argument_count < invocation.command->min_arguments ||
         (invocation.command->max_arguments >= 0 &&
          invocation.argument_count > invocation.command->max_arguments)) {

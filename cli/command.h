@@ -6,7 +6,6 @@
 
 #include "cli/failure.h"
 
-#define COMMAND_ARGS_MAX    64
 #define COMMAND_OPTIONS_MAX 256
 
 struct option {
@@ -34,7 +33,7 @@ struct given_option {
 
 struct invocation {
     const struct command *command;
-    const char *arguments[COMMAND_ARGS_MAX];
+    const char **arguments; /* ends with NULL */
     int argument_count;
     struct given_option options[COMMAND_OPTIONS_MAX];
     int option_count;

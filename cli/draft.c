@@ -1,6 +1,6 @@
 #include "cli/draft.h"
 
-#include "model/resource.h"
+#include "cli/pages.h"
 
 #include <stdlib.h>
 
@@ -59,14 +59,7 @@ struct value *draft_new(struct draft *draft, enum value_type type)
 
 struct value *draft_copy(struct draft *draft, const struct value *value)
 {
-    struct value *copy = checked(value_scalar(&draft->arena, value->text, value->quoted));
-
-    copy->type = value->type;
-    copy->is_number = value->is_number;
-    copy->key = checked(value_scalar(&draft->arena, value->key, true))->text;
-    draft_each (value, child)
-        value_append(copy, draft_copy(draft, child));
-    return copy;
+    return pages_copy(&draft->arena, value);
 }
 
 struct value *draft_child(struct draft *draft, struct value *map, const char *key,
@@ -126,29 +119,17 @@ bool draft_remove_text(struct value *map, const char *key, struct slice text)
 
 int draft_load(struct draft *draft, const struct invocation *invocation, enum kind kind)
 {
-    struct buffer target;
     struct answer answer;
+    const int exit_code = pages_collect(
+        invocation, &(struct pages_query){.kind = kind, .view = "export"}, &answer);
 
-    buffer_init(&target, 256);
-    target_object(&target, kind, NULL);
-    buffer_append_slice(&target, SLICE("?export=true"));
-    int exit_code = client_get(invocation, buffer_slice(&target), &answer);
-    buffer_deinit(&target);
     if (exit_code != EXIT_OK)
         return exit_code;
-    const struct value *items = value_get(answer.root, "items");
-    const struct value *revision = value_get(answer.root, "revision");
-    if (items == NULL || revision == NULL) {
-        exit_code =
-            fail(GW_MALFORMED, "gwctl cluster status",
-                 "invalid response to a request for the list of '%s'", kind_name(kind));
-    } else {
-        draft->stored[kind] = draft_copy(draft, items);
-        if (draft->revision.size == 0)
-            draft->revision = draft_copy(draft, revision)->text;
-    }
+    draft->stored[kind] = draft_copy(draft, value_get(answer.root, "items"));
+    if (draft->revision.size == 0)
+        draft->revision = draft_copy(draft, value_get(answer.root, "revision"))->text;
     answer_free(&answer);
-    return exit_code;
+    return EXIT_OK;
 }
 
 static struct value *find_document(const struct value *list, enum kind kind,

@@ -5,6 +5,7 @@
  * new for a while, and that is all. */
 #include "cli/client.h"
 #include "cli/output.h"
+#include "cli/pages.h"
 #include "cli/terminal.h"
 
 #include <stdio.h>
@@ -53,7 +54,7 @@ static int ask(struct invocation *invocation, const char *since, struct answer *
 {
     struct buffer target;
 
-    buffer_init(&target, 1024);
+    buffer_init(&target, 0);
     buffer_append_slice(&target, SLICE("/v1/events"));
     if (since != NULL) {
         buffer_append_slice(&target, SLICE("?limit=1000&since="));
@@ -64,6 +65,31 @@ static int ask(struct invocation *invocation, const char *since, struct answer *
     return exit_code;
 }
 
+static bool has_more(const struct answer *answer)
+{
+    return slice_equal(value_text(answer->root, "more"), SLICE("true"));
+}
+
+/* Prints all pages as one JSON or YAML document. */
+static int print_document(struct invocation *invocation, const char *since)
+{
+    struct answer whole, page;
+    int exit_code;
+
+    answer_init(&whole);
+    while ((exit_code = ask(invocation, since, &page)) == EXIT_OK) {
+        pages_merge(&whole, &page, "events");
+        answer_free(&page);
+        if (!has_more(&whole)) {
+            output_tree(invocation, whole.root);
+            break;
+        }
+        since = arena_string(&whole.arena, value_text(whole.root, "last"));
+    }
+    answer_free(&whole);
+    return exit_code;
+}
+
 int run_events(struct invocation *invocation)
 {
     const bool follows = option_value(invocation, "--follow") != NULL;
@@ -71,6 +97,9 @@ int run_events(struct invocation *invocation)
     bool has_begun = false;
     char last[32];
 
+    if (!follows &&
+        (invocation->output == OUTPUT_JSON || invocation->output == OUTPUT_YAML))
+        return print_document(invocation, since);
     for (;;) {
         struct answer answer;
         int exit_code = ask(invocation, since, &answer);
@@ -78,21 +107,17 @@ int run_events(struct invocation *invocation)
             !(follows && has_begun && exit_code == EXIT_UNREACHABLE))
             return exit_code;
         if (exit_code == EXIT_OK) {
-            if (!has_begun && !follows && output_tree(invocation, answer.root)) {
-                answer_free(&answer);
-                return EXIT_OK;
-            }
             if (!has_begun && !invocation->quiet)
                 answer_tell_age(&answer, stderr);
             has_begun = true;
             print_events(invocation, answer.root, follows);
             snprintf(last, sizeof last, "%.*s", SLICE_ARG(value_text(answer.root, "last")));
             since = last;
-            bool has_more = slice_equal(value_text(answer.root, "more"), SLICE("true"));
+            const bool is_partial = has_more(&answer);
             answer_free(&answer);
-            if (fflush(stdout) != 0)
-                return EXIT_OK; /* nobody reads on */
-            if (has_more)
+            if (fflush(stdout) != 0 || ferror(stdout))
+                return EXIT_ERROR;
+            if (is_partial)
                 continue;
         }
         if (!follows)

@@ -198,6 +198,10 @@ static enum result parse_upstream(struct arena *arena, const char *argument,
     for (size_t i = 0; i < args->upstream_count; i++)
         if (slice_equal(args->upstreams[i], address))
             return GW_OK;
+    if (args->upstream_count == EXPOSE_UPSTREAMS_MAX)
+        return error_set(err, GW_USAGE,
+                         "more than %d upstreams; next: write a Service and apply it",
+                         EXPOSE_UPSTREAMS_MAX);
     args->upstreams[args->upstream_count++] = address;
     return GW_OK;
 }

@@ -1,8 +1,12 @@
 /* history, rollback: what was changed, and back again. */
 #include "cli/output.h"
+#include "cli/pages.h"
 #include "cli/send.h"
 
 #include <stdio.h>
+
+#define LIMIT_DEFAULT  100
+#define PAGE_REVISIONS 100 /* each lists up to 1,000 changes */
 
 /* The arguments [KIND [NAME]]: an exit code after a sentence if the kind is none. */
 static int read_kind(const struct invocation *invocation, enum kind *ret_kind)
@@ -61,33 +65,66 @@ static void print_names(const struct value *items)
         printf("%.*s\n", SLICE_ARG(value_text(item, "revision")));
 }
 
+/* Adds up to `count` revisions to `whole`, older than those that it has. */
+static int fetch_page(const struct invocation *invocation, enum kind kind, uint64_t count,
+                      struct answer *whole)
+{
+    const struct slice before = value_text(whole->root, "before");
+    struct buffer target;
+    struct answer page;
+
+    buffer_init(&target, 0);
+    buffer_printf(&target, "/v1/history?kind=%s&limit=%llu",
+                  kind == KIND_NONE ? "all" : kind_word(kind), (unsigned long long)count);
+    if (invocation->argument_count > 1) {
+        buffer_append_slice(&target, SLICE("&name="));
+        target_encode(&target, slice_from_string(invocation->arguments[1]));
+    }
+    if (before.size > 0) {
+        buffer_append_slice(&target, SLICE("&before="));
+        target_encode(&target, before);
+    }
+    if (invocation->stale)
+        buffer_append_slice(&target, SLICE("&consistency=stale"));
+    const int exit_code = client_get(invocation, buffer_slice(&target), &page);
+    buffer_deinit(&target);
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    /* Later pages hold nothing newer than the first. */
+    if (value_get(whole->root, "revision") != NULL)
+        value_set(page.root, SLICE("revision"),
+                  pages_copy(&page.arena, value_get(whole->root, "revision")));
+    pages_merge(whole, &page, "items");
+    answer_free(&page);
+    return EXIT_OK;
+}
+
 int run_history(struct invocation *invocation)
 {
     const char *limit = option_value(invocation, "--limit");
-    struct buffer target;
+    uint64_t left = LIMIT_DEFAULT;
     struct answer answer;
     enum kind kind;
     int exit_code = read_kind(invocation, &kind);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    buffer_init(&target, 8192);
-    buffer_printf(&target, "/v1/history?kind=%s",
-                  kind == KIND_NONE ? "all" : kind_word(kind));
-    if (invocation->argument_count > 1) {
-        buffer_append_slice(&target, SLICE("&name="));
-        target_encode(&target, slice_from_string(invocation->arguments[1]));
-    }
-    if (limit != NULL) {
-        buffer_append_slice(&target, SLICE("&limit="));
-        target_encode(&target, slice_from_string(limit));
-    }
-    if (invocation->stale)
-        buffer_append_slice(&target, SLICE("&consistency=stale"));
-    exit_code = client_get(invocation, buffer_slice(&target), &answer);
-    buffer_deinit(&target);
-    if (exit_code != EXIT_OK)
+    if (limit != NULL && !slice_parse_u64(slice_from_string(limit), &left))
+        return fail(GW_MALFORMED, "gwctl history --limit 100",
+                    "invalid --limit '%s': expected a number", limit);
+    if (left == 0)
+        left = UINT64_MAX;
+    answer_init(&answer);
+    do {
+        const uint64_t count = left < PAGE_REVISIONS ? left : PAGE_REVISIONS;
+        exit_code = fetch_page(invocation, kind, count, &answer);
+        left -= count;
+    } while (exit_code == EXIT_OK && left > 0 &&
+             value_text(answer.root, "before").size > 0);
+    if (exit_code != EXIT_OK) {
+        answer_free(&answer);
         return exit_code;
+    }
     if (!output_tree(invocation, answer.root)) {
         const struct value *items = value_get(answer.root, "items");
         if (invocation->output == OUTPUT_NAME)

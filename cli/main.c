@@ -1,4 +1,5 @@
 /* gwctl: runs a Quorumgate cluster from a terminal or a script. */
+#include "base/memory_failure.h"
 #include "cli/client.h"
 #include "cli/output.h"
 #include "cli/progress.h"
@@ -6,6 +7,7 @@
 
 #include <signal.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #ifndef GW_VERSION
 #define GW_VERSION "0.0.0"
@@ -36,6 +38,22 @@ int run_version(struct invocation *invocation)
     return EXIT_OK;
 }
 
+static int failure_exit_code = EXIT_ERROR;
+
+/* Going on would print or send something incomplete. Nothing here may allocate. */
+static void on_no_memory(void)
+{
+    const struct slice message =
+        failure_is_document()
+            ? SLICE(
+                  "{\"status\":500,\"code\":\"no_memory\",\"detail\":\"out of memory\"}\n")
+            : SLICE("gwctl: out of memory\n");
+    const ssize_t written = write(STDERR_FILENO, message.data, message.size);
+
+    (void)written;
+    _exit(failure_exit_code);
+}
+
 int main(int argc, char **argv)
 {
     struct invocation invocation = {0};
@@ -43,12 +61,16 @@ int main(int argc, char **argv)
 
     signal(SIGPIPE, SIG_IGN);
     terminal_init();
+    memory_failure_set_handler(on_no_memory);
     int exit_code = command_parse(argc, argv, &invocation, &help);
-    if (exit_code != EXIT_OK || help || invocation.command == NULL)
-        return exit_code;
-    progress_init(&invocation);
-    exit_code = invocation.command->run(&invocation);
-    if (fflush(stdout) != 0 && exit_code == EXIT_OK)
-        exit_code = EXIT_ERROR;
+    if (exit_code == EXIT_OK && !help && invocation.command != NULL) {
+        /* As in diff(1), 1 means that there are differences. */
+        if (invocation.command->run == run_diff)
+            failure_exit_code = EXIT_USAGE;
+        progress_init(&invocation);
+        exit_code = invocation.command->run(&invocation);
+    }
+    if (terminal_finish() != EXIT_OK && exit_code <= EXIT_ERROR)
+        exit_code = failure_exit_code;
     return exit_code;
 }

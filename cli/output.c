@@ -124,14 +124,14 @@ static bool is_plain(struct slice text)
     return !is_number;
 }
 
-static void print_scalar(const struct value *value)
+static void write_scalar(struct buffer *out, const struct value *value)
 {
     struct slice text = value->text;
 
     if (value->type == VALUE_NULL)
-        printf("null");
+        buffer_append_slice(out, SLICE("null"));
     else if ((value->is_number && !value->quoted) || is_plain(text))
-        printf("%.*s", SLICE_ARG(text));
+        buffer_append_slice(out, text);
     else {
         /* JSON's quoting is YAML's double-quoted style. */
         struct buffer quoted;
@@ -139,63 +139,74 @@ static void print_scalar(const struct value *value)
         buffer_init(&quoted, 0);
         emit_init(&emit, &quoted, false);
         emit_string(&emit, text);
-        const struct slice escaped = terminal_line(buffer_slice(&quoted));
-        fwrite(escaped.data, 1, escaped.size, stdout);
+        buffer_append_slice(out, terminal_line(buffer_slice(&quoted)));
         buffer_deinit(&quoted);
     }
 }
 
-static void print_tree(const struct value *value, int indent, bool on_line);
+static void write_tree(struct buffer *out, const struct value *value, int indent,
+                       bool on_line);
 
-static void print_child(const struct value *child, int indent)
+static void write_child(struct buffer *out, const struct value *child, int indent)
 {
     bool is_nested =
         (child->type == VALUE_LIST || child->type == VALUE_MAP) && child->count > 0;
 
     if (!is_nested) {
-        putchar(' ');
-        print_tree(child, indent, true);
+        buffer_append_byte(out, ' ');
+        write_tree(out, child, indent, true);
         return;
     }
-    putchar('\n');
+    buffer_append_byte(out, '\n');
     /* A list may stand at its key's own column, as most writers have it. */
-    print_tree(child, child->type == VALUE_LIST ? indent : indent + 2, false);
+    write_tree(out, child, child->type == VALUE_LIST ? indent : indent + 2, false);
 }
 
 /* `on_line`: the cursor stands where the first line shall begin. */
-static void print_tree(const struct value *value, int indent, bool on_line)
+static void write_tree(struct buffer *out, const struct value *value, int indent,
+                       bool on_line)
 {
     const struct value *child;
 
     if (value->type == VALUE_MAP && value->count > 0) {
         for (child = value->first; child != NULL; child = child->next) {
             struct value key = {.type = VALUE_SCALAR, .text = child->key};
-            printf("%*s", on_line ? 0 : indent, "");
+            buffer_printf(out, "%*s", on_line ? 0 : indent, "");
             on_line = false;
-            print_scalar(&key);
-            putchar(':');
-            print_child(child, indent);
+            write_scalar(out, &key);
+            buffer_append_byte(out, ':');
+            write_child(out, child, indent);
         }
     } else if (value->type == VALUE_LIST && value->count > 0) {
         for (child = value->first; child != NULL; child = child->next) {
-            printf("%*s- ", on_line ? 0 : indent, "");
+            buffer_printf(out, "%*s- ", on_line ? 0 : indent, "");
             on_line = false;
-            print_tree(child, indent + 2, true);
+            write_tree(out, child, indent + 2, true);
         }
     } else {
         if (value->type == VALUE_MAP)
-            printf("{}");
+            buffer_append_slice(out, SLICE("{}"));
         else if (value->type == VALUE_LIST)
-            printf("[]");
+            buffer_append_slice(out, SLICE("[]"));
         else
-            print_scalar(value);
-        putchar('\n');
+            write_scalar(out, value);
+        buffer_append_byte(out, '\n');
     }
+}
+
+void output_yaml_text(struct buffer *out, const struct value *value)
+{
+    write_tree(out, value, 0, true);
 }
 
 void output_yaml(const struct value *value)
 {
-    print_tree(value, 0, true);
+    struct buffer text;
+
+    buffer_init(&text, 0);
+    output_yaml_text(&text, value);
+    fwrite(text.data, 1, text.size, stdout);
+    buffer_deinit(&text);
 }
 
 bool output_tree(const struct invocation *invocation, const struct value *value)

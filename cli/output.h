@@ -31,6 +31,8 @@ void output_join(struct buffer *out, const struct value *items, const char *key)
 /* The tree as JSON (indented) or YAML: the same keys in the same order. */
 void output_json(const struct value *value);
 void output_yaml(const struct value *value);
+/* Appends what output_yaml() prints. */
+void output_yaml_text(struct buffer *out, const struct value *value);
 /* Prints as -o json or -o yaml ask; false when another format was asked for. */
 bool output_tree(const struct invocation *invocation, const struct value *value);
 /* "41s", "3m", "2h", "5d"; "?" for an empty text. */

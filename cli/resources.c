@@ -1,48 +1,66 @@
-/* get, describe, delete, export, schema: objects one by one and all together. */
+/* get, describe, delete, schema: objects one by one and all together. */
 #include "cli/describe.h"
 #include "cli/output.h"
+#include "cli/pages.h"
 #include "cli/send.h"
 #include "model/resource.h"
-#include "pki/keyfile.h"
 
 #include <stdio.h>
-#include <sys/stat.h>
 
-static void write_target(struct buffer *target, const struct invocation *invocation,
-                         enum kind kind, const char *name)
+#define SUMMARY_MAX 256
+
+/* `revision` NULL: the current one. */
+static int fetch(const struct invocation *invocation, enum kind kind, const char *name,
+                 const char *revision, struct answer *ret_answer)
 {
-    const char *selector = option_value(invocation, "--selector");
+    struct buffer target;
     char separator = '?';
 
-    target_object(target, kind, name);
+    buffer_init(&target, 0);
+    target_object(&target, kind, name);
     if (invocation->stale) {
-        buffer_printf(target, "%cconsistency=stale", separator);
+        buffer_printf(&target, "%cconsistency=stale", separator);
         separator = '&';
     }
-    if (selector != NULL) {
-        buffer_printf(target, "%cselector=", separator);
-        target_encode(target, slice_from_string(selector));
-        separator = '&';
-    }
-    if (option_value(invocation, "--revision") != NULL) {
-        buffer_printf(target, "%crevision=", separator);
-        target_encode(target, slice_from_string(option_value(invocation, "--revision")));
+    if (revision != NULL) {
+        buffer_printf(&target, "%crevision=", separator);
+        target_encode(&target, slice_from_string(revision));
         separator = '&';
     }
     if (option_value(invocation, "--effective") != NULL)
-        buffer_printf(target, "%ceffective=true", separator);
-}
-
-static int fetch(const struct invocation *invocation, enum kind kind, const char *name,
-                 struct answer *ret_answer)
-{
-    struct buffer target;
-
-    buffer_init(&target, 8192);
-    write_target(&target, invocation, kind, name);
-    int exit_code = client_get(invocation, buffer_slice(&target), ret_answer);
+        buffer_printf(&target, "%ceffective=true", separator);
+    const int exit_code = client_get(invocation, buffer_slice(&target), ret_answer);
     buffer_deinit(&target);
     return exit_code;
+}
+
+/* The arguments are KIND NAME…, or KIND/NAME… as -o name prints them. Returns the index of
+ * the first name. */
+static int first_name(const struct invocation *invocation)
+{
+    return strchr(invocation->arguments[0], '/') != NULL ? 0 : 1;
+}
+
+/* Reads the argument at `index`. */
+static int read_name(const struct invocation *invocation, int index, enum kind *ret_kind,
+                     const char **ret_name)
+{
+    const char *argument = invocation->arguments[index], *slash = strchr(argument, '/');
+    const char *first = invocation->arguments[0];
+    char word[RESOURCE_KEY_MAX];
+
+    snprintf(word, sizeof word, "%.*s", (int)strcspn(slash != NULL ? argument : first, "/"),
+             slash != NULL ? argument : first);
+    *ret_kind = kind_by_name(slice_from_string(word));
+    *ret_name = slash != NULL ? slash + 1 : argument;
+    if (*ret_kind == KIND_NONE)
+        return fail_kind(word);
+    if (**ret_name == '\0' ||
+        (first_name(invocation) == 0 ? slash == NULL
+                                     : *ret_kind != kind_by_name(slice_from_string(first))))
+        return fail_help(invocation->command,
+                         "invalid name '%s': expected KIND NAME… or KIND/NAME…", argument);
+    return EXIT_OK;
 }
 
 /* A stale answer says of when it is. */
@@ -104,14 +122,22 @@ static void summarise(enum kind kind, const struct value *spec, struct buffer *o
 }
 
 static void add_row(struct output_table *table, const struct invocation *invocation,
-                    enum kind kind, const struct value *item)
+                    const struct value *item)
 {
+    const enum kind kind = kind_by_name(value_text(item, "kind"));
     const struct value *metadata = value_get(item, "metadata");
     struct buffer summary;
 
-    buffer_init(&summary, 256);
+    buffer_init(&summary, 0);
     summarise(kind, value_get(item, "spec"), &summary);
-    output_cell(table, slice_from_string(kind_name(kind)));
+    if (summary.size > SUMMARY_MAX) {
+        summary.size = SUMMARY_MAX;
+        while (summary.size > 0 &&
+               ((unsigned char)summary.data[summary.size] & 0xc0) == 0x80)
+            summary.size--; /* to the start of a UTF-8 character */
+        buffer_append_slice(&summary, SLICE("..."));
+    }
+    output_cell(table, value_text(item, "kind"));
     output_cell(table, value_text(metadata, "name"));
     output_cell(table, value_text(metadata, "revision"));
     if (invocation->output == OUTPUT_WIDE) {
@@ -134,103 +160,99 @@ static void open_table(struct output_table *table, const struct invocation *invo
         output_table_init(table, narrow, 4);
 }
 
-static int get_all(struct invocation *invocation)
+/* Prints `first` and the objects that follow it, as names or as a table. */
+static int print_objects(const struct invocation *invocation, const struct value *first)
 {
-    struct arena arena;
     struct output_table table;
-    struct value *all;
-    bool is_tree = invocation->output == OUTPUT_JSON || invocation->output == OUTPUT_YAML;
 
-    arena_init(&arena, 0, 0);
-    struct answer answers[KIND_COUNT];
-    enum kind kinds[KIND_COUNT];
-    size_t count = 0;
+    for (const struct value *item = first; item != NULL; item = item->next)
+        if (kind_by_name(value_text(item, "kind")) == KIND_NONE)
+            return fail(GW_FAILED, "use a gwctl that is as new as the nodes, or -o json",
+                        "the response has an object of the unknown kind '%.*s'",
+                        SLICE_ARG(value_text(item, "kind")));
+    if (invocation->output == OUTPUT_NAME) {
+        for (const struct value *item = first; item != NULL; item = item->next)
+            printf("%s/%.*s\n", kind_word(kind_by_name(value_text(item, "kind"))),
+                   SLICE_ARG(value_text(value_get(item, "metadata"), "name")));
+        return EXIT_OK;
+    }
+    open_table(&table, invocation);
+    for (const struct value *item = first; item != NULL; item = item->next)
+        add_row(&table, invocation, item);
+    output_table_print(&table);
+    return EXIT_OK;
+}
+
+static int fetch_list(const struct invocation *invocation, struct answer *ret_answer)
+{
+    const char *word = invocation->arguments[0];
+    const struct pages_query query = {
+        .kind = kind_by_name(slice_from_string(word)),
+        .selector = option_value(invocation, "--selector"),
+        .revision = option_value(invocation, "--revision"),
+        .view = option_value(invocation, "--effective") != NULL ? "effective" : NULL};
+
+    if (query.kind == KIND_NONE && strcmp(word, "all") != 0)
+        return fail_kind(word);
+    return pages_collect(invocation, &query, ret_answer);
+}
+
+/* The objects of the arguments, all as of one revision, in the shape of a list. */
+static int fetch_named(const struct invocation *invocation, struct answer *ret_answer)
+{
+    const char *revision = option_value(invocation, "--revision"), *name;
+    struct arena *arena = &ret_answer->arena;
     int exit_code = EXIT_OK;
-    for (enum kind kind = 0; kind < KIND_COUNT && exit_code == EXIT_OK; kind++) {
-        if (!kind_is_supported(kind))
-            continue;
-        kinds[count] = kind;
-        exit_code = fetch(invocation, kind, NULL, &answers[count]);
-        count += exit_code == EXIT_OK;
+    struct answer one;
+    enum kind kind;
+
+    answer_init(ret_answer);
+    struct value *items = value_new(arena, VALUE_LIST);
+    for (int i = first_name(invocation); i < invocation->argument_count; i++) {
+        exit_code = read_name(invocation, i, &kind, &name);
+        if (exit_code == EXIT_OK)
+            exit_code = fetch(invocation, kind, name, revision, &one);
+        if (exit_code != EXIT_OK) {
+            answer_free(ret_answer);
+            return exit_code;
+        }
+        value_append(items, pages_copy(arena, one.root));
+        memcpy(ret_answer->revision, one.revision, sizeof one.revision);
+        memcpy(ret_answer->lag, one.lag, sizeof one.lag);
+        if (revision == NULL && one.revision[0] != '\0')
+            revision = ret_answer->revision;
+        answer_free(&one);
     }
-    if (exit_code == EXIT_OK && is_tree) {
-        struct value *items = value_new(&arena, VALUE_LIST);
-        all = value_new(&arena, VALUE_MAP);
-        if (count > 0) {
-            const struct value *root = answers[count - 1].root;
-            struct value *stale = value_scalar(&arena, value_text(root, "stale"), false);
-            stale->is_number = true; /* printed bare */
-            value_set(all, SLICE("revision"),
-                      value_scalar(&arena, value_text(root, "revision"), true));
-            value_set(all, SLICE("stale"), stale);
-        }
-        for (size_t i = 0; i < count; i++) {
-            struct value *list = value_get(answers[i].root, "items");
-            for (struct value *item = list != NULL ? list->first : NULL, *next;
-                 item != NULL; item = next) {
-                next = item->next;
-                value_append(items, item);
-            }
-        }
-        value_set(all, SLICE("items"), items);
-        output_tree(invocation, all);
-    } else if (exit_code == EXIT_OK && invocation->output == OUTPUT_NAME) {
-        for (size_t i = 0; i < count; i++)
-            output_objects(kinds[i], value_get(answers[i].root, "items"));
-    } else if (exit_code == EXIT_OK) {
-        open_table(&table, invocation);
-        for (size_t i = 0; i < count; i++) {
-            const struct value *list = value_get(answers[i].root, "items");
-            for (const struct value *item = list != NULL ? list->first : NULL; item != NULL;
-                 item = item->next)
-                add_row(&table, invocation, kinds[i], item);
-        }
-        output_table_print(&table);
-    }
-    for (size_t i = 0; i < count; i++)
-        answer_free(&answers[i]);
-    arena_deinit(&arena);
-    return exit_code;
+    struct value *stale =
+        value_scalar(arena, invocation->stale ? SLICE("true") : SLICE("false"), false);
+    stale->is_number = true; /* printed bare */
+    ret_answer->root = value_new(arena, VALUE_MAP);
+    value_set(ret_answer->root, SLICE("revision"),
+              value_scalar(arena, slice_from_string(ret_answer->revision), true));
+    value_set(ret_answer->root, SLICE("stale"), stale);
+    value_set(ret_answer->root, SLICE("items"), items);
+    return EXIT_OK;
 }
 
 int run_get(struct invocation *invocation)
 {
-    const char *name = invocation->argument_count > 1 ? invocation->arguments[1] : NULL;
-    struct output_table table;
+    const int name_count = invocation->argument_count - first_name(invocation);
     struct answer answer;
 
-    if (strcmp(invocation->arguments[0], "all") == 0 && name == NULL)
-        return get_all(invocation);
-    enum kind kind = kind_by_name(slice_from_string(invocation->arguments[0]));
-    if (kind == KIND_NONE)
-        return fail_kind(invocation->arguments[0]);
-    int exit_code = fetch(invocation, kind, name, &answer);
+    int exit_code = name_count == 0 ? fetch_list(invocation, &answer)
+                                    : fetch_named(invocation, &answer);
     if (exit_code != EXIT_OK)
         return exit_code;
     say_stale(invocation, &answer);
-    if (output_tree(invocation, answer.root)) {
-        answer_free(&answer);
-        return EXIT_OK;
-    }
-    const struct value *items = value_get(answer.root, "items");
-    if (option_value(invocation, "--effective") != NULL && name != NULL) {
-        output_yaml(answer.root);
-    } else if (invocation->output == OUTPUT_NAME) {
-        if (name != NULL)
-            printf("%s/%s\n", kind_word(kind), name);
+    const struct value *first = value_get(answer.root, "items")->first;
+    if (!output_tree(invocation, name_count == 1 ? first : answer.root)) {
+        if (name_count == 1 && option_value(invocation, "--effective") != NULL)
+            output_yaml(first);
         else
-            output_objects(kind, items);
-    } else {
-        open_table(&table, invocation);
-        if (name != NULL)
-            add_row(&table, invocation, kind, answer.root);
-        for (const struct value *item = name == NULL && items != NULL ? items->first : NULL;
-             item != NULL; item = item->next)
-            add_row(&table, invocation, kind, item);
-        output_table_print(&table);
+            exit_code = print_objects(invocation, first);
     }
     answer_free(&answer);
-    return EXIT_OK;
+    return exit_code;
 }
 
 int run_describe(struct invocation *invocation)
@@ -242,7 +264,7 @@ int run_describe(struct invocation *invocation)
         return fail_kind(invocation->arguments[0]);
     int exit_code = describe_choose_consistency(invocation);
     if (exit_code == EXIT_OK)
-        exit_code = fetch(invocation, kind, invocation->arguments[1], &answer);
+        exit_code = fetch(invocation, kind, invocation->arguments[1], NULL, &answer);
     if (exit_code != EXIT_OK)
         return exit_code;
     say_stale(invocation, &answer);
@@ -264,8 +286,7 @@ int run_describe(struct invocation *invocation)
 }
 
 /* One transaction, so that deleting several is all or nothing. */
-static void write_deletes(struct buffer *body, const struct invocation *invocation,
-                          enum kind kind)
+static int write_deletes(struct buffer *body, const struct invocation *invocation)
 {
     const char *message = option_value(invocation, "--message");
     struct emit emit;
@@ -274,12 +295,17 @@ static void write_deletes(struct buffer *body, const struct invocation *invocati
     emit_object(&emit);
     emit_key(&emit, "delete");
     emit_array(&emit);
-    for (int i = 1; i < invocation->argument_count; i++) {
+    for (int i = first_name(invocation); i < invocation->argument_count; i++) {
+        const char *name;
+        enum kind kind;
+        const int exit_code = read_name(invocation, i, &kind, &name);
+        if (exit_code != EXIT_OK)
+            return exit_code;
         emit_object(&emit);
         emit_key(&emit, "kind");
         emit_cstring(&emit, kind_name(kind));
         emit_key(&emit, "name");
-        emit_cstring(&emit, invocation->arguments[i]);
+        emit_cstring(&emit, name);
         emit_object_end(&emit);
     }
     emit_array_end(&emit);
@@ -288,99 +314,24 @@ static void write_deletes(struct buffer *body, const struct invocation *invocati
         emit_cstring(&emit, message);
     }
     emit_object_end(&emit);
+    return EXIT_OK;
 }
 
 int run_delete(struct invocation *invocation)
 {
-    enum kind kind = kind_by_name(slice_from_string(invocation->arguments[0]));
     struct send send;
 
-    if (kind == KIND_NONE)
-        return fail_kind(invocation->arguments[0]);
+    if (first_name(invocation) == invocation->argument_count)
+        return fail_help(invocation->command, "usage: gwctl delete %s",
+                         invocation->command->arguments);
     int exit_code = send_check(invocation);
     if (exit_code != EXIT_OK)
         return exit_code;
     send_init(&send, invocation, "POST", SLICE("/v1/apply"));
-    write_deletes(&send.body, invocation, kind);
-    exit_code = send_run(&send);
+    exit_code = write_deletes(&send.body, invocation);
+    if (exit_code == EXIT_OK)
+        exit_code = send_run(&send);
     send_deinit(&send);
-    return exit_code;
-}
-
-/* As it was given: without what the server adds. */
-static struct value *as_given(struct arena *arena, const struct value *item)
-{
-    struct problems problems;
-    struct value *value = NULL;
-
-    problems_init(&problems);
-    struct resource *resource = resource_decode(item, SLICE(""), 0, &problems);
-    if (resource != NULL)
-        value = resource_value(arena, resource);
-    resource_unref(resource);
-    problems_deinit(&problems);
-    return value;
-}
-
-static int export_one(const char *dir, enum kind kind, struct slice name,
-                      const struct value *value, bool *is_first)
-{
-    char path[2048];
-
-    if (dir == NULL) {
-        if (!*is_first)
-            printf("---\n");
-        *is_first = false;
-        output_yaml(value);
-        return EXIT_OK;
-    }
-    snprintf(path, sizeof path, "%s/%s-%.*s.yaml", dir, kind_word(kind), SLICE_ARG(name));
-    /* output_yaml writes to stdout: send that to the file for as long as it takes. */
-    FILE *file = fopen(path, "we"), *saved = stdout;
-    if (file == NULL)
-        return fail(GW_FAILED, "choose another --dir", "%s: cannot be written", path);
-    stdout = file;
-    output_yaml(value);
-    stdout = saved;
-    const bool has_failed = ferror(file) != 0;
-    if (fclose(file) != 0 || has_failed)
-        return fail(GW_FAILED, "choose another --dir", "%s: cannot be written", path);
-    fprintf(stderr, "%s\n", path);
-    return EXIT_OK;
-}
-
-int run_export(struct invocation *invocation)
-{
-    const char *dir = option_value(invocation, "--dir");
-    bool is_first = true;
-    int exit_code = EXIT_OK;
-
-    if (invocation->output != OUTPUT_TABLE && invocation->output != OUTPUT_YAML)
-        return fail(GW_USAGE, "gwctl get all -o json",
-                    "export writes YAML, for files to apply again");
-    if (dir != NULL)
-        mkdir(dir, 0755);
-    for (enum kind kind = 0; kind < KIND_COUNT && exit_code == EXIT_OK; kind++) {
-        struct answer answer;
-        struct arena arena;
-        if (!kind_is_supported(kind))
-            continue;
-        exit_code = fetch(invocation, kind, NULL, &answer);
-        if (exit_code != EXIT_OK)
-            break;
-        arena_init(&arena, 0, 0);
-        const struct value *items = value_get(answer.root, "items");
-        for (const struct value *item = items != NULL ? items->first : NULL;
-             item != NULL && exit_code == EXIT_OK; item = item->next) {
-            const struct value *value = as_given(&arena, item);
-            if (value != NULL)
-                exit_code =
-                    export_one(dir, kind, value_text(value_get(item, "metadata"), "name"),
-                               value, &is_first);
-        }
-        arena_deinit(&arena);
-        answer_free(&answer);
-    }
     return exit_code;
 }
 

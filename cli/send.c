@@ -51,7 +51,7 @@ void send_init_waiting(struct send *send, const struct invocation *invocation,
     send->invocation = invocation;
     send->method = method;
     send->wait_for = wait_for;
-    buffer_init(&send->target, 8192);
+    buffer_init(&send->target, 0);
     buffer_init(&send->body, 0);
     buffer_append_slice(&send->target, path);
     if (option_value(invocation, "--dry-run") != NULL)
@@ -122,7 +122,7 @@ enum result send_ask(struct send *send, struct answer *ret_answer, int *ret_exit
     *ret_exit = client_open(send->invocation, &client);
     if (*ret_exit != EXIT_OK)
         return GW_FAILED;
-    enum result result = client_call(client, &call, ret_answer, &err);
+    enum result result = client_call_json(client, &call, ret_answer, &err);
     if (result != GW_OK)
         *ret_exit = fail_error(
             &err, "gwctl cluster status; then the same again with the same --request-id");

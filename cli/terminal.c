@@ -1,8 +1,10 @@
 #include "cli/terminal.h"
 
 #include "base/escape.h"
+#include "cli/failure.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -10,9 +12,12 @@
 
 struct stream {
     int fd;
+    int failure;           /* errno of the first write that failed; 0: none */
     struct buffer pending; /* the start of a character that a write ended in */
     struct buffer escaped;
 };
+
+static struct stream standard_output, standard_error;
 
 static bool write_all(int fd, struct slice bytes)
 {
@@ -57,9 +62,13 @@ static ssize_t stream_write(void *cookie, const char *data, size_t size)
                     ESCAPE_KEEP_LINES);
     memmove(stream->pending.data, text.data + text.size - kept, kept);
     stream->pending.size = kept;
-    return !stream->escaped.failed && write_all(stream->fd, buffer_slice(&stream->escaped))
-               ? (ssize_t)size
-               : 0;
+    /* Output with a gap could pass for complete, so nothing follows a failed write. */
+    if (stream->failure != 0 && stream->fd == STDOUT_FILENO)
+        return 0;
+    if (!stream->escaped.failed && write_all(stream->fd, buffer_slice(&stream->escaped)))
+        return (ssize_t)size;
+    stream->failure = errno;
+    return 0;
 }
 
 static void replace(FILE **file, struct stream *stream, int fd, int buffering)
@@ -77,10 +86,27 @@ static void replace(FILE **file, struct stream *stream, int fd, int buffering)
 
 void terminal_init(void)
 {
-    static struct stream out, err;
+    /* A socket or a file must not take the number of a closed standard stream. Writes to
+     * these read-only descriptors fail, as they would have. */
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
+        if (fcntl(fd, F_GETFD) < 0)
+            open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY);
+    replace(&stdout, &standard_output, STDOUT_FILENO,
+            isatty(STDOUT_FILENO) ? _IOLBF : _IOFBF);
+    replace(&stderr, &standard_error, STDERR_FILENO, _IONBF);
+}
 
-    replace(&stdout, &out, STDOUT_FILENO, isatty(STDOUT_FILENO) ? _IOLBF : _IOFBF);
-    replace(&stderr, &err, STDERR_FILENO, _IONBF);
+int terminal_finish(void)
+{
+    const bool is_flushed = fflush(stdout) == 0 && !ferror(stdout);
+
+    /* NFS reports a full disk when the file is closed. */
+    if (is_flushed && close(STDOUT_FILENO) == 0)
+        return EXIT_OK;
+    const int cause = standard_output.failure != 0 ? standard_output.failure : errno;
+    if (cause == EPIPE)
+        return EXIT_ERROR; /* as in `gwctl get route | head`: no message is wanted */
+    return fail(GW_FAILED, NULL, "cannot write to standard output: %s", strerror(cause));
 }
 
 void terminal_control(int fd, const char *sequence)

@@ -11,6 +11,9 @@
 /* Replaces stdout and stderr with streams that escape every control character except the
  * line feed and the tab. They have no fileno() and cannot be passed to freopen(). */
 void terminal_init(void);
+/* Flushes and closes standard output. If any write to it failed, prints the cause and
+ * returns an exit code. */
+int terminal_finish(void);
 /* Writes a control sequence of gwctl's own to STDOUT_FILENO or STDERR_FILENO. */
 void terminal_control(int fd, const char *sequence);
 /* Returns `text` with line feeds and tabs escaped too, for printing within a line. The

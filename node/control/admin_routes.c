@@ -46,6 +46,8 @@ PARAMETER(revision, "revision", QUERY_TEXT, "Read the state at this revision.");
 PARAMETER(selector, "selector", QUERY_TEXT,
           "A label selector, such as team=apps,tier!=web.");
 PARAMETER(page_limit, "limit", QUERY_NUMBER, "The most objects in one page.");
+PARAMETER(page_bytes, "maxBytes", QUERY_NUMBER,
+          "End the page with the object that reaches this size in bytes.");
 PARAMETER(page_start, "continue", QUERY_TEXT,
           "The value of continue in the previous page.");
 PARAMETER(kind, "kind", QUERY_TEXT, "Only changes of this kind (default: all).");
@@ -68,7 +70,7 @@ PARAMETER(keep_drill, "wait", QUERY_FLAG,
 const struct admin_route admin_routes[] = {
     {"POST", "v1/apply", LEAST_OPERATOR, apply_post, QUERY(WRITE_QUERY, &prune)},
     {"GET", "v1/resources/*", LEAST_VIEWER, resources_list,
-     QUERY(VIEW_QUERY, &selector, &page_limit, &page_start)},
+     QUERY(VIEW_QUERY, &selector, &page_limit, &page_bytes, &page_start)},
     {"GET", "v1/resources/*/*", LEAST_VIEWER, resources_get, QUERY(VIEW_QUERY)},
     {"PUT", "v1/resources/*/*", LEAST_OPERATOR, apply_put, QUERY(WRITE_QUERY)},
     {"PATCH", "v1/resources/*/*", LEAST_OPERATOR, apply_patch, QUERY(WRITE_QUERY)},
