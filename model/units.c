@@ -44,7 +44,7 @@ bool status_parse(struct slice text, uint16_t *ret_status)
     if (text.size != 3 || text.data[0] < '1' || text.data[0] > '5')
         return false;
     uint64_t number;
-    if (slice_equal_nocase(slice_from(text, 1), SLICE("xx")))
+    if (text.data[1] == 'x' && text.data[2] == 'x')
         number = (uint64_t)(text.data[0] - '0');
     else if (!slice_parse_u64(text, &number))
         return false;

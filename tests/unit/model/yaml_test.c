@@ -78,19 +78,98 @@ static void a_small_alias_is_a_copy(void **state)
     assert_true(slice_equal(value_at(roots->first, SLICE("b.x"))->text, SLICE("1")));
 }
 
-static void tags_and_merge_keys_are_refused(void **state)
+static void assert_reads_as(struct slice text, const char *json)
 {
-    (void)state;
-    assert_null(read_text("a: !!str 1\n"));
-    assert_null(read_text("a: &a {x: 1}\nb:\n  <<: *a\n"));
+    const struct value *documents = yaml_read(&arena, SLICE("t"), text, &problems);
+    struct buffer out;
+    struct emit emit;
+
+    print_problems(&problems);
+    assert_non_null(documents);
+    buffer_init(&out, 0);
+    emit_init(&emit, &out, false);
+    value_emit(&emit, documents->last);
+    buffer_append_byte(&out, '\0');
+    assert_string_equal(out.data, json);
+    buffer_deinit(&out);
 }
 
-static void a_syntax_error_has_line_and_column(void **state)
+static void own_keys_override_merged_ones_and_earlier_merges_later_ones(void **state)
 {
     (void)state;
-    assert_null(read_text("a: 1\nb: [1, 2\nc: 3\n"));
-    assert_true(problems.items[0].line >= 2);
-    assert_true(slice_equal(problems.items[0].code, SLICE("syntax")));
+    assert_reads_as(
+        SLICE("- &a {x: 1, y: 1}\n- &b {<<: *a, y: 2, z: 2}\n"
+              "- {x: 3, <<: [*b, *a]}\n- {'<<': 1}\n"),
+        "[{\"x\":1,\"y\":1},{\"y\":2,\"z\":2,\"x\":1},{\"x\":3,\"y\":2,\"z\":2},"
+        "{\"<<\":1}]");
+    assert_reads_as(SLICE("- {<<: &a {x: 1, y: 1}, x: 2}\n- *a\n"),
+                    "[{\"x\":2,\"y\":1},{\"x\":1,\"y\":1}]");
+}
+
+static void aliases_and_merges_cannot_expand_without_bound(void **state)
+{
+    struct buffer text;
+
+    (void)state;
+    buffer_init(&text, 0);
+    buffer_printf(&text, "- &a0 {x: 1}\n");
+    for (int i = 0; i < 30; i++)
+        buffer_printf(&text, "- &a%d {a: {<<: *a%d}, b: {<<: *a%d}}\n", i + 1, i, i);
+    assert_null(yaml_read(&arena, SLICE("t"), buffer_slice(&text), &problems));
+    assert_true(has_problem(&problems, "too_many_aliases", "nodes"));
+    buffer_reset(&text);
+    buffer_printf(&text, "- &a %0*d\n", 1 << 20, 1);
+    for (int i = 0; i < 65; i++)
+        buffer_printf(&text, "- *a\n");
+    assert_null(yaml_read(&arena, SLICE("t"), buffer_slice(&text), &problems));
+    assert_true(has_problem(&problems, "too_many_aliases", "64 MiB"));
+    buffer_deinit(&text);
+}
+
+static void a_long_file_may_merge_into_every_item(void **state)
+{
+    struct buffer text;
+
+    (void)state;
+    buffer_init(&text, 0);
+    buffer_printf(&text, "- &a {a: 1, b: 1, c: 1, d: 1}\n");
+    for (int i = 0; i < 5000; i++)
+        buffer_printf(&text, "- {<<: *a, name: item}\n");
+    assert_non_null(yaml_read(&arena, SLICE("t"), buffer_slice(&text), &problems));
+    buffer_deinit(&text);
+}
+
+static void standard_tags_are_accepted(void **state)
+{
+    (void)state;
+    assert_reads_as(SLICE("!!seq [!!str null, !!int 1]"), "[\"null\",1]");
+}
+
+static void a_file_may_hold_any_valid_json(void **state)
+{
+    (void)state;
+    assert_reads_as(
+        SLICE("\t{\"a\"\n:\t\"\\ud83d\\udea7\\/\\u0000\x7f\xc2\x85\",\"\":1.10e0}"),
+        "{\"a\":\"🚧/\\u0000\x7f\xc2\x85\",\"\":\"1.10e0\"}");
+    assert_reads_as(SLICE("{\"a\":1}{\"a\":2}\n---\n// note\n{\"a\":[3,],/**/}"),
+                    "{\"a\":[3]}");
+    const struct slice long_key = arena_printf(&arena, "{\"%02000d\":1}", 1);
+    assert_reads_as(long_key, arena_string(&arena, long_key));
+    const struct value *b =
+        value_get(read_text("{\"ü\": 1,\r\n \"b\": \"x\"}")->first, "b");
+    assert_int_equal(b->line, 2);
+    assert_int_equal(b->column, 7);
+}
+
+static void files_and_request_bodies_may_have_any_encoding(void **state)
+{
+    struct error err;
+
+    (void)state;
+    assert_reads_as(SLICE("x\0:\0 \0|\0\r\0 \0y\0\r\0"), "{\"x\":\"y\\n\"}");
+    assert_reads_as(SLICE("x: 1\n---\n\xef\xbb\xbfy: 2\n"), "{\"y\":2}");
+    assert_non_null(json_read(&arena, SLICE("\xef\xbb\xbf{}"), &err));
+    assert_non_null(json_read(&arena, SLICE("\xff\xfe{\0}\0"), &err));
 }
 
 static void json_goes_in_and_double_keys_do_not(void **state)
@@ -174,8 +253,12 @@ int main(void)
         TEST(depth_of_64_is_let_through_and_65_is_not),
         TEST(an_alias_inside_its_anchor_is_refused),
         TEST(a_small_alias_is_a_copy),
-        TEST(tags_and_merge_keys_are_refused),
-        TEST(a_syntax_error_has_line_and_column),
+        TEST(own_keys_override_merged_ones_and_earlier_merges_later_ones),
+        TEST(aliases_and_merges_cannot_expand_without_bound),
+        TEST(a_long_file_may_merge_into_every_item),
+        TEST(standard_tags_are_accepted),
+        TEST(a_file_may_hold_any_valid_json),
+        TEST(files_and_request_bodies_may_have_any_encoding),
         TEST(json_goes_in_and_double_keys_do_not),
         TEST(a_merge_patch_sets_replaces_and_removes),
         TEST(variables_are_filled_in_and_others_stay),
