@@ -203,8 +203,14 @@ struct prediction explain_upstream(const struct upstream_query *query,
         }
         return prediction;
     }
+    const struct target_service *other =
+        service->is_strictly_local && !fallback->service->is_strictly_local
+            ? fallback->service->in_region
+            : fallback->service;
+    if (service->is_strictly_local && other->balance_set.member_count == 0)
+        return prediction;
     const struct slice cause = prediction.reason;
-    predict_service(query, fallback->service, &prediction);
+    predict_service(query, other, &prediction);
     prediction.note = arena_printf(query->arena, ", at the fallback '%.*s' after %.*s%.*s",
                                    SLICE_ARG(fallback->service->name), SLICE_ARG(cause),
                                    SLICE_ARG(prediction.note));

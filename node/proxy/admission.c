@@ -176,7 +176,8 @@ uint32_t admission_find_trial(struct exchange *exchange)
         return BALANCE_NONE;
     for (uint32_t i = 0; i < target->endpoint_count; i++) {
         const struct target_endpoint *endpoint = &target->endpoints[i];
-        if (endpoint->weight == 0 || board_slot_state(endpoint->board) == BOARD_DRAINING)
+        if (endpoint->weight == 0 || board_slot_state(endpoint->board) == BOARD_DRAINING ||
+            balance_set_find(&target->balance_set, endpoint->id) == BALANCE_NONE)
             continue;
         exchange->endpoint_trial = board_slot_try(endpoint->board, &call);
         if (exchange->endpoint_trial != 0)

@@ -62,10 +62,20 @@ bool fallback_take(struct exchange *exchange, enum reason reason)
     if (fallback == NULL || exchange->is_fallback ||
         (exchange->is_raw && fallback->service == NULL)) /* nobody there to read it */
         return false;
+    const struct serving_service *first =
+        detour_is_taken(exchange) ? exchange->detour_for : exchange->service;
+    struct serving_service *service =
+        fallback->service == NULL
+            ? NULL
+            : serving_other(exchange->serving, first->target, fallback->service);
+    /* With no endpoint in the region, the first failure tells the client more. */
+    if (service != NULL && first->target->is_strictly_local &&
+        service->target->balance_set.member_count == 0)
+        return false;
     exchange->is_fallback = true;
     detour_leave(exchange);
-    if (fallback->service != NULL) {
-        fallback_change(exchange, &exchange->serving->services[fallback->service->number]);
+    if (service != NULL) {
+        fallback_change(exchange, service);
         gate_enter(exchange);
         return true;
     }

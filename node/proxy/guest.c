@@ -120,6 +120,13 @@ enum reason guest_admit(struct exchange *exchange, const struct http_message *me
         counts_relay(&worker->counts, RELAY_IN_UNKNOWN);
         return REASON_REGION_PATH;
     }
+    /* The other gateway has an older configuration, or is of a release that relays these.
+     */
+    if (target->is_strictly_local &&
+        !slice_equal(by.region, snapshot_node_region(serving->snapshot))) {
+        counts_relay(&worker->counts, RELAY_IN_UNKNOWN);
+        return REASON_REGION_PATH;
+    }
     if (!has_room(exchange, &serving->services[target->number])) {
         counts_relay(&worker->counts, RELAY_IN_NO_ROOM);
         return REASON_REGION_PATH;

@@ -90,7 +90,8 @@ void mirror_begin(struct exchange *exchange, const struct template_vars *vars)
         (plan->mirror_share < ENDPOINT_SHARE_ALL &&
          rng_below(&worker->rng, ENDPOINT_SHARE_ALL) >= plan->mirror_share))
         return;
-    struct serving_service *service = &exchange->serving->services[plan->mirror->number];
+    struct serving_service *service =
+        serving_other(exchange->serving, exchange->service->target, plan->mirror);
     struct mirror *mirror = has_spare_capacity(worker) ? mirror_take(worker) : NULL;
     if (mirror == NULL) {
         count_dropped(worker, service);

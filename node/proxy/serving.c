@@ -54,6 +54,7 @@ static void leave_service(struct serving *serving, struct serving_service *servi
     pool_service_unref(serving->worker, service->live);
     free(service->endpoints);
     free(service->lives);
+    free(service->in_region);
 }
 
 static void serving_free(struct serving *serving)
@@ -103,6 +104,13 @@ static bool join_service(struct serving *serving, struct serving_service *servic
         endpoint->request_limit = target->pool_requests;
         places_limit(endpoint, target->endpoint_in_flight, target->pool_connections);
     }
+    if (target->in_region == NULL)
+        return true;
+    service->in_region = malloc(sizeof *service->in_region);
+    if (service->in_region == NULL)
+        return false;
+    *service->in_region = (struct serving_service){
+        target->in_region, service->live, service->endpoints, service->lives, NULL};
     return true;
 }
 

@@ -12,8 +12,9 @@
 struct serving_service {
     const struct target_service *target; /* borrowed from the snapshot */
     struct service_live *live;
-    struct endpoint **endpoints;  /* by index; an entry is NULL when out of memory */
-    struct endpoint_live **lives; /* the same, for balance_pick */
+    struct endpoint **endpoints;       /* by index; an entry is NULL when out of memory */
+    struct endpoint_live **lives;      /* the same, for balance_pick */
+    struct serving_service *in_region; /* of target->in_region; shares the rest; owned */
 };
 
 struct route_gate;
@@ -38,6 +39,17 @@ static inline struct serving *serving_pin(struct serving *serving)
 {
     serving->pins++;
     return serving;
+}
+/* The fallback or mirror `other`, for a request to `first`. It stays in the region if
+ * `first` must. */
+static inline struct serving_service *serving_other(struct serving *serving,
+                                                    const struct target_service *first,
+                                                    const struct target_service *other)
+{
+    struct serving_service *service = &serving->services[other->number];
+
+    return first->is_strictly_local && !other->is_strictly_local ? service->in_region
+                                                                 : service;
 }
 /* NULL is fine. */
 void serving_unpin(struct serving *serving);

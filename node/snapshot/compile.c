@@ -72,8 +72,7 @@ static uint32_t locality_rank(const struct compile *compile,
 
     if (service->locality == LOCALITY_NONE)
         return 0;
-    if (endpoint->region.size == 0 || options->node_region.size == 0 ||
-        slice_equal(endpoint->region, options->node_region))
+    if (compile_is_in_region(compile, endpoint->region))
         return options->node_zone.size > 0 &&
                        slice_equal(endpoint->zone, options->node_zone)
                    ? 0
@@ -675,10 +674,13 @@ enum result snapshot_compile(const struct catalog *catalog,
         result = compile_listeners(&compile, err);
     if (result == GW_OK)
         result = compile_consumers(&compile, err);
+    snapshot->consumers = compile.consumers;
     if (result == GW_OK)
         result = compile_key_sets(&compile, err);
     if (result == GW_OK)
         result = compile_routes(&compile, err);
+    if (result == GW_OK)
+        result = compile_locality(&compile, err);
     if (result == GW_OK)
         result = compile_spared(&compile, err);
     if (result == GW_OK)

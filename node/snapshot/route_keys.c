@@ -105,7 +105,10 @@ struct board_slot *plan_find_route_board(const struct plan *plan,
     for (uint32_t i = 0; i < plan->split_count; i++)
         if (plan->splits[i].service == service)
             return plan->splits[i].board;
-    return fallback_of(plan) == service ? plan->fallback->board : NULL;
+    const struct target_service *fallback = fallback_of(plan);
+    return fallback != NULL && (fallback == service || fallback->in_region == service)
+               ? plan->fallback->board
+               : NULL;
 }
 
 struct board_slot *snapshot_route_board(const struct snapshot *snapshot,

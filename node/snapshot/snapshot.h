@@ -119,6 +119,9 @@ struct target_service {
     uint32_t number;   /* dense 0..n-1 within the snapshot */
     uint32_t name_count;
     const struct target_name *names;
+    /* The same Service without other regions, if it is the fallback or the mirror of a
+     * strict one (compile_locality.c); else NULL. */
+    const struct target_service *in_region;
 };
 
 /* By "address:port", as verdicts name it, one after the other. NULL: none, or no service.

@@ -53,6 +53,7 @@ struct snapshot {
     struct unreadable unreadable[UNREADABLE_MAX];
     uint32_t unreadable_count;
 
+    const struct consumers *consumers;
     struct key_set *key_sets; /* by name, each with a reference to its keys */
     uint32_t key_set_count;
 
@@ -121,6 +122,10 @@ enum result compile_slot(struct compile *compile, struct slice key,
                          struct board_slot **ret_slot, struct error *err);
 /* route_keys.c: after the plans of Routes and Listeners. */
 enum result compile_route_keys(struct compile *compile, struct error *err);
+/* compile_locality.c: after route_keys.c. */
+enum result compile_locality(struct compile *compile, struct error *err);
+/* Whether an endpoint of `region` counts as one of this node's region. */
+bool compile_is_in_region(const struct compile *compile, struct slice region);
 /* compile_relay.c: after services and routes. */
 enum result compile_relay(struct compile *compile, struct error *err);
 /* By place in the catalog's lists. */
