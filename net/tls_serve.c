@@ -10,6 +10,7 @@
 #include "base/arena.h"
 #include "base/table.h"
 #include "net/tls_fellow.h"
+#include "net/tls_recheck.h"
 #include "net/tls_trust.h"
 #include "pki/certificate.h"
 #include "pki/key.h"
@@ -58,6 +59,8 @@ struct tls_serve {
     struct table exact;     /* host to set */
     struct table wildcards; /* ".suffix" to set */
     struct validity client_ca_validity;
+    enum tls_serve_client client;
+    uint64_t trust_id;
     struct staple *staples;
     size_t staple_count;
     struct known *known; /* the certificates, in the configuration's order */
@@ -193,16 +196,22 @@ static int on_ticket(SSL *ssl, unsigned char *name, unsigned char *iv,
 /* --- making one ----------------------------------------------------------- */
 
 /* Of the rules about clients: a session of a listener without them, or with another
- * authority, must not be resumed here. */
-static bool set_session_id(SSL_CTX *ssl, const struct tls_serve_config *config)
+ * authority, must not be resumed here. Nor must one whose ticket lacks the client's chain.
+ */
+static bool set_session_id(struct tls_serve *serve, SSL_CTX *ssl,
+                           const struct tls_serve_config *config)
 {
     unsigned char digest[SHA256_DIGEST_LENGTH];
     struct buffer text;
 
     buffer_init(&text, 0);
     buffer_printf(&text, "gw/%d/", (int)config->client);
+    if (config->client != TLS_SERVE_CLIENT_NONE && config->fellows_of == NULL)
+        buffer_append_slice(&text, SLICE("chain/"));
     buffer_append_slice(&text, config->client_ca);
     SHA256((const unsigned char *)text.data, text.size, digest);
+    memcpy(&serve->trust_id, digest, sizeof serve->trust_id);
+    serve->trust_id |= 1;
     bool fine = !text.failed && SSL_CTX_set_session_id_context(ssl, digest, 32) == 1;
     buffer_deinit(&text);
     return fine;
@@ -235,7 +244,7 @@ static enum result believe_clients(SSL_CTX *ssl, const struct tls_serve_config *
     if (tls_trust_add_bundle(ssl, config->client_ca) == 0)
         return error_set(err, GW_INVALID,
                          "clientCa holds no certificate: clients cannot be verified");
-    if (!list_client_cas(ssl))
+    if (!list_client_cas(ssl) || !tls_recheck_prepare(ssl))
         return error_set(err, GW_NO_MEMORY, "read clientCa");
     SSL_CTX_set_verify(ssl,
                        SSL_VERIFY_PEER | (config->client == TLS_SERVE_CLIENT_REQUIRED
@@ -276,7 +285,7 @@ static bool set_rules(struct tls_serve *serve, SSL_CTX *ssl,
            /* One is enough: a client that wants more connections has them resumed. */
            SSL_CTX_set_num_tickets(ssl, has_tickets ? 1 : 0) == 1 &&
            (!has_tickets || SSL_CTX_set_tlsext_ticket_key_evp_cb(ssl, on_ticket) == 1) &&
-           set_session_id(ssl, config);
+           set_session_id(serve, ssl, config);
 }
 
 static bool use_certificate(SSL_CTX *ssl, const struct tls_serve_certificate *certificate)
@@ -487,6 +496,7 @@ enum result tls_serve_new(const struct tls_serve_config *config,
     table_init(&serve->exact);
     table_init(&serve->wildcards);
     serve->rejects_unknown = config->rejects_unknown;
+    serve->client = config->client;
     serve->tickets = config->tickets;
     keep_protocols(serve, config);
     enum result result = make_sets(serve, config, err);
@@ -549,6 +559,26 @@ struct slice tls_serve_invalid_certificate(const struct tls_serve *serve, struct
 struct validity tls_serve_client_ca_validity(const struct tls_serve *serve)
 {
     return serve->client_ca_validity;
+}
+
+enum tls_serve_client tls_serve_client_mode(const struct tls_serve *serve)
+{
+    return serve->client;
+}
+
+uint64_t tls_serve_trust_id(const struct tls_serve *serve)
+{
+    return serve->trust_id;
+}
+
+uint64_t tls_serve_session_trust_id(const SSL *session)
+{
+    return tls_serve_trust_id(SSL_CTX_get_ex_data(SSL_get_SSL_CTX(session), serve_index));
+}
+
+bool tls_serve_trusts(const struct tls_serve *serve, const SSL *session)
+{
+    return tls_recheck_client(serve->ssl, session);
 }
 
 SSL *tls_serve_session(struct tls_serve *serve)

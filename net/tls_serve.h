@@ -64,6 +64,13 @@ void tls_serve_each_validity(const struct tls_serve *serve, tls_validity_fn visi
 struct slice tls_serve_invalid_certificate(const struct tls_serve *serve, struct slice host,
                                            uint64_t wall_ms);
 struct validity tls_serve_client_ca_validity(const struct tls_serve *serve);
+enum tls_serve_client tls_serve_client_mode(const struct tls_serve *serve);
+/* Identifies the client mode and the client CAs; never 0. */
+uint64_t tls_serve_trust_id(const struct tls_serve *serve);
+/* The same of the configuration that a session began under. */
+uint64_t tls_serve_session_trust_id(const SSL *session);
+/* Whether the client CAs verify the certificate of a session (tls_recheck.h). */
+bool tls_serve_trusts(const struct tls_serve *serve, const SSL *session);
 /* A server's side of a connection, without BIOs; SSL_free ends it. NULL: out of memory. */
 SSL *tls_serve_session(struct tls_serve *serve);
 

@@ -34,6 +34,10 @@ static void workers_publish(void *owner, unsigned place, struct snapshot *snapsh
     if (snapshot_settings(snapshot)->traces) /* without room its spans are dropped */
         spans_add(node->crew.spans, node->crew.numbers[place]);
     access_log_target(node->crew.access_log, snapshot_settings(snapshot)->access_log_file);
+    /* Workers that are leaving still have connections, which revocations must reach. */
+    for (unsigned i = 0; place == 0 && i < SETTINGS_WORKERS_MAX; i++)
+        if (node->crew.leaving[i] != NULL)
+            worker_publish(node->crew.leaving[i], snapshot_ref(snapshot), NULL, 0);
     worker_publish(node->crew.workers[place], snapshot, handed, count);
     free(handed);
 }
@@ -75,6 +79,9 @@ static void workers_ban(void *owner, unsigned place, struct banned *banned)
 {
     struct node *node = owner;
 
+    for (unsigned i = 0; place == 0 && i < SETTINGS_WORKERS_MAX; i++)
+        if (node->crew.leaving[i] != NULL)
+            worker_ban(node->crew.leaving[i], banned);
     worker_ban(node->crew.workers[place], banned);
 }
 

@@ -241,8 +241,22 @@ static bool is_sealed_by(const struct jwt *jwt, struct slice secret)
            CRYPTO_memcmp(sum, jwt->signature.data, size) == 0;
 }
 
+bool jwt_may_use_key(const struct jwt *jwt, const struct jwk *key)
+{
+    return (key->algorithms >> jwt->algorithm & 1) != 0 &&
+           (jwt->kid.size == 0 || key->kid.size == 0 || slice_equal(key->kid, jwt->kid));
+}
+
 enum jwt_result jwt_verify(const struct jwt *jwt, const struct jwks *jwks,
                            uint32_t algorithms)
+{
+    const struct jwk *key;
+
+    return jwt_find_signer(jwt, jwks, algorithms, &key);
+}
+
+enum jwt_result jwt_find_signer(const struct jwt *jwt, const struct jwks *jwks,
+                                uint32_t algorithms, const struct jwk **ret_key)
 {
     unsigned tried = 0;
 
@@ -250,10 +264,10 @@ enum jwt_result jwt_verify(const struct jwt *jwt, const struct jwks *jwks,
         return JWT_BAD_ALGORITHM;
     for (size_t i = 0; i < jwks->count && tried < NAMELESS_TRIES; i++) {
         const struct jwk *key = &jwks->keys[i];
-        if ((key->algorithms >> jwt->algorithm & 1) == 0 ||
-            (jwt->kid.size > 0 && key->kid.size > 0 && !slice_equal(key->kid, jwt->kid)))
+        if (!jwt_may_use_key(jwt, key))
             continue;
         tried++;
+        *ret_key = key;
         if (key->key != NULL ? is_signed_by(jwt, key->key) : is_sealed_by(jwt, key->secret))
             return JWT_OK;
     }

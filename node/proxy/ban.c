@@ -48,27 +48,57 @@ bool ban_throttles(struct exchange *exchange)
     return true;
 }
 
-bool ban_keeps_out(const struct acceptor *acceptor, int fd)
+static bool is_banned_on_all_routes(const struct acceptor *acceptor, const uint8_t *ip,
+                                    bool is_ip6)
 {
-    const struct worker *worker = acceptor->worker;
-    const struct snapshot_settings *settings =
-        snapshot_settings(acceptor->serving->snapshot);
-    struct address address;
+    const struct snapshot *snapshot = acceptor->worker->serving->snapshot;
+    const struct snapshot_settings *settings = snapshot_settings(snapshot);
 
-    if (worker->banned == NULL || !address_of_peer(fd, &address) ||
-        !cidr_set_has_sockaddr(worker->banned->set, &address.any) ||
-        cidr_set_has_sockaddr(settings->never_ban, &address.any) ||
-        cidr_set_has_sockaddr(acceptor->config->trusted_proxies, &address.any))
+    if (!is_among(acceptor->worker->banned, snapshot, ip, is_ip6) ||
+        cidr_set_has(acceptor->config->trusted_proxies, ip, is_ip6))
         return false;
     for (uint32_t i = 0; i < settings->allowed_count; i++)
-        if (cidr_set_has_sockaddr(settings->allowed[i], &address.any))
+        if (cidr_set_has(settings->allowed[i], ip, is_ip6))
             return false;
     return true;
+}
+
+bool ban_keeps_out(const struct acceptor *acceptor, int fd)
+{
+    struct address address;
+
+    if (acceptor->worker->banned == NULL || !address_of_peer(fd, &address))
+        return false;
+    if (address.any.sa_family == AF_INET6)
+        return is_banned_on_all_routes(acceptor, address.ip6.sin6_addr.s6_addr, true);
+    return address.any.sa_family == AF_INET &&
+           is_banned_on_all_routes(acceptor, (const uint8_t *)&address.ip4.sin_addr, false);
+}
+
+bool ban_covers_connection(const struct peer *peer)
+{
+    return is_banned_on_all_routes(peer->acceptor, peer->ip, peer->is_ip6);
+}
+
+bool ban_covers_request(const struct exchange *exchange, const struct plan *plan,
+                        struct slice client_ip)
+{
+    const struct worker *worker = exchange->worker;
+    const bool is_peer = client_ip.data == exchange->caller->peer->ip_text;
+    uint8_t ip[16];
+    bool is_ip6;
+
+    if (worker->banned == NULL || (is_peer && forwarded_is_trusted(exchange->caller)))
+        return false;
+    admission_address(exchange, client_ip, ip, &is_ip6);
+    return is_among(worker->banned, worker->serving->snapshot, ip, is_ip6) &&
+           !addresses_allow(plan->addresses, plan->addresses_count, client_ip);
 }
 
 bool ban_is_blameless(const struct exchange *exchange)
 {
     return exchange->is_auth_unavailable || exchange->is_rate_undecided ||
+           exchange->reason == REASON_REVOKED ||
            (exchange->reason != REASON_NONE && exchange->status >= 500);
 }
 

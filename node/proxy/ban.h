@@ -13,6 +13,11 @@ bool ban_refuses(struct exchange *exchange, struct slice client_ip);
 /* The same of a new connection, before its handshake; only if nobody on it can be allowed
  * by any route. */
 bool ban_keeps_out(const struct acceptor *acceptor, int fd);
+/* Whether the newest bans apply to an open request that has this plan. */
+bool ban_covers_request(const struct exchange *exchange, const struct plan *plan,
+                        struct slice client_ip);
+/* Whether they apply to every request that an open connection could carry. */
+bool ban_covers_connection(const struct peer *peer);
 /* Of a call that is watched: its client is throttled, and its route is one that does that.
  * Sets exchange->retry_after_s. */
 bool ban_throttles(struct exchange *exchange);

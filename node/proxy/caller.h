@@ -11,6 +11,7 @@
 #include "node/proxy/badge.h"
 #include "node/proxy/flow_tls.h"
 #include "node/proxy/gather.h"
+#include "node/proxy/revocation.h"
 
 #define PEER_IP_SIZE 48
 
@@ -35,6 +36,9 @@ struct peer {
     uint16_t target_port;
     uint8_t target[16];
     struct list_link kept; /* struct outlet, that are for nobody else (outlet.h) */
+    struct revocation_mark revocation;
+    uint64_t trust_id; /* of the client CAs that it was last checked against; 0: none */
+    struct badge *unused_badge; /* instead of `badge`, while the Listener asks for none */
 };
 
 static inline struct slice peer_ip(const struct peer *peer)

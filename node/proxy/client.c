@@ -45,7 +45,8 @@ static void on_closed(struct flow *flow)
     block_give(&worker->blocks, client->hello);
     client->carry = client->hello = NULL;
     badge_free(client->peer.badge);
-    client->peer.badge = NULL;
+    badge_free(client->peer.unused_badge);
+    client->peer.badge = client->peer.unused_badge = NULL;
     intake_reset(&client->intake, &worker->blocks);
     door_leave(worker, client->place);
     client->next_free = worker->free_clients;
@@ -69,6 +70,7 @@ static void forget(struct client *client)
         exchange_client_gone(client->caller.exchange);
     outlet_part(&client->peer);
     deadline_stop(&client->deadline);
+    revocation_forget(&client->caller.worker->revocation, &client->link);
     list_remove(&client->link);
 }
 
@@ -597,6 +599,8 @@ static void on_secured(struct flow *flow, int error)
         if (client->peer.badge == NULL) /* nobody is let in as nobody */
             error = UV_ENOMEM;
     }
+    if (error == 0 && !revocation_admit_handshake(client))
+        error = UV_EPROTO;
     counts_handshake(&worker->counts, acceptor->handshakes,
                      slice_from_string(acceptor->name),
                      error != 0                  ? HANDSHAKE_FAILED

@@ -21,6 +21,7 @@
 #include "node/proxy/limit_report.h"
 #include "node/proxy/overload.h"
 #include "node/proxy/pause.h"
+#include "node/proxy/revocation.h"
 #include "node/proxy/sockets.h"
 #include "node/proxy/valve.h"
 #include "node/proxy/worker.h"
@@ -173,6 +174,7 @@ struct worker {
     bool is_stopping;
     struct limit_report limit_report;
     struct retry_throttle retry_throttle;
+    struct revocation revocation;
 };
 
 static inline uint64_t core_now_ms(const struct worker *worker)

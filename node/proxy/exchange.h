@@ -166,6 +166,11 @@ struct exchange {
     bool is_watched;          /* it counts towards a ban, or its client's anomalies */
     bool is_auth_unavailable; /* rejected because credentials could not be checked */
     bool is_fallback;         /* the route's fallback has been used */
+    /* See revocation.h. */
+    struct grant *grant; /* in the arena; may be NULL */
+    struct slice
+        forwarded_ip; /* the client's, from a trusted proxy; in the arena; or empty */
+    struct revocation_mark revocation;
     /* See detour.h. */
     struct serving_service
         *detour_for;          /* reached by another gateway; NULL: none is asked */

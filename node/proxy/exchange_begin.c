@@ -22,6 +22,7 @@
 #include "node/proxy/fallback.h"
 #include "node/proxy/forwarded.h"
 #include "node/proxy/gate.h"
+#include "node/proxy/grant.h"
 #include "node/proxy/guard.h"
 #include "node/proxy/guest.h"
 #include "node/proxy/in_flight.h"
@@ -251,6 +252,10 @@ static void proxy(struct exchange *exchange, const struct http_message *message,
     pin_read_request(exchange, message);
     exchange->accepts_events = slice_starts_with(message_value(message, HTTP_HEADER_ACCEPT),
                                                  SLICE("text/event-stream"));
+    if (!grant_begin(exchange, vars->query)) {
+        refuse(exchange, REASON_OVERLOADED, 0, rest);
+        return;
+    }
     hang_read_request(exchange, message);
     admission_read_request(exchange, message);
     retry_read_request(exchange, message);
@@ -344,6 +349,10 @@ void exchange_begin_raw(struct caller *caller, const struct plan *plan,
     }
     if (is_in_maintenance(exchange, peer_ip(caller->peer))) {
         exchange_fail(exchange, REASON_MAINTENANCE);
+        return;
+    }
+    if (!grant_begin(exchange, &(struct route_query){.host = server_name})) {
+        exchange_fail(exchange, REASON_OVERLOADED);
         return;
     }
     const struct target_service *target =
@@ -604,8 +613,15 @@ void exchange_begin(struct caller *caller, const struct http_message *message,
     access_routed(exchange);
     tracing_routed(exchange, message);
     const struct slice client_ip = forwarded_client_ip(caller, message);
-    if (client_ip.data != caller->peer->ip_text)
+    if (client_ip.data != caller->peer->ip_text) {
         exchange->forwarded_client = hash_keyed(client_ip);
+        exchange->forwarded_ip = arena_copy(&exchange->arena, client_ip);
+    }
+    if (revocation_closes(&caller->peer->revocation)) {
+        exchange->reason_detail = revocation_word(caller->peer->revocation.cause);
+        refuse(exchange, REASON_REVOKED, 0, rest);
+        return;
+    }
     if (!exchange->is_guest && ban_refuses(exchange, client_ip)) {
         refuse(exchange, REASON_BANNED, 0, rest);
         return;

@@ -580,6 +580,11 @@ bool flow_tls_is_resumed(const struct flow *flow)
     return flow->tls != NULL && SSL_session_reused(flow->tls->ssl) == 1;
 }
 
+const SSL *flow_tls_ssl(const struct flow *flow)
+{
+    return flow->tls == NULL ? NULL : flow->tls->ssl;
+}
+
 X509 *flow_tls_peer(const struct flow *flow)
 {
     return flow->tls == NULL ? NULL : SSL_get0_peer_certificate(flow->tls->ssl);

@@ -69,6 +69,7 @@ struct slice flow_tls_cipher(const struct flow *flow);
 /* The name that a client asked for, as it came; empty: none. */
 struct slice flow_tls_server_name(const struct flow *flow);
 bool flow_tls_is_resumed(const struct flow *flow);
+const SSL *flow_tls_ssl(const struct flow *flow);
 /* The other side's, or NULL. */
 X509 *flow_tls_peer(const struct flow *flow);
 /* Of a server: whether the certificate it showed is good for this host name. */

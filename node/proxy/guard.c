@@ -275,7 +275,8 @@ enum reason guard_admit(struct exchange *exchange, struct route_query *query,
             exchange->phase = PHASE_ASKED;
         if (reason == REASON_NONE && exchange->phase == PHASE_ASKED)
             return REASON_NONE; /* it will be asked anew */
-        if (reason == REASON_NONE && !introduce(&hearing))
+        if (reason == REASON_NONE &&
+            (!introduce(&hearing) || !grant_keep_credentials(exchange, &hearing.valid)))
             reason = REASON_OVERLOADED;
         if (reason == REASON_AUTH_MISSING || reason == REASON_AUTH_INVALID)
             counts_refusal(&exchange->worker->counts, guard->auth->name,

@@ -206,8 +206,14 @@ static void on_done(uv_work_t *work, int status)
     checker->running = NULL;
     job_end(job, is_good ? PASSWORD_GOOD : PASSWORD_BAD);
     start_next(checker);
-    while ((link = list_take_first(&checker->ready)) != NULL)
-        exchange_resume(container_of(link, struct password_waiter, link)->exchange);
+    while ((link = list_take_first(&checker->ready)) != NULL) {
+        struct exchange *exchange =
+            container_of(link, struct password_waiter, link)->exchange;
+        if (exchange->phase == PHASE_ASKED)
+            exchange_resume(exchange);
+        else /* an open request whose user has a new hash (grant.c) */
+            revocation_request_scan(checker->worker);
+    }
 }
 
 static void start_next(struct password_checker *checker)

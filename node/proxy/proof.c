@@ -21,6 +21,7 @@ static enum proof recognise(struct hearing *hearing, const struct consumer *cons
 {
     struct principal *principal = &hearing->principal;
 
+    hearing->is_disabled |= consumer->is_disabled;
     if (consumer->is_disabled)
         return PROOF_BAD;
     if (principal->known != NULL && principal->known != consumer) {
@@ -119,9 +120,11 @@ static enum proof check_key(struct hearing *hearing, struct slice key)
     const struct credential *credential =
         consumers_find(hearing->auth->consumers, CREDENTIAL_API_KEY,
                        slice_of(hash, sizeof hash), hearing->wall_ms);
-    return credential == NULL || credential->is_ambiguous
-               ? PROOF_BAD
-               : recognise(hearing, credential->consumer);
+    if (credential == NULL || credential->is_ambiguous ||
+        recognise(hearing, credential->consumer) != PROOF_GOOD)
+        return PROOF_BAD;
+    hearing->valid.api_key = credential;
+    return PROOF_GOOD;
 }
 
 enum proof proof_by_key(struct hearing *hearing)
@@ -205,10 +208,14 @@ static enum jwt_result verify(struct hearing *hearing, const struct jwt *jwt,
         return JWT_NO_MEMORY;
     memcpy(&place, hash, sizeof place);
     struct seen_token *seen = &desk->seen[place & (SEEN_TOKENS - 1)];
-    if (seen->keys == keys->jwks->id && memcmp(seen->hash, hash, sizeof hash) == 0)
+    if (seen->keys == keys->jwks->id && memcmp(seen->hash, hash, sizeof hash) == 0) {
+        hearing->valid.signing_key = seen->signer;
         return JWT_OK;
-    enum jwt_result result = jwt_verify(jwt, keys->jwks, keys->algorithms);
+    }
+    enum jwt_result result =
+        jwt_find_signer(jwt, keys->jwks, keys->algorithms, &hearing->valid.signing_key);
     if (result == JWT_OK) {
+        seen->signer = hearing->valid.signing_key;
         seen->keys = keys->jwks->id;
         memcpy(seen->hash, hash, sizeof hash);
     } else if (result == JWT_UNKNOWN_KEY && keys->wanted != NULL) {
@@ -250,6 +257,7 @@ static enum proof name_bearer(struct hearing *hearing, const struct jwt *jwt)
                      SLICE_ARG(subject));
     if (subject.data == NULL || full.data == NULL || !fields_is_value(subject))
         return PROOF_BAD;
+    hearing->valid.jwt_subject = full;
     const struct credential *credential = consumers_find(
         hearing->auth->consumers, CREDENTIAL_SUBJECT, full, hearing->wall_ms);
     if (credential != NULL)
@@ -280,7 +288,7 @@ enum proof proof_by_token(struct hearing *hearing)
     enum proof proof = name_bearer(hearing, jwt);
     if (proof == PROOF_BAD)
         return goes_on_unproven(hearing, plan->forward);
-    hearing->principal.jwt = jwt;
+    hearing->principal.jwt = hearing->valid.jwt = jwt;
     for (uint32_t i = 0; i < plan->scopes.count && proof == PROOF_GOOD; i++)
         hearing->lacks_scope |= !principal_has_scope(&hearing->principal,
                                                      plan->scopes.items[i], hearing->arena);
@@ -324,6 +332,7 @@ enum proof proof_by_certificate(struct hearing *hearing)
     }
     if (proof == PROOF_NONE && principal->consumer.size == 0)
         principal->consumer = badge->subject;
+    hearing->valid.has_certificate = proof != PROOF_BAD;
     return proof == PROOF_BAD ? PROOF_BAD : PROOF_GOOD;
 }
 
@@ -378,9 +387,12 @@ enum proof proof_by_password(struct hearing *hearing)
         hearing->is_overloaded = true;
         return PROOF_ASKED;
     case PASSWORD_GOOD:
-        if (credential != NULL && !credential->is_ambiguous)
-            return recognise(hearing, credential->consumer);
-        break;
+        if (credential == NULL || credential->is_ambiguous ||
+            recognise(hearing, credential->consumer) != PROOF_GOOD)
+            break;
+        hearing->valid.user = credential;
+        hearing->valid.password = query.password;
+        return PROOF_GOOD;
     case PASSWORD_BAD:
         break;
     }

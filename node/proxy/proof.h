@@ -3,6 +3,7 @@
 #ifndef GW_NODE_PROXY_PROOF_H
 #define GW_NODE_PROXY_PROOF_H
 
+#include "node/proxy/grant.h"
 #include "node/proxy/guard.h"
 #include "pki/sha256.h"
 
@@ -10,7 +11,8 @@
 
 /* A token whose signature was good, by this set of keys. */
 struct seen_token {
-    uint64_t keys; /* 0: none */
+    uint64_t keys;            /* 0: none */
+    const struct jwk *signer; /* of that set */
     uint8_t hash[SHA256_SIZE];
 };
 #define SEEN_TOKENS 2048u /* power of two */
@@ -44,6 +46,7 @@ struct hearing {
     struct route_query *query;
     const struct template_vars *vars;
     struct principal principal;
+    struct grant_credentials valid;
     struct slice taken;   /* from the auth service: "name: value\r\n" lines */
     struct slice cookies; /* likewise, for the client */
     const struct inquiry_answer *denial; /* of the auth service, for the client; or NULL */
@@ -52,6 +55,7 @@ struct hearing {
     uint64_t wall_ms;
     bool is_asked; /* it is not known yet */
     bool has_conflict;
+    bool is_disabled; /* a credential is that of a disabled Consumer */
     bool lacks_scope;
     bool is_overloaded;
     bool is_unchecked; /* an auth service or key source could not decide */

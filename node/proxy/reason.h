@@ -16,6 +16,7 @@
     X(FORBIDDEN, 403, "forbidden", "the client is not authorized to make this request")    \
     X(ADDRESS_DENIED, 403, "address_denied", "requests from this address are not allowed") \
     X(BANNED, 403, "banned", "this address is temporarily banned")                         \
+    X(REVOKED, 403, "revoked", "access was revoked while the request was open")            \
     X(NO_ROUTE, 404, "no_route", "no route matches this host and path")                    \
     X(METHOD_NOT_ALLOWED, 405, "method_not_allowed",                                       \
       "the route does not allow this method")                                              \

@@ -123,7 +123,8 @@ bool reply_grpc_trailers(struct exchange *exchange, enum reason reason)
 
     if (!exchange->is_grpc || exchange->phase != PHASE_RELAY || !exchange->client_chunked ||
         exchange->gzip != NULL ||
-        (status != GRPC_RESOURCE_EXHAUSTED && status != GRPC_DEADLINE_EXCEEDED))
+        (status != GRPC_RESOURCE_EXHAUSTED && status != GRPC_DEADLINE_EXCEEDED &&
+         reason != REASON_REVOKED))
         return false;
     h1_write_init(&out, exchange->worker->head, CORE_HEAD_BYTES);
     h1_write_literal(&out, "0\r\n");

@@ -106,6 +106,7 @@ static void publish(struct worker *worker, struct command *command)
         acceptor_update_all(worker, command->sockets, command->socket_count);
         serving_unpin(before);
         retire_others(worker);
+        revocation_request_scan(worker);
     } else {
         snapshot_unref(snapshot);
         acceptor_update_all(worker, command->sockets, command->socket_count);
@@ -160,6 +161,7 @@ static void deliver(struct mail *mail, void *owner)
     case COMMAND_BANNED:
         banned_unref(worker->banned);
         worker->banned = command->banned;
+        revocation_request_scan(worker);
         break;
     case COMMAND_RELAY:
         acceptor_relay(worker, command->sockets[0].fd);
@@ -259,6 +261,7 @@ static void on_sweep(struct wheel_timer *timer, uint64_t now_ms)
                           memory_order_relaxed);
     pool_sweep(worker);
     retire_sweep(worker);
+    revocation_sweep(worker);
     limit_report_flush(worker);
     wheel_start(&worker->loop.wheel, timer, now_ms + CORE_SWEEP_MS);
 }
@@ -307,6 +310,7 @@ static void worker_free(struct worker *worker)
     tracing_stop(worker);
     ledger_free(worker->own_ledger);
     banned_unref(worker->banned);
+    revocation_deinit(&worker->revocation);
     blocks_deinit(&worker->blocks);
     flow_tls_desk_deinit(&worker->tls);
     door_deinit(&worker->door);
@@ -349,6 +353,7 @@ enum result worker_start(const struct worker_options *options, struct worker **r
     list_init(&worker->slot_holders);
     worker->ear.called = on_called;
     rate_wait_init(worker);
+    revocation_init(&worker->revocation);
     list_init(&worker->mirrors);
     list_init(&worker->compressions);
     list_init(&worker->acceptors);
