@@ -99,16 +99,11 @@ static enum result read_all(int fd, const char *path, size_t limit, struct buffe
                             struct error *err)
 {
     enum result result = GW_OK;
+    char chunk[4096];
     size_t total = 0;
 
     for (;;) {
-        size_t room = limit - total < 4096 ? limit - total + 1 : 4096;
-        char *to = buffer_reserve(out, room);
-        if (to == NULL) {
-            result = error_set(err, GW_NO_MEMORY, "read '%s'", path);
-            break;
-        }
-        ssize_t n = read(fd, to, room);
+        ssize_t n = read(fd, chunk, sizeof chunk);
         if (n < 0 && errno == EINTR)
             continue;
         if (n < 0)
@@ -121,8 +116,12 @@ static enum result read_all(int fd, const char *path, size_t limit, struct buffe
                 error_set(err, GW_TOO_LARGE, "read '%s': more than %zu bytes", path, limit);
             break;
         }
-        buffer_commit(out, (size_t)n);
+        if (!buffer_append(out, chunk, (size_t)n)) {
+            result = error_set(err, GW_NO_MEMORY, "read '%s': out of memory", path);
+            break;
+        }
     }
+    random_wipe(chunk, sizeof chunk);
     close(fd);
     return result;
 }

@@ -31,7 +31,7 @@ static void what_is_written_is_read_and_its_own(void **state)
 
     (void)state;
     path_of("a", path, sizeof path);
-    buffer_init(&bytes, 4096);
+    buffer_init(&bytes, 6); /* a buffer that just fits is enough */
     assert_int_equal(keyfile_write(path, SLICE("first, and longer"), 0644, &err), GW_OK);
     assert_int_equal(keyfile_write(path, SLICE("second"), 0600, &err), GW_OK);
     assert_int_equal(keyfile_read(path, 1024, &bytes, &err), GW_OK);
