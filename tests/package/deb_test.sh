@@ -188,8 +188,9 @@ test_join() {
 expect 0 "./run package succeeds" "$GW_ROOT/run" package
 package=$(cat "$dir/out")
 [ -f "$package" ] || exit 1
-next_package=$(GW_PACKAGE_VERSION=$(dpkg-deb -f "$package" Version)+next \
+next_package=$(GW_PACKAGE_VERSION=$(dpkg-deb -f "$package" Version)+next GW_PACKAGE_MAINTAINER='Packagers <packages@example.org>' \
     "$GW_ROOT/deploy/package.sh" "$GW_ROOT/build/release" "$dir")
+check "GW_PACKAGE_MAINTAINER sets the maintainer" prints '^Packagers <' dpkg-deb -f "$next_package" Maintainer
 if command -v lintian >/dev/null; then
     expect 0 "lintian has no error or warning" lintian --allow-root --fail-on error,warning "$package"
 else
