@@ -292,8 +292,14 @@ int run_snapshot_restore(struct invocation *invocation)
         return exit_code;
     options.cluster = option_value(invocation, "--cluster");
     options.token_out = option_value(invocation, "--token-out");
-    enum result result = offline_snapshot_restore(
-        &options, invocation->arguments[0], keys != NULL ? &key : NULL, &restored, &err);
+    struct buffer warnings;
+    buffer_init(&warnings, 0);
+    enum result result =
+        offline_snapshot_restore(&options, invocation->arguments[0],
+                                 keys != NULL ? &key : NULL, &warnings, &restored, &err);
+    if (result == GW_OK && !invocation->quiet)
+        fprintf(stderr, "%.*s", SLICE_ARG(buffer_slice(&warnings)));
+    buffer_deinit(&warnings);
     seal_key_wipe(&key);
     if (result != GW_OK)
         return fail_error(&err,

@@ -11,6 +11,7 @@
  *
  * The log begins empty behind a label, as after the install of a dump. */
 #include "base/instant.h"
+#include "cli/offline/restore_review.h"
 #include "cli/offline/snapshot.h"
 #include "cli/offline/snapshot_file.h"
 #include "node/setup/founding.h"
@@ -36,6 +37,7 @@ struct restoring {
     struct snapshot_file file;
     uint64_t index;     /* of the restore: applied, and the revision */
     struct buffer keys; /* of all records, packed */
+    struct buffer *warnings;
 };
 
 /* ---- the state ---- */
@@ -157,6 +159,7 @@ static enum result write_state(struct restoring *restoring, struct txn *txn,
         result = record_state_get(txn, &state);
     if (result != GW_OK)
         return result;
+    restore_review(txn, restoring->warnings);
     state.applied = state.revision = restoring->index;
     state.conf_sequence++;
     result = begin_history(restoring, txn, &state);
@@ -332,10 +335,11 @@ static char *text_or_null(struct slice text)
 
 enum result offline_snapshot_restore(const struct offline_options *options,
                                      const char *path, const struct seal_key *key,
-                                     struct restored *ret_restored, struct error *err)
+                                     struct buffer *warnings, struct restored *ret_restored,
+                                     struct error *err)
 {
     struct restored restored = {0};
-    struct restoring restoring = {0};
+    struct restoring restoring = {.warnings = warnings};
     struct offline_options filled = *options;
     bool was_there;
 

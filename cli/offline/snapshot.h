@@ -41,9 +41,11 @@ struct restored {
 /* Makes the first node of a new cluster with the snapshot's configuration, in an empty
  * directory. What is not given is as the node was that wrote the snapshot. `key`: the old
  * cluster's key, kept, so that sealed secrets can be opened; NULL: a new one. GW_CONFLICT:
- * the directory is not empty; GW_FOREIGN: the key is not the snapshot's. */
+ * the directory is not empty; GW_FOREIGN: the key is not the snapshot's. Warnings about the
+ * resources are appended to `warnings`. */
 enum result offline_snapshot_restore(const struct offline_options *options,
                                      const char *path, const struct seal_key *key,
-                                     struct restored *ret_restored, struct error *err);
+                                     struct buffer *warnings, struct restored *ret_restored,
+                                     struct error *err);
 
 #endif

@@ -156,6 +156,7 @@ mapfile -t options < <(node_options 4)
 secure[4]=$(ports 1)
 expect 0 "the released version's backup is restored" "$GW_BIN/gwctl" snapshot restore "$dir/backup" "${options[@]}" \
     --listener "https=127.0.0.1:${secure[4]}" --keys "$dir/keys" --passphrase-file "$dir/passphrase"
+says "with a warning" 'warning: Route/unmatchable'
 node_start 4
 check "and served, with its key and its authentication" wait_until 30 serves_configuration 4
 check "with every resource unchanged" wait_until 20 exports_the_same 4

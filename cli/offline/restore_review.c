@@ -1,0 +1,31 @@
+#include "cli/offline/restore_review.h"
+
+#include "model/review.h"
+
+static bool take_resource(void *owner, struct slice key, const struct record *record)
+{
+    struct error ignored = ERROR_NONE;
+    struct resource *resource = resource_unpack(key, record->value, 0, 0, &ignored);
+
+    /* Other records have no kind. */
+    return resource == NULL || change_put(owner, resource, 0);
+}
+
+void restore_review(struct txn *txn, struct buffer *out)
+{
+    struct problems problems;
+    struct catalog catalog;
+    struct change change;
+
+    problems_init(&problems);
+    catalog_init(&catalog);
+    change_init(&change);
+    change.is_restore = true;
+    if (record_walk(txn, SLICE(""), take_resource, &change) == GW_OK &&
+        catalog_apply(&catalog, &change, NULL, NULL))
+        review_change(&catalog, &change, &problems);
+    problems_print(&problems, out, NULL, NULL);
+    change_deinit(&change);
+    catalog_deinit(&catalog);
+    problems_deinit(&problems);
+}
