@@ -2,6 +2,8 @@
 
 #include "http/uri_path.h"
 #include "model/endpoint_address.h"
+#include "model/idn.h"
+#include "model/schema_url.h"
 #include "model/units.h"
 
 #include <arpa/inet.h>
@@ -60,6 +62,7 @@ static struct slice parse_host(struct arena *arena, struct slice host, bool may_
         host = slice_sub(host, 1, host.size - 2);
     if (format_ip(host, ip))
         return arena_copy(arena, slice_from_string(ip));
+    host = idn_to_ascii(arena, host);
     if (!host_is_valid(host, may_be_wildcard) || has_byte(host, ':'))
         return SLICE("");
     char *lower = arena_string(arena, host);
@@ -75,7 +78,8 @@ static enum result parse_target(struct arena *arena, const char *argument,
     const struct slice text = slice_from_string(argument);
     const size_t slash = slice_find_byte(text, '/');
     struct slice host = slice_sub(text, 0, slash);
-    struct slice prefix = slash == SIZE_MAX ? SLICE("/") : slice_from(text, slash);
+    struct slice prefix =
+        slash == SIZE_MAX ? SLICE("/") : schema_url_escape(arena, slice_from(text, slash));
 
     if (slice_ends_with(host, SLICE(".")))
         host.size--;

@@ -2,6 +2,7 @@
  * its decoded bytes, so that no rule depends on how a byte is spelled. */
 #include "http/uri_path.h"
 
+#include "base/plant.h"
 #include "http/fields.h"
 
 #define ONES  UINT64_C(0x0101010101010101)
@@ -157,6 +158,10 @@ bool uri_path_has_dot_segment(struct slice path)
 /* Whether the normal form writes this byte as an escape. */
 static bool is_escaped(int byte, bool was_escaped)
 {
+    if (GW_PLANTED("path-keeps-unreserved-escapes") && was_escaped)
+        return true;
+    if (GW_PLANTED("path-keeps-raw-utf8") && byte >= 0x80)
+        return was_escaped;
     return was_escaped ? !fields_is((char)byte, FIELDS_UNRESERVED) : !is_visible(byte);
 }
 

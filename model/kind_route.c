@@ -1,7 +1,9 @@
 /* The fields of Route. */
 #include "model/kind_route.h"
 
+#include "model/idn.h"
 #include "model/rows.h"
+#include "model/schema_url.h"
 #include "model/units.h"
 
 static const char *const split_bys[] = {"request", "consumer", "client-ip", "cookie", NULL};
@@ -12,7 +14,7 @@ static const struct field path_fields[] = {
          .help = "The whole path."),
     PATH(MATCH_PREFIX, struct path_match, prefix, "prefix", HONOURED,
          .help = "/a matches /a and /a/..., never /ab."),
-    REGEX(MATCH_REGEX, struct path_match, regex, "regex", HONOURED,
+    REGEX(MATCH_REGEX, struct path_match, regex, "regex", HONOURED, .empty = EMPTY_REJECTED,
           .help = "PCRE2, with a match limit."),
     END,
 };
@@ -22,13 +24,14 @@ SCHEMA(path_schema, struct path_match, "path", .fields = path_fields, .one_of = 
 static const struct field header_fields[] = {
     HEADER(MATCH_NAME, struct header_match, name, "name", .required = true, HONOURED,
            .help = "Any case."),
-    STRING(MATCH_EXACT, struct header_match, exact, "exact", HONOURED,
+    STRING(MATCH_EXACT, struct header_match, exact, "exact", HONOURED, .empty = EMPTY_WARNS,
            .help = "The value."),
     STRING(MATCH_PREFIX, struct header_match, prefix, "prefix", HONOURED,
-           .help = "Its beginning."),
-    REGEX(MATCH_REGEX, struct header_match, regex, "regex", HONOURED, .help = "PCRE2."),
+           .empty = EMPTY_REJECTED, .help = "Its beginning."),
+    REGEX(MATCH_REGEX, struct header_match, regex, "regex", HONOURED,
+          .empty = EMPTY_REJECTED, .help = "PCRE2."),
     BOOL(MATCH_PRESENT, struct header_match, present, "present", .initial = "true",
-         HONOURED, .help = "There, or not."),
+         HONOURED, .empty = EMPTY_NOT_NULL, .help = "There, or not."),
     END,
 };
 
@@ -47,28 +50,30 @@ SCHEMA(header_schema, struct header_match, "header", .noun = "header",
 static const struct field query_fields[] = {
     STRING(MATCH_NAME, struct query_match, name, "name", .required = true, HONOURED,
            .help = "Of the parameter."),
-    STRING(MATCH_EXACT, struct query_match, exact, "exact", HONOURED, .help = "The value."),
-    REGEX(MATCH_REGEX, struct query_match, regex, "regex", HONOURED, .help = "PCRE2."),
+    STRING(MATCH_EXACT, struct query_match, exact, "exact", HONOURED,
+           .empty = EMPTY_NOT_NULL, .help = "The value."),
+    REGEX(MATCH_REGEX, struct query_match, regex, "regex", HONOURED,
+          .empty = EMPTY_REJECTED, .help = "PCRE2."),
     BOOL(MATCH_PRESENT, struct query_match, present, "present", .initial = "true", HONOURED,
-         .help = "There, or not."),
+         .empty = EMPTY_NOT_NULL, .help = "There, or not."),
     END,
 };
 SCHEMA(query_schema, struct query_match, "query", .noun = "query", .fields = query_fields,
        .check = check_one_way);
 
 static const struct field match_fields[] = {
-    LIST(PATTERN, 1, struct route_match, hosts, "hosts", HONOURED,
+    LIST(PATTERN, 1, struct route_match, hosts, "hosts", HONOURED, .empty = EMPTY_WARNS,
          .help = "Exact or *.suffix; empty: any."),
     SECTION(2, struct route_match, path, "path", path_schema, HONOURED,
-            .help = "Default: prefix /."),
-    LIST(METHOD, 3, struct route_match, methods, "methods", HONOURED,
+            .empty = EMPTY_NOT_NULL, .help = "Default: prefix /."),
+    LIST(METHOD, 3, struct route_match, methods, "methods", HONOURED, .empty = EMPTY_WARNS,
          .help = "Empty: any."),
     STRUCT_LIST(4, struct route_match, headers, "headers", header_schema, HONOURED,
-                .help = "All must match."),
+                .empty = EMPTY_NOT_NULL, .help = "All must match."),
     STRUCT_LIST(5, struct route_match, query, "query", query_schema, HONOURED,
-                .help = "All must match."),
+                .empty = EMPTY_NOT_NULL, .help = "All must match."),
     REF_LIST(6, struct route_match, listeners, "listeners", KIND_LISTENER, HONOURED,
-             .help = "Empty: all."),
+             .empty = EMPTY_WARNS, .help = "Empty: all."),
     END,
 };
 SCHEMA(match_schema, struct route_match, "match", .fields = match_fields);
@@ -76,7 +81,7 @@ SCHEMA(match_schema, struct route_match, "match", .fields = match_fields);
 static const struct field when_fields[] = {
     HEADER(1, struct split_when, header, "header", HONOURED, .help = "This header,"),
     TOKEN(2, struct split_when, cookie, "cookie", HONOURED, .help = "or this cookie,"),
-    STRING(3, struct split_when, exact, "exact", HONOURED,
+    STRING(3, struct split_when, exact, "exact", HONOURED, .empty = EMPTY_NOT_NULL,
            .help = "with this value; absent: any."),
     END,
 };
@@ -114,7 +119,8 @@ static const struct field redirect_fields[] = {
     HOST(3, struct redirect_spec, host, "host", HONOURED,
          .help = "Default: the request's."),
     PORT(4, struct redirect_spec, port, "port", HONOURED, .help = "Default: the scheme's."),
-    TEMPLATE(5, struct redirect_spec, path, "path", HONOURED, .check = target_is_valid,
+    TEMPLATE(5, struct redirect_spec, path, "path", HONOURED, .convert = schema_url_escape,
+             .check = target_is_valid,
              .expected = "a text that may stand in a URL (visible ASCII without '#')",
              .help = "Default: the request's; variables are filled in."),
     END,
@@ -148,14 +154,16 @@ SCHEMA(fallback_respond_schema, struct respond_spec, "respond",
        .fields = fallback_respond_fields);
 
 static const struct field rewrite_fields[] = {
-    TEMPLATE(1, struct rewrite_spec, host, "host", HONOURED, .check = target_is_valid,
+    TEMPLATE(1, struct rewrite_spec, host, "host", HONOURED, .convert = idn_to_ascii,
+             .check = target_is_valid,
              .expected = "a text that may stand in a URL (visible ASCII without '#')",
              .help = "Host sent upstream."),
-    PATH(2, struct rewrite_spec, prefix, "prefix", HONOURED, .check = target_path_is_valid,
-         .help = "Replaces the matched prefix."),
-    REGEX(3, struct rewrite_spec, regex, "regex", HONOURED,
+    PATH(2, struct rewrite_spec, prefix, "prefix", HONOURED, .convert = schema_url_escape,
+         .check = target_path_is_valid, .help = "Replaces the matched prefix."),
+    REGEX(3, struct rewrite_spec, regex, "regex", HONOURED, .empty = EMPTY_REJECTED,
           .help = "Searched in the path,"),
-    TEMPLATE(4, struct rewrite_spec, path, "path", HONOURED, .check = target_is_valid,
+    TEMPLATE(4, struct rewrite_spec, path, "path", HONOURED, .convert = schema_url_escape,
+             .check = target_is_valid,
              .expected = "a text that may stand in a URL (visible ASCII without '#')",
              .help = "and the path it becomes, with ${capture.N}."),
     BOOL(5, struct rewrite_spec, location, "location", .initial = "false", HONOURED,
@@ -205,7 +213,7 @@ SCHEMA(fallback_schema, struct fallback_spec, "fallback", .fields = fallback_fie
 
 static const struct field maintenance_fields[] = {
     BOOL(1, struct maintenance_spec, enabled, "enabled", .initial = "false", HONOURED,
-         .help = "Answers 503."),
+         .empty = EMPTY_NOT_NULL, .help = "Answers 503."),
     DURATION(2, struct maintenance_spec, retry_after_ms, "retryAfter", .initial = "60s",
              HONOURED, .help = "Told to clients."),
     LIST(CIDR, 3, struct maintenance_spec, allow, "allow", HONOURED,
@@ -228,7 +236,7 @@ SCHEMA(bulkhead_schema, struct bulkhead_spec, "bulkhead", .fields = bulkhead_fie
 
 static const struct field fields[] = {
     STRUCT(1, struct route_spec, match, "match", match_schema, HONOURED,
-           .help = "Which calls it takes."),
+           .empty = EMPTY_NOT_NULL, .help = "Which calls it takes."),
     NUMBER(2, struct route_spec, priority, "priority", .initial = "0", .min = -1000,
            .max = 1000, HONOURED, .help = "Precedence; nothing to do with importance."),
     REF(3, struct route_spec, service, "service", KIND_SERVICE, HONOURED,
@@ -255,7 +263,7 @@ static const struct field fields[] = {
     STRUCT(13, struct route_spec, bulkhead, "bulkhead", bulkhead_schema, HONOURED,
            .help = "Requests in flight and queued, per node."),
     REF_LIST(14, struct route_spec, policies, "policies", KIND_POLICY, HONOURED,
-             .help = "In order, after the Listener's."),
+             .empty = EMPTY_NOT_NULL, .help = "In order, after the Listener's."),
     INLINE(15, struct route_spec, policy, policy_schema),
     BOOL(16, struct route_spec, overrides_auth, "overridesAuth", .initial = "false",
          HONOURED, .format = 7,

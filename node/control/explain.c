@@ -4,7 +4,9 @@
 #include "http/fields.h"
 #include "http/uri.h"
 #include "model/effective.h"
+#include "model/idn.h"
 #include "model/kind_listener.h"
+#include "model/schema_url.h"
 #include "model/units.h"
 #include "net/tls_serve.h"
 #include "node/control/admin.h"
@@ -43,13 +45,30 @@ static bool is_address(const struct uri_host *host)
     return inet_pton(AF_INET, text, &ip) == 1;
 }
 
+/* What a browser makes of a typed URL: an ASCII host name, and %20 for a space. */
+static struct slice as_requested(struct arena *arena, struct slice url)
+{
+    const size_t mark = slice_find(url, SLICE("://"));
+    const size_t start = mark == SIZE_MAX || url.data[0] == '/' ? 0 : mark + 3;
+    size_t end = start;
+
+    while (end < url.size && strchr(":/?#", url.data[end]) == NULL)
+        end++;
+    const struct slice host = idn_to_ascii(arena, slice_sub(url, start, end - start));
+    struct slice rest = slice_from(url, end);
+    if (slice_find_byte(rest, ' ') != SIZE_MAX)
+        rest = schema_url_escape(arena, rest);
+    return arena_printf(arena, "%.*s%.*s%.*s", (int)start, url.data, SLICE_ARG(host),
+                        SLICE_ARG(rest));
+}
+
 static bool read_url(struct request *request, struct slice url, struct question *question)
 {
     struct uri uri;
     struct uri_host host = {0};
     char *host_out;
 
-    if (!uri_split(url, &uri) ||
+    if (!uri_split(as_requested(&request->arena, url), &uri) ||
         (uri.authority.size != 0 && !uri_host_split(uri.authority, &host))) {
         request_fail(request, GW_MALFORMED, "'%.*s' is no URL, as http://shop.example/cart",
                      SLICE_ARG(url));
@@ -74,12 +93,12 @@ static bool read_url(struct request *request, struct slice url, struct question 
         request_fail(request, GW_MALFORMED, "'%.*s' is no host", SLICE_ARG(field->value));
         return false;
     }
-    host_out = arena_alloc(&request->arena, host.host.size + 1);
+    host_out = arena_alloc(&request->arena, URI_HOST_MAX + 1);
     if (host_out == NULL) {
         request_fail(request, GW_NO_MEMORY, "explain");
         return false;
     }
-    question->host = uri_host_lower(host.host, host_out);
+    question->host = uri_host_normalise(host.host, host_out);
     return true;
 }
 

@@ -11,6 +11,7 @@
 
 #include "http/path_reading.h"
 #include "http/uri_path.h"
+#include "model/match_form.h"
 
 #define COPY(list) texts_copy(arena, rule->list.items, rule->list.count, &ret_plan->list)
 
@@ -23,11 +24,9 @@ static bool compile_paths(struct arena *arena, const struct authorize_rule *rule
         return false;
     for (size_t i = 0; i < rule->paths.count; i++) {
         const struct slice path = arena_copy(arena, rule->paths.items[i]);
-        char *out = arena_alloc(arena, URI_PATH_ROOM(path.size));
-        if (path.data == NULL || out == NULL)
+        items[i] = path.data == NULL ? path : match_form_path(arena, path);
+        if (items[i].data == NULL)
             return false;
-        if (!uri_path_normalise(path, out, &items[i]))
-            items[i] = path; /* no request can have it */
         plan->has_paths = true;
         plan->path_steps |= path_reading_steps(items[i]);
         if (items[i].size > plan->longest_path)

@@ -1,13 +1,13 @@
 /* Compiles routes: what they match, for the router; and plans, what they do.
  *
- * Paths are put into the form that requests are put into (http/uri_path.h), so a
+ * Paths are put into the form that requests are put into (model/match_form.h), so a
  * route for /caf%c3%a9 meets its requests. A plan is made per class of
  * listeners; what does not depend on the listener is shared between them. */
 #include "node/snapshot/snapshot_private.h"
 
 #include "base/hash.h"
 #include "http/fields.h"
-#include "http/uri_path.h"
+#include "model/match_form.h"
 #include "node/snapshot/https_redirect.h"
 #include "node/snapshot/request_path.h"
 
@@ -150,19 +150,9 @@ static enum result compile_methods(struct compile *compile, const struct route_m
 
 static struct slice normal_path(struct compile *compile, struct slice path)
 {
-    struct arena *arena = &compile->snapshot->arena;
-    char *copy = arena_string(arena, path);
-    char *out =
-        uri_path_is_plain(path) ? copy : arena_alloc(arena, URI_PATH_ROOM(path.size));
-    struct slice normal;
+    const struct slice normal = match_form_path(&compile->scratch, path);
 
-    if (copy == NULL || out == NULL)
-        return (struct slice){NULL, 0};
-    if (!uri_path_normalise(slice_of(copy, path.size), out, &normal)) {
-        compile_warn(compile, "path '%.*s' can be in no request", SLICE_ARG(path));
-        return arena_copy(arena, path);
-    }
-    return normal;
+    return normal.data == NULL ? normal : arena_copy(&compile->snapshot->arena, normal);
 }
 
 static enum result compile_path(struct compile *compile, const struct path_match *path,
@@ -171,7 +161,7 @@ static enum result compile_path(struct compile *compile, const struct path_match
     if (path != NULL && path->regex.size > 0) {
         route->path_type = ROUTE_PATH_REGEX;
         route->path = arena_copy(&compile->snapshot->arena, path->regex);
-        return compile_pattern(compile, path->regex, &route->pattern, err);
+        return compile_path_pattern(compile, path->regex, &route->pattern, err);
     }
     if (path != NULL && path->exact.size > 0) {
         route->path_type = ROUTE_PATH_EXACT;
@@ -198,11 +188,8 @@ enum result compile_hosts(struct compile *compile, const struct route_match *mat
     if (hosts == NULL)
         return error_set(err, GW_NO_MEMORY, "compile hosts");
     for (size_t i = 0; i < match->hosts.count; i++) {
-        struct slice host = match->hosts.items[i];
-        /* Requests write an IPv6 address in brackets. */
-        bool is_bare_v6 = slice_find_byte(host, ':') != SIZE_MAX && host.data[0] != '[';
-        hosts[i] = is_bare_v6 ? arena_printf(arena, "[%.*s]", SLICE_ARG(host))
-                              : arena_copy(arena, host);
+        const struct slice host = match_form_host(&compile->scratch, match->hosts.items[i]);
+        hosts[i] = host.data == NULL ? host : arena_copy(arena, host);
         if (hosts[i].data == NULL)
             return error_set(err, GW_NO_MEMORY, "compile hosts");
     }
