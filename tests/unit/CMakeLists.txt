@@ -7,6 +7,7 @@ set(separate
   node/control/cpus_test node/control/issuers_test node/control/traces_test node/control/webhook_send_test
   node/health/check_test
   node/proxy/malloc_test node/proxy/publish_test node/proxy/retry_test node/proxy/shortage_test
+  node/snapshot/accepted_rules_test
   raft/calls_test
   store/env_room_test)
 

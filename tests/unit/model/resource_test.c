@@ -342,7 +342,7 @@ static void errors_stand_where_they_are_and_suggest(void **state)
                 "header 'host'", NULL);
     check_error(ROUTE "  headers: {response: {remove: [Transfer-Encoding]}}\n", 6, 33,
                 "bad_value", "the gateway's own", NULL);
-    check_error(ROUTE "  rewrite: {path: \"/a b\"}\n", 6, 19, "bad_value",
+    check_error(ROUTE "  rewrite: {path: \"/a#b\"}\n", 6, 19, "bad_value",
                 "may stand in a URL", NULL);
     check_error(ROUTE "  rewrite: {prefix: \"/a?b\"}\n", 6, 21, "bad_value", "", NULL);
     check_error(ROUTE "  cors: {origins: [\"https://a.*.example\"]}\n", 6, 10, "bad_value",
@@ -472,7 +472,7 @@ static void problems_print_as_compilers_do(void **state)
     change_init(&change);
     buffer_init(&out, 0);
     assert_true(source_add(&source, SLICE("gateway.yaml"),
-                           SLICE(ROUTE "  timeot: 800ms\n  match: {hosts: [a, \"_/\"]}\n"),
+                           SLICE(ROUTE "  timeot: 800ms\n  match: {hosts: [a, \"_!\"]}\n"),
                            &problems));
     assert_false(source_decode(&source, &change, &problems));
     source_print(&source, &problems, &out);
@@ -483,9 +483,9 @@ static void problems_print_as_compilers_do(void **state)
         "mean 'timeout'?)\n"
         "    6 |   timeot: 800ms\n"
         "      |   ^~~~~~\n"
-        "gateway.yaml:7:22: error: Route/x spec.match.hosts[1]: '_/' is not a host "
+        "gateway.yaml:7:22: error: Route/x spec.match.hosts[1]: '_!' is not a host "
         "name or *.suffix\n"
-        "    7 |   match: {hosts: [a, \"_/\"]}\n"
+        "    7 |   match: {hosts: [a, \"_!\"]}\n"
         "      |                      ^~~~\n"
         "2 errors; nothing applied\n");
     buffer_deinit(&out);
