@@ -107,6 +107,7 @@ static const struct field fields[] = {
     BOOL(DISABLED, struct consumer_spec, disabled, "disabled", .initial = "false", HONOURED,
          .empty = EMPTY_NOT_NULL, .help = "None of his credentials is good any more."),
     STRUCT_LIST(API_KEYS, struct consumer_spec, api_keys, "apiKeys", key_schema, HONOURED,
+                .empty = EMPTY_NOT_NULL,
                 .help = "Several, so that one can replace another without a gap."),
     SECTION(4, struct consumer_spec, basic, "basic", basic_schema, HONOURED,
             .help = "Name and password."),

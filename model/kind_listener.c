@@ -185,7 +185,7 @@ static const struct field fields[] = {
            .initial = "preserve", HONOURED, .format = 7,
            .help = "Forward the path as the client sent it, or in normal form."),
     REF_LIST(16, struct listener_spec, mandatory_policies, "mandatoryPolicies", KIND_POLICY,
-             HONOURED, .format = 7,
+             HONOURED, .empty = EMPTY_NOT_NULL, .format = 7,
              .help = "Policies that no Route can weaken or replace. They apply after the "
                      "Route's own."),
     END,

@@ -177,3 +177,17 @@ int regex_token_read_escape(struct regex_scanner *scanner)
     *scanner = ahead;
     return byte;
 }
+
+bool regex_token_has_alternatives(struct slice regex)
+{
+    struct regex_scanner scanner = {.rest = regex};
+    struct regex_token token;
+    int depth = 0;
+
+    while ((token = regex_token_next(&scanner)).type != REGEX_END) {
+        depth += (token.type == REGEX_OPEN) - (token.type == REGEX_CLOSE);
+        if (token.type == REGEX_BAR && depth == 0)
+            return true;
+    }
+    return false;
+}

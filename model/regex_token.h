@@ -37,5 +37,7 @@ bool regex_token_is_optional(struct regex_scanner scanner);
 /* After a literal '%': reads the two literal hex digits that follow, and returns the byte
  * that they spell. Returns -1 and leaves the scanner if there are none. */
 int regex_token_read_escape(struct regex_scanner *scanner);
+/* Whether a '|' stands outside all groups. */
+bool regex_token_has_alternatives(struct slice regex);
 
 #endif

@@ -86,21 +86,6 @@ static struct flaw find_literal_flaw(struct regex_scanner scanner)
     return (struct flaw){.cause = NULL};
 }
 
-/* Whether a '|' stands outside all groups. */
-static bool has_alternatives(struct slice regex)
-{
-    struct regex_scanner scanner = {.rest = regex};
-    struct regex_token token;
-    int depth = 0;
-
-    while ((token = regex_token_next(&scanner)).type != REGEX_END) {
-        depth += (token.type == REGEX_OPEN) - (token.type == REGEX_CLOSE);
-        if (token.type == REGEX_BAR && depth == 0)
-            return true;
-    }
-    return false;
-}
-
 static bool is_start_anchor(const struct regex_token *token)
 {
     return token->type == REGEX_OTHER &&
@@ -122,7 +107,7 @@ static struct flaw find_start_flaw(struct regex_scanner scanner)
 
 static struct flaw find_flaw(struct slice regex)
 {
-    const bool is_single = !has_alternatives(regex);
+    const bool is_single = !regex_token_has_alternatives(regex);
     struct regex_scanner scanner = {.rest = regex};
     struct flaw first = {.cause = NULL};
     int depth = 0;
@@ -205,7 +190,7 @@ struct slice review_match_regex_start(struct review *review, struct slice regex)
     struct regex_token token = regex_token_next(&scanner);
     size_t size = 0;
 
-    if (start == NULL || !is_start_anchor(&token) || has_alternatives(regex))
+    if (start == NULL || !is_start_anchor(&token) || regex_token_has_alternatives(regex))
         return SLICE("");
     while ((token = regex_token_next(&scanner)).type == REGEX_LITERAL &&
            !regex_token_is_optional(scanner))

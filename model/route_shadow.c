@@ -82,20 +82,6 @@ bool route_shadow_orders(const struct resource *route, route_shadow_order_fn vis
 
 /* --- whether one match includes another ------------------------------------ */
 
-static bool has_top_level_alternative(struct slice regex)
-{
-    struct regex_scanner scanner = {.rest = regex};
-    int depth = 0;
-
-    for (struct regex_token token;
-         (token = regex_token_next(&scanner)).type != REGEX_END;) {
-        if (token.type == REGEX_BAR && depth == 0)
-            return true;
-        depth += (token.type == REGEX_OPEN) - (token.type == REGEX_CLOSE);
-    }
-    return false;
-}
-
 /* The whole segments that every matching path starts with: "/api" for "^/api/v[12]". */
 static struct slice fixed_segments(struct arena *arena, struct path path)
 {
@@ -104,7 +90,7 @@ static struct slice fixed_segments(struct arena *arena, struct path path)
     char *text = arena_alloc(arena, path.text.size + 1);
     size_t size = 0, whole = 0;
     if (text == NULL || !slice_starts_with(path.text, SLICE("^")) ||
-        has_top_level_alternative(path.text))
+        regex_token_has_alternatives(path.text))
         return SLICE("");
     struct regex_scanner scanner = {.rest = slice_from(path.text, 1)};
     struct regex_token token;

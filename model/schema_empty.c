@@ -4,6 +4,8 @@
 
 static const char *null_hint(const struct field *field)
 {
+    if (field->shape == FIELD_LIST && field->empty == EMPTY_NOT_NULL)
+        return "add an entry, write [] for an empty list, or remove the key";
     if (field->shape != FIELD_ONE)
         return "add an entry, or remove the key";
     if (field->schema != NULL)
@@ -18,7 +20,7 @@ bool schema_empty_check(struct decode *decode, const struct field *field,
         return true;
     if (entry->type == VALUE_NULL)
         return decode_report(decode, entry, true, "empty_value", null_hint(field),
-                             "the value is empty, which would turn the setting off");
+                             "the value is empty, which could weaken a check");
     const struct value *blank = entry->is_empty_variable ? entry : NULL;
     for (const struct value *item = entry->first; item != NULL; item = item->next)
         if (item->is_empty_variable && field->schema == NULL)

@@ -158,7 +158,7 @@ static bool is_absolute(struct slice path)
 
 static const struct field node_files_fields[] = {
     LIST(STRING, SETTINGS_NODE_FILES_DIRECTORIES, struct settings_node_files, directories,
-         "directories", .honoured = true, .check = is_absolute,
+         "directories", .honoured = true, .empty = EMPTY_NOT_NULL, .check = is_absolute,
          .expected = "an absolute path",
          .help = "The directories that a nodeFile must be in (default: any). An empty list "
                  "allows none."),
@@ -218,7 +218,8 @@ static const struct field document_fields[] = {
     STRUCT(15, struct settings_document, log, "log", log_schema, .honoured = true,
            .help = "The log on standard error."),
     STRUCT(16, struct settings_document, node_files, "nodeFiles", node_files_schema,
-           .honoured = true, .help = "The files that resources may make this node read."),
+           .honoured = true, .empty = EMPTY_NOT_NULL,
+           .help = "The files that resources may make this node read."),
     END,
 };
 PUBLIC_SCHEMA(settings_schema, struct settings_document, "gwd.yaml",

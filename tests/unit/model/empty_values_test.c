@@ -59,6 +59,7 @@ static void empty_values_of_other_kinds_are_errors(void **state)
         {"tls: {certificates: [c], clientCa: }", ERROR, "clientCa"},
         {"tls: {certificates: [c], clientCa: {nodeFile: /ca.pem}}", WARNING, "clientAuth"},
         {"policies: ", ERROR, "policies"},
+        {"mandatoryPolicies: ", ERROR, "mandatoryPolicies"},
     };
     static const struct reviewed services[] = {
         {"tls: ", ERROR, "tls"}, {"tls: {ca: }", ERROR, "ca"}, {"tls: {}", SILENT}};
