@@ -47,16 +47,22 @@ static bool read_input(const char *path, struct buffer *out, int *ret_exit)
 int run_seal(struct invocation *invocation)
 {
     const char *path = invocation->argument_count > 0 ? invocation->arguments[0] : NULL;
-    uint8_t key[SEAL_PUBLIC_SIZE];
+    const char *owner = option_value(invocation, "--for");
+    struct seal_target target;
     struct buffer plain, text;
     struct error err;
     int exit_code;
 
+    if (owner != NULL && !name_is_valid(slice_from_string(owner)))
+        return fail(GW_USAGE, "gwctl admins list",
+                    "invalid --for '%s': expected the name of an Admin", owner);
     buffer_init(&plain, FILE_MAX);
     buffer_init(&text, 0);
     if (read_input(path, &plain, &exit_code) &&
-        files_seal_key(invocation, key, &exit_code)) {
-        if (secret_give(key, buffer_slice(&plain), &text, &err) != GW_OK)
+        files_seal_key(invocation, &target, &exit_code)) {
+        if (secret_give_to(target.key,
+                           slice_from_string(owner != NULL ? owner : target.owner),
+                           buffer_slice(&plain), &text, &err) != GW_OK)
             exit_code = fail_error(&err, NULL);
         else if (invocation->output == OUTPUT_JSON)
             printf("{\"sealed\": \"%.*s\"}\n", SLICE_ARG(buffer_slice(&text)));
@@ -429,7 +435,7 @@ int run_certificates_set(struct invocation *invocation)
     const char *name = invocation->arguments[0];
     const char *chain_path = option_value(invocation, "--chain");
     const char *key_path = option_value(invocation, "--key");
-    uint8_t public_key[SEAL_PUBLIC_SIZE];
+    struct seal_target target;
     struct buffer chain, key, sealed;
     struct error err = ERROR_NONE;
     int exit_code = send_check(invocation);
@@ -448,9 +454,9 @@ int run_certificates_set(struct invocation *invocation)
         keyfile_read(key_path, FILE_MAX, &key, &err) != GW_OK ||
         check_pair(buffer_slice(&chain), buffer_slice(&key), &err) != GW_OK)
         exit_code = fail_error(&err, NULL);
-    else if (files_seal_key(invocation, public_key, &exit_code))
+    else if (files_seal_key(invocation, &target, &exit_code))
         exit_code =
-            secret_give(public_key, buffer_slice(&key), &sealed, &err) == GW_OK
+            secret_give(target.key, buffer_slice(&key), &sealed, &err) == GW_OK
                 ? send_pair(invocation, name, buffer_slice(&chain), buffer_slice(&sealed))
                 : fail_error(&err, NULL);
     key_buffer_wipe(&key);

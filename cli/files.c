@@ -72,11 +72,12 @@ static void decode(struct files *files)
 struct sealing {
     const struct invocation *invocation;
     bool has_key;
-    uint8_t key[SEAL_PUBLIC_SIZE];
+    struct seal_target target;
     int exit_code; /* why the key could not be had; it was told */
 };
 
-bool files_seal_key(const struct invocation *invocation, uint8_t *out, int *ret_exit)
+bool files_seal_key(const struct invocation *invocation, struct seal_target *ret_target,
+                    int *ret_exit)
 {
     struct answer answer;
     struct buffer bytes;
@@ -87,8 +88,10 @@ bool files_seal_key(const struct invocation *invocation, uint8_t *out, int *ret_
     buffer_init(&bytes, 1024);
     bool is_there = base64_decode(&bytes, value_text(answer.root, "sealKey")) &&
                     bytes.size == SEAL_PUBLIC_SIZE;
+    snprintf(ret_target->owner, sizeof ret_target->owner, "%.*s",
+             SLICE_ARG(value_text(answer.root, "sealFor")));
     if (is_there)
-        memcpy(out, bytes.data, SEAL_PUBLIC_SIZE);
+        memcpy(ret_target->key, bytes.data, SEAL_PUBLIC_SIZE);
     else
         *ret_exit = fail(GW_FAILED, "gwctl cluster status",
                          "the cluster's status shows no key to seal to");
@@ -105,13 +108,15 @@ static bool seal(void *context, struct arena *arena, struct slice plain,
 
     if (!sealing->has_key && sealing->exit_code == EXIT_OK)
         sealing->has_key =
-            files_seal_key(sealing->invocation, sealing->key, &sealing->exit_code);
+            files_seal_key(sealing->invocation, &sealing->target, &sealing->exit_code);
     if (!sealing->has_key) {
         error_set(err, GW_FAILED, "it cannot be sealed without the cluster");
         return false;
     }
     buffer_init(&text, 0);
-    bool is_sealed = secret_give(sealing->key, plain, &text, err) == GW_OK;
+    bool is_sealed =
+        secret_give_to(sealing->target.key, slice_from_string(sealing->target.owner), plain,
+                       &text, err) == GW_OK;
     if (is_sealed)
         *ret_sealed = arena_copy(arena, buffer_slice(&text));
     buffer_deinit(&text);

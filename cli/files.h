@@ -4,10 +4,17 @@
 
 #include "cli/command.h"
 #include "model/source_walk.h"
+#include "pki/identity.h"
+#include "pki/seal.h"
 
-/* The public key that the cluster's status shows: SEAL_PUBLIC_SIZE bytes. False after a
- * sentence, with the exit code. */
-bool files_seal_key(const struct invocation *invocation, uint8_t *out, int *ret_exit);
+/* What secrets are sealed to, from the cluster's status. */
+struct seal_target {
+    uint8_t key[SEAL_PUBLIC_SIZE];
+    char owner[IDENTITY_NAME_SIZE]; /* the caller, if it is an operator; else empty */
+};
+/* False after an error message, with the exit code. */
+bool files_seal_key(const struct invocation *invocation, struct seal_target *ret_target,
+                    int *ret_exit);
 
 struct files {
     struct source source;

@@ -1,22 +1,15 @@
 #include "model/secret_header.h"
 
+#include "base/text.h"
 #include "model/units.h"
 
-static bool is_space(char c)
+bool secret_header_value(struct slice content, struct buffer *text, struct slice *ret_value)
 {
-    return c == ' ' || c == '\t' || c == '\r' || c == '\n';
-}
+    struct error err;
 
-bool secret_header_value(struct slice content, struct slice *ret_value)
-{
-    const struct slice bom = SLICE("\xef\xbb\xbf");
-
-    if (slice_starts_with(content, bom))
-        content = slice_from(content, bom.size);
-    while (content.size > 0 && is_space(content.data[0]))
-        content = slice_from(content, 1);
-    while (content.size > 0 && is_space(content.data[content.size - 1]))
-        content.size--;
-    *ret_value = content;
-    return content.size > 0 && header_value_is_valid(content);
+    buffer_reset(text);
+    if (text_append_normalized(text, content, &err) != GW_OK)
+        return false;
+    *ret_value = text_trim(buffer_slice(text));
+    return ret_value->size > 0 && header_value_is_valid(*ret_value);
 }

@@ -22,8 +22,7 @@ enum result keyfile_read(const char *path, size_t limit, struct buffer *out,
  * base/text.h. Also GW_MALFORMED. */
 enum result keyfile_read_text(const char *path, size_t limit, struct buffer *out,
                               struct error *err);
-/* keyfile_read() of a path that a resource names: a regular file that is not off limits
- * (GW_FORBIDDEN). */
+/* keyfile_read() of a path that a resource names. GW_FORBIDDEN: see node_file_open(). */
 enum result keyfile_read_named(const char *path, enum node_file_use use, size_t limit,
                                struct buffer *out, struct error *err);
 

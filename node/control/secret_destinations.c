@@ -2,6 +2,7 @@
  * the change may have affected. The second removes those that existed before it. */
 #include "node/control/secret_destinations.h"
 
+#include "http/fields.h"
 #include "model/effective.h"
 
 #include <openssl/sha.h>
@@ -139,16 +140,21 @@ static struct slice service_at(const struct route_spec *route, size_t index)
 
 /* --- routes --------------------------------------------------------------- */
 
-/* A later section that sets or removes the header replaces the secret. */
+/* A later section that sets or removes the header replaces the secret, as in
+ * node/policy/headers.c. */
 static bool is_overridden(const struct effective_stack *stack, size_t at, struct slice name)
 {
     for (size_t i = at + 1; i < stack->count; i++) {
         const struct headers_policy *later = stack->items[i].section;
+        bool (*const is_same)(struct slice, struct slice) =
+            stack->items[i].origin.is_mandatory && !stack->items[at].origin.is_mandatory
+                ? fields_same_cgi_name
+                : slice_equal;
         for (size_t k = 0; k < later->request.remove.count; k++)
-            if (slice_equal(later->request.remove.items[k], name))
+            if (is_same(later->request.remove.items[k], name))
                 return true;
         for (size_t k = 0; k < later->request.replace.count; k++)
-            if (slice_equal(later->request.replace.items[k].name, name))
+            if (is_same(later->request.replace.items[k].name, name))
                 return true;
     }
     return false;

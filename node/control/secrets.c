@@ -276,6 +276,17 @@ static bool check_content(const struct settling *settling, const char *path,
     return false;
 }
 
+static bool is_header_value(struct slice plain)
+{
+    struct buffer text;
+    struct slice value;
+
+    buffer_init(&text, 0);
+    const bool is_valid = secret_header_value(plain, &text, &value);
+    key_buffer_wipe(&text);
+    return is_valid;
+}
+
 /* A header that was stored before is not checked again, so that it can be restored. */
 static void seal(const struct settling *settling, const char *path,
                  const struct field *field, const struct submission *given,
@@ -283,12 +294,10 @@ static void seal(const struct settling *settling, const char *path,
 {
     const bool is_header = field == &schema_secret_value || field->shape == FIELD_MAP;
     struct secret_author *author = settling->author;
-    struct slice value;
     bool is_kept = false;
 
     keep_same(settling, path, given, blob, &is_kept);
-    if (!is_kept && is_header && !given->is_stored &&
-        !secret_header_value(given->plain, &value))
+    if (!is_kept && is_header && !given->is_stored && !is_header_value(given->plain))
         complain(settling, path, SECRET_HEADER_EXPECTED);
     if (!is_kept)
         store(settling, path, given, blob);

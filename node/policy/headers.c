@@ -59,7 +59,33 @@ enum result headers_compile_pair(struct policy_compile *compile, const struct pa
     return GW_OK;
 }
 
+/* `holder` is the Policy or Route that has the entry. */
+static enum result compile_entry(struct policy_compile *compile,
+                                 const struct resource *holder, const struct pair *pair,
+                                 bool is_request, bool is_added,
+                                 struct header_change *ret_change, struct error *err)
+{
+    const enum result result =
+        headers_compile_pair(compile, pair, is_request, ret_change, err);
+
+    if (result != GW_OK)
+        return result;
+    ret_change->add = is_added;
+    if (pair->secret == NULL)
+        return GW_OK;
+    ret_change->is_secret = true;
+    ret_change->value = NULL;
+    /* A gateway that a request is relayed to receives the header, and may log headers. */
+    if (!policy_note(compile, NOTE_SECRET_HEADER, ret_change->name) ||
+        (compile->secret_header != NULL &&
+         !compile->secret_header(compile->context, holder, is_added, pair,
+                                 &ret_change->value)))
+        return error_set(err, GW_NO_MEMORY, "compile header changes");
+    return GW_OK;
+}
+
 static enum result add_section(struct policy_compile *compile,
+                               const struct resource *holder,
                                const struct header_changes *section, bool is_request,
                                struct header_change *changes, uint32_t *count,
                                struct error *err)
@@ -73,17 +99,16 @@ static enum result add_section(struct policy_compile *compile,
             .name = arena_copy(compile->arena, section->remove.items[i])};
     }
     for (size_t i = 0; i < section->replace.count; i++) {
-        result = headers_compile_pair(compile, &section->replace.items[i], is_request,
-                                      &changes[(*count)++], err);
+        result = compile_entry(compile, holder, &section->replace.items[i], is_request,
+                               false, &changes[(*count)++], err);
         if (result != GW_OK)
             return result;
     }
     for (size_t i = 0; i < section->add.count; i++) {
-        result = headers_compile_pair(compile, &section->add.items[i], is_request,
-                                      &changes[*count], err);
+        result = compile_entry(compile, holder, &section->add.items[i], is_request, true,
+                               &changes[(*count)++], err);
         if (result != GW_OK)
             return result;
-        changes[(*count)++].add = true;
     }
     return GW_OK;
 }
@@ -131,15 +156,29 @@ static enum result compile_direction(struct policy_compile *compile,
         const struct headers_policy *policy = stack->items[i].section;
         if (is_request && stack->items[i].origin.is_mandatory && count < mandatory)
             mandatory = count;
-        enum result result =
-            add_section(compile, is_request ? &policy->request : &policy->response,
-                        is_request, changes, &count, err);
+        enum result result = add_section(compile, stack->items[i].origin.resource,
+                                         is_request ? &policy->request : &policy->response,
+                                         is_request, changes, &count, err);
         if (result != GW_OK)
             return error_wrap(err, "%s", is_request ? "request" : "response");
     }
     *ret_changes = changes;
     *ret_count = drop_overruled(changes, count, mandatory);
     return GW_OK;
+}
+
+static enum secret_headers secret_headers_of(const struct header_change *changes,
+                                             uint32_t count)
+{
+    enum secret_headers state = SECRET_HEADERS_NONE;
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (changes[i].is_secret && changes[i].value == NULL)
+            return SECRET_HEADERS_UNAVAILABLE;
+        if (changes[i].is_secret)
+            state = SECRET_HEADERS_READY;
+    }
+    return state;
 }
 
 static enum result compile_headers(struct policy_compile *compile,
@@ -151,6 +190,8 @@ static enum result compile_headers(struct policy_compile *compile,
                           &ret_set->request_header_count, err);
     if (result != GW_OK)
         return result;
+    ret_set->secret_headers =
+        (uint8_t)secret_headers_of(ret_set->request_headers, ret_set->request_header_count);
     return compile_direction(compile, &effective->headers, false,
                              &ret_set->response_headers, &ret_set->response_header_count,
                              err);

@@ -39,6 +39,7 @@
 #include "node/proxy/request_buffer.h"
 #include "node/proxy/request_id.h"
 #include "node/proxy/retry.h"
+#include "node/proxy/secret_headers.h"
 #include "node/proxy/tracing.h"
 #include "node/proxy/tunnel.h"
 #include "node/snapshot/request_method.h"
@@ -213,13 +214,15 @@ static void proxy(struct exchange *exchange, const struct http_message *message,
                   struct template_vars *vars, struct slice *rest)
 {
     const struct plan *plan = exchange->plan;
-    enum reason refusal = exchange->is_guest ? guest_admit(exchange, message)
-                                             : choose_service(exchange, vars);
+    enum reason refusal = secret_headers_refusal(plan, message->method_name);
+    if (refusal == REASON_NONE)
+        refusal = exchange->is_guest ? guest_admit(exchange, message)
+                                     : choose_service(exchange, vars);
     if (refusal == REASON_NONE && exchange->is_grpc &&
         !body_limit_admits(exchange, SLICE("")))
         refusal = REASON_BODY_TOO_LARGE;
     if (refusal != REASON_NONE) {
-        refuse(exchange, refusal, 0, rest);
+        refuse(exchange, refusal, SECRET_HEADERS_METHODS, rest);
         return;
     }
     const struct target_service *target = exchange->service->target;

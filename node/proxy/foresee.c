@@ -7,6 +7,7 @@
 #include "node/proxy/affinity.h"
 #include "node/proxy/cors.h"
 #include "node/proxy/guard.h"
+#include "node/proxy/secret_headers.h"
 #include "node/snapshot/request_method.h"
 
 static bool is_banned(const struct foresight *sight)
@@ -84,6 +85,8 @@ static enum reason refusal_of(struct foresight *sight, bool is_http)
     if (reason == REASON_NONE && plan->maintenance != NULL &&
         !cidr_set_has_text(plan->maintenance->allow, sight->client_ip))
         return REASON_MAINTENANCE;
+    if (reason == REASON_NONE && is_http && plan->action == PLAN_PROXY)
+        return secret_headers_refusal(plan, sight->query->message->method_name);
     if (reason == REASON_NONE && is_http && has_rewrite_failed(sight))
         return REASON_REGEX_LIMIT;
     return reason;

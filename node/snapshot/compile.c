@@ -665,6 +665,7 @@ enum result snapshot_compile(const struct catalog *catalog,
     arena_init(&snapshot->arena, BLOCK_BYTES, 0);
     arena_init(&compile.scratch, BLOCK_BYTES, 0);
     table_init(&compile.addresses);
+    table_init(&compile.secrets);
     snapshot->board = options->board;
     snapshot->tls = options->tls;
     result = compile_frame(&compile, err);
@@ -687,6 +688,7 @@ enum result snapshot_compile(const struct catalog *catalog,
         result = compile_relay(&compile, err);
     arena_deinit(&compile.scratch);
     table_deinit(&compile.addresses);
+    table_deinit(&compile.secrets);
     if (result != GW_OK) {
         snapshot_dispose(snapshot);
         return error_wrap(err, "compile revision %llu",

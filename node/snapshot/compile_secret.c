@@ -3,34 +3,51 @@
 #include "node/snapshot/snapshot_private.h"
 
 #include "model/secret_header.h"
+#include "pki/key.h"
 
-/* *ret_value stays NULL if the secret cannot be used. */
+/* NULL: out of memory. */
+static const struct template *literal_of(struct arena *arena, struct slice text)
+{
+    struct template_part *part = arena_zalloc(arena, sizeof *part);
+
+    if (part == NULL || (part->text = arena_copy(arena, text)).data == NULL)
+        return NULL;
+    return template_of_parts(arena, part, 1);
+}
+
+/* The problem is that of the secret's resource, not of the Route that is being compiled. */
+static void report(struct compile *compile, const struct resource *resource,
+                   const char *path, const char *cause)
+{
+    const struct slice subject = compile->subject;
+
+    compile->subject = arena_printf(&compile->scratch, "%s/%.*s", kind_name(resource->kind),
+                                    SLICE_ARG(resource->name));
+    unreadable_note(compile, true, path, cause);
+    compile->subject = subject;
+}
+
+/* *ret_value stays NULL if the secret cannot be used. False: out of memory. */
 static bool open_secret(struct compile *compile, const struct resource *resource,
                         const char *path, const struct blob *blob,
                         const struct template **ret_value)
 {
-    struct arena *arena = &compile->snapshot->arena;
     struct slice content, value;
+    struct buffer text;
     struct error err = ERROR_NONE;
 
-    if (compile_open(compile, resource, path, blob, &content, &err) == GW_OK) {
-        if (secret_header_value(content, &value)) {
-            const struct template_part literal = {.text = arena_copy(arena, value)};
-            struct template_part *part = arena_alloc(arena, sizeof *part);
-            if (part == NULL || literal.text.data == NULL)
-                return false;
-            *part = literal;
-            *ret_value = template_of_parts(arena, part, 1);
-            return *ret_value != NULL;
-        }
-        error_set(&err, GW_INVALID, SECRET_HEADER_EXPECTED);
+    if (compile_open(compile, resource, path, blob, &content, &err) != GW_OK) {
+        report(compile, resource, path, err.text);
+        return true;
     }
-    const struct slice subject = compile->subject;
-    compile->subject = arena_printf(&compile->scratch, "%s/%.*s", kind_name(resource->kind),
-                                    SLICE_ARG(resource->name));
-    unreadable_note(compile, true, path, err.text);
-    compile->subject = subject;
-    return true;
+    buffer_init(&text, 0);
+    const bool is_valid = secret_header_value(content, &text, &value);
+    if (is_valid)
+        *ret_value = literal_of(&compile->snapshot->arena, value);
+    else
+        report(compile, resource, path, SECRET_HEADER_EXPECTED);
+    key_buffer_wipe(&text);
+    return !is_valid || *ret_value != NULL;
 }
 
 bool compile_secret_header(void *context, const struct resource *resource, bool is_added,

@@ -5,6 +5,7 @@
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open
+chmod 711 "$dir" # a node serves a file of it
 cd "$dir" || exit 1
 upstream_start hello
 upstream_start next
@@ -241,8 +242,8 @@ page "<p>now" 644
 check "a change of it too" wait_until 15 closed_is "200 text/html <p>now"
 page "a key" 600
 complains() { grep -qa "$1" "${data[1]}.log"; }
-check "what not everybody may read is not sent" wait_until 15 complains 'closed.html.*everybody may read'
-check "but what was there before" closed_is "200 text/html <p>now"
+check "what not everybody may read is not sent" wait_until 15 complains 'closed.html.*not readable by everyone'
+check "nor what was there before" wait_until 15 closed_is "503  this node cannot read the file of this answer"
 get /moved
 same "redirect" "308 https://www.example/at/moved" "$code $(header location)"
 get /old/api/users?x=1

@@ -125,7 +125,6 @@ check "files that are not there, and the node's own" gw 1 -q apply -f <(
     fetched lost "{nodeFile: $dir/lost}"
     fetched other '{file: '"$own"'/ca.pem}'
     object Cluster story "telemetry: {accessLog: {to: file, file: $own/cluster.key}}"
-    object Route page "match: {path: {exact: /page}}, respond: {body: {nodeFile: $own/ca.pem}}"
     object Certificate node "chain: {file: $own/node.pem}, key: {nodeFile: $own/node.key}"
     object Service peer "endpoints: [{name: a, address: '127.0.0.1:1', region: eu}], tls: {clientCertificate: node}"
 )
@@ -133,7 +132,7 @@ answers() { [ "$(curl -s --max-time 10 -o body -w '%{http_code}' "http://127.0.0
 check "a list that is not there denies all" wait_until 20 answers 403 /lost
 check "without its authority nothing is fetched" logs 'cannot be fetched.*lost.*its ca cannot be read'
 check "nor with another" logs 'cannot be fetched.*other.*certificate'
-check "no answer is made of the node's files" answers 503 /page
+expect 8 "no response is made of the node's files" gw 1 apply -f <(object Route page "respond: {body: {nodeFile: $own/ca.pem}}")
 check "nobody is called with its key" logs "node.key' is the node's own"
 check "no log is written there" logs "access log not opened.*is the node's own"
 check "so its key is whole" cmp "$own/cluster.key" new.key
