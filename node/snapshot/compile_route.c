@@ -230,6 +230,7 @@ static void plan_policy(struct plan *plan, const struct policy_set *set)
     plan->retry = set->retry;
     plan->request_headers = set->request_headers;
     plan->request_header_count = set->request_header_count;
+    plan->secret_headers = set->secret_headers;
     plan->response_headers = set->response_headers;
     plan->response_header_count = set->response_header_count;
     plan->hedge = set->hedge;
@@ -289,6 +290,7 @@ static struct policy_compile policy_compile_of(struct compile *compile)
                                    .warn = warn_policy,
                                    .note = compile_note,
                                    .open = compile_open,
+                                   .secret_header = compile_secret_header,
                                    .context = compile,
                                    .consumers = compile->consumers,
                                    .key_sets = compile->snapshot->key_sets,

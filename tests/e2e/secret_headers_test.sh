@@ -12,8 +12,10 @@ mkdir -p files/www files/closed elsewhere
 chmod 700 files/closed
 echo page | tee files/www/page files/closed/page elsewhere/page >/dev/null
 nodes=1
-node_init 1 && printf 'log: {level: debug}\nnodeFiles: {directories: [%s]}\n' "$dir/files" >>"${data[1]}/gwd.yaml" &&
-    node_start 1 && wait_until 15 node_is_up 1 || { not_ok "the node starts"; exit 1; }
+node_init 1
+printf 'log: {level: debug}\nnodeFiles: {directories: [%s]}\n' "$dir/files" >>"${data[1]}/gwd.yaml"
+node_start 1
+wait_until 15 node_is_up 1 || { not_ok "the node starts"; exit 1; }
 port=$(ports 1)
 tool_start hear "$port" "$dir/heard"
 
@@ -27,7 +29,8 @@ receives() { # PATH VALUE: as the only x-key
 otto() { "$GW_BIN/gwctl" --context otto "$@"; }
 
 # ---- secret headers ----
-printf '\xef\xbb\xbfBearer hidden-${file}\r\n' >token
+token="Bearer hidden-\${host}"
+printf '\xef\xbb\xbf%s\r\n' "$token" >token
 printf 'hidden-utf16\r\n' | iconv -t UTF-16 >wide
 {
     object Listener http 'bind: "127.0.0.1:8080"'
@@ -41,7 +44,7 @@ printf 'hidden-utf16\r\n' | iconv -t UTF-16 >wide
 } >all.yaml
 export TOKEN=hidden-env
 expect 0 "secret headers are applied" gw 1 apply -f all.yaml --wait all
-check "a file's value is sent without its BOM and line end" wait_until 10 receives /file 'Bearer hidden-${file}'
+check "a file's value is sent without its BOM and line end" wait_until 10 receives /file "$token"
 check "so is a variable's" receives /env hidden-env
 check "and a sealed UTF-16 file's" receives /sealed hidden-utf16
 expect 0 "the same files are no change" gw 1 diff -f all.yaml
@@ -70,7 +73,8 @@ for command in export 'get all -o json' 'get route file --effective -o json' 'de
     read -ra words <<<"$command"
     gw 1 "${words[@]}" >>said || not_ok "gwctl $command"
 done
-check "no output, log or store has a value" eval 'grep -q x-key said && ! grep -rla hidden- said "${data[1]}" "${data[1]}.log"'
+is_hidden() { grep -q x-key said && ! grep -rla hidden- said "${data[1]}" "${data[1]}.log"; }
+check "no output, log or store has a value" is_hidden
 
 # ---- served files ----
 check "a public file is served" gives 200 /page
