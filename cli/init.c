@@ -38,8 +38,10 @@ int node_options_read(const struct invocation *invocation,
     while ((text = option_next(invocation, "--listener", &position)) != NULL) {
         struct slice rest = slice_from_string(text), name;
         size_t equals = slice_find_byte(rest, '=');
-        if (equals == SIZE_MAX || equals == 0 ||
-            options.listener_count == OFFLINE_LISTENERS_MAX)
+        if (options.listener_count == OFFLINE_LISTENERS_MAX)
+            return fail(GW_USAGE, "add the other Listeners with gwctl apply",
+                        "--listener may be given at most %d times", OFFLINE_LISTENERS_MAX);
+        if (equals == SIZE_MAX || equals == 0)
             return fail(GW_USAGE, "--listener http=127.0.0.1:8080",
                         "--listener '%s' is not NAME=BIND", text);
         name = slice_sub(rest, 0, equals);

@@ -2,6 +2,7 @@
  *
  *   app.test A 1 127.0.0.2             app.test AAAA 1 ::1
  *   _web._tcp.app.test SRV 1 10 5 8080 a.app.test       (priority weight port target)
+ *   * A 1 127.0.0.2                    for every name
  *   www.test CNAME 1 app.test          the target's records must be on later lines
  *   _web._tcp.app.test EXTRA 1 a.app.test 127.0.0.2     an A record in the additional
  *                                      section; must follow the SRV records
@@ -144,7 +145,7 @@ static bool dns_server_answer(const char *zone, const uint8_t *query, size_t siz
         snprintf(line, sizeof line, "%.*s", (int)length, at);
         at += length + (at[length] == '\n');
         if (sscanf(line, "%255s %15s %u %n", owner, kind, &ttl, &data) < 2 ||
-            strcasecmp(owner, name) != 0)
+            (strcasecmp(owner, name) != 0 && strcmp(owner, "*") != 0))
             continue;
         if (rcode == 3)
             rcode = 0;

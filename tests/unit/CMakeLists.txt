@@ -74,6 +74,7 @@ target_link_libraries(unit_model_work_test PRIVATE gw_counted)
 # Files that tests read are found from here: __FILE__ need not be a whole path (ccache with base_dir).
 set_source_files_properties(
   http/llhttp_test.c model/reference_test.c model/source_test.c node/proxy/bad_input_test.c node/proxy/bad_input_h2_test.c
+  node/control/config_limits_test.c
   PROPERTIES COMPILE_DEFINITIONS GW_SOURCE="${PROJECT_SOURCE_DIR}/")
 
 # llhttp, which http/llhttp_test.c compares our parser with: a library on Debian 13, sources of it on 12.

@@ -10,8 +10,6 @@ import pathlib
 from .processes import ROOT, SetupError, run
 from .servers import UPSTREAMS
 
-LISTENERS_PER_NODE = 64  # the limit of gwd
-
 
 def listen_host(scenario):
     return '::1' if scenario.ipv6 else '127.0.0.1'
@@ -124,20 +122,16 @@ class Quorumgate(Proxy):
             self.apply(node, scenarios[:len(scenarios) // 2])
             self.apply(node, scenarios[len(scenarios) // 2:])
 
-    def start_node(self, node, scenarios):
+    def start(self):
+        node = 'quorumgate-0'
         addresses = [f'--{flag}=127.0.0.1:{self.workspace.port()}' for flag in ('peer', 'admin', 'health')]
         run(self.bin / 'gwctl', 'cluster', 'init', '--data-dir', self.dir / node, '--name', node, '--region', 'local',
             *addresses)
         self.workspace.start(node, self.bin / 'gwd', '--data-dir', self.dir / node)
         self.workspace.wait_until(node, lambda: self.is_ready(node))
         self.gwctl(node, 'apply', '-f', self.workspace.render('proxies/quorumgate.yaml', self.dir))
-        self.apply(node, scenarios)
-        self.wait_for_ports(node, scenarios)
-
-    def start(self):
-        """Starts as many clusters of one node as the number of Listeners needs."""
-        for first in range(0, len(self.scenarios), LISTENERS_PER_NODE):
-            self.start_node(f'quorumgate-{first // LISTENERS_PER_NODE}', self.scenarios[first:first + LISTENERS_PER_NODE])
+        self.apply(node, self.scenarios)
+        self.wait_for_ports(node, self.scenarios)
 
 
 PROXIES = [Quorumgate, Nginx, Haproxy]

@@ -2,6 +2,7 @@
  * a condition; the limit of time only ends a test that would hang. */
 #include "node/control/discover.h"
 
+#include "model/config_limits.h"
 #include "model/value.h"
 #include "net/dns_resolver.h"
 #include "tests/lib/dns_server.h"
@@ -447,6 +448,30 @@ static void who_resolves_serves_what_it_found_once_all_do(void **state)
     assert_int_equal(discover_counts(w->discover)->index, 1);
 }
 
+static void as_many_names_as_apply_accepts_get_their_endpoints(void **state)
+{
+    struct world *w = *state;
+    struct accord accord = {.set.count = 1, .index = 1};
+    struct buffer text;
+    char last[32], address[32];
+
+    buffer_init(&text, 0);
+    buffer_printf(&text,
+                  "{apiVersion: gw/v1, kind: Service, metadata: {name: s}, spec: {dns: [");
+    for (int i = 0; i < CONFIG_DNS_NAMES_MAX; i++) {
+        snprintf(last, sizeof last, "n%d.test", i);
+        buffer_printf(&text, "{name: %s, port: 80}, ", last);
+    }
+    buffer_append(&text, "]}}", sizeof "]}}");
+    discover_turn(w->discover, DISCOVER_FOLLOWS);
+    follow(w, text.data);
+    discover_agree(w->discover, agreed, &accord);
+    assert_int_equal(discover_counts(w->discover)->endpoints, CONFIG_DNS_NAMES_MAX);
+    known(w, last, false, address, sizeof address);
+    assert_string_equal(address, "0.0.0.0");
+    buffer_deinit(&text);
+}
+
 static void who_follows_asks_nobody(void **state)
 {
     struct world *w = *state;
@@ -506,6 +531,7 @@ int main(void)
         TEST(a_name_nobody_wants_is_forgotten),
         TEST(who_resolves_serves_what_it_found_once_all_do),
         TEST(who_follows_asks_nobody),
+        TEST(as_many_names_as_apply_accepts_get_their_endpoints),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

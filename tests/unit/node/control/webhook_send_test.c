@@ -6,6 +6,7 @@
 #include "tests/unit/raft/machine.h"
 
 #include "base/instant.h"
+#include "model/config_limits.h"
 
 #define URL     "url: 'http://hooks.example:8080/in?from=gw'"
 #define TICK_MS 200
@@ -200,6 +201,30 @@ static void retry_after_delays_the_retry_and_the_next_event(void **state)
     assert_non_null(strstr(sent.request, "\"value\":\"b\""));
 }
 
+/* The newest is the first by name. It and "one", the last by name, want the event. */
+static void of_too_many_webhooks_the_oldest_get_events(void **state)
+{
+    (void)state;
+    begin(URL);
+    for (unsigned i = 0; i < CONFIG_WEBHOOKS_MAX; i++) {
+        struct problems problems;
+        char text[200];
+        problems_init(&problems);
+        snprintf(text, sizeof text,
+                 GW "kind: Webhook\nmetadata: {name: a%u}\nspec: {" URL ", events: [%s]}",
+                 i, i == 0 ? "drill" : "ban");
+        struct resource *resource = decode_text(text, &problems);
+        resource->create_revision = CONFIG_WEBHOOKS_MAX - i;
+        assert_true(catalog_put(&control.visible->catalog, resource));
+        resource_unref(resource);
+        problems_deinit(&problems);
+    }
+    assert_int_equal(next_post_ms(), 0);
+    happens(EVENT_DRILL, "", "a");
+    assert_string_equal(all_told(), "a");
+    assert_int_equal(webhooks_state(webhooks, SLICE("one")).sent, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -207,6 +232,7 @@ int main(void)
         cmocka_unit_test_teardown(only_the_events_that_are_named_are_posted, end),
         cmocka_unit_test_teardown(only_events_of_its_regions_are_posted, end),
         cmocka_unit_test_teardown(its_headers_go_along, end),
+        cmocka_unit_test_teardown(of_too_many_webhooks_the_oldest_get_events, end),
         cmocka_unit_test_teardown(time_and_body_are_signed_with_its_secret, end),
         cmocka_unit_test_teardown(who_does_not_answer_within_the_timeout_is_tried_again,
                                   end),

@@ -1,7 +1,9 @@
 /* What came on a route, and from whom most. */
 #include "node/policy/pulses.h"
 
+#include "base/hash.h"
 #include "base/rng.h"
+#include "model/config_limits.h"
 #include "model/units.h"
 
 #include <setjmp.h>
@@ -41,6 +43,22 @@ static void what_came_is_taken_once(void **state)
     assert_int_equal(sample.requests, 1);
     pulses_drop(&pulses, 7);
     assert_false(pulses_take(&pulses, 7, &sample));
+}
+
+static void as_many_routes_as_apply_accepts_are_counted(void **state)
+{
+    struct anomaly_sample sample;
+
+    (void)state;
+    for (unsigned pass = 0; pass < 2; pass++) {
+        for (unsigned i = 0; i < CONFIG_ANOMALY_ROUTES_MAX; i++) {
+            const uint64_t route = hash_stable(slice_of(&i, sizeof i)) | 1;
+            if (pass == 0)
+                pulses_add(&pulses, route, 200, 10, 1);
+            else
+                assert_true(pulses_take(&pulses, route, &sample) && sample.requests == 1);
+        }
+    }
 }
 
 static void who_asks_most_is_found_among_many(void **state)
@@ -88,7 +106,7 @@ static void a_million_strangers_push_out_no_client_who_goes_on(void **state)
     assert_int_equal(of_regular.errors, 10000);
     assert_int_equal(of_regular.latency_us, 20000);
     assert_in_range(of_late.requests, 4900, 5000);
-    assert_true(sizeof pulses < 1u << 20);
+    assert_true(sizeof pulses.clients < 1u << 20);
 }
 
 int main(void)
@@ -96,6 +114,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(what_came_is_taken_once, begin),
         cmocka_unit_test_setup(who_asks_most_is_found_among_many, begin),
+        cmocka_unit_test_setup(as_many_routes_as_apply_accepts_are_counted, begin),
         cmocka_unit_test_setup(a_million_strangers_push_out_no_client_who_goes_on, begin),
     };
 
