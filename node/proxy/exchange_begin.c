@@ -569,7 +569,7 @@ void exchange_begin(struct caller *caller, const struct http_message *message,
     }
     struct route_query query = {
         .listener = caller->peer->acceptor->config,
-        .host = uri_host_lower(message->host_name, lower),
+        .host = uri_host_normalise(message->host_name, lower),
         .query = message->query,
         .message = message,
         .state = &exchange->match,
