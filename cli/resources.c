@@ -334,30 +334,3 @@ int run_delete(struct invocation *invocation)
     send_deinit(&send);
     return exit_code;
 }
-
-int run_schema(struct invocation *invocation)
-{
-    struct slice rest = slice_from_string(invocation->arguments[0]), kind_text, path = {0};
-    struct error err = ERROR_NONE;
-    struct buffer text;
-    size_t dot = slice_find_byte(rest, '.');
-
-    kind_text = dot == SIZE_MAX ? rest : slice_sub(rest, 0, dot);
-    if (dot != SIZE_MAX)
-        path = slice_from(rest, dot + 1);
-    enum kind kind = kind_by_name(kind_text);
-    if (kind == KIND_NONE)
-        return fail_kind(invocation->arguments[0]);
-    if (!kind_is_supported(kind))
-        return fail(GW_USAGE, "gwctl --help", "kind %s is not supported yet",
-                    kind_name(kind));
-    if (slice_starts_with(path, SLICE("spec.")))
-        path = slice_from(path, 5);
-    else if (slice_equal(path, SLICE("spec")))
-        path.size = 0;
-    buffer_init(&text, 0);
-    if (schema_describe(kind_schema(kind), path, &text, &err) == GW_OK)
-        fwrite(text.data, 1, text.size, stdout);
-    buffer_deinit(&text);
-    return err.code == GW_OK ? EXIT_OK : fail_error(&err, "gwctl schema KIND");
-}

@@ -66,6 +66,11 @@ static void check_metadata(struct decode *decode, const void *object,
 SCHEMA(metadata_schema, struct metadata, "metadata", .fields = metadata_fields,
        .check = check_metadata);
 
+const struct schema *resource_metadata_schema(void)
+{
+    return &metadata_schema;
+}
+
 /* --- life ---------------------------------------------------------------------------- */
 
 static struct resource *resource_new(enum kind kind)

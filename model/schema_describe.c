@@ -44,7 +44,7 @@ void field_type_print(const struct field *field, struct buffer *out)
         buffer_append_byte(out, '}');
 }
 
-static void print_bounds(const struct field *field, struct buffer *out)
+void field_bounds_print(const struct field *field, struct buffer *out)
 {
     if (field->min == 0 && field->max == 0)
         return;
@@ -79,7 +79,7 @@ static void describe(const struct schema *schema, struct buffer *out, unsigned d
             buffer_printf(out, " = %s", field->initial);
         if (field->help != NULL)
             buffer_printf(out, "  # %s", field->help);
-        print_bounds(field, out);
+        field_bounds_print(field, out);
         if (!field->honoured && field->type != FIELD_RESERVED)
             buffer_printf(out, " (no effect yet)");
         else if (field->honoured_only != NULL)
@@ -146,7 +146,7 @@ static void document_rows(const struct schema *schema, struct buffer *out,
         if (field->initial != NULL)
             buffer_printf(out, "`%s`", field->initial);
         buffer_printf(out, " | %s", field->help == NULL ? "" : field->help);
-        print_bounds(field, out);
+        field_bounds_print(field, out);
         if (!field->honoured && field->type != FIELD_RESERVED)
             buffer_printf(out, " *No effect yet.*");
         else if (field->honoured_only != NULL)

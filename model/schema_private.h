@@ -44,6 +44,9 @@ struct slice decode_unescape(struct arena *arena, struct slice text);
 bool decode_check_template(struct decode *decode, const struct value *value);
 struct slice decode_lower(struct arena *arena, struct slice text);
 
+/* Appends " MIN to MAX." if the field has bounds. */
+void field_bounds_print(const struct field *field, struct buffer *out);
+
 /* Whether `word` is one of those in `words`, which stand with space between. */
 bool has_word(const char *words, struct slice word);
 /* The i-th text of a choice, or NULL. */
