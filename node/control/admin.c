@@ -83,18 +83,6 @@ static bool is_query_valid(struct request *request)
     return result == GW_OK;
 }
 
-const char *admin_least_role(size_t place, const char **ret_method, const char **ret_path)
-{
-    if (place >= admin_route_count)
-        return NULL;
-    *ret_method = admin_routes[place].method;
-    *ret_path = admin_routes[place].path;
-    return admin_routes[place].least == LEAST_NOBODY
-               ? ""
-               : admin_role_word(
-                     (enum admin_role)(admin_routes[place].least - LEAST_VIEWER));
-}
-
 void admin_route(struct request *request)
 {
     size_t used = 0;

@@ -15,10 +15,6 @@ void admin_route(struct request *request);
 /* Of an answer that goes on and on: whether who asked would be let in now. */
 bool admin_still_admits(const struct control *control, const struct http_call *call);
 
-/* The role that the address at this place takes, "" where nobody may; NULL:
- * there are no more. */
-const char *admin_least_role(size_t place, const char **ret_method, const char **ret_path);
-
 /* apply.c */
 void apply_post(struct request *request);
 /* Logs what was answered and is not logged yet. */

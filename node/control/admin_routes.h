@@ -4,18 +4,31 @@
 #define GW_NODE_ADMIN_ROUTES_H
 
 #include "node/control/admin_query.h"
+#include "node/control/api_types.h"
 #include "node/control/request.h"
+
+#define ADMIN_RESPONSES_MAX 2
 
 /* The lowest role that may call a route. A route without one rejects every client. */
 enum least { LEAST_NOBODY, LEAST_VIEWER, LEAST_OPERATOR, LEAST_ADMIN };
+
+struct admin_response {
+    unsigned status;
+    const struct api_type *type;
+};
 
 struct admin_route {
     const char *method;
     const char *path; /* without the leading slash; "*" matches one segment */
     enum least least;
     request_fn run;
+    const char *id; /* the operationId, which generated clients use as a method name */
+    const char *summary;
     /* Every parameter that the handler reads. Ends with NULL; may be NULL. */
     const struct query_parameter *const *query;
+    const struct query_parameter *const *headers;         /* the same, of request headers */
+    const struct api_type *body;                          /* NULL: none */
+    struct admin_response responses[ADMIN_RESPONSES_MAX]; /* other than problem documents */
     bool is_safe; /* changes nothing that is replicated: also served in quarantine */
     bool is_read; /* changes nothing, although its method is not GET */
     bool has_dry_run_in_body;
@@ -23,6 +36,9 @@ struct admin_route {
 
 extern const struct admin_route admin_routes[];
 extern const size_t admin_route_count;
+
+/* The name of the route's lowest role, or "" for LEAST_NOBODY. */
+const char *admin_route_role(const struct admin_route *route);
 
 static inline bool admin_route_is_write(const struct admin_route *route)
 {

@@ -6,6 +6,7 @@
 #include "base/instant.h"
 #include "model/units.h"
 #include "node/control/admin.h"
+#include "node/control/admin_forms.h"
 #include "raft/bans.h"
 
 #include <string.h>
@@ -32,7 +33,7 @@ static void emit_evidence(struct emit *emit, const struct control *control,
         if (node != NULL)
             emit_cstring(emit, node->name);
         else
-            emit_u64(emit, ban->evidence[i].node);
+            emit_u64_string(emit, ban->evidence[i].node);
         emit_key(emit, "failures");
         emit_u64(emit, ban->evidence[i].count);
         emit_object_end(emit);
@@ -121,10 +122,7 @@ static bool is_caller(const struct request *request, const struct cidr *client)
 /* False: answered already. */
 static bool read_ban(struct request *request, struct ban_act *ret_act)
 {
-    static const struct form form = {
-        .fields = {{"cidr", FORM_TEXT}, {"for", FORM_TEXT}, {"reason", FORM_TEXT}},
-        .refusal = GW_INVALID};
-    const struct value *body = request_form(request, &form);
+    const struct value *body = request_form(request, &ban_form);
 
     if (body == NULL)
         return false;

@@ -3,6 +3,7 @@
 #include "base/instant.h"
 #include "model/units.h"
 #include "node/control/admin.h"
+#include "node/control/admin_forms.h"
 #include "node/control/breaker_rules.h"
 #include "node/control/discover_seen.h"
 #include "raft/verdicts.h"
@@ -99,10 +100,7 @@ static bool read_hold(struct request *request, const struct value *body,
 
 static void give_order(struct request *request)
 {
-    static const struct form form = {.fields = {{"reason", FORM_TEXT}, {"for", FORM_TEXT}},
-                                     .refusal = GW_INVALID,
-                                     .may_be_missing = true};
-    const struct value *body = request_form(request, &form);
+    const struct value *body = request_form(request, &breaker_form);
     struct order order = {.type = ACT_FORCE};
     struct slice rest = request->parts[2];
 
@@ -170,13 +168,7 @@ struct slice breaker_address(const struct control *control, struct slice service
  * what is under way. */
 static void set_health(struct request *request)
 {
-    static const struct form form = {.fields = {{"service", FORM_TEXT},
-                                                {"endpoint", FORM_TEXT},
-                                                {"state", FORM_TEXT},
-                                                {"reason", FORM_TEXT},
-                                                {"for", FORM_TEXT}},
-                                     .refusal = GW_INVALID};
-    const struct value *body = request_form(request, &form);
+    const struct value *body = request_form(request, &health_form);
 
     if (body == NULL || !upgrade_allows(request, 3, "health of endpoints"))
         return;

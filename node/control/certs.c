@@ -7,6 +7,7 @@
  * one; the rest is authority.h's. */
 #include "base/instant.h"
 #include "node/control/admin.h"
+#include "node/control/admin_forms.h"
 #include "node/control/authority.h"
 #include "node/control/renewal.h"
 #include "pki/certificate.h"
@@ -467,10 +468,7 @@ static void rotate_authority(struct request *request)
 /* Body: nothing, or {"ca": true, "csr": PEM}. */
 void certs_rotate(struct request *request)
 {
-    static const struct form form = {.fields = {{"ca", FORM_FLAG}, {"csr", FORM_TEXT}},
-                                     .refusal = GW_INVALID,
-                                     .may_be_missing = true};
-    const struct value *body = request_form(request, &form);
+    const struct value *body = request_form(request, &certs_rotate_form);
 
     if (body == NULL)
         return;

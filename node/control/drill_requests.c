@@ -5,6 +5,7 @@
 #include "base/instant.h"
 #include "model/units.h"
 #include "node/control/admin.h"
+#include "node/control/admin_forms.h"
 
 #include <stdlib.h>
 
@@ -232,18 +233,12 @@ static void reply_with_plan(struct request *request, const struct drill_plan *pl
 
 void drills_run(struct request *request)
 {
-    static const struct form form = {.fields = {{"kind", FORM_TEXT},
-                                                {"region", FORM_TEXT},
-                                                {"for", FORM_TEXT},
-                                                {"dryRun", FORM_FLAG},
-                                                {"detach", FORM_FLAG}},
-                                     .refusal = GW_INVALID};
     const struct value *body;
     struct drill_plan plan = {.broken_count = 0};
     uint64_t for_ms = FOR_MS;
 
     if (!upgrade_allows(request, 3, "drills") ||
-        (body = request_form(request, &form)) == NULL)
+        (body = request_form(request, &drill_form)) == NULL)
         return;
     enum drill_kind kind = drill_kind_of(value_text(body, "kind"));
     struct slice text = value_text(body, "for");

@@ -2,6 +2,7 @@
  * called, a field of another kind) is refused, since it would look as if it did. */
 #include "base/instant.h"
 #include "model/units.h"
+#include "node/control/admin_forms.h"
 #include "node/control/faults.h"
 #include "raft/system.h"
 
@@ -183,17 +184,7 @@ static const char *unknown_target(const struct control *control,
 /* False: answered already. */
 static bool read_wish(struct request *request, struct fault_record *fault)
 {
-    static const struct form form = {.fields = {{"kind", FORM_TEXT},
-                                                {"node", FORM_TEXT},
-                                                {"peer", FORM_TEXT},
-                                                {"direction", FORM_TEXT},
-                                                {"delay", FORM_TEXT},
-                                                {"service", FORM_TEXT},
-                                                {"endpoint", FORM_TEXT},
-                                                {"for", FORM_TEXT},
-                                                {"reason", FORM_TEXT}},
-                                     .refusal = GW_INVALID};
-    const struct value *body = request_form(request, &form);
+    const struct value *body = request_form(request, &fault_form);
     const char *wrong;
 
     if (body == NULL)

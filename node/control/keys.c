@@ -4,6 +4,7 @@
 #include "base/instant.h"
 #include "base/log.h"
 #include "node/control/admin.h"
+#include "node/control/admin_forms.h"
 #include "node/control/keyring.h"
 #include "pki/base64.h"
 #include "raft/holding.h"
@@ -121,9 +122,7 @@ static void export(struct request *request)
 
 void keys_export(struct request *request)
 {
-    static const struct form form = {.fields = {{"publicKey", FORM_TEXT}},
-                                     .refusal = GW_INVALID};
-    const struct value *body = request_form(request, &form);
+    const struct value *body = request_form(request, &keys_export_form);
     struct buffer public_key;
 
     if (body == NULL)

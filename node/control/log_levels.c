@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "model/units.h"
 #include "node/control/admin.h"
+#include "node/control/admin_forms.h"
 #include "node/control/events.h"
 
 #define USUAL_MS 600000
@@ -79,10 +80,7 @@ static enum result set_levels(const struct value *body, struct error *err)
 
 static void set(struct request *request)
 {
-    static const struct form form = {
-        .fields = {{"module", FORM_TEXT}, {"level", FORM_TEXT}, {"for", FORM_TEXT}},
-        .refusal = GW_MALFORMED};
-    const struct value *body = request_form(request, &form);
+    const struct value *body = request_form(request, &log_level_form);
 
     if (body == NULL)
         return;

@@ -10,6 +10,7 @@
  * nobody left to give a vote to another. */
 #include "base/instant.h"
 #include "node/control/admin.h"
+#include "node/control/admin_forms.h"
 #include "node/control/events.h"
 #include "raft/gone.h"
 
@@ -287,12 +288,9 @@ static void transfer_to(struct request *request, const struct node_entry *node)
  * whoever leads. */
 static void transfer(struct request *request)
 {
-    static const struct form form = {.fields = {{"to", FORM_TEXT}, {"from", FORM_TEXT}},
-                                     .refusal = GW_MALFORMED,
-                                     .may_be_missing = true};
     struct control *control = request->control;
     const uint64_t self = control->options.identity.node_id;
-    const struct value *body = request_form(request, &form);
+    const struct value *body = request_form(request, &transfer_form);
 
     if (body == NULL)
         return;
@@ -436,11 +434,9 @@ static void explain_waiting(const struct control *control, const struct member_l
 /* {"role": "auto|voter|standby|witness"} */
 static void role(struct request *request)
 {
-    static const struct form form = {.fields = {{"role", FORM_TEXT}},
-                                     .refusal = GW_INVALID};
     struct control *control = request->control;
     const struct node_entry *node = find_node(request, request->parts[3]);
-    const struct value *body = request_form(request, &form);
+    const struct value *body = request_form(request, &member_role_form);
     struct member_list list;
     char why[256] = "", wanted_text[16];
 

@@ -6,6 +6,7 @@
 #include "base/instant.h"
 #include "model/units.h"
 #include "node/control/admin.h"
+#include "node/control/admin_forms.h"
 #include "raft/regions.h"
 
 #define DRAIN_MS     300000
@@ -287,11 +288,7 @@ static void ordered(struct control_call *call)
 static bool read_order(struct request *request, struct region_order *order,
                        bool *ret_is_trial)
 {
-    static const struct form form = {
-        .fields = {{"over", FORM_TEXT}, {"force", FORM_FLAG}, {"dryRun", FORM_FLAG}},
-        .refusal = GW_INVALID,
-        .may_be_missing = true};
-    const struct value *body = request_form(request, &form);
+    const struct value *body = request_form(request, &region_form);
 
     if (body == NULL)
         return false;

@@ -223,17 +223,18 @@ static void list(struct request *request)
     }
     listing->request = request;
     listing->view = view_of(request);
-    if (request_query(request, "continue", &text) &&
+    listing->is_one = request->part_count > 3;
+    if (!listing->is_one && request_query(request, "continue", &text) &&
         !resource_key_parse(text, &listing->after_kind, &listing->after)) {
         free(listing);
         request_fail(request, GW_MALFORMED,
                      "continue is '%.*s': take it from the list before", SLICE_ARG(text));
         return;
     }
-    if (request_query(request, "limit", &text))
+    if (!listing->is_one && request_query(request, "limit", &text))
         listing->has_limit = slice_parse_u64(text, &listing->limit) && listing->limit > 0 &&
                              listing->limit <= LIST_LIMIT_MAX;
-    if (request_query(request, "maxBytes", &text) &&
+    if (!listing->is_one && request_query(request, "maxBytes", &text) &&
         !slice_parse_u64(text, &listing->max_bytes)) {
         free(listing);
         request_fail(request, GW_MALFORMED, "invalid maxBytes '%.*s': expected a number",
@@ -247,7 +248,6 @@ static void list(struct request *request)
                      SLICE_ARG(text));
         return;
     }
-    listing->is_one = request->part_count > 3;
     listing->edition = edition_ref(request->control->visible);
     job_start(&listing->job, request->control->loop, list_run, list_done, listing);
 }

@@ -6,6 +6,7 @@
  * configuration still is the one it was found for. The history holds resources, so
  * members, tokens, bans and verdicts are out of its reach. */
 #include "node/control/admin.h"
+#include "node/control/admin_forms.h"
 #include "node/control/laggards.h"
 #include "node/control/rewind.h"
 
@@ -133,14 +134,9 @@ static bool read_key(struct rollback *rollback, struct slice kind_text, struct s
 
 static bool read_wish(struct rollback *rollback, struct error *err)
 {
-    static const struct form form = {.fields = {{"to", FORM_TEXT | FORM_NUMBER},
-                                                {"kind", FORM_TEXT},
-                                                {"name", FORM_TEXT},
-                                                {"message", FORM_TEXT}},
-                                     .refusal = GW_MALFORMED,
-                                     .may_be_missing = true};
     struct request *request = rollback->request;
-    const struct value *body = form_read(&form, &request->arena, request->body, err);
+    const struct value *body =
+        form_read(&rollback_form, &request->arena, request->body, err);
 
     if (body == NULL)
         return false;

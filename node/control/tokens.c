@@ -5,6 +5,7 @@
 #include "base/instant.h"
 #include "model/units.h"
 #include "node/control/admin.h"
+#include "node/control/admin_forms.h"
 #include "pki/certificate.h"
 #include "pki/keyfile.h"
 #include "pki/token.h"
@@ -81,12 +82,7 @@ static enum result ca_hash(const struct control *control, uint8_t *out, struct e
 static bool read_wish(struct request *request, struct slice *ret_role, uint64_t *ret_ttl_ms,
                       uint64_t *ret_uses)
 {
-    static const struct form form = {.fields = {{"role", FORM_TEXT},
-                                                {"ttl", FORM_TEXT},
-                                                {"uses", FORM_TEXT | FORM_NUMBER}},
-                                     .refusal = GW_INVALID,
-                                     .may_be_missing = true};
-    const struct value *body = request_form(request, &form);
+    const struct value *body = request_form(request, &token_form);
     struct slice text;
 
     *ret_role = SLICE("auto");

@@ -1,5 +1,5 @@
 /* Who may ask the admin API, and for what. */
-#include "node/control/admin.h"
+#include "node/control/admin_routes.h"
 
 #include "tests/unit/model/fixture.h"
 
@@ -314,11 +314,12 @@ static void each_address_takes_a_role(void **state)
         {"viewer", "GET", "v1/live"},
         {"viewer", "POST", "v1/dashboard"},
     };
-    const char *method, *path, *role;
     size_t place = 0;
 
     (void)state;
-    for (; (role = admin_least_role(place, &method, &path)) != NULL; place++) {
+    for (; place < admin_route_count; place++) {
+        const char *method = admin_routes[place].method, *path = admin_routes[place].path;
+        const char *role = admin_route_role(&admin_routes[place]);
         const char *expected = NULL;
         for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
             if (strcmp(all[i].method, method) == 0 && strcmp(all[i].path, path) == 0)
