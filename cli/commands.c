@@ -124,6 +124,8 @@ static const struct option rollback_options[] = {
 static const struct option change_options[] = {CHANGES, {0}};
 static const struct option export_options[] = {
     SELECTOR, {"--dir", 0, "DIR", "One file per object instead of standard output."}, {0}};
+static const struct option seal_options[] = {
+    {"--for", 0, "ADMIN", "Let this operator use the secret (default: the caller)."}, {0}};
 static const struct option explain_options[] = {
     {"--header", 'H', "NAME: VALUE", "A header of the request. May be repeated."},
     {"--send", 0, NULL, "Also send it to the URL, without a body, and say what came back."},
@@ -323,7 +325,7 @@ const struct command commands[] = {
     {"export", "", 0, 0, "Print everything as files to apply again.", export_options,
      run_export},
     {"seal", "[FILE|-]", 0, 1, "Seal a secret to the cluster, fit for git: {sealed: …}.",
-     NULL, run_seal},
+     seal_options, run_seal},
     {"certs", "", 0, 0, "List the certificates of listeners and services.", NULL,
      run_certificates_list},
     {"certs list", "", 0, 0, "List the certificates of listeners and services.", NULL,

@@ -24,7 +24,7 @@ at_path() { object Route "$1" "match: {path: {prefix: /$1}}, $2"; }
 sets() { echo "service: pay, headers: {request: {set: {x-key: $1}}}"; }
 gives() { [ "$(fetch 1 "$2" -o body -w '%{http_code}' "${@:3}")" = "$1" ]; }
 receives() { # PATH VALUE: as the only x-key
-    gives 200 "$1" -H 'x-key: from-client' && [ "$(grep -a '^x-key' heard | tail -n 1)" = "x-key: $2"$'\r' ] && ! grep -aq from-client heard
+    gives 200 "$1" -d '' -H 'x-key: from-client' && [ "$(grep -a '^x-key' heard | tail -n 1)" = "x-key: $2"$'\r' ] && ! grep -aq from-client heard
 }
 otto() { "$GW_BIN/gwctl" --context otto "$@"; }
 
@@ -49,14 +49,15 @@ check "so is a variable's" receives /env hidden-env
 check "and a sealed UTF-16 file's" receives /sealed hidden-utf16
 expect 0 "the same files are no change" gw 1 diff -f all.yaml
 check "TRACE, which is echoed, is refused" gives 405 /file -X TRACE
-check "a missing secret fails the request" gives 503 /node
-check "which does not reach the upstream" eval '! grep -aq "^GET /node" heard'
+check "a missing secret fails the request" gives 503 /node -d ''
+check "which does not reach the upstream" eval 'grep -aq "^POST /file" heard && ! grep -aq "^POST /node" heard'
 check "doctor names the secret" wait_until 10 prints 'x-key.*closed/token.*No such file' gw 1 doctor
 echo hidden-node >files/closed/token
 check "the node reads the file once it exists" wait_until 15 receives /node hidden-node
 
 # ---- operators ----
-gw 1 -q admins create otto --role operator --out otto.yaml >/dev/null
+"$GW_BIN/gwctl" context import "${data[1]}/admin.yaml" --name founder >/dev/null
+"$GW_BIN/gwctl" -q admins create otto --role operator --out otto.yaml >/dev/null
 "$GW_BIN/gwctl" context import otto.yaml --name otto >/dev/null
 gw 1 export >exported.yaml
 expect 0 "an operator applies an export" otto apply -f exported.yaml
