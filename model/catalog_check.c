@@ -299,30 +299,39 @@ static bool binds_clash(const struct listener_spec *a, const struct listener_spe
                        b->regions.count);
 }
 
-static void check_binds(struct check *check)
+/* Compares a Listener of the change with the others. A clash between two Listeners of the
+ * change is reported at the later one. */
+static void check_bind(struct check *check, const struct resource *listener)
 {
-    const struct resource *left, *right;
+    const struct resource *other;
     char object[OBJECT_SIZE];
-    catalog_each(check->after, KIND_LISTENER, right)
-        catalog_each(check->after, KIND_LISTENER, left)
+    bool is_later = false;
+
+    catalog_each(check->after, KIND_LISTENER, other)
     {
-        const struct resource *a = left, *b = right;
-        if (left == right)
-            break; /* each pair once */
-        if (!is_in_change(check, b)) {
-            const struct resource *swap = a;
-            a = b;
-            b = swap;
-        }
-        if (a->has_holes || b->has_holes)
-            continue; /* broken: where it listens is not known */
-        if (!is_in_change(check, b) || !binds_clash(a->listener, b->listener))
+        is_later |= other == listener;
+        if (other == listener || other->has_holes ||
+            (is_later && is_in_change(check, other)) ||
+            !binds_clash(other->listener, listener->listener))
             continue;
-        struct problem place = place_of(check, b, "spec.bind", object, sizeof object);
+        struct problem place =
+            place_of(check, listener, "spec.bind", object, sizeof object);
         problems_add(check->problems, &place, "bind_clash",
                      "%s spec.bind: '%.*s' clashes with Listener/%.*s ('%.*s')", object,
-                     SLICE_ARG(b->listener->bind), SLICE_ARG(a->name),
-                     SLICE_ARG(a->listener->bind));
+                     SLICE_ARG(listener->listener->bind), SLICE_ARG(other->name),
+                     SLICE_ARG(other->listener->bind));
+    }
+}
+
+static void check_binds(struct check *check)
+{
+    const struct resource *listener;
+
+    catalog_each(check->after, KIND_LISTENER, listener)
+    {
+        /* The address of a broken one is not known. */
+        if (!listener->has_holes && is_in_change(check, listener))
+            check_bind(check, listener);
     }
 }
 
