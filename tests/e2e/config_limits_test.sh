@@ -20,6 +20,7 @@ basic | apply 1 --wait all >/dev/null || { not_ok "the configuration is applied"
 object() { printf -- '---\napiVersion: gw/v1\nkind: %s\nmetadata: {name: %s}\nspec: {%s}\n' "$@"; }
 # objects COUNT KIND SPEC: named n1, n2, …; '#' in SPEC is the number.
 objects() { for ((i = 1; i <= $1; i++)); do object "$2" "n$i" "${3//\#/$i}"; done; }
+# shellcheck disable=SC2016 # $ in a jq program
 doctor_reports() { gw 1 doctor -o json | is_true --arg is "$1" --arg fact "$2" 'any(.findings[]; .condition == $is and (.fact | contains($fact)))'; }
 
 # Added headers, through the paths that have a table of fields: an HTTP/2 client and an HTTP/2 upstream.
