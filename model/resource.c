@@ -206,7 +206,15 @@ static bool decode_part(struct decode *decode, const struct schema *schema,
     const struct value *value = value_get(root, part);
     struct value missing = {.type = VALUE_MAP, .line = root->line, .column = root->column};
     decode->path_size = (size_t)snprintf(decode->path, sizeof decode->path, "%s", part);
-    return schema_decode(decode, schema, value == NULL ? &missing : value, object);
+    const bool is_empty_policy =
+        schema == &policy_schema && value != NULL && value->type == VALUE_NULL;
+    if (is_empty_policy)
+        decode_error(decode, value, NULL, "empty_value",
+                     "the value is empty, so the Policy would check nothing: indent its "
+                     "settings below it, or write {}");
+    const bool is_decoded =
+        schema_decode(decode, schema, value == NULL ? &missing : value, object);
+    return is_decoded && !is_empty_policy;
 }
 
 struct resource *resource_decode_broken(const struct value *root, struct slice file,

@@ -73,6 +73,17 @@ static void empty_values_of_other_kinds_are_errors(void **state)
     ASSERT_ROWS("Admin", "", "", admins);
 }
 
+static void a_policy_with_a_null_spec_is_an_error(void **state)
+{
+    struct problems problems;
+
+    (void)state;
+    problems_init(&problems);
+    assert_null(decode_text(GW "kind: Policy\nmetadata: {name: p}\nspec:\n", &problems));
+    assert_true(has_problem(&problems, "empty_value", "check nothing"));
+    problems_deinit(&problems);
+}
+
 static void a_null_method_is_on_with_its_defaults(void **state)
 {
     static const char text[] =
@@ -157,6 +168,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(empty_policy_values_are_errors),
         cmocka_unit_test(empty_values_of_other_kinds_are_errors),
+        cmocka_unit_test(a_policy_with_a_null_spec_is_an_error),
         cmocka_unit_test(a_null_method_is_on_with_its_defaults),
         cmocka_unit_test(a_variable_that_expands_to_nothing_is_an_error),
     };

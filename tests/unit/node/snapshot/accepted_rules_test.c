@@ -87,8 +87,8 @@ static const char *const templates[RULE_COUNT] = {
     [ALLOW] = "authorize: {rules: [{paths: ['PATH']}]}, service: s",
     [STRIP] = "match: {path: {prefix: 'PATH'}}, rewrite: {prefix: /neü}, service: s",
     [REWRITE] = "rewrite: {regex: '^PATH/(tail)', path: '/neü/${capture.1}'}, service: s",
-    [REDIRECT] = "match: {path: {regex: '^PATH/(tail)'}}, redirect: {host: '::1', path: "
-                 "'/neü/${capture.1}'}",
+    [REDIRECT] = ("match: {path: {regex: '^PATH/(tail)'}}, redirect: {host: '::1', path: "
+                  "'/neü/${capture.1}'}"),
     [TO_HTTPS] = "bind: ':80', httpsRedirects: [{hosts: ['HOST']}]",
 };
 
