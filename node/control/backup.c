@@ -174,16 +174,20 @@ void backup_tick(struct control *control, uint64_t now_ms)
     list_init(&stalled);
     list_each (&control->backup_streams, item) {
         struct sending *stream = container_of(item, struct sending, link);
-        if (stream->call != NULL && now_ms - stream->moved_ms > BACKUP_STALL_MS) {
+        if (stream->call != NULL && (now_ms - stream->moved_ms > BACKUP_STALL_MS ||
+                                     !admin_still_admits(control, stream->call))) {
             list_remove(item);
             list_append(&stalled, item);
         }
     }
     while ((link = list_take_first(&stalled)) != NULL) {
         list_append(&control->backup_streams, link);
+        struct sending *stream = container_of(link, struct sending, link);
         log_event(LOG_WARN, "backup", "snapshot given up",
-                  LOG_STR("why", "its client takes nothing"));
-        sending_end(container_of(link, struct sending, link));
+                  LOG_STR("why", now_ms - stream->moved_ms > BACKUP_STALL_MS
+                                     ? "its client takes nothing"
+                                     : "its client's access was revoked"));
+        sending_end(stream);
     }
 }
 

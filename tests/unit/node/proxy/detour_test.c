@@ -202,6 +202,14 @@ static void what_is_too_much_goes_to_who_has_less_to_do(void **state)
     assert_true(
         gateway_metric(&gateway,
                        "gw_relayed_requests_total{way=\"out\",reason=\"surplus\"}") >= 1);
+    char strict[160];
+    snprintf(strict, sizeof strict, "%s, defaults: {service: {locality: strict}}",
+             overload);
+    gateway_publish(&gateway, yaml_of(strict, ""), 3);
+    before = peer.requests;
+    eventually(ask_status(gateway.port, GET("/")) == 503);
+    assert_int_equal(peer.requests, before);
+    gateway_publish(&gateway, yaml_of(overload, ""), 4);
     say("@us-1", BOARD_ALL / 4); /* it is busy, too */
     eventually(has_shed || (has_shed = ask_status(gateway.port, GET("/")) == 503));
     for (int i = 0; i < CLIENTS; i++)
