@@ -48,6 +48,7 @@ TYPE(api_cluster_status, "ClusterStatus", "The cluster as this node sees it.",
      OBJECT(quorum, "quorum"),
      OBJECTS(member, "members"),
      STRING("sealKey", NULLABLE, HELP("The public key for sealed values, in base64.")),
+     STRING("sealFor", OPTIONAL, HELP("For an operator: the owner to name in the values that it seals.")),
      INCLUDE(findings));
 
 TYPE(api_doctor, "Findings", "Findings, worst first.", INCLUDE(api_stamp), INCLUDE(findings));
