@@ -124,6 +124,14 @@ static void emit_file_choice(struct emit *emit, const struct field *field,
     emit_array_end(emit);
 }
 
+/* A status (503 or 5xx), or a failure condition (503 or reset). */
+static bool takes_status_or_word(const struct field *field)
+{
+    return field->type == FIELD_STATUS ||
+           (field->check != NULL && field->check(SLICE("503")) &&
+            field->check(SLICE("connect-failure")) && !field->check(SLICE("other")));
+}
+
 void schema_json_scalar(struct emit *emit, const struct field *field,
                         struct json_style style)
 {
@@ -134,7 +142,7 @@ void schema_json_scalar(struct emit *emit, const struct field *field,
         emit_file_choice(emit, field, style);
         return;
     }
-    if (!style.is_file && field->type == FIELD_STATUS) {
+    if (!style.is_file && takes_status_or_word(field)) {
         emit_key(emit, "oneOf");
         emit_raw(emit, SLICE("[{\"type\":\"integer\"},{\"type\":\"string\"}]"));
         return;

@@ -20,6 +20,7 @@ struct query_parameter {
     enum query_type type;
     const char *help;
     const char *values; /* the allowed values, separated by spaces; NULL: any */
+    bool is_free_text;  /* a "+" is a space, as generated clients encode it */
 };
 
 struct query_rules {

@@ -19,7 +19,8 @@ PARAMETER(dry_run, "dryRun", QUERY_FLAG,
 PARAMETER(strict, "strict", QUERY_FLAG, "Treat warnings as errors.");
 PARAMETER(if_revision, "ifRevision", QUERY_TEXT,
           "Fail with 409 if an affected object changed after this revision.");
-PARAMETER(message, "message", QUERY_TEXT, "The reason for the change, for the history.");
+PARAMETER(message, "message", QUERY_TEXT, "The reason for the change, for the history.",
+          .is_free_text = true);
 PARAMETER(wait_ms, "wait", QUERY_NUMBER,
           "Wait up to this many milliseconds until the live nodes serve the change.");
 PARAMETER(wait_for, "waitFor", QUERY_TEXT, "The nodes to wait for (default: all).",

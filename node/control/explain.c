@@ -10,6 +10,7 @@
 #include "model/units.h"
 #include "net/tls_serve.h"
 #include "node/control/admin.h"
+#include "node/control/admin_forms.h"
 #include "node/control/explain_upstream.h"
 #include "node/control/service_state.h"
 #include "node/snapshot/foresight.h"
@@ -104,16 +105,7 @@ static bool read_url(struct request *request, struct slice url, struct question 
 
 static bool read_question(struct request *request, struct question *question)
 {
-    static const struct form form = {.fields = {{"method", FORM_TEXT},
-                                                {"url", FORM_TEXT},
-                                                {"headers", FORM_LIST},
-                                                {"listener", FORM_TEXT},
-                                                {"from", FORM_TEXT},
-                                                {"region", FORM_TEXT}},
-                                     .refusal = GW_MALFORMED};
-    static const struct form pair = {.fields = {{"name", FORM_TEXT}, {"value", FORM_TEXT}},
-                                     .refusal = GW_MALFORMED};
-    const struct value *body = request_form(request, &form);
+    const struct value *body = request_form(request, &explain_form);
     const struct value *headers = value_get(body, "headers");
 
     if (body == NULL)
@@ -133,7 +125,7 @@ static bool read_question(struct request *request, struct question *question)
     question->message.method_name = method;
     for (const struct value *item = headers == NULL ? NULL : headers->first; item != NULL;
          item = item->next) {
-        if (form_check(&pair, item, &request->err) != GW_OK) {
+        if (form_check(&explain_header_form, item, &request->err) != GW_OK) {
             error_wrap(&request->err, "headers");
             request_fail_error(request, &request->err);
             return false;

@@ -149,18 +149,25 @@ struct request *request_from_forwarded(struct control *control,
 bool request_query(struct request *request, const char *name, struct slice *ret_value)
 {
     const struct admin_route *route = request->route;
+    const struct query_parameter *declared =
+        route == NULL ? NULL : query_declared(route->query, slice_from_string(name));
     struct slice value;
 
     /* tests/e2e/openapi_test.sh calls every route and fails on this line. */
-    if (route != NULL && query_declared(route->query, slice_from_string(name)) == NULL)
+    if (route != NULL && declared == NULL)
         log_event(LOG_ERROR, "control", "a handler reads an undeclared query parameter",
                   LOG_STR("method", route->method), LOG_STR("path", route->path),
                   LOG_STR("parameter", name));
     if (!query_find(request->query, name, &value))
         return false;
     /* Out of memory, the value stays encoded: an absent dryRun would be a real write. */
-    char *text = arena_alloc(&request->arena, value.size + 1);
-    const bool is_decoded = text != NULL && http_call_decode(value, text, value.size + 1);
+    char *text = arena_string(&request->arena, value);
+    for (char *at = text;
+         at != NULL && declared != NULL && declared->is_free_text && *at != '\0'; at++)
+        if (*at == '+')
+            *at = ' ';
+    const bool is_decoded =
+        text != NULL && http_call_decode(slice_of(text, value.size), text, value.size + 1);
     *ret_value = is_decoded ? slice_from_string(text) : value;
     return true;
 }

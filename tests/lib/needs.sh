@@ -65,6 +65,8 @@ needs_e2e_quick() {
 needs_e2e() {
     needs_e2e_quick
     for tool in strace wrk prometheus git; do echo cmd $tool $tool $tool; done
+    echo py jsonschema python3-jsonschema python3-jsonschema
+    echo py yaml python3-yaml python3-yaml
     echo cmd go golang-go golang-go
 }
 
