@@ -21,7 +21,7 @@ static bool is_control(uint32_t point)
 {
     return point < 0x20 || (point >= 0x7f && point <= 0x9f) ||
            (point >= 0x2028 && point <= 0x202e) || (point >= 0x2066 && point <= 0x2069) ||
-           point == INVALID;
+           point == 0xfffe || point == 0xffff || point == INVALID;
 }
 
 /* The number of bytes at the start of `text` that need no escape. */

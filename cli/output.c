@@ -2,8 +2,12 @@
 
 #include "base/escape.h"
 #include "cli/terminal.h"
+#include "model/syntax.h"
 
 #include <stdio.h>
+
+/* A YAML key without "? " has at most 1024 characters, and an escape takes six. */
+#define IMPLICIT_KEY_MAX 170
 
 void output_table_init(struct output_table *table, const char *const *headings,
                        size_t columns)
@@ -111,7 +115,7 @@ static bool is_plain(struct slice text)
         if (slice_equal_nocase(text, slice_from_string(words[i])))
             return false;
     }
-    if (escape_is_needed(text))
+    if (escape_is_needed(text) || syntax_lookalike_in_scalar(text) != NULL)
         return false;
     bool is_number = true;
     for (size_t i = 0; i < text.size; i++) {
@@ -173,7 +177,11 @@ static void write_tree(struct buffer *out, const struct value *value, int indent
             struct value key = {.type = VALUE_SCALAR, .text = child->key};
             buffer_printf(out, "%*s", on_line ? 0 : indent, "");
             on_line = false;
+            const bool is_long = child->key.size > IMPLICIT_KEY_MAX;
+            buffer_printf(out, "%s", is_long ? "? " : "");
             write_scalar(out, &key);
+            if (is_long)
+                buffer_printf(out, "\n%*s", indent, "");
             buffer_append_byte(out, ':');
             write_child(out, child, indent);
         }

@@ -1,5 +1,5 @@
-/* What the YAML and JSON parsers share. Other modules use yaml_read() and json_read() of
- * model/value.h. Any thread may call these functions. */
+/* Syntax checks that the YAML and JSON parsers share. To read a document, use yaml_read()
+ * or json_read() of model/value.h. Any thread may call these functions. */
 #ifndef GW_MODEL_SYNTAX_H
 #define GW_MODEL_SYNTAX_H
 
