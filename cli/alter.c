@@ -7,6 +7,7 @@
 #include "cli/output.h"
 #include "cli/send.h"
 #include "model/assign.h"
+#include "model/spelling.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -71,6 +72,7 @@ static int set_once(const struct invocation *invocation, enum kind kind, bool is
         answer_free(&answer);
         return fail_error(&err, "gwctl set KIND NAME FIELD=VALUE; gwctl schema KIND");
     }
+    spelling_canonicalize(&answer.arena, kind_schema(kind), value_get(answer.root, "spec"));
     send_init(&send, invocation, "POST", SLICE("/v1/apply"));
     emit_init(&emit, &send.body, false);
     emit_object(&emit);
@@ -116,6 +118,7 @@ int run_patch(struct invocation *invocation)
     struct buffer path;
     struct arena arena;
     struct send send;
+    struct emit emit;
     int exit_code =
         kind == KIND_NONE ? fail_kind(invocation->arguments[0]) : send_check(invocation);
 
@@ -125,18 +128,21 @@ int run_patch(struct invocation *invocation)
         return fail_help(invocation->command, "-p is needed: a JSON merge patch");
     arena_init(&arena, 0, 0);
     const struct value *value = json_read(&arena, slice_from_string(patch), &err);
-    bool is_map = value != NULL && value->type == VALUE_MAP;
-    arena_deinit(&arena);
-    if (!is_map)
+    if (value == NULL || value->type != VALUE_MAP) {
+        arena_deinit(&arena);
         return fail(GW_USAGE,
                     "gwctl patch route NAME -p '{\"spec\": {\"timeout\": \"2s\"}}'",
                     "-p is no JSON object%s%s", err.text[0] != '\0' ? ": " : "", err.text);
+    }
+    spelling_canonicalize(&arena, kind_schema(kind), value_get(value, "spec"));
     buffer_init(&path, 4096);
     target_object(&path, kind, invocation->arguments[1]);
     send_init(&send, invocation, "PATCH", buffer_slice(&path));
     if (message != NULL)
         send_query(&send, "message", slice_from_string(message));
-    buffer_append_slice(&send.body, slice_from_string(patch));
+    emit_init(&emit, &send.body, false);
+    value_emit(&emit, value);
+    arena_deinit(&arena);
     exit_code = send_run(&send);
     send_deinit(&send);
     buffer_deinit(&path);

@@ -5,11 +5,13 @@
 #include "cli/files.h"
 #include "cli/output.h"
 #include "cli/send.h"
+#include "model/content.h"
 #include "model/units.h"
 #include "pki/certificate.h"
 #include "pki/chain.h"
 #include "pki/key.h"
 #include "pki/keyfile.h"
+#include "pki/pem.h"
 #include "pki/secret.h"
 
 #include <stdio.h>
@@ -60,9 +62,11 @@ int run_seal(struct invocation *invocation)
     buffer_init(&text, 0);
     if (read_input(path, &plain, &exit_code) &&
         files_seal_key(invocation, &target, &exit_code)) {
-        if (secret_give_to(target.key,
-                           slice_from_string(owner != NULL ? owner : target.owner),
-                           buffer_slice(&plain), &text, &err) != GW_OK)
+        if (!content_normalize_secret(&plain))
+            exit_code = fail(GW_NO_MEMORY, NULL, "out of memory");
+        else if (secret_give_to(target.key,
+                                slice_from_string(owner != NULL ? owner : target.owner),
+                                buffer_slice(&plain), &text, &err) != GW_OK)
             exit_code = fail_error(&err, NULL);
         else if (invocation->output == OUTPUT_JSON)
             printf("{\"sealed\": \"%.*s\"}\n", SLICE_ARG(buffer_slice(&text)));
@@ -389,6 +393,18 @@ static enum result check_pair(struct slice chain_pem, struct slice key_pem,
     return err->code;
 }
 
+static enum result read_pem(const char *path, struct buffer *out, struct error *err)
+{
+    struct buffer text;
+
+    buffer_init(&text, 0);
+    enum result result = keyfile_read_text(path, FILE_MAX, &text, err);
+    if (result == GW_OK)
+        result = pem_append_normalized(out, buffer_slice(&text), err);
+    key_buffer_wipe(&text);
+    return result;
+}
+
 static int send_pair(struct invocation *invocation, const char *name, struct slice chain,
                      struct slice sealed)
 {
@@ -450,8 +466,8 @@ int run_certificates_set(struct invocation *invocation)
     buffer_init(&chain, FILE_MAX);
     buffer_init(&key, FILE_MAX);
     buffer_init(&sealed, 0);
-    if (keyfile_read(chain_path, FILE_MAX, &chain, &err) != GW_OK ||
-        keyfile_read(key_path, FILE_MAX, &key, &err) != GW_OK ||
+    if (read_pem(chain_path, &chain, &err) != GW_OK ||
+        read_pem(key_path, &key, &err) != GW_OK ||
         check_pair(buffer_slice(&chain), buffer_slice(&key), &err) != GW_OK)
         exit_code = fail_error(&err, NULL);
     else if (files_seal_key(invocation, &target, &exit_code))

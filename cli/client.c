@@ -2,6 +2,7 @@
 #include "cli/client.h"
 
 #include "base/instant.h"
+#include "base/text.h"
 #include "cli/context.h"
 #include "cli/local_node.h"
 #include "cli/output.h"
@@ -62,15 +63,6 @@ static int load_tls(struct client *client, const struct context *context)
     return EXIT_OK;
 }
 
-static struct slice trim_lines(struct slice text)
-{
-    while (text.size > 0 && (unsigned char)text.data[text.size - 1] <= ' ')
-        text.size--;
-    while (text.size > 0 && (unsigned char)text.data[0] <= ' ')
-        text = slice_from(text, 1);
-    return text;
-}
-
 /* That of GWCTL_TOKEN_FILE, else the context's. */
 static enum result load_token(struct client *client, const struct context *context,
                               struct error *err)
@@ -82,8 +74,8 @@ static enum result load_token(struct client *client, const struct context *conte
     if (path == NULL || path[0] == '\0')
         return GW_OK;
     buffer_init(&text, 0);
-    if (keyfile_read(path, TOKEN_FILE_MAX, &text, err) == GW_OK)
-        client->token = arena_copy(&client->arena, trim_lines(buffer_slice(&text)));
+    if (keyfile_read_text(path, TOKEN_FILE_MAX, &text, err) == GW_OK)
+        client->token = arena_copy(&client->arena, text_trim(buffer_slice(&text)));
     if (err->code == GW_OK &&
         (client->token.size == 0 || slice_find_byte(client->token, '\n') != SIZE_MAX))
         error_set(err, GW_MALFORMED, "GWCTL_TOKEN_FILE '%s' has no token, or more than one",

@@ -3,6 +3,7 @@
 #include "cli/command.h"
 
 #include "base/arena.h"
+#include "model/spelling.h"
 #include "model/units.h"
 
 #include <stdarg.h>
@@ -317,6 +318,15 @@ static bool names_one_object(const struct command *command)
            command->run == run_history || command->run == run_rollback;
 }
 
+static bool takes_duration(const struct given_option *given)
+{
+    const struct option *option = given->option;
+
+    if (strcmp(option->name, "--since") == 0) /* a bare number is an event's id */
+        return strcmp(given->value, "0") != 0;
+    return option->value != NULL && strcmp(option->value, "DURATION") == 0;
+}
+
 int command_parse(int argc, char **argv, struct invocation *ret_invocation, bool *ret_help)
 {
     struct invocation invocation = {.timeout_ms = 10000,
@@ -367,6 +377,10 @@ int command_parse(int argc, char **argv, struct invocation *ret_invocation, bool
         sort_out(argc, argv, invocation.command, words, &count, &invocation, ret_help);
     if (exit_code != EXIT_OK)
         return exit_code;
+    for (int i = 0; i < invocation.option_count; i++)
+        if (takes_duration(&invocation.options[i]))
+            invocation.options[i].value =
+                spelling_of_duration(&arena, invocation.options[i].value);
     for (int i = used; i < count; i++) {
         const char *word = words[i], *slash = strchr(word, '/');
         /* What -o name prints, "route/shop", stands for two arguments. */

@@ -76,8 +76,8 @@ static bool current_name(char *out, size_t size)
         return false;
     strcat(path, "/current");
     buffer_init(&text, 4096);
-    bool has =
-        keyfile_read(path, 256, &text, &err) == GW_OK && text.size > 0 && text.size < size;
+    bool has = keyfile_read_text(path, 256, &text, &err) == GW_OK && text.size > 0 &&
+               text.size < size;
     if (has)
         snprintf(out, size, "%.*s", SLICE_ARG(slice_trim(buffer_slice(&text))));
     buffer_deinit(&text);
@@ -295,7 +295,7 @@ int run_context_import(struct invocation *invocation)
     arena_init(&arena, 0, 0);
     buffer_init(&text, CONTEXT_FILE_MAX);
     buffer_init(&other, CONTEXT_FILE_MAX);
-    if (keyfile_read(file, CONTEXT_FILE_MAX, &text, &err) == GW_OK &&
+    if (keyfile_read_text(file, CONTEXT_FILE_MAX, &text, &err) == GW_OK &&
         parse(buffer_slice(&text), file, &arena, &context, &err) == GW_OK) {
         if (name == NULL) {
             default_name(&context, &arena, own, sizeof own);

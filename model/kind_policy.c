@@ -2,6 +2,7 @@
  * stand in kind_policy_auth.c. */
 #include "model/kind_policy.h"
 
+#include "model/content.h"
 #include "model/rows.h"
 #include "model/schema_private.h"
 #include "model/units.h"
@@ -274,7 +275,8 @@ static const struct field addresses_fields[] = {
     LIST(CIDR, 2, struct addresses_policy, deny, "deny", HONOURED, .empty = EMPTY_NOT_NULL,
          .help = "Then."),
     BLOB(3, struct addresses_policy, deny_list, "denyList", HONOURED,
-         .empty = EMPTY_NOT_NULL, .help = "More of them, a prefix per line."),
+         .empty = EMPTY_NOT_NULL, .value_format = content_list_format,
+         .help = "More of them, a prefix per line."),
     END,
 };
 

@@ -138,13 +138,13 @@ static void check_redirect(struct decode *decode, const void *object,
 SCHEMA(redirect_schema, struct redirect_spec, "redirect", .fields = redirect_fields,
        .check = check_redirect);
 
-#define RESPOND_ROWS(initial_status)                                                   \
-    NUMBER(1, struct respond_spec, status, "status", .initial = initial_status,        \
-           .min = 200, .max = 599, HONOURED, .help = "Of the answer."),                \
-        MAP(TEMPLATE, 2, struct respond_spec, headers, "headers", HONOURED,            \
-            .check_name = header_is_free, .help = "Variables are filled in."),         \
-        BLOB(3, struct respond_spec, body, "body", HONOURED, .has_variables = true,    \
-             .help = "In {inline} variables are filled in; a file is sent as it is."), \
+#define RESPOND_ROWS(initial_status)                                                      \
+    NUMBER(1, struct respond_spec, status, "status", .initial = initial_status,           \
+           .min = 200, .max = 599, HONOURED, .help = "Of the answer."),                   \
+        MAP(TEMPLATE, 2, struct respond_spec, headers, "headers", HONOURED,               \
+            .check_name = header_is_free, .help = "Variables are filled in."),            \
+        BLOB(3, struct respond_spec, body, "body", HONOURED, .has_variables = true,       \
+             .help = "{inline} may use variables. A file or {base64} is sent as it is."), \
         END
 
 static const struct field respond_fields[] = {RESPOND_ROWS("200")};

@@ -4,6 +4,7 @@
 #include "model/ca_bundle.h"
 
 #include "model/endpoint_address.h"
+#include "model/endpoint_url.h"
 #include "model/rows.h"
 #include "pki/certificate.h"
 
@@ -26,10 +27,11 @@ static const struct field endpoint_fields[] = {
     STRING(1, struct endpoint_spec, name, "name", .required = true, HONOURED,
            .help = "Unique within the Service."),
     ADDRESS(2, struct endpoint_spec, address, "address", .required = true, HONOURED,
-            .check = endpoint_address_is_valid, .value_format = endpoint_address_format,
+            .convert = endpoint_url_convert, .check = endpoint_address_is_valid,
+            .value_format = endpoint_address_format,
             .expected = "host:port (an IPv6 zone such as %eth0 is not supported), "
                         "or " ENDPOINT_ADDRESS_UNIX_EXPECTED,
-            .help = "Where it listens: host:port, or unix:/PATH."),
+            .help = "Where it listens: host:port, an http(s) URL, or unix:/PATH."),
     REF(3, struct endpoint_spec, region, "region", KIND_REGION, HONOURED,
         .help = "Required once two Regions exist."),
     STRING(4, struct endpoint_spec, zone, "zone", HONOURED, .help = "Within the region."),
@@ -254,6 +256,7 @@ static void check(struct decode *decode, const void *object, const struct value 
         field_is_set(&service->bulkhead, 1) && field_is_set(&service->bulkhead, 2))
         decode_error(decode, value, "bulkhead", "not_allowed",
                      "a queue needs an inFlight limit");
+    endpoint_url_check(decode, service, value);
     struct table names;
     table_init(&names);
     for (size_t i = 0; i < service->endpoints.count; i++) {

@@ -38,6 +38,7 @@ struct endpoint_spec {
     struct slice zone;
     int64_t weight; /* 0: no new requests */
     ARRAY(struct pair) labels;
+    bool is_http_url; /* the address was written as http://; not stored */
 };
 
 struct service_dns {

@@ -6,6 +6,7 @@
  * and path, not once per object. */
 #include "model/schema.h"
 
+#include "model/content.h"
 #include "model/schema_empty.h"
 #include "model/schema_private.h"
 #include "model/schema_url.h"
@@ -15,6 +16,31 @@
 #include <stdlib.h>
 
 /* --- content ------------------------------------------------------------------------ */
+
+static bool decode_base64(struct decode *decode, const struct value *entry,
+                          struct blob *slot)
+{
+    const struct slice template = content_template_from_base64(decode->arena, entry->text);
+
+    if (template.data == NULL)
+        return decode_report(
+            decode, entry, false, "bad_content", NULL,
+            "invalid base64: expected the standard alphabet, with padding");
+    *slot = (struct blob){BLOB_INLINE, template};
+    return true;
+}
+
+static bool decode_inline(struct decode *decode, const struct field *field,
+                          const struct value *value, struct slice *text)
+{
+    struct error err;
+
+    if (content_normalize(decode->arena, field, text, &err) != GW_OK)
+        return decode_report(decode, value, false, "bad_content", NULL, "%s", err.text);
+    return field->check == NULL || field->check(*text) ||
+           decode_report(decode, value, false, "bad_content", NULL, "it is not %s",
+                         field->expected);
+}
 
 static bool decode_blob(struct decode *decode, const struct field *field,
                         const struct value *value, struct blob *slot)
@@ -32,6 +58,8 @@ static bool decode_blob(struct decode *decode, const struct field *field,
             decode, value, false, "bad_content", NULL,
             "needs exactly one of {file}, {env}, {sealed}, {nodeFile}, {inline}");
     const struct value *entry = value->first;
+    if (field->has_variables && slice_equal(entry->key, SLICE("base64")))
+        return decode_base64(decode, entry, slot);
     for (size_t i = 0; i < sizeof forms / sizeof *forms; i++) {
         if (!slice_equal(entry->key, slice_from_string(forms[i].name)))
             continue;
@@ -53,14 +81,12 @@ static bool decode_blob(struct decode *decode, const struct field *field,
                                   : decode_unescape(decode->arena, entry->text);
         if (slot->value.data == NULL)
             slot->value = SLICE("");
-        if (slot->form == BLOB_INLINE && field->check != NULL && !field->check(slot->value))
-            return decode_report(decode, value, false, "bad_content", NULL, "it is not %s",
-                                 field->expected);
-        return true;
+        return slot->form != BLOB_INLINE ||
+               decode_inline(decode, field, value, &slot->value);
     }
     return decode_report(decode, entry, true, "unknown_field", NULL,
-                         "'%.*s' is none of file, env, sealed, nodeFile, inline",
-                         SLICE_ARG(entry->key));
+                         "'%.*s' is none of file, env, sealed, nodeFile, inline%s",
+                         SLICE_ARG(entry->key), field->has_variables ? ", base64" : "");
 }
 
 /* --- structs, lists, maps --------------------------------------------------------------

@@ -2,6 +2,7 @@
  * units in canonical form. What it writes decodes to the same struct. */
 #include "model/schema.h"
 
+#include "model/content.h"
 #include "model/schema_private.h"
 #include "model/units.h"
 
@@ -62,7 +63,10 @@ static void emit_blob(struct emit *emit, const struct field *field, const struct
         [BLOB_SEALED] = "sealed", [BLOB_NODE_FILE] = "nodeFile", [BLOB_INLINE] = "inline",
     };
     emit_object(emit);
-    if (blob->form != BLOB_NONE) {
+    if (field->has_variables && blob->form == BLOB_INLINE && !slice_is_utf8(blob->value)) {
+        emit_key(emit, "base64");
+        content_emit_base64(emit, blob->value);
+    } else if (blob->form != BLOB_NONE) {
         emit_key(emit, names[blob->form]);
         if (field->type == FIELD_SECRET && blob->form == BLOB_INLINE)
             emit_cstring(emit, "(secret)");

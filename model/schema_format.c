@@ -2,6 +2,7 @@
 #include "model/schema.h"
 
 #include "model/claim_format.h"
+#include "model/content.h"
 #include "model/variables.h"
 
 #include <stdio.h>
@@ -35,7 +36,10 @@ static uint64_t format_of(const struct field *field, const void *value)
         return field->value_format(value);
     if (field->has_variables) {
         const struct blob *blob = value;
-        return blob->form == BLOB_INLINE ? template_format(blob->value) : 0;
+        if (blob->form != BLOB_INLINE)
+            return 0;
+        return slice_is_utf8(blob->value) ? template_format(blob->value)
+                                          : CONTENT_BINARY_FORMAT;
     }
     if (field->type != FIELD_TEMPLATE)
         return 0;

@@ -320,7 +320,8 @@ static void emit_content(struct writer *writer, bool is_secret)
         {"env", .type = FIELD_STRING, .help = "An environment variable that gwctl reads."},
         {"sealed", .type = FIELD_STRING, .help = "Encrypted with the cluster's key."},
         {"nodeFile", .type = FIELD_STRING, .help = "A file that each node reads."},
-        {"inline", .type = FIELD_STRING, .help = "The content itself."}};
+        {"inline", .type = FIELD_STRING, .help = "The content itself."},
+        {"base64", .type = FIELD_STRING, .help = "A binary response body, in base64."}};
     struct emit *emit = writer->emit;
 
     emit_key(emit, is_secret ? "Secret" : "Content");
@@ -330,6 +331,8 @@ static void emit_content(struct writer *writer, bool is_secret)
     emit_object(emit);
     for (size_t i = 0; i < sizeof forms / sizeof forms[0]; i++) {
         const char *name = forms[i].name;
+        if (is_secret && strcmp(name, "base64") == 0)
+            continue;
         if (writer->is_file ? is_secret && strcmp(name, "inline") == 0
                             : strcmp(name, "file") == 0 || strcmp(name, "env") == 0)
             continue;

@@ -5,6 +5,7 @@
 #include "model/schema_private.h"
 
 #include "base/instant.h"
+#include "model/spelling.h"
 #include "model/units.h"
 #include "model/variables.h"
 
@@ -77,10 +78,10 @@ static bool check_words(struct decode *decode, const struct field *field,
 static bool bad_value(struct decode *decode, const struct field *field,
                       const struct value *value)
 {
-    return decode_report(decode, value, false, "bad_value", NULL, "'%.*s' is not %s",
-                         value->text.size > 80 ? 80 : (int)value->text.size,
-                         value->text.data,
-                         field->expected != NULL ? field->expected : decode_wanted(field));
+    return decode_report(
+        decode, value, false, "bad_value", spelling_hint(field, value->text),
+        "'%.*s' is not %s", value->text.size > 80 ? 80 : (int)value->text.size,
+        value->text.data, field->expected != NULL ? field->expected : decode_wanted(field));
 }
 
 static void print_bound(const struct field *field, int64_t bound, char *out)
@@ -291,8 +292,13 @@ static bool decode_bool(struct decode *decode, const struct value *value, bool *
 bool decode_scalar(struct decode *decode, const struct field *field,
                    const struct value *value, void *slot)
 {
-    struct slice text = value->text;
+    char spelling[UNIT_TEXT_SIZE];
+    struct value canonical = *value;
+    const struct slice text = canonical.text =
+        spelling_of_word(field, value->text, spelling);
     int64_t number = 0;
+
+    value = &canonical;
     switch ((enum field_type)field->type) {
     case FIELD_BOOL:
         return decode_bool(decode, value, slot);

@@ -1,8 +1,11 @@
 /* The files given to gwctl and where everything in them stands. */
 #include "model/source.h"
 
+#include "base/text.h"
+#include "model/content.h"
+#include "model/resource_list.h"
 #include "model/schema_empty.h"
-#include "pki/base64.h"
+#include "model/spelling.h"
 #include "pki/certificate.h"
 #include "pki/chain.h"
 #include "pki/key.h"
@@ -24,6 +27,21 @@ void source_deinit(struct source *source)
         arena_deinit(&source->arena);
 }
 
+/* Messages quote lines of the text as the parser saw it. The parser reports a text that
+ * cannot be converted. */
+static struct slice copy_normalized(struct arena *arena, struct slice text)
+{
+    struct buffer normal;
+    struct error ignored;
+
+    buffer_init(&normal, 0);
+    if (!text_is_normal(text) && text_append_normalized(&normal, text, &ignored) == GW_OK)
+        text = buffer_slice(&normal);
+    text = text.size > 0 ? arena_copy(arena, text) : SLICE("");
+    buffer_deinit(&normal);
+    return text;
+}
+
 bool source_add(struct source *source, struct slice file, struct slice text,
                 struct problems *problems)
 {
@@ -33,14 +51,15 @@ bool source_add(struct source *source, struct slice file, struct slice text,
     if (entry == NULL)
         return false;
     entry->name = arena_copy(&source->arena, file);
-    entry->text = arena_copy(&source->arena, text);
+    entry->text = copy_normalized(&source->arena, text);
     if (entry->text.data == NULL)
-        entry->text = SLICE("");
-    struct value *roots = yaml_read(&source->arena, entry->name, entry->text, problems);
-    if (roots == NULL)
         return false;
     struct slice name = entry->name;
-    for (struct value *v = roots->first; v != NULL; v = v->next) {
+    struct value *documents = yaml_read(&source->arena, name, entry->text, problems);
+    struct value roots = {.type = VALUE_LIST};
+    if (documents == NULL || !resource_list_flatten(&roots, documents, name, problems))
+        return false;
+    for (struct value *v = roots.first; v != NULL; v = v->next) {
         struct source_object *object =
             arena_grow(&source->arena, (void **)&source->objects, &source->object_count,
                        &source->object_capacity, sizeof *object);
@@ -96,56 +115,6 @@ static void load_error(struct loading *loading, const struct value *at, const ch
     loading->failed = true;
 }
 
-/* RFC 3629, as JSON needs it. */
-static bool is_utf8(struct slice text)
-{
-    for (size_t i = 0; i < text.size;) {
-        unsigned char c = (unsigned char)text.data[i];
-        size_t more = c < 0x80                ? 0
-                      : c >= 0xc2 && c < 0xe0 ? 1
-                      : c >= 0xe0 && c < 0xf0 ? 2
-                      : c >= 0xf0 && c < 0xf5 ? 3
-                                              : 9;
-        if (more == 9 || i + more >= text.size + (more == 0))
-            return false;
-        for (size_t j = 1; j <= more; j++)
-            if (((unsigned char)text.data[i + j] & 0xc0) != 0x80)
-                return false;
-        i += more + 1;
-    }
-    return true;
-}
-
-/* A literal "${" in content must come out as it went in. */
-static struct slice escape(struct arena *arena, struct slice text)
-{
-    if (slice_find(text, SLICE("${")) == SIZE_MAX)
-        return text;
-    struct buffer out;
-    buffer_init(&out, 0);
-    for (size_t i = 0; i < text.size; i++) {
-        if (slice_starts_with(slice_from(text, i), SLICE("${")))
-            buffer_append_byte(&out, '$');
-        buffer_append_byte(&out, text.data[i]);
-    }
-    struct slice copy =
-        out.failed ? (struct slice){NULL, 0} : arena_copy(arena, buffer_slice(&out));
-    buffer_deinit(&out);
-    return copy;
-}
-
-/* DER as text. */
-static struct slice encode(struct arena *arena, struct slice bytes)
-{
-    struct buffer text;
-
-    buffer_init(&text, 0);
-    struct slice copy = base64_encode(&text, bytes) ? arena_copy(arena, buffer_slice(&text))
-                                                    : (struct slice){NULL, 0};
-    buffer_deinit(&text);
-    return copy;
-}
-
 /* A key that is no key, or another certificate's, is told before it leaves. */
 static bool check_key(struct loading *loading, const struct value *entry,
                       struct slice plain)
@@ -191,6 +160,33 @@ static void seal_content(struct loading *loading, struct value *entry, struct sl
     entry->quoted = true;
 }
 
+/* Replaces {file} or {env} with the content. */
+static void embed_content(struct loading *loading, const struct field *field,
+                          struct value *entry, struct slice content)
+{
+    struct arena *arena = &loading->source->arena;
+    const size_t invalid = text_find_invalid_utf8(content);
+    struct error err;
+
+    if (invalid != SIZE_MAX && !field->has_variables) {
+        error_set(&err, GW_INVALID,
+                  "line %u of the content is not UTF-8: save it as UTF-8 text, or convert "
+                  "DER to PEM",
+                  text_position_of(content, invalid).line);
+        load_error(loading, entry, err.text);
+        return;
+    }
+    content = invalid != SIZE_MAX ? content_to_base64(arena, content)
+                                  : content_escape(arena, content);
+    if (content.data == NULL) {
+        load_error(loading, entry, "out of memory");
+        return;
+    }
+    entry->key = invalid != SIZE_MAX ? SLICE("base64") : SLICE("inline");
+    entry->text = content;
+    entry->quoted = true;
+}
+
 static void load_blob(struct loading *loading, const struct field *field,
                       struct value *value)
 {
@@ -225,6 +221,15 @@ static void load_blob(struct loading *loading, const struct field *field,
         }
         content = arena_copy(&loading->source->arena, slice_from_string(text));
     }
+    if (field->is_binary && content.size > 0 && content.data[0] == 0x30)
+        content = content_to_base64(&loading->source->arena, content);
+    const struct slice given = content;
+    if (content_normalize(&loading->source->arena, field, &content, &err) != GW_OK) {
+        load_error(loading, entry, err.text);
+        return;
+    }
+    if (loading->is_secrets && content.data != given.data)
+        random_wipe((void *)(uintptr_t)given.data, given.size);
     /* An empty file is a valid list, but not a valid secret. */
     if (content.size == 0 && field->empty >= EMPTY_NOT_NULL &&
         (!is_file || loading->is_secrets)) {
@@ -232,20 +237,10 @@ static void load_blob(struct loading *loading, const struct field *field,
                    is_file ? "this file is empty" : "this environment variable is empty");
         return;
     }
-    if (loading->is_secrets) {
+    if (loading->is_secrets)
         seal_content(loading, entry, content);
-        return;
-    }
-    if (field->is_binary && content.size > 0 && content.data[0] == 0x30)
-        content = encode(&loading->source->arena, content);
-    if (!is_utf8(content)) {
-        load_error(loading, entry, "the content is not UTF-8 text");
-        return;
-    }
-    content = escape(&loading->source->arena, content);
-    entry->key = SLICE("inline");
-    entry->text = content.data == NULL ? SLICE("") : content;
-    entry->quoted = true;
+    else
+        embed_content(loading, field, entry, content);
 }
 
 static void load(struct loading *loading, const struct schema *schema, struct value *map)
@@ -324,6 +319,9 @@ bool source_decode(struct source *source, struct change *change, struct problems
                      SLICE_ARG(twin->name), SLICE_ARG(first->file), first->root->line);
     }
     source_locate(source, problems);
+    for (size_t i = 0; i < source->object_count; i++)
+        spelling_canonicalize(&source->arena, kind_schema(source->objects[i].kind),
+                              value_get(source->objects[i].root, "spec"));
     return problems->errors == errors;
 }
 

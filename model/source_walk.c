@@ -1,5 +1,6 @@
 #include "model/source_walk.h"
 
+#include "base/text.h"
 #include "model/source_files.h"
 
 #include <dirent.h>
@@ -63,22 +64,23 @@ static bool has_resource_suffix(const char *name)
                               strcmp(suffix, ".json") == 0);
 }
 
-/* Other tools keep YAML and JSON in the same trees. UTF-16 hides the words. */
+/* Other tools keep YAML and JSON in the same trees. */
 static bool may_hold_resources(struct slice text)
 {
     return slice_find(text, SLICE(GW_API_VERSION)) != SIZE_MAX ||
-           slice_find(text, SLICE("gw\\/")) != SIZE_MAX ||
-           slice_starts_with(text, SLICE("\xff\xfe")) ||
-           slice_starts_with(text, SLICE("\xfe\xff"));
+           slice_find(text, SLICE("gw\\/")) != SIZE_MAX;
 }
 
 static enum result inspect_file(struct visit *visit, const char *path)
 {
     struct buffer text;
+    struct error ignored;
 
     buffer_init(&text, 0);
     const enum result result = source_files_load(path, &text, visit->err);
-    if (result == GW_OK && may_hold_resources(buffer_slice(&text))) {
+    /* A text that cannot be converted may hold anything. */
+    if (result == GW_OK && (text_normalize(&text, &ignored) != GW_OK ||
+                            may_hold_resources(buffer_slice(&text)))) {
         visit->has_resources = true;
         if (visit->source != NULL)
             source_add(visit->source, slice_from_string(path), buffer_slice(&text),

@@ -2,6 +2,7 @@
 #include "node/control/pages.h"
 
 #include "base/log.h"
+#include "base/text.h"
 #include "node/control/file_marks.h"
 #include "node/control/secrets.h"
 #include "pki/key.h"
@@ -54,7 +55,8 @@ static void read_page(struct page *page)
     page->err = ERROR_NONE;
     if (keyfile_read_named(page->path, use_of(page),
                            page->is_sent ? PAGES_FILE_MAX : PAGES_LIST_MAX, &fresh,
-                           &page->err) == GW_OK) {
+                           &page->err) == GW_OK &&
+        (page->is_sent || text_normalize(&fresh, &page->err) == GW_OK)) {
         key_buffer_wipe(&page->content);
         page->content = fresh;
         page->has_content = true;

@@ -1,6 +1,7 @@
 /* A resource is not shared before it is applied, so its content is changed in place. */
 #include "node/control/secrets.h"
 
+#include "model/content.h"
 #include "model/secret_header.h"
 #include "model/units.h"
 #include "node/control/file_marks.h"
@@ -38,7 +39,11 @@ enum result secrets_read(const struct secret_keys *keys, const struct resource *
         snprintf(file, sizeof file, "%.*s", SLICE_ARG(blob->value));
         if (marks != NULL)
             file_marks_note(marks, file);
-        return keyfile_read_named(file, NODE_FILE_PRIVATE, out->limit - 1, out, err);
+        if (keyfile_read_named(file, NODE_FILE_PRIVATE, out->limit - 1, out, err) != GW_OK)
+            return err->code;
+        return content_normalize_secret(out)
+                   ? GW_OK
+                   : error_set(err, GW_NO_MEMORY, "out of memory");
     default:
         return error_set(err, GW_INVALID, "there is no content");
     }

@@ -5,6 +5,7 @@
 
 #include "base/plant.h"
 #include "model/config_limits.h"
+#include "model/resource_list.h"
 #include "node/control/internal_ca.h"
 #include "node/control/node_files.h"
 #include "node/control/secret_rights.h"
@@ -222,6 +223,9 @@ static enum result read_change(struct write *write, const struct edition *base)
             return fail(write, write->err.code == GW_OK ? GW_MALFORMED : write->err.code);
     }
     if (write->type == WRITE_APPLY) {
+        body = resource_list_to_apply_body(&write->arena, body, &write->problems);
+        if (body == NULL)
+            return fail_decoded(write, base);
         enum result conditions =
             check_conditions(write, base, value_get(body, "preconditions"));
         if (conditions != GW_OK)
