@@ -375,9 +375,9 @@ static void emit_choice(struct writer *writer, const char *key, const char *cons
 {
     emit_key(writer->emit, key);
     emit_object(writer->emit);
-    schema_json_scalar(writer->emit,
-                       &(struct field){.type = FIELD_CHOICE, .values = values},
-                       mandatory(writer));
+    schema_json_scalar(
+        writer->emit, &(struct field){.type = FIELD_CHOICE, .values = values},
+        (struct json_style){.is_file = writer->is_file, .is_case_sensitive = true});
     emit_object_end(writer->emit);
 }
 
@@ -404,6 +404,8 @@ static void emit_kind(struct writer *writer, enum kind kind)
     emit_json(emit, "status", "{\"description\":\"Set by the server. Writes ignore it.\"}");
     emit_json(emit, "source", "{\"description\":\"Writes ignore it.\"}");
     emit_object_end(emit);
+    if (writer->is_file) /* a place for YAML anchors */
+        emit_json(emit, "patternProperties", "{\"^x-\":{}}");
     emit_json(emit, "additionalProperties", "false");
     emit_json(emit, "required",
               needs_fields(spec) ? "[\"apiVersion\",\"kind\",\"metadata\",\"spec\"]"
@@ -468,7 +470,7 @@ static void emit_any_document(struct writer *writer)
     emit_json(
         emit, "if",
         "{\"anyOf\":[{\"not\":{\"type\":\"object\"}},"
-        "{\"required\":[\"items\"],\"properties\":{\"kind\":{\"const\":\"List\"}}}]}");
+        "{\"required\":[\"items\"],\"properties\":{\"kind\":{\"pattern\":\"List$\"}}}]}");
     emit_json(emit, "then",
               "{\"properties\":{\"items\":"
               "{\"type\":[\"array\",\"null\"],\"items\":{\"$ref\":\"#\"}}}}");

@@ -5,8 +5,9 @@
 #include "model/schema.h"
 
 struct json_style {
-    bool is_file;     /* a resource file; otherwise a body of the admin API */
-    bool is_nullable; /* null is accepted, and means that the field is absent */
+    bool is_file;           /* a resource file; otherwise a body of the admin API */
+    bool is_nullable;       /* null is accepted, and means that the field is absent */
+    bool is_case_sensitive; /* of a choice in a file */
 };
 
 /* Writes the keyword "type". `types` is a list of JSON strings without the brackets. */

@@ -8,10 +8,12 @@
 
 #include "model/units.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
 #define VARIABLE "\\$\\{[A-Z_][A-Z0-9_]*(:-[^}]*)?\\}"
 #define DECIMAL  "[0-9]*\\.?[0-9]+"
+#define NUMBER   "[-+]?" DECIMAL "([eE][-+]?[0-9]+)?"
 #define DURATION "(" DECIMAL "\\s*[mMsShHdDwW][A-Za-z]*\\s*)+"
 #define SIZE     DECIMAL "\\s*([kKmMgGtT]([iI][bB]?|[bB])|[bB][A-Za-z]*)\\s*"
 #define TOKEN    "^[!#$%&'*+.^_`|~0-9A-Za-z-]+$"
@@ -28,10 +30,11 @@ static const struct scalar_type {
     const char *syntax;
 } scalar_types[FIELD_RESERVED + 1] = {
     [FIELD_BOOL] = {"\"boolean\"", "\"boolean\"," STRING,
-                    "^(true|True|TRUE|false|False|FALSE)$"},
-    [FIELD_NUMBER] = {INTEGER, INTEGER "," STRING, "^[-+]?" DECIMAL "([eE][-+]?[0-9]+)?$"},
-    [FIELD_PORT] = {INTEGER, INTEGER "," STRING, "^[0-9]{1,5}$"},
-    [FIELD_STATUS] = {NULL, INTEGER "," STRING, "^[1-5]([0-9][0-9]|[xX][xX])$",
+                    "^([tT][rR][uU][eE]|[fF][aA][lL][sS][eE]|[yY][eE][sS]|[nN][oO]|"
+                    "[oO][nN]|[oO][fF][fF])$"},
+    [FIELD_NUMBER] = {INTEGER, INTEGER "," STRING, "^" NUMBER "$"},
+    [FIELD_PORT] = {INTEGER, INTEGER "," STRING, "^" NUMBER "$"},
+    [FIELD_STATUS] = {NULL, INTEGER "," STRING, "^(" NUMBER "|[1-5][xX][xX])$",
                       "A status such as 503, or a class such as 5xx."},
     [FIELD_DURATION] = {NULL, STRING "," INTEGER, "^(0|" DURATION ")$",
                         "A duration such as 500ms or 30s."},
@@ -109,9 +112,31 @@ static void emit_enum(struct emit *emit, const struct field *field, struct json_
     emit_array_end(emit);
 }
 
+/* JSON Schema patterns have no flag that ignores case. */
+static void append_words_in_any_case(struct buffer *pattern, const char *const *words)
+{
+    for (size_t i = 0; words[i] != NULL; i++) {
+        buffer_printf(pattern, "%s", i == 0 ? "^(" : "|");
+        for (const unsigned char *c = (const unsigned char *)words[i]; *c != '\0'; c++) {
+            if (isalpha(*c))
+                buffer_printf(pattern, "[%c%c]", tolower(*c), toupper(*c));
+            else
+                buffer_printf(pattern, "[%c]", *c);
+        }
+    }
+    buffer_printf(pattern, ")$|");
+}
+
+/* Editors complete from the "enum". The pattern has the other spellings. */
 static void emit_file_choice(struct emit *emit, const struct field *field,
                              struct json_style style)
 {
+    struct buffer pattern;
+
+    buffer_init(&pattern, 0);
+    if (!style.is_case_sensitive)
+        append_words_in_any_case(&pattern, field->values);
+    buffer_append_slice(&pattern, SLICE(VARIABLE));
     emit_key(emit, "anyOf");
     emit_array(emit);
     emit_object(emit);
@@ -119,9 +144,11 @@ static void emit_file_choice(struct emit *emit, const struct field *field,
     emit_object_end(emit);
     emit_object(emit);
     emit_text(emit, "type", SLICE("string"));
-    emit_text(emit, "pattern", SLICE(VARIABLE));
+    emit_text(emit, "pattern", buffer_slice(&pattern));
     emit_object_end(emit);
     emit_array_end(emit);
+    emit->buffer->failed |= pattern.failed;
+    buffer_deinit(&pattern);
 }
 
 /* A status (503 or 5xx), or a failure condition (503 or reset). */
