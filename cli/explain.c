@@ -119,6 +119,12 @@ static void print_explained(const struct value *root)
         printf("%-9s ", parts[i]);
         print_inline(value_get(root, parts[i]));
         printf("\n");
+        if (strcmp(parts[i], "policies") == 0 &&
+            value_get(root, "mandatoryPolicies") != NULL) {
+            printf("%-9s ", "mandatory");
+            print_inline(value_get(root, "mandatoryPolicies"));
+            printf("\n");
+        }
         if (strcmp(parts[i], "endpoint") == 0 && value_get(root, "dns") != NULL) {
             printf("%-9s ", "dns");
             print_inline(value_get(root, "dns"));

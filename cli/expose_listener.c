@@ -330,12 +330,24 @@ enum result expose_keep_protection(struct expose_plan *plan, struct slice route,
             "certificates, to '%.*s', which does not; next: leave out --listen and "
             "--tls, or change match.listeners with gwctl edit route %.*s",
             SLICE_ARG(route), SLICE_ARG(from), SLICE_ARG(plan->listener), SLICE_ARG(route));
+    draft_each (value_get(old_spec, "mandatoryPolicies"), policy) {
+        if (is_new)
+            draft_add_text(plan->draft, spec, "mandatoryPolicies", policy->text);
+        if (!draft_contains(value_get(spec, "mandatoryPolicies"), policy->text))
+            return error_set(
+                err, GW_CONFLICT,
+                "Route '%.*s' would lose the mandatory Policy '%.*s' of Listener '%.*s'; "
+                "next: add that Policy to mandatoryPolicies of Listener '%.*s'",
+                SLICE_ARG(route), SLICE_ARG(policy->text), SLICE_ARG(from),
+                SLICE_ARG(plan->listener));
+    }
     draft_each (value_get(old_spec, "policies"), policy) {
         if (is_new)
             draft_add_text(plan->draft, spec, "policies", policy->text);
         const struct value *route_spec =
             draft_spec(draft_stored(plan->draft, KIND_ROUTE, route));
         if (!draft_contains(value_get(spec, "policies"), policy->text) &&
+            !draft_contains(value_get(spec, "mandatoryPolicies"), policy->text) &&
             !draft_contains(value_get(route_spec, "policies"), policy->text))
             return error_set(
                 err, GW_CONFLICT,

@@ -150,3 +150,11 @@ const char *auth_strength_weakening(const struct auth_policy *base,
         return needs_every_method(base) ? "it requires any method instead of all" : NULL;
     return first != NULL ? first : accepts[__builtin_ctz(in_other & ~kept)];
 }
+
+bool auth_strength_conflicts(const struct auth_policy *mandatory,
+                             const struct auth_policy *own)
+{
+    return auth_strength_is_required(own) &&
+           auth_strength_weakening(mandatory, own) != NULL &&
+           auth_strength_weakening(own, mandatory) != NULL;
+}

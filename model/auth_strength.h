@@ -12,5 +12,9 @@ bool auth_strength_is_required(const struct auth_policy *auth);
  * if it is at least as strict. */
 const char *auth_strength_weakening(const struct auth_policy *base,
                                     const struct auth_policy *other);
+/* Whether each requires something that the other does not, so that neither can stand for
+ * both. */
+bool auth_strength_conflicts(const struct auth_policy *mandatory,
+                             const struct auth_policy *own);
 
 #endif

@@ -104,9 +104,8 @@ static bool lay_mandatory(struct arena *arena, struct effective *effective,
         effective->auth_origin = own_origin;
         return true;
     }
-    effective->has_auth_conflict = auth_strength_is_required(own) &&
-                                   auth_strength_weakening(own, effective->auth) != NULL;
-    return !effective->has_auth_conflict ||
+    /* Only one `auth` can run. Rather than skip a check, deny every request. */
+    return !auth_strength_conflicts(effective->auth, own) ||
            push(arena, &effective->authorize, &deny_all,
                 (struct effective_origin){.resource = listener, .is_mandatory = true});
 }

@@ -65,9 +65,6 @@ struct effective {
 #define X(member, type) struct effective_stack member;
     EFFECTIVE_STACKS(X)
 #undef X
-    /* The Route's `auth` and the mandatory one each require something that the other does
-     * not. Only one can run, so `authorize` ends with a section that denies everything. */
-    bool has_auth_conflict;
 };
 
 /* Whether the section is the Route's own, or of a Policy that the Route names. */

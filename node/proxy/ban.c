@@ -92,7 +92,7 @@ bool ban_covers_request(const struct exchange *exchange, const struct plan *plan
         return false;
     admission_address(exchange, client_ip, ip, &is_ip6);
     return is_among(worker->banned, worker->serving->snapshot, ip, is_ip6) &&
-           !addresses_allow(plan->addresses, plan->addresses_count, client_ip);
+           !addresses_allow(plan->ban_exemptions, plan->ban_exemption_count, client_ip);
 }
 
 bool ban_is_blameless(const struct exchange *exchange)
