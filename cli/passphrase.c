@@ -108,6 +108,22 @@ int passphrase_read(const struct invocation *invocation, bool twice,
     return read_passphrase(invocation, twice, passphrase, NULL);
 }
 
+/* The file's checksum covers its exact bytes, so the spaces and blank lines that an editor
+ * or a mail program added are removed. */
+static enum result read_key_file(const char *path, struct buffer *out, struct error *err)
+{
+    struct buffer text;
+    struct slice line;
+
+    buffer_init(&text, 0);
+    const enum result result = keyfile_read_text(path, PASSPHRASE_FILE_MAX, &text, err);
+    for (struct slice rest = buffer_slice(&text); text_next_line(&rest, &line);)
+        if (text_trim(line).size > 0)
+            buffer_printf(out, "%.*s\n", SLICE_ARG(text_trim(line)));
+    buffer_deinit(&text);
+    return result;
+}
+
 /* A gwctl of stored format 6 includes a file's CR or byte order mark in the passphrase. */
 static enum result unwrap(struct slice text, struct slice passphrase, struct slice verbatim,
                           struct seal_key *ret_key, struct passphrase_about *ret_about,
@@ -134,7 +150,7 @@ int passphrase_open(const struct invocation *invocation, const char *file,
     buffer_init(&passphrase, LINE_MAX_BYTES);
     buffer_init(&verbatim, LINE_MAX_BYTES);
     int exit_code = EXIT_OK;
-    if (keyfile_read_text(file, PASSPHRASE_FILE_MAX, &text, &err) != GW_OK)
+    if (read_key_file(file, &text, &err) != GW_OK)
         exit_code =
             fail_error(&err, "gwctl cluster keys export F, while the cluster lives");
     else
@@ -144,7 +160,12 @@ int passphrase_open(const struct invocation *invocation, const char *file,
                ret_key, &about, &err) != GW_OK) {
         snprintf(why, sizeof why, "%s", err.text);
         error_set(&err, err.code, "'%s' %s", file, why);
-        exit_code = fail_error(&err, "the same again with the right file and passphrase");
+        const struct slice given = buffer_slice(&passphrase);
+        exit_code = fail_error(
+            &err,
+            err.code == GW_UNAUTHORISED && text_trim(given).size < given.size
+                ? "remove the spaces around the passphrase, unless they are part of it"
+                : "the same again with the right file and passphrase");
     } else if (exit_code == EXIT_OK && ret_about != NULL) {
         *ret_about = about;
     }

@@ -85,6 +85,8 @@ static bool fail_expecting(struct parser *parser, const char *expected)
 
     if (peek(parser) == '\'')
         cause = "single quotes: JSON strings need double quotes";
+    else if (slice_starts_with(parser->rest, SLICE("```")))
+        cause = "Markdown code fence: delete this line";
     else if (comment_size(parser->rest) > 0)
         cause = "comment: JSON has no comments";
     if (cause != NULL)

@@ -127,12 +127,14 @@ static void check(struct decode *decode, const void *object, const struct value 
                      "HS256 is for keys that stand here: who can fetch one can sign");
     if (spec->keys.form != BLOB_INLINE)
         return;
-    if (jwks_from_json(spec->keys.value, &jwks, &err) != GW_OK)
+    if (jwks_from_json(spec->keys.value, &jwks, &err) != GW_OK) {
+        json_read(decode->arena, spec->keys.value, &err); /* explains a syntax error */
         decode_error(decode, value, "keys", "bad_content", "%s", err.text);
-    else if (jwks->has_secrets)
+    } else if (jwks->has_secrets) {
         decode_error(
             decode, value, "keys", "bad_content",
             "a key of HS256 is a secret: it has to come as {sealed: …} of gwctl seal");
+    }
     jwks_unref(jwks);
 }
 

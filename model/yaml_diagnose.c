@@ -129,10 +129,12 @@ static bool is_tab(const struct failure *failure)
            found(failure, failure->at, "tab character: YAML is indented with spaces");
 }
 
-static bool is_conflict_marker(const struct failure *failure)
+static bool is_foreign_line(const struct failure *failure)
 {
     const size_t offset = slice_find(failure->text, SLICE("\n<<<<<<< "));
 
+    if (slice_starts_with(line_of(failure, failure->at.line), SLICE("```")))
+        return found(failure, failure->at, "Markdown code fence: delete this line");
     return offset != SIZE_MAX && found(failure, text_position_of(failure->text, offset + 1),
                                        "merge conflict marker: resolve the conflict");
 }
@@ -261,9 +263,9 @@ void yaml_diagnose(const yaml_parser_t *parser, const struct yaml_history *histo
                    struct slice text, struct syntax_error *error)
 {
     static bool (*const rules[])(const struct failure *) = {
-        is_conflict_marker, is_escape,           is_unclosed_quote, is_tab,
-        is_lookalike,       is_unquoted_value,   is_in_brackets,    is_colon,
-        is_indentation,     is_text_after_value,
+        is_foreign_line, is_escape,           is_unclosed_quote, is_tab,
+        is_lookalike,    is_unquoted_value,   is_in_brackets,    is_colon,
+        is_indentation,  is_text_after_value,
     };
     struct failure failure = {
         .problem = parser->problem != NULL ? parser->problem : "invalid YAML",

@@ -52,7 +52,7 @@ check "which restores the binary body" wait_until 10 serves_image
 printf '\xef\xbb\xbfcorrect horse\r\n' >windows-passphrase
 printf 'correct horse' >plain-passphrase
 expect 0 "the cluster key is exported" gw 1 cluster keys export keys --passphrase-file windows-passphrase
-as_utf16 <keys >keys-16
+sed 's/$/ /; G' keys | as_utf16 >keys-16
 gw 1 cluster token create 2>err | as_utf16 >"$dir/token"
 expect 0 "a join token may be in UTF-16" node_join 2
 node_kill 1

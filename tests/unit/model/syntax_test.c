@@ -72,6 +72,7 @@ static void indentation_and_colons_are_told_apart(void **state)
         {"a: note: this\n", 1, "in quotes"},
         {"a: - x\n", 1, "new line"},
         {"a: 1\rb: 2\ra: 3\r", 3, "duplicate key 'a', first on line 1"},
+        {"```yaml\na: 1\n```\n", 1, "code fence"},
         {"apiVersion: 1\napiVersion: 1\n", 2, "---"},
         {"a: 1\n<<<<<<< HEAD\nb: 1\n=======\nb: 2\n>>>>>>> x\n", 2, "conflict"},
     };
