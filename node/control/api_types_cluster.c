@@ -48,12 +48,15 @@ TYPE(api_cluster_status, "ClusterStatus", "The cluster as this node sees it.",
      OBJECT(quorum, "quorum"),
      OBJECTS(member, "members"),
      STRING("sealKey", NULLABLE, HELP("The public key for sealed values, in base64.")),
-     STRING("sealFor", OPTIONAL, HELP("For an operator: the owner to name in the values that it seals.")),
+     STRING("sealFor", OPTIONAL,
+            HELP("For an operator: the owner to name in the values that it seals.")),
      INCLUDE(findings));
 
-TYPE(api_doctor, "Findings", "Findings, worst first.", INCLUDE(api_stamp), INCLUDE(findings));
+TYPE(api_doctor, "Findings", "Findings, worst first.", INCLUDE(api_stamp),
+     INCLUDE(findings));
 
-TYPE(api_readiness, "Readiness", "Whether the node is ready. The status is 503 if it is not.",
+TYPE(api_readiness, "Readiness",
+     "Whether the node is ready. The status is 503 if it is not.",
      BOOLEAN("ready"),
      STRING("reasons", LIST),
      STRING("node"),
@@ -64,7 +67,8 @@ TYPE(api_version, "Version", "The node's version.", STRING("version"), STRING("c
 
 /* ---- members ---- */
 
-TYPE(api_member_list, "MemberList", "The members.", INCLUDE(api_stamp), OBJECTS(member, "members"));
+TYPE(api_member_list, "MemberList", "The members.", INCLUDE(api_stamp),
+     OBJECTS(member, "members"));
 
 TYPE(api_leader, "Leader", "The leader.", STRING("id"), STRING("name"), INTEGER("term"));
 
@@ -104,7 +108,8 @@ static TYPE(token, "JoinToken", NULL,
      INTEGER("usesLeft"),
      BOOLEAN("revoked"));
 
-TYPE(api_token_list, "JoinTokenList", "The join tokens.", INCLUDE(api_stamp), OBJECTS(token, "items"));
+TYPE(api_token_list, "JoinTokenList", "The join tokens.", INCLUDE(api_stamp),
+     OBJECTS(token, "items"));
 
 static TYPE(member_version, "MemberVersion", NULL,
      STRING("id"),
@@ -129,7 +134,8 @@ TYPE(api_upgrade, "Upgrade", "The state of a rolling upgrade.",
 
 FORM_TYPE(api_fault_request, "FaultRequest", fault_form);
 
-TYPE(api_created, "Created", "The ID of the new item.", STRING("id"), INCLUDE(api_warnings));
+TYPE(api_created, "Created", "The ID of the new item.", STRING("id"),
+     INCLUDE(api_warnings));
 
 static TYPE(fault, "Fault", NULL,
      STRING("id"),
@@ -145,7 +151,8 @@ static TYPE(fault, "Fault", NULL,
      STRING("by", NULLABLE),
      STRING("reason", NULLABLE));
 
-TYPE(api_fault_list, "FaultList", "The injected faults.", INCLUDE(api_stamp), OBJECTS(fault, "items"));
+TYPE(api_fault_list, "FaultList", "The injected faults.", INCLUDE(api_stamp),
+     OBJECTS(fault, "items"));
 
 /* ---- certificates and keys ---- */
 
@@ -164,14 +171,16 @@ static TYPE(cert, "MemberCertificate", "A certificate of the cluster's CA or of 
      STRING("issuer", NULLABLE),
      STRING("fingerprint", NULLABLE));
 
-TYPE(api_cert_list, "MemberCertificateList", "The certificates.", INCLUDE(api_stamp), OBJECTS(cert, "items"));
+TYPE(api_cert_list, "MemberCertificateList", "The certificates.", INCLUDE(api_stamp),
+     OBJECTS(cert, "items"));
 
 FORM_TYPE(api_certs_rotate_request, "CertificateRotationRequest", certs_rotate_form);
 
 TYPE(api_certs_rotation, "CertificateRotation", "Whether a rotation was started.",
      BOOLEAN("changed"),
      STRING("ca", OPTIONAL, HELP("With ca: the new CA, in PEM.")),
-     STRING("certificate", OPTIONAL, NULLABLE, HELP("With csr: the admin certificate, in PEM.")),
+     STRING("certificate", OPTIONAL, NULLABLE,
+            HELP("With csr: the admin certificate, in PEM.")),
      INCLUDE(api_warnings));
 
 static TYPE(member_keys, "MemberKeys", NULL,
@@ -180,7 +189,8 @@ static TYPE(member_keys, "MemberKeys", NULL,
      STRING("key", NULLABLE),
      STRING("otherKey", NULLABLE));
 
-TYPE(api_key_status, "KeyStatus", "The name of the cluster key, and the keys that each member has.",
+TYPE(api_key_status, "KeyStatus",
+     "The name of the cluster key, and the keys that each member has.",
      INCLUDE(api_stamp),
      STRING("key"),
      STRING("rotation", NULLABLE, HELP("The phase of a rotation: taking or changing.")),
@@ -235,6 +245,8 @@ TYPE(api_dashboard_login, "DashboardLogin", "A single-use URL that logs a browse
      TIME("expires"),
      INCLUDE(api_warnings));
 
-const struct api_type api_snapshot = {.help = "A backup file.", .media_type = "application/octet-stream"};
-const struct api_type api_metrics = {.help = "Metrics in the Prometheus text format.", .media_type = "text/plain"};
+const struct api_type api_snapshot = {.help = "A backup file.",
+     .media_type = "application/octet-stream"};
+const struct api_type api_metrics = {.help = "Metrics in the Prometheus text format.",
+     .media_type = "text/plain"};
 const struct api_type api_openapi = {.name = "OpenApiDocument", .help = "This document."};

@@ -38,26 +38,31 @@ TYPE(api_changed, "Changed", "Whether the request changed anything.",
 
 TYPE(api_empty, "Removed", "The item was removed.", INCLUDE(api_warnings));
 
-const struct api_type api_event_stream = {.help = "Server-sent events. The data of each is a JSON object.",
-                                          .media_type = "text/event-stream"};
+const struct api_type api_event_stream = {
+    .help = "Server-sent events. The data of each is a JSON object.",
+    .media_type = "text/event-stream"};
 
 /* ---- resources ---- */
 
-const struct api_type api_resource = {.name = "Resource", .help = "A resource.", .is_external = true};
+const struct api_type api_resource = {
+    .name = "Resource", .help = "A resource.", .is_external = true};
 
-const struct api_type api_merge_patch = {.name = "MergePatch",
-                                         .help = "A JSON merge patch (RFC 7396). null deletes a field."};
+const struct api_type api_merge_patch = {
+    .name = "MergePatch",
+    .help = "A JSON merge patch (RFC 7396). null deletes a field."};
 
 TYPE(api_resource_list, "ResourceList", "Resources, ordered by kind and name.",
      INCLUDE(api_stamp),
      OBJECTS(api_resource, "items"),
-     STRING("continue", OPTIONAL, NULLABLE, HELP("Pass it to get the next page. null on the last page.")));
+     STRING("continue", OPTIONAL, NULLABLE,
+            HELP("Pass it to get the next page. null on the last page.")));
 
 static TYPE(reference, "ObjectReference", NULL, STRING("kind"), STRING("name"));
 
 static TYPE(precondition, "Precondition", NULL,
      INCLUDE(reference),
-     STRING("revision", HELP("The object's metadata.revision, or 0 if it must not exist.")));
+     STRING("revision",
+            HELP("The object's metadata.revision, or 0 if it must not exist.")));
 
 TYPE(api_apply_request, "ApplyRequest", "One transaction.",
      OBJECTS(api_resource, "objects", OPTIONAL, HELP("The objects to create or replace.")),
@@ -98,14 +103,16 @@ static TYPE(history_entry, "HistoryEntry", NULL,
      TIME("at"),
      STRING("by"),
      STRING("message"),
-     INTEGER("changeCount", HELP("All changes of the revision, including those not listed.")),
+     INTEGER("changeCount",
+            HELP("All changes of the revision, including those not listed.")),
      OBJECTS(object_change, "changes"));
 
 TYPE(api_history, "History", "Revisions, newest first.",
      INCLUDE(api_stamp),
      STRING("oldest", HELP("The oldest revision that can be read.")),
      OBJECTS(history_entry, "items"),
-     STRING("before", NULLABLE, HELP("Pass it to get the next page. null on the last page.")));
+     STRING("before", NULLABLE,
+            HELP("Pass it to get the next page. null on the last page.")));
 
 static TYPE(event, "Event", NULL,
      STRING("id"),
@@ -150,8 +157,9 @@ TYPE(api_explanation, "Explanation", "How the node would handle the request.",
      INTEGER("status", OPTIONAL, HELP("Present if the gateway itself would respond.")),
      STRING("reason", OPTIONAL, NULLABLE));
 
-const struct api_type api_request_record = {.name = "RequestRecord",
-                                            .help = "The fields of the request's access log line."};
+const struct api_type api_request_record = {
+    .name = "RequestRecord",
+    .help = "The fields of the request's access log line."};
 
 /* ---- the live state of a resource ---- */
 
@@ -172,7 +180,8 @@ static TYPE(route_service_state, "RouteServiceState", NULL,
      STRING("breaker", NULLABLE),
      STRING("problem", NULLABLE));
 
-TYPE(api_resource_state, "ResourceState", "The live state of a resource. The kind decides which keys are present.",
+TYPE(api_resource_state, "ResourceState",
+     "The live state of a resource. The kind decides which keys are present.",
      INCLUDE(api_stamp),
      STRING("node"),
      STRING("region", NULLABLE),

@@ -41,7 +41,8 @@ static TYPE(suspect, "PathSuspect", "A node that may have a network problem of i
      STRING("node"),
      TIME("until", NULLABLE));
 
-static NULLABLE_TYPE(local, "LocalBreaker", "The share of requests that this node lets through.",
+static NULLABLE_TYPE(local, "LocalBreaker",
+     "The share of requests that this node lets through.",
      STRING("node"),
      INTEGER("passPercent"),
      STRING("by"));
@@ -111,13 +112,15 @@ static TYPE(ban, "Ban", NULL,
      STRING("actor", NULLABLE),
      OBJECTS(ban_evidence, "evidence"));
 
-TYPE(api_ban_list, "BanList", "The banned clients.", INCLUDE(api_stamp), INTEGER("count"), OBJECTS(ban, "bans"));
+TYPE(api_ban_list, "BanList", "The banned clients.", INCLUDE(api_stamp), INTEGER("count"),
+     OBJECTS(ban, "bans"));
 
 FORM_TYPE(api_ban_request, "BanRequest", ban_form);
 
 /* ---- rate limits and quotas ---- */
 
-static TYPE(leases, "LimitLeases", NULL, INTEGER("ownershipMs"), INTEGER("grantMs"), BOOLEAN("changing"));
+static TYPE(leases, "LimitLeases", NULL, INTEGER("ownershipMs"), INTEGER("grantMs"),
+     BOOLEAN("changing"));
 
 static TYPE(quota, "QuotaUsage", NULL,
      STRING("consumer"),
@@ -129,7 +132,8 @@ static TYPE(quota, "QuotaUsage", NULL,
      TIME("resetsAt"),
      STRING("warning", NULLABLE));
 
-static TYPE(limit_part, "LimitPart", "A node's share of a limit.", STRING("name"), STRING("part", NULLABLE));
+static TYPE(limit_part, "LimitPart", "A node's share of a limit.", STRING("name"),
+     STRING("part", NULLABLE));
 
 static TYPE(limit, "LimitUsage", NULL,
      STRING("policy"),
@@ -229,7 +233,8 @@ FORM_TYPE(api_region_request, "RegionRequest", region_form);
 
 /* ---- drills ---- */
 
-static NULLABLE_TYPE(report, "DrillReport", "What the drill measured. A figure is null if it was not measured.",
+static NULLABLE_TYPE(report, "DrillReport",
+     "What the drill measured. A figure is null if it was not measured.",
      BOOLEAN("met"),
      STRING("missed", NULLABLE),
      INTEGER("rtoMs", NULLABLE),
@@ -254,9 +259,11 @@ TYPE(api_drill, "Drill", "One drill.",
      STRING("by"),
      OBJECT(report, "report"));
 
-TYPE(api_drill_starting, "StartingDrill", "The drill has no record yet.", STRING("id"), STRING("state"));
+TYPE(api_drill_starting, "StartingDrill", "The drill has no record yet.", STRING("id"),
+     STRING("state"));
 
-TYPE(api_drill_list, "DrillList", "Drills, newest first.", INCLUDE(api_stamp), OBJECTS(api_drill, "drills"));
+TYPE(api_drill_list, "DrillList", "Drills, newest first.", INCLUDE(api_stamp),
+     OBJECTS(api_drill, "drills"));
 
 FORM_TYPE(api_drill_request, "DrillRequest", drill_form);
 

@@ -160,7 +160,8 @@ bool request_query(struct request *request, const char *name, struct slice *ret_
                   LOG_STR("parameter", name));
     if (!query_find(request->query, name, &value))
         return false;
-    /* Out of memory, the value stays encoded: an absent dryRun would be a real write. */
+    /* Out of memory, the value stays encoded: an absent dryRun would be a real write.
+     * Decoding in place is safe, because the text only shrinks. */
     char *text = arena_string(&request->arena, value);
     for (char *at = text;
          at != NULL && declared != NULL && declared->is_free_text && *at != '\0'; at++)

@@ -138,6 +138,7 @@ def call_resources(api):
 def call_traffic(api):
     hold = {'reason': 'test', 'for': '1m'}
     region = api.call('listRegions')['regions'][-1]['name']
+    api.call('patchResource', 'listener', 'http', body={'spec': {'mandatoryPolicies': ['limit']}}, wait=30000)
     api.call('explain', body={'url': 'http://demo.example/hello', 'headers': [{'name': 'a', 'value': 'b'}]})
     api.call('explain', body={'url': 'http://absent.example/'})
     api.call('getFailedRequest', FAILED_REQUEST_ID)

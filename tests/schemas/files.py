@@ -29,12 +29,13 @@ FIELDS = [
     ('Route', '{match: {path: {prefix: VALUE}}, respond: {status: 200}}'),
     ('Route', '{respond: {status: 200, body: VALUE}}'),
 ]
-VALUES = '''null | true | True | FALSE | "true" | yes | off | 0 | 3 | "3" | +3 | 3.0 | 3e0 | 200 | "+200" | 2xx | 2XX | auto | Auto
-| 500ms | 1m30s | 1m 30s | 1.5s | .5s | 2 minutes | 5S | 1w | 10MB | 10 mb | 1.5KiB | 1Gi | 512 bytes | 100/s | 100/min
-| 100/1m30s | 100 / s | 100r/s | 0.5/s | 5% | 2.5 % | get | GET | 10.0.0.0/8 | "::1" | "a.example:80" | "http://a.example:80"
-| a.example | A.example. | "*.example.com" | bücher.example | /a | /büro | "" | "${GW_UNSET:-3}" | "${GW_UNSET:-5}s"
-| "${GW_UNSET:-true}" | {} | [] | {prefix: /a} | {prefix: /a, exact: null} | {inline: text} | {base64: aGk=} | {env: GW_TEXT}
-| {nodeFile: /srv/a}'''.replace('\n', ' ').split(' | ')
+VALUES = '''null | true | True | FALSE | "true" | yes | off | 0 | 3 | "3" | +3 | 3.0 | 3e0 | 200 | "+200"
+| 2xx | 2XX | auto | Auto | 500ms | 1m30s | 1m 30s | 1.5s | .5s | 2 minutes | 5S | 1w | 10MB
+| 10 mb | 1.5KiB | 1Gi | 512 bytes | 100/s | 100/min | 100/1m30s | 100 / s | 100r/s | 0.5/s | 5%
+| 2.5 % | get | GET | 10.0.0.0/8 | "::1" | "a.example:80" | "http://a.example:80" | a.example
+| A.example. | "*.example.com" | bücher.example | /a | /büro | "" | "${GW_UNSET:-3}"
+| "${GW_UNSET:-5}s" | "${GW_UNSET:-true}" | {} | [] | {prefix: /a} | {prefix: /a, exact: null}
+| {inline: text} | {base64: aGk=} | {env: GW_TEXT} | {nodeFile: /srv/a}'''.replace('\n', ' ').split(' | ')
 
 HEAD = 'apiVersion: gw/v1, kind: Policy, metadata: {name: a}'
 GOOD_DOCUMENTS = [
