@@ -11,7 +11,7 @@ put() { # KIND NAME SPEC
         gw 1 apply -f - --wait all >said 2>&1
 }
 status_of() { curl -s -o response -w '%{http_code}' --max-time 30 "http://127.0.0.1:${proxy[1]}$1"; }
-doctor_names_team() { gw 1 doctor >found 2>&1; grep -q 'Route/team' found; }
+doctor_names_team() { gw 1 doctor >found 2>&1; grep -q "Route 'team' weakens" found; }
 doctor_is_quiet() { ! doctor_names_team; }
 explains() { gw 1 explain GET "http://a.example$1" | grep -q "$2"; }
 counted() { curl -s "http://127.0.0.1:${health[1]}/metrics" | grep -q '^gw_http_errors_total{.*reason="regex_limit"} 1'; }
