@@ -66,7 +66,7 @@ check "explain foresees who is asked" foreseen '401 auth_missing by Policy/partn
 check "who is refused" foreseen '401 auth_invalid by Policy/partners' /partners -H 'x-api-key: wrong'
 check "who may not" foreseen '403 forbidden by Policy/partners' /partners -H 'x-api-key: guest-of-all'
 check "and who passes" foreseen proxy '/partners?key=k1-of-a-long-secret'
-guarded machines /machines 'authorize: {rules: [{certificates: [robot.example]}]}' | apply 1 -q --wait all
+guarded machines /machines 'authorize: {rules: [{certificates: [CN=robot.example]}]}' | apply 1 -q --wait all
 expect 0 "of a certificate it knows nothing" gw 1 explain GET http://demo.example/machines
 says "and says so" 'allows it with his certificate'
 expect 0 "it sends a call, if asked to" gw 1 explain GET "$url/partners" -H 'host: demo.example' --send
