@@ -103,7 +103,7 @@ static struct slice fixed_segments(struct arena *arena, struct path path)
     return slice_of(text, slice_equal(token.text, SLICE("$")) ? size : whole);
 }
 
-/* An empty list means "all". */
+/* Of methods or Listeners. An empty list means "all", and GET includes HEAD. */
 static bool includes(const struct slice *all, size_t all_count, const struct slice *some,
                      size_t some_count)
 {
@@ -111,7 +111,8 @@ static bool includes(const struct slice *all, size_t all_count, const struct sli
 
     for (size_t i = 0; i < some_count; i++)
         for (size_t j = 0; j < all_count; j++)
-            if (slice_equal(some[i], all[j])) {
+            if (slice_equal(some[i], all[j]) || (slice_equal(some[i], SLICE("HEAD")) &&
+                                                 slice_equal(all[j], SLICE("GET")))) {
                 found++;
                 break;
             }

@@ -143,6 +143,7 @@ static const struct {
     PAIR(false, ABOVE "match: {hosts: ['*.a.test']}", "match: {hosts: [a.test]}"),
     PAIR(false, ABOVE "match: {hosts: [a.test]}", ""),
     PAIR(true, ABOVE "match: {methods: [GET, PUT]}", "match: {methods: [PUT]}"),
+    PAIR(true, ABOVE "match: {methods: [GET]}", "match: {methods: [HEAD]}"),
     PAIR(false, ABOVE "match: {methods: [GET]}", ""),
     PAIR(true, ABOVE "match: {listeners: [a]}", "match: {listeners: [a]}"),
     PAIR(false, ABOVE "match: {listeners: [a]}", "match: {listeners: [a, b]}"),
