@@ -103,8 +103,14 @@ static enum result parse(struct slice text, const char *path, struct arena *aren
 
     problems_init(&problems);
     struct value *list = yaml_read(arena, slice_from_string(path), text, &problems);
-    const struct value *root = list != NULL ? list->first : NULL;
+    if (list == NULL)
+        error_set(err, GW_MALFORMED, "%s:%u: %.*s", path,
+                  problems.count > 0 ? problems.items[0].line : 0,
+                  SLICE_ARG(problems_first(&problems)));
     problems_deinit(&problems);
+    if (list == NULL)
+        return GW_MALFORMED;
+    const struct value *root = list->first;
     *ret_context = (struct context){
         .cluster_id = value_text(root, "clusterId"),
         .cluster_name = value_text(root, "clusterName"),

@@ -95,6 +95,26 @@ static bool decode_blob(struct decode *decode, const struct field *field,
 static bool decode_struct(struct decode *decode, const struct schema *schema,
                           const struct value *value, void *object);
 
+/* For a value that was written without the map around it; NULL if there is no advice. */
+static const char *suggest_map(struct decode *decode, const struct field *field)
+{
+    struct slice keys = SLICE("");
+
+    if (field->type == FIELD_BLOB || field->type == FIELD_SECRET)
+        return field->type == FIELD_BLOB ? "write {inline: TEXT} or {file: PATH}"
+                                         : "write {file: PATH} or {env: NAME}";
+    if (field->schema == NULL)
+        return NULL;
+    for (const struct field *row = field->schema->fields; row->name != NULL; row++)
+        if (row->required)
+            keys = arena_printf(decode->arena, "%.*s%s%s: ...", SLICE_ARG(keys),
+                                keys.size > 0 ? ", " : "", row->name);
+    if (keys.size == 0)
+        return NULL;
+    return arena_string(decode->arena,
+                        arena_printf(decode->arena, "write {%.*s}", SLICE_ARG(keys)));
+}
+
 static bool decode_one(struct decode *decode, const struct field *field,
                        const struct value *value, void *slot)
 {
@@ -102,8 +122,9 @@ static bool decode_one(struct decode *decode, const struct field *field,
                   field->type == FIELD_BLOB || field->type == FIELD_SECRET;
     if (value->type != (is_map ? VALUE_MAP : VALUE_SCALAR)) {
         static const char *const types[] = {"null", "a scalar", "a list", "a map"};
-        return decode_report(decode, value, false, "bad_type", NULL, "must be %s, not %s",
-                             decode_wanted(field), types[value->type]);
+        return decode_report(decode, value, false, "bad_type", suggest_map(decode, field),
+                             "must be %s, not %s", decode_wanted(field),
+                             types[value->type]);
     }
     switch ((enum field_type)field->type) {
     case FIELD_BLOB:

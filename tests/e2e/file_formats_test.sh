@@ -49,6 +49,10 @@ gw 1 delete route image >/dev/null
 expect 0 "the admin API takes a list" post routes-list.json
 check "which restores the binary body" wait_until 10 serves_image
 
+printf 'endpoints:\n\t- a\n' >context.yaml
+expect 8 "a context with a syntax error is rejected" env XDG_CONFIG_HOME="$dir" "$GW_BIN/gwctl" context import context.yaml
+says "with the line and the cause" 'context\.yaml:2: tab'
+
 printf '\xef\xbb\xbfcorrect horse\r\n' >windows-passphrase
 printf 'correct horse' >plain-passphrase
 expect 0 "the cluster key is exported" gw 1 cluster keys export keys --passphrase-file windows-passphrase

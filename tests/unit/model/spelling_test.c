@@ -125,6 +125,8 @@ static void an_endpoint_url_is_stored_as_host_and_port(void **state)
     assert_stores(SERVICE("HTTP://a/", ""), "\"a:80\"");
     assert_stores(SERVICE("https://[::1]", ", tls: {}"), "\"[::1]:443\"");
     assert_rejects(SERVICE("a", ""), "add a port");
+    assert_rejects(OBJECT("Service", "s", "endpoints: ['http://a']"),
+                   "write {name: ..., address: ...}");
     assert_rejects(SERVICE("http://a/v1", ""), "rewrite.prefix");
     assert_rejects(SERVICE("http://u:p@a", ""), "credentials");
     assert_rejects(SERVICE("grpc://a:1", ""), "http or https");
