@@ -490,6 +490,12 @@ static enum result encode(struct write *write, const struct edition *base)
                    transaction_encode(&write->command, &header, &transaction) &&
                    !write->command.failed;
     buffer_deinit(&values);
+    /* A prune or a rollback can have more items than the body of a request. */
+    if (!encoded && count > CHANGE_ITEMS_MAX)
+        return fail(write, error_set(&write->err, GW_TOO_LARGE,
+                                     "the change has %zu objects, more than a transaction "
+                                     "holds: apply it in several parts",
+                                     count));
     if (!encoded)
         return no_memory(write);
     if (write->command.size > WRITE_ENCODED_MAX)
