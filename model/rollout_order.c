@@ -42,6 +42,7 @@ struct walk {
     uint32_t guard_switch; /* a Route's first switch other than a Service, or NO_NODE */
     bool changes_access;   /* the object's own match, protection or upstream changes */
     bool is_protected;
+    void (*visit)(struct walk *walk, enum kind kind, struct slice name);
 };
 
 static const char *const guard_fields[] = {"auth", "authorize", "addresses", NULL};
@@ -76,10 +77,22 @@ static void need(struct ordering *ordering, uint32_t node, uint32_t needed)
         dependency_graph_need(&ordering->graph, node, needed);
 }
 
-static void walk_references(struct walk *walk, const struct resource *resource,
-                            reference_fn visit)
+static void on_reference(void *context, const char *path, const char *label, enum kind kind,
+                         struct slice name)
 {
-    schema_references(kind_schema(resource->kind), resource->spec, "spec", visit, walk);
+    struct walk *walk = context;
+
+    (void)path;
+    (void)label;
+    walk->visit(walk, kind, name);
+}
+
+static void walk_references(struct walk *walk, const struct resource *resource,
+                            void (*visit)(struct walk *, enum kind, struct slice))
+{
+    walk->visit = visit;
+    schema_references(kind_schema(resource->kind), resource->spec, "spec", on_reference,
+                      walk);
 }
 
 /* ---- what changes ---- */
@@ -118,15 +131,11 @@ static bool has_guard(const struct policy_spec *policy)
     return policy->auth != NULL || policy->authorize != NULL || policy->addresses != NULL;
 }
 
-static void note_guard(void *context, const char *path, const char *label, enum kind kind,
-                       struct slice name)
+static void note_guard(struct walk *walk, enum kind kind, struct slice name)
 {
-    struct walk *walk = context;
     const struct resource *policy =
         kind == KIND_POLICY ? catalog_get(walk->catalog, kind, name) : NULL;
 
-    (void)path;
-    (void)label;
     walk->is_protected |= policy != NULL && has_guard(policy->policy);
 }
 
@@ -144,14 +153,12 @@ static bool is_protected(const struct catalog *catalog, const struct resource *r
 
 /* ---- Listeners and the Cluster ---- */
 
-static void link_inherited(void *context, const char *path, const char *label,
-                           enum kind kind, struct slice name)
+static void link_inherited(struct walk *walk, enum kind kind, struct slice name)
 {
-    struct walk *walk = context;
     struct ordering *ordering = walk->ordering;
     const uint32_t node = node_of(ordering, kind, name);
 
-    note_guard(context, path, label, kind, name);
+    note_guard(walk, kind, name);
     if (node == NO_NODE || !ordering->is_switch[node])
         return;
     dependency_graph_join(&ordering->graph, node, hub(ordering, HUB_LISTENERS));
@@ -257,29 +264,21 @@ static void classify(struct ordering *ordering, uint32_t node)
 
 /* ---- references ---- */
 
-static void link_new_reference(void *context, const char *path, const char *label,
-                               enum kind kind, struct slice name)
+static void link_new_reference(struct walk *walk, enum kind kind, struct slice name)
 {
-    const struct walk *walk = context;
     struct ordering *ordering = walk->ordering;
     const uint32_t node = node_of(ordering, kind, name);
 
-    (void)path;
-    (void)label;
     if (node != NO_NODE && (ordering->change->items[node].action == CHANGE_CREATED ||
                             (walk->changes_access && ordering->is_switch[node])))
         need(ordering, walk->node, node);
 }
 
-static void link_old_reference(void *context, const char *path, const char *label,
-                               enum kind kind, struct slice name)
+static void link_old_reference(struct walk *walk, enum kind kind, struct slice name)
 {
-    const struct walk *walk = context;
     struct ordering *ordering = walk->ordering;
     const uint32_t node = node_of(ordering, kind, name);
 
-    (void)path;
-    (void)label;
     if (node == NO_NODE)
         return;
     const struct change_item *item = &ordering->change->items[node];
@@ -309,15 +308,11 @@ struct old_route {
     bool keeps_match;
 };
 
-static void join_guard(void *context, const char *path, const char *label, enum kind kind,
-                       struct slice name)
+static void join_guard(struct walk *walk, enum kind kind, struct slice name)
 {
-    struct walk *walk = context;
     const uint32_t node =
         kind == KIND_POLICY ? node_of(walk->ordering, kind, name) : NO_NODE;
 
-    (void)path;
-    (void)label;
     if (node == NO_NODE || !walk->ordering->is_switch[node])
         return;
     if (walk->guard_switch == NO_NODE)
@@ -340,15 +335,12 @@ static void link_switch(const struct old_route *old, uint32_t node, bool may_exp
                            old->walk.is_protected);
 }
 
-static void link_service(void *context, const char *path, const char *label, enum kind kind,
-                         struct slice name)
+static void link_service(struct walk *walk, enum kind kind, struct slice name)
 {
-    const struct old_route *old = context;
+    const struct old_route *old = (const struct old_route *)walk;
     struct ordering *ordering = old->walk.ordering;
     const uint32_t node = kind == KIND_SERVICE ? node_of(ordering, kind, name) : NO_NODE;
 
-    (void)path;
-    (void)label;
     if (node == NO_NODE || !ordering->is_switch[node])
         return;
     need(ordering, node, old->walk.guard_switch);
