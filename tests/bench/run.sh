@@ -5,7 +5,7 @@
 #
 #   W1 W2 W3 W4 W5 W5r W6 W7 W8 W8t W9 policies W10 W11 observe latency workers    the proxy, beside others: proxy.sh
 #   proxy                                                         all of these
-#   consensus consensus-PART visible visible-MS restart restart-ROUTES agree neighbours flood   see the scripts of those names
+#   consensus consensus-PART visible visible-MS restart restart-ROUTES import import-OBJECTS agree neighbours flood   see the scripts of those names
 #   resilience resilience-SCENARIO                                 requests lost in failures, beside others: resilience/run.py
 #
 # Without one: all of `proxy`, then `consensus`; about half an hour. No figure decides the status. Ends with a table of the
@@ -17,10 +17,10 @@ proxy='W1 W2 W3 W4 W5 W5r W6 W7 W8 W8t W9 policies W10 W11 observe latency worke
 for workload in "$@"; do
     case $workload in
     proxy | W[1-9] | W1[01] | W5r | W8t | observe | latency | workers | policies) ;;
-    consensus | consensus-* | visible | visible-* | restart | restart-* | agree | neighbours | flood) ;;
+    consensus | consensus-* | visible | visible-* | restart | restart-* | import | import-* | agree | neighbours | flood) ;;
     resilience | resilience-*) ;;
     *)
-        echo "bench: unknown workload '$workload'; there are: $proxy, proxy for all of these, consensus, visible, restart, agree, neighbours, flood, resilience" >&2
+        echo "bench: unknown workload '$workload'; there are: $proxy, proxy for all of these, consensus, visible, restart, import, agree, neighbours, flood, resilience" >&2
         exit 2
         ;;
     esac
@@ -32,8 +32,8 @@ run_all() {
         case $workload in
         # shellcheck disable=SC2086
         proxy) "$here/proxy.sh" $proxy || status=1 ;;
-        consensus | visible | restart | agree | neighbours | flood) "$here/$workload.sh" || status=1 ;;
-        consensus-* | visible-* | restart-*) "$here/${workload%%-*}.sh" "${workload#*-}" || status=1 ;;
+        consensus | visible | restart | import | agree | neighbours | flood) "$here/$workload.sh" || status=1 ;;
+        consensus-* | visible-* | restart-* | import-*) "$here/${workload%%-*}.sh" "${workload#*-}" || status=1 ;;
         resilience) "$here/resilience/run.py" || status=1 ;;
         resilience-*) "$here/resilience/run.py" "${workload#*-}" || status=1 ;;
         *) "$here/proxy.sh" "$workload" || status=1 ;;

@@ -93,6 +93,7 @@ serves_configuration() {
 }
 old_gw 1 export >"$dir/export"
 exports_the_same() { gw "$1" export | cmp -s - "$dir/export"; }
+check "the new gwctl exports from a released node" exports_the_same 1
 echo 'correct horse battery' >"$dir/passphrase"
 old_gw 1 cluster keys export "$dir/keys" --passphrase-file "$dir/passphrase" >/dev/null
 expect 0 "and saves a backup" old_gw 1 snapshot save "$dir/backup"
