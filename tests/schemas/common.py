@@ -58,4 +58,5 @@ def examples():
         texts += [(path, block) for block in blocks if re.search(r'^kind:', block, re.M)]
     for path, text in texts:
         for document in filter(None, documents(text)):
-            yield path.relative_to(ROOT), {'apiVersion': 'gw/v1', 'metadata': {'name': 'example'}, **document}
+            for item in document.get('items', [document]):
+                yield path.relative_to(ROOT), {'apiVersion': 'gw/v1', 'metadata': {'name': 'example'}, **item}
