@@ -115,9 +115,10 @@ static void see_to_sockets(struct control *control, struct listener_entry *entry
 }
 
 /* The rows of one Listener for one worker: its sockets, or, where nothing has changed or no
- * descriptor is to be had, one that says to keep what there is. */
-static size_t fill_rows(const struct listener_entry *entry, unsigned worker,
-                        unsigned workers, struct control_socket *rows)
+ * descriptor is to be had, one that says to keep what there is. The latter fails the
+ * Listener, so that it is tried again. */
+static size_t fill_rows(struct listener_entry *entry, unsigned worker, unsigned workers,
+                        struct control_socket *rows)
 {
     const struct sockets *sockets = entry->sockets;
     size_t count = 0;
@@ -127,8 +128,9 @@ static size_t fill_rows(const struct listener_entry *entry, unsigned worker,
             continue;
         int fd = fcntl(sockets->items[s].fd, F_DUPFD_CLOEXEC, 3);
         if (fd < 0) {
-            log_event(LOG_ERROR, "control", "a worker did not get a listening socket",
-                      LOG_STR("listener", entry->name), LOG_STR("why", strerror(errno)));
+            char why[200];
+            snprintf(why, sizeof why, "pass the socket to a worker: %s", strerror(errno));
+            fail_listener(entry, why);
             while (count > 0)
                 close(rows[--count].fd);
             break;
@@ -253,6 +255,7 @@ static struct listener_entry *make_entries(struct control *control,
             snapshot_listener_at(snapshot, (uint32_t)(entry - entries))->failure;
         const struct sockets *before = entry->sockets;
         const size_t count_before = socket_count(entry);
+        const bool had_failed = entry->state == LISTENER_FAILED;
         entry->age_rank = i;
         if (failure.size != 0) { /* what it had is closed: it cannot be served */
             char why[256];
@@ -264,7 +267,7 @@ static struct listener_entry *make_entries(struct control *control,
             see_to_sockets(control, entry);
         }
         open_sockets = open_sockets - count_before + socket_count(entry);
-        entry->has_new_sockets = control->publish.are_workers_new ||
+        entry->has_new_sockets = control->publish.are_workers_new || had_failed ||
                                  entry->sockets != before ||
                                  socket_count(entry) != count_before;
     }

@@ -3,7 +3,6 @@
  * one several, to make up for it. */
 #include "node/proxy/sockets.h"
 
-#include "node/proxy/acceptor.h"
 #include "node/proxy/client.h"
 #include "node/proxy/h2_session.h"
 #include "node/proxy/h2_stream.h"
@@ -57,16 +56,14 @@ uint64_t sockets_publish(struct worker *worker)
 }
 
 /* Listening sockets may fill half of the reserve, and the rest of them reduce the limit.
- * Control and a worker each hold a descriptor of every one. */
+ * Control and a worker each hold a descriptor of every one. Listeners that are not open yet
+ * count, so that idle connections make room for them. */
 static uint64_t listening_excess(const struct worker *worker)
 {
     const uint64_t descriptors = worker->sockets.descriptors;
-    uint64_t held = 0;
+    uint64_t held =
+        2 * (uint64_t)worker->count * snapshot_listener_count(worker->serving->snapshot);
 
-    list_each (&worker->acceptors, link) {
-        if (!container_of(link, struct acceptor, link)->is_closing)
-            held += 2 * (uint64_t)worker->count;
-    }
     if (held > descriptors / 2)
         held = descriptors / 2;
     return held > reserve_of(descriptors) / 2 ? held - reserve_of(descriptors) / 2 : 0;

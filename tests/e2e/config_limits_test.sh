@@ -50,8 +50,9 @@ certificate client "$(seq -s , -f 'DNS:c%g.test' 40)"
 expect 0 "a Listener with client certificates is accepted" gw 1 apply -f tls.yaml --wait all
 check "every name of a client certificate counts" prints '^last$' curl -sk --cert client.pem --key client.key "https://127.0.0.1:$tls_port/"
 
-# DNS names, and routes with anomaly detection.
-objects 1100 Service "dns: [{name: n#.test, port: ${upstream_port[hello]}}], health: {type: none}" >services.yaml
+# DNS names, and routes with anomaly detection. 600 Services keep their connection; the open files allow no more.
+objects 1100 Service "dns: [{name: n#.test, port: ${upstream_port[hello]}}], health: {type: none}, pool: {}" |
+    sed "/n601.test/,\$s/pool: {}/pool: {requests: 1}/" >services.yaml
 objects 1100 Route "match: {path: {exact: /n#}}, service: n#, anomaly: {}" >routes.yaml
 expect 0 "1,100 DNS names and watched routes are accepted" gw 1 apply -f services.yaml -f routes.yaml --wait all
 all_routes_serve() { [ "$(curl -s -o /dev/null -w '%{http_code}\n' "http://127.0.0.1:${proxy[1]}/n[1-1100]" | grep -cx 200)" = 1100 ]; }
@@ -66,11 +67,11 @@ objects 65 Webhook "url: 'http://127.0.0.1:${upstream_port[hello]}/#'" >webhooks
 expect 8 "the leader rejects the 65th Webhook" gw 1 apply -f webhooks.yaml
 says "with the limit" '65 Webhooks exceed the limit of 64'
 
-# Listeners: 252 and the four above.
+# Listeners: 252 and the four above. Idle connections to the Services hold files that they need.
 objects 252 Listener "bind: '127.1.0.#:$port'" >listeners.yaml
-expect 0 "256 Listeners are accepted" gw 1 apply -f listeners.yaml --wait all
-all_listen() { [ "$(curl -s -o /dev/null -w '%{http_code}\n' -H 'host: demo.example' -H 'connection: close' "http://127.1.0.[1-252]:$port/hello" | grep -cx 200)" = 252 ]; }
-check "and served" all_listen
+expect 0 "256 Listeners are accepted" gw 1 apply -f listeners.yaml
+all_listen() { [ "$(curl -s --max-time 2 --fail-early -o /dev/null -w '%{http_code}\n' -H 'host: demo.example' -H 'connection: close' "http://127.1.0.[1-252]:$port/hello" | grep -cx 200)" = 252 ]; }
+check "and served" wait_until 20 all_listen
 object Listener a-newest "bind: '127.1.1.1:$port'" | apply 1 --wait all >out 2>err
 says "apply names a Listener that the open files are not enough for" 'a-newest' 'limit of 1024 open files'
 check "a hot restart takes over" life_upgrade
