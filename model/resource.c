@@ -61,7 +61,8 @@ static void check_metadata(struct decode *decode, const void *object,
         bytes += metadata->annotations.items[i].name.size +
                  metadata->annotations.items[i].value.size;
     if (bytes > ANNOTATIONS_MAX)
-        decode_error(decode, value, "annotations", "too_large", "are larger than 4 KiB");
+        decode_error(decode, value, "annotations", "too_large", "are larger than %d bytes",
+                     ANNOTATIONS_MAX);
 }
 SCHEMA(metadata_schema, struct metadata, "metadata", .fields = metadata_fields,
        .check = check_metadata);

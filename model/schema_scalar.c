@@ -167,7 +167,10 @@ bool decode_check_template(struct decode *decode, const struct value *value)
             ok =
                 decode_report(decode, value, false, "unknown_variable",
                               decode_suggestion(variable_suggest(piece), hint, sizeof hint),
-                              "unknown variable '%.*s'", SLICE_ARG(piece));
+                              "unknown variable '%.*s'%s", SLICE_ARG(piece),
+                              slice_starts_with(piece, SLICE("capture."))
+                                  ? ": captures are numbered 0 to 9"
+                                  : "");
         else if (!honoured)
             decode_warn(decode, value, false, piece);
     }
@@ -191,6 +194,23 @@ static bool is_method(struct slice text)
         if (text.data[i] >= 'a' && text.data[i] <= 'z')
             return false;
     return token_is_valid(text) && text.size <= 32;
+}
+
+/* The longest valid text of a type, for a message that names it; 0: any length. */
+static size_t length_max(enum field_type type)
+{
+    switch (type) {
+    case FIELD_HOST:
+    case FIELD_PATTERN:
+        return 253;
+    case FIELD_TOKEN:
+    case FIELD_HEADER:
+        return 256;
+    case FIELD_METHOD:
+        return 32;
+    default:
+        return 0;
+    }
 }
 
 static bool check_text(struct decode *decode, const struct field *field,
@@ -246,6 +266,10 @@ static bool check_text(struct decode *decode, const struct field *field,
     default:
         break;
     }
+    const size_t max = length_max((enum field_type)field->type);
+    if (!ok && max > 0 && text.size > max)
+        return decode_report(decode, value, false, "bad_value", NULL,
+                             "has %zu bytes, and the limit is %zu", text.size, max);
     if (ok && field->check != NULL)
         ok = field->check(text);
     return ok || bad_value(decode, field, value);
