@@ -165,7 +165,8 @@ void schema_document(struct buffer *out)
 {
     buffer_printf(out, "# Resources\n\n"
                        "Every field of every kind, made from the schema tables. "
-                       "**!**: required.\n");
+                       "**!**: required.\n[File formats](../FILES.md) explains how to "
+                       "write the values.\n");
     for (int i = 0; i < KIND_COUNT; i++) {
         const struct schema *schema = kind_schema((enum kind)i);
         buffer_printf(out, "\n## %s\n\n", kind_name((enum kind)i));

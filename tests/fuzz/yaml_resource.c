@@ -68,6 +68,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         check_printed(resource);
         resource_unref(resource);
     }
+    /* A file may hold any JSON object or array that the admin API accepts. */
+    struct error err;
+    const struct value *json = json_read(&arena, slice_of(text, size), &err);
+    CHECK(json == NULL || json->count == 0 || roots != NULL);
     problems_print(&problems, &out, NULL, NULL);
     buffer_deinit(&out);
     problems_deinit(&problems);
