@@ -236,15 +236,6 @@ bool duration_parse(struct slice text, uint64_t *ret_ms)
     return read_duration(text, ret_ms, &hint);
 }
 
-const char *duration_hint(struct slice text)
-{
-    const char *hint = NULL;
-    uint64_t ms;
-
-    read_duration(text, &ms, &hint);
-    return hint;
-}
-
 void duration_print(uint64_t ms, char *out)
 {
     if (ms == 0)
@@ -293,15 +284,6 @@ bool size_parse(struct slice text, uint64_t *ret_bytes)
     const char *hint;
 
     return read_size(text, ret_bytes, &hint);
-}
-
-const char *size_hint(struct slice text)
-{
-    const char *hint = NULL;
-    uint64_t bytes;
-
-    read_size(text, &bytes, &hint);
-    return hint;
 }
 
 void size_print(uint64_t bytes, char *out)
@@ -357,19 +339,25 @@ bool rate_parse(struct slice text, struct rate *ret_rate)
     return read_rate(text, ret_rate, &hint);
 }
 
-const char *rate_hint(struct slice text)
-{
-    const char *hint = NULL;
-    struct rate rate;
-
-    read_rate(text, &rate, &hint);
-    return hint;
-}
-
 void rate_print(struct rate rate, char *out)
 {
     char period[UNIT_TEXT_SIZE];
 
     duration_print(rate.per_ms, period);
     snprintf(out, UNIT_TEXT_SIZE, "%" PRIu64 "/%.20s", rate.count, period);
+}
+
+const char *quantity_hint(enum quantity quantity, struct slice text)
+{
+    const char *hint = NULL;
+    struct rate rate;
+    uint64_t amount;
+
+    if (quantity == QUANTITY_DURATION)
+        read_duration(text, &amount, &hint);
+    else if (quantity == QUANTITY_SIZE)
+        read_size(text, &amount, &hint);
+    else
+        read_rate(text, &rate, &hint);
+    return hint;
 }

@@ -20,10 +20,9 @@ void size_print(uint64_t bytes, char *out);
 bool rate_parse(struct slice text, struct rate *ret_rate);
 void rate_print(struct rate rate, char *out);
 
-/* Why the parser rejected `text`, as a static string. NULL if no specific cause is known.
- */
-const char *duration_hint(struct slice text);
-const char *size_hint(struct slice text);
-const char *rate_hint(struct slice text);
+enum quantity { QUANTITY_DURATION, QUANTITY_SIZE, QUANTITY_RATE };
+
+/* Why the parser rejected `text`, as a static string. NULL if no cause is known. */
+const char *quantity_hint(enum quantity quantity, struct slice text);
 
 #endif

@@ -15,12 +15,16 @@ static void drop_extension_keys(struct value *map)
     }
 }
 
+/* "List", or a name such as "RouteList". */
+static bool is_list_kind(const struct value *kind)
+{
+    return kind != NULL && slice_ends_with(kind->text, SLICE("List"));
+}
+
 static bool is_list_map(const struct value *map)
 {
-    const struct value *kind = value_get(map, "kind");
-
-    return kind != NULL ? slice_ends_with(kind->text, SLICE("List"))
-                        : value_get(map, "items") != NULL;
+    return is_list_kind(value_get(map, "kind")) ||
+           (value_get(map, "items") != NULL && value_get(map, "spec") == NULL);
 }
 
 static bool check_list_map(const struct value *map, struct slice file,
@@ -39,6 +43,10 @@ static bool check_list_map(const struct value *map, struct slice file,
             problems_add(problems, &place, "partial_list",
                          "this is one page of a longer list: use gwctl export, or remove "
                          "'continue' to apply only these items");
+        else if (slice_equal(entry->key, SLICE("kind")) && !is_list_kind(entry))
+            problems_add(problems, &place, "unknown_kind",
+                         "kind '%.*s' cannot have 'items': expected kind: List",
+                         SLICE_ARG(slice_sub(entry->text, 0, 80)));
         else if (!has_word("apiVersion kind metadata items revision stale", entry->key))
             problems_add(problems, &place, "unknown_field",
                          "unknown field '%.*s' in a List: its resources go in 'items'",

@@ -73,11 +73,11 @@ const char *spelling_hint(const struct field *field, struct slice text)
 
     switch (field->type) {
     case FIELD_DURATION:
-        return duration_hint(text);
+        return quantity_hint(QUANTITY_DURATION, text);
     case FIELD_SIZE:
-        return size_hint(text);
+        return quantity_hint(QUANTITY_SIZE, text);
     case FIELD_RATE:
-        return rate_hint(text);
+        return quantity_hint(QUANTITY_RATE, text);
     case FIELD_ADDRESS:
         return field->convert == endpoint_url_convert ? endpoint_url_hint(text) : NULL;
     case FIELD_BIND:

@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define JSON_START_SIZE 1024 /* bytes that are searched for the first key */
+
 /* `storage` holds the converted text, if it needs a conversion. */
 static bool normalize(struct slice *text, struct buffer *storage, struct error *err)
 {
@@ -22,6 +24,7 @@ static bool is_meant_as_json(struct slice file, struct slice text)
 {
     size_t at = 0;
 
+    text = slice_sub(text, 0, JSON_START_SIZE);
     while (at < text.size && strchr("[{ \t\n", text.data[at]) != NULL)
         at++;
     const bool has_bracket = text_trim(slice_sub(text, 0, at)).size > 0;

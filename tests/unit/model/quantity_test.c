@@ -11,7 +11,7 @@ static const char *respell_duration(struct slice text, char *out)
     uint64_t ms;
 
     if (!duration_parse(text, &ms))
-        return duration_hint(text);
+        return quantity_hint(QUANTITY_DURATION, text);
     duration_print(ms, out);
     return out;
 }
@@ -21,7 +21,7 @@ static const char *respell_size(struct slice text, char *out)
     uint64_t bytes;
 
     if (!size_parse(text, &bytes))
-        return size_hint(text);
+        return quantity_hint(QUANTITY_SIZE, text);
     size_print(bytes, out);
     return out;
 }
@@ -31,7 +31,7 @@ static const char *respell_rate(struct slice text, char *out)
     struct rate rate;
 
     if (!rate_parse(text, &rate))
-        return rate_hint(text);
+        return quantity_hint(QUANTITY_RATE, text);
     rate_print(rate, out);
     return out;
 }

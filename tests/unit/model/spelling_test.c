@@ -167,6 +167,7 @@ static void a_list_of_resources_is_read_in_every_form(void **state)
     }
     assert_rejects("{items: " BOTH ", continue: b}", "one page");
     assert_rejects("{kind: List, item: " BOTH "}", "unknown field 'item'");
+    assert_rejects("{kind: list, items: []}", "expected kind: List");
     assert_rejects("{kind: List, items: }", "needs 'items'");
     assert_rejects("items:\r- " POLICY("a") "\r- " POLICY("B") "\r", "    3 | - {");
 }

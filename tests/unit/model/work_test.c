@@ -117,7 +117,7 @@ static void a_billion_laughs_are_refused(void **state)
         size += (size_t)snprintf(text + size, sizeof text - size,
                                  "a%d: &a%d [*a%d,*a%d,*a%d,*a%d,*a%d,*a%d]\n", i, i, i - 1,
                                  i - 1, i - 1, i - 1, i - 1, i - 1);
-    assert_true(cost_of_refusal(text, "too_many_aliases", "10000") < 10000000);
+    assert_true(cost_of_refusal(text, "too_many_aliases", "nodes") < 10000000);
 }
 
 int main(void)
