@@ -335,8 +335,9 @@ static enum result compile_one(struct compile *compile, const struct resource *r
     if (result != GW_OK)
         return result;
     result = compile_plan(compile, resource, route, &plans[0], err);
+    const struct plan shared = plans[0]; /* without the policies of the first class */
     for (uint32_t class = 0; class < snapshot->class_count && result == GW_OK; class ++) {
-        plans[class] = plans[0];
+        plans[class] = shared;
         plans[class].match = route;
         plans[class].number = (uint32_t)(&plans[class] - snapshot->plans);
         result = compile_policy(compile, resource, class, &plans[class], err);

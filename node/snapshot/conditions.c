@@ -58,8 +58,7 @@ static bool header_holds(const struct condition *condition,
 
     if (message == NULL)
         return condition->type == CONDITION_ABSENT;
-    if (condition->id == HTTP_HEADER_OTHER && state != NULL &&
-        has_alias(message, condition->name))
+    if (state != NULL && has_alias(message, condition->name))
         note_alias(state, &condition->name);
     if (condition->id != HTTP_HEADER_OTHER)
         header = message_header(message, condition->id);

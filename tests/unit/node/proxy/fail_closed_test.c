@@ -298,13 +298,14 @@ static void aliases_of_checked_headers_are_dropped(void **state)
     serve(PLAIN
           CONSUMER
           BLOCK("debug", "headers: [{name: x-debug}]")
+          BLOCK("agent", "methods: [GET], headers: [{name: user-agent, exact: forged}]")
           PROXY("own", "priority: 2, match: {headers: [{name: x_debug, exact: own}]}")
           PROXY("all", "auth: {apiKey: {forward: true}}, rateLimit: {rate: 9/1s, "
                 "scope: node, key: header, header: x-team}"));
     /* clang-format on */
     send_with("GET", "/head",
               KEY "x_api_key: forged\r\nx_team: forged\r\nx_debug: forged\r\n"
-                  "x_other: kept\r\n");
+                  "user.agent: forged\r\nx_other: kept\r\n");
     assert_false(upstream_saw("forged"));
     assert_true(upstream_saw("x-api-key: first-key") && upstream_saw("x_other: kept"));
     send_with("GET", "/head", "x_debug: own\r\n");
@@ -366,6 +367,19 @@ static void no_route_weakens_a_mandatory_policy(void **state)
     assert_int_equal(send_with("GET", "/other", KEY), 403);
 }
 
+/* Plans are compiled for one Listener after another, in the order of their names. */
+static void a_listeners_policies_do_not_reach_another_listener(void **state)
+{
+#define AFTER(list)                                                                  \
+    PLAIN ALL DOC("Listener", "a-first", "bind: '127.0.0.1:8081', " list ": [must]") \
+        DOC("Policy", "must", "auth: {apiKey: {}}")
+    (void)state;
+    serve(AFTER("policies"));
+    assert_int_equal(get("/head"), 200);
+    serve(AFTER("mandatoryPolicies"));
+    assert_int_equal(get("/head"), 200);
+}
+
 static void a_route_does_not_lift_a_mandatory_ban(void **state)
 {
     struct strike strike;
@@ -396,6 +410,7 @@ int main(void)
         TEST(aliases_are_dropped_over_http2_and_from_trailers),
         TEST(aliases_of_checked_headers_are_dropped),
         TEST(no_route_weakens_a_mandatory_policy),
+        TEST(a_listeners_policies_do_not_reach_another_listener),
         TEST(a_route_does_not_lift_a_mandatory_ban),
     };
     return cmocka_run_group_tests(tests, one_origin_set_up, one_origin_tear_down);
