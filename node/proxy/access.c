@@ -208,7 +208,9 @@ void access_begin(struct exchange *exchange, const struct http_message *message)
         for (size_t k = 0; k < name.size && size < sizeof key; k++)
             key[size++] = name.data[k] == '-' ? '_' : name.data[k];
         put_some(&line, slice_of(key, size),
-                 redact_header(settings, message, name, value, sizeof value));
+                 exchange->is_guest
+                     ? redact_relayed_header(message, name)
+                     : redact_header(settings, message, name, value, sizeof value));
     }
     exchange->log_part = arena_copy(&exchange->arena, slice_of(memory + 1, line.size - 1));
 }

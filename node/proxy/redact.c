@@ -88,3 +88,8 @@ struct slice redact_header(const struct snapshot_settings *settings,
     add_pairs(&text, header->value, ';', &settings->log_hidden_cookies);
     return slice_of(text.data, text.size);
 }
+
+struct slice redact_relayed_header(const struct http_message *message, struct slice name)
+{
+    return message_find(message, name, NULL) == NULL ? (struct slice){NULL, 0} : HIDDEN;
+}

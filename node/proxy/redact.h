@@ -16,5 +16,9 @@ struct slice redact_target(const struct snapshot_settings *settings,
 struct slice redact_header(const struct snapshot_settings *settings,
                            const struct http_message *message, struct slice name, char *out,
                            size_t room);
+/* The same for a request from another gateway, whose value is always hidden. That gateway
+ * may have set it from a secret that this node's snapshot lacks: one of a Listener of its
+ * region, or of a newer revision. */
+struct slice redact_relayed_header(const struct http_message *message, struct slice name);
 
 #endif
