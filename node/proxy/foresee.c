@@ -60,8 +60,7 @@ static bool has_rewrite_failed(struct foresight *sight)
     struct template_vars vars = {
         .snapshot = sight->snapshot, .plan = sight->plan, .query = sight->query};
 
-    if (sight->plan->action == PLAN_PROXY)
-        plan_rewrite_target(sight->plan, &vars, sight->arena);
+    plan_rewrite_target(sight->plan, &vars, sight->arena);
     return has_regex_failed(sight);
 }
 
@@ -85,11 +84,10 @@ static enum reason refusal_of(struct foresight *sight, bool is_http)
     if (reason == REASON_NONE && plan->maintenance != NULL &&
         !cidr_set_has_text(plan->maintenance->allow, sight->client_ip))
         return REASON_MAINTENANCE;
-    if (reason == REASON_NONE && is_http && plan->action == PLAN_PROXY)
-        return secret_headers_refusal(plan, sight->query->message->method_name);
-    if (reason == REASON_NONE && is_http && has_rewrite_failed(sight))
-        return REASON_REGEX_LIMIT;
-    return reason;
+    if (reason != REASON_NONE || !is_http || plan->action != PLAN_PROXY)
+        return reason;
+    reason = secret_headers_refusal(plan, sight->query->message->method_name);
+    return reason == REASON_NONE && has_rewrite_failed(sight) ? REASON_REGEX_LIMIT : reason;
 }
 
 void foresee(struct foresight *sight)

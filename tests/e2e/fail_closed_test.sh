@@ -33,10 +33,16 @@ check "the Route requires a key" [ "$(status_of /team)" = 401 ]
 check "explain lists the mandatory Policy" explains /team '^mandatory  *must'
 put Route team "$team, timeout: 1s"
 check "apply rejects a change that keeps the override" grep -q 'error.*cannot override' said
+expect 8 "a mandatory Policy cannot be deleted" gw 1 delete policy must
+says "while its Listener names it" '[Ll]istener/http'
 
 runaway=/$(printf 'a%.0s' {1..64})!
 put Route runaway "match: {path: {regex: '^/(a+)+$'}}, respond: {status: 200}"
 check "a regex without a result rejects the request" [ "$(status_of "$runaway")" = 400 ]
 check "the rejection is counted" wait_until 5 counted
 check "explain names the regex and the cause" explains "$runaway" "400 regex_limit by regex '^/(a+)+\$': too much backtracking"
+put Listener http "$bind"
+put Service down "endpoints: [{name: a, address: '127.0.0.1:$(ports 1)'}], health: {type: none}"
+put Route rewrite "match: {path: {prefix: /r}}, service: down, rewrite: {regex: '^/r/(a+)+$', path: /}"
+check "and does so for a rewrite" explains "/r$runaway" "400 regex_limit by regex '^/r/(a+)+"
 tap_end
