@@ -146,7 +146,9 @@ static bool sets_anomaly(const struct catalog *catalog, const struct resource *r
         return false;
     if (resource->kind == KIND_LISTENER)
         return lists_anomaly(catalog, resource->listener->policies.items,
-                             resource->listener->policies.count);
+                             resource->listener->policies.count) ||
+               lists_anomaly(catalog, resource->listener->mandatory_policies.items,
+                             resource->listener->mandatory_policies.count);
     if (resource->kind == KIND_CLUSTER)
         return lists_anomaly(catalog, resource->cluster->defaults.policies.items,
                              resource->cluster->defaults.policies.count);

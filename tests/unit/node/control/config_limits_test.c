@@ -344,6 +344,9 @@ static void inherited_anomaly_detection_counts(void **state)
     assert_false(apply(SLICE(OBJECT("Policy", "p", "anomaly: {}")), 6, false));
     assert_false(
         apply_items(LISTENER("l", "127.0.0.1", ", policies: [watch]"), 1, 1, 6, false));
+    assert_false(apply_items(LISTENER("l", "127.0.0.1", ", mandatoryPolicies: [watch]"), 1,
+                             1, 6, false));
+    assert_true(has_problem(&problems, "format", "513 Routes"));
     assert_false(apply(SLICE(CLUSTER("defaults: {policies: [watch]}")), 6, false));
     assert_true(has_problem(&problems, "format", "513 Routes"));
 }
