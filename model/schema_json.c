@@ -186,14 +186,28 @@ static void emit_description(struct writer *writer, const struct field *field)
     buffer_deinit(&text);
 }
 
+static bool needs_fields(const struct schema *schema)
+{
+    for (const struct field *field = schema->fields; field->name != NULL; field++)
+        if (field->required || field->required_unless != NULL)
+            return true;
+    return false;
+}
+
+static bool may_be_null(const struct field *field)
+{
+    if (field->empty == EMPTY_ENABLES) /* null means {} */
+        return !needs_fields(field->schema);
+    return !field->required && field->empty < EMPTY_NOT_NULL;
+}
+
 /* Writes the keywords of `field`, which is a row of `schema`. */
 static void emit_field(struct writer *writer, const struct schema *schema,
                        const struct field *field)
 {
     struct emit *emit = writer->emit;
-    const struct json_style style = field->required || field->empty >= EMPTY_NOT_NULL
-                                        ? mandatory(writer)
-                                        : optional(writer);
+    const struct json_style style =
+        may_be_null(field) ? optional(writer) : mandatory(writer);
     const bool is_list = field->shape == FIELD_LIST;
 
     emit_description(writer, field);
@@ -362,14 +376,6 @@ static void emit_definitions(struct writer *writer)
 }
 
 /* ---- resources ---- */
-
-static bool needs_fields(const struct schema *schema)
-{
-    for (const struct field *field = schema->fields; field->name != NULL; field++)
-        if (field->required || field->required_unless != NULL)
-            return true;
-    return false;
-}
 
 static void emit_choice(struct writer *writer, const char *key, const char *const *values)
 {

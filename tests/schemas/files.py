@@ -47,6 +47,7 @@ GOOD_DOCUMENTS = [
     f'{{x-common: &common {{timeout: 1s}}, {HEAD}, spec: *common}}',
     f'{{revision: "1", stale: false, items: [{{{HEAD}}}]}}',
     f'{{{HEAD}, spec: {{<<: {{timeout: 1s}}}}}}',
+    f'{{{HEAD}, spec: {{auth: {{apiKey: null, basic: null, clientCert: null}}}}}}',
 ]
 BAD_DOCUMENTS = [
     'text',
@@ -72,6 +73,7 @@ BAD_SPECS = [
     ('Policy', '{rateLimit: {}}'),
     ('Policy', '{rateLimit: {rate: null}}'),
     ('Policy', '{auth: null}'),
+    ('Policy', '{auth: {jwt: null}}'),
     ('Policy', '{headers: {response: {set: {x-a: {env: GW_TEXT}}}}}'),
     ('Consumer', '{disabled: maybe}'),
     ('Cluster', '{raft: {voters: 2}}'),
@@ -134,7 +136,7 @@ def main():
            [f'{place}: {error}' for place, example in found for schema in (validator, by_kind[example['kind']])
             for error in errors_of(schema, example)] + ([] if len(found) > 30 else [f'only {len(found)} examples']))
     report('the schema accepts every spelling that gwctl accepts', compare_values(validator))
-    report('both accept arrays, lists and merge keys', compare_documents(validator, GOOD_DOCUMENTS, True))
+    report('both accept arrays, lists, merge keys and empty authentication methods', compare_documents(validator, GOOD_DOCUMENTS, True))
     report('both reject wrong documents',
            compare_documents(validator, BAD_DOCUMENTS + [resource(*bad) for bad in BAD_SPECS], False))
     report('the schema of one kind rejects them too',
