@@ -71,6 +71,15 @@ check "an update keeps the Route's authentication" test "$(https_status app.exam
 gw 1 patch listener "http-$http" -p '{"spec": {"policies": ["keys"]}}' >/dev/null
 expect 5 "a Route does not lose its Listener's authentication" secure open.example "$two"
 says "and the error names the Policy" "would lose Policy 'keys'"
+gw 1 patch listener "http-$http" -p '{"spec": {"policies": null, "mandatoryPolicies": ["keys"]}}' >/dev/null
+gw 1 patch listener "https-$https" -p '{"spec": {"policies": ["keys"]}}' >/dev/null
+expect 5 "a mandatory Policy does not become an ordinary one" secure open.example "$two"
+says "and the error names it" "would lose the mandatory Policy 'keys'"
+gw 1 patch listener "https-$https" -p '{"spec": {"policies": null}}' >/dev/null
+fresh=$(ports 1)
+expect 0 "the Route can move to a new Listener" gw 1 expose open.example "$two" --tls internal --listen "127.0.0.1:$fresh"
+check "which gets the mandatory Policy" is_true '.spec.mandatoryPolicies == ["keys"]' <(gw 1 get listener "https-$fresh" -o json)
+check "and enforces it" test "$(https=$fresh https_status open.example /)" = 401
 
 expect 0 "both ports can be chosen" gw 1 expose new.example "$one" --tls internal --listen "127.0.0.1:$(ports 1)" --http-listen "127.0.0.1:${proxy[1]}"
 url=$(grep -o 'https://.*' "$dir/out")

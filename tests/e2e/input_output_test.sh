@@ -65,12 +65,16 @@ mapfile -t names < <(gw 1 get route -o name | grep '^route/n')
 expect 0 "delete takes a hundred of them" gw 1 delete "${names[@]}"
 check "and deletes them" [ "$(routes)" = "cart inner outer top" ]
 
-# More revisions than one page of the history.
-for i in $(seq 110); do
+# More revisions than one page of the history, and of the events.
+for i in $(seq 1010); do
     printf 'next\nunix-socket %s\nrequest PATCH\njson {"spec":{"priority":%d}}\nurl http://gwd/v1/resources/route/top\n' "${data[1]}/admin.sock" "$i"
 done | tail -n +2 | curl -s -K - >/dev/null
 check "history --limit pages" is_true '[.items[].revision] | unique | length == 105' <(gw 1 history --limit 105 -o json)
-check "and 0 lists all" is_true '.before == null and (.items | length) > 110' <(gw 1 history --limit 0 -o json)
+check "and 0 lists all" is_true '.before == null and (.items | length) >= 1000' <(gw 1 history --limit 0 -o json)
+gw 1 events --since 1h -o json >events.json
+check "events -o json is one document for all pages" is_true -s 'length == 1 and (.[0] | .more == false and .last == .events[-1].id and
+    ([.events[].id | tonumber] | length > 1010 and . == [range(.[0]; .[-1] + 1)]))' events.json
+check "and -o name lists them too" [ "$(gw 1 events --since 1h -o name | wc -l)" -ge "$(jq '.events | length' events.json)" ]
 
 # Output.
 to_full() { "$@" >/dev/full; }

@@ -87,4 +87,17 @@ large 18 | apply 1 -o json >out
 check "input that only the leader finds too large is split too" is_true '.parts == 2' out
 expect 0 "an export applies again" gw 1 apply -q -f export.yaml
 check "to the same objects" cmp export.yaml <(gw 1 export)
+
+# Three nodes: a follower forwards each part to the leader.
+gw 1 get route -o name | xargs "$GW_BIN/gwctl" -e "unix:${data[1]}/admin.sock" delete -q
+nodes=3
+for i in 2 3; do node_join "$i" && node_start "$i"; done
+expect 0 "two nodes join" gw 1 cluster wait --healthy --voters 3 --timeout 60s
+through=$(follower)
+large 18 >nine.yaml
+expect 0 "a follower takes input in parts" gw "$through" apply -f nine.yaml --wait all -o json
+# shellcheck disable=SC2016 # $ in a jq program
+check "--wait all covers the last part" is_true '.revision as $last | .parts > 1 and [.nodes[].revision] == [$last, $last, $last]' out
+check "every node serves the first and the last object" eval 'all_serve /r1 && all_serve /r18'
+expect 0 "and the follower lists them in pages" gw "$through" diff -f nine.yaml --prune -l by=git
 tap_end

@@ -106,6 +106,8 @@ check "a released node leads" wait_until 30 make_leader 2
 expect 0 "expose works through a released node" gw 2 expose plain.example "$hello" --listen 127.0.0.1:8080
 expect 8 "a released leader rejects the new fields" expose_tls 1
 says "as unknown" httpsRedirects
+expect 8 "and a secret header" gw 1 patch route hello -p "{\"spec\": {\"headers\": {\"request\": {\"set\":
+    {\"x-key\": {\"nodeFile\": \"$dir/secret\"}}}}}}"
 check "the upgraded node leads" wait_until 30 make_leader 1
 expect 8 "it refuses the new fields in a mixed cluster" expose_tls 2
 says "by name" 'spec.httpsRedirects needs stored format 7' 'spec.internal needs stored format 7' 'gwctl cluster upgrade finalize'
@@ -119,6 +121,16 @@ YAML
 expect 8 "it refuses new values of old fields" gw 1 apply -f "$dir/newer.yaml"
 says "by their paths" 'spec.bufferRequests needs stored format 7' 'spec.endpoints.0..address needs stored format 7' \
     'spec.cors.origins.1. needs stored format 7'
+echo 'Bearer hidden' >"$dir/secret"
+cat >"$dir/protected.yaml" <<YAML
+{apiVersion: gw/v1, kind: Listener, metadata: {name: guarded}, spec: {bind: "127.0.0.1:$(ports 1)", regions: [eu], mandatoryPolicies: [keys]}}
+---
+{apiVersion: gw/v1, kind: Route, metadata: {name: paid}, spec: {match: {listeners: [http], path: {prefix: /paid}}, service: hello,
+ policies: [keys], auth: {}, overridesAuth: true, headers: {request: {set: {x-key: {file: secret}}}}}}
+YAML
+expect 8 "it refuses what a released node would not enforce" gw 1 apply -f "$dir/protected.yaml"
+says "by its paths" 'spec.mandatoryPolicies needs stored format 7' 'spec.overridesAuth needs stored format 7' \
+    'spec.headers.request.set.* needs stored format 7'
 route mixed /mixed >"$dir/mixed.yaml"
 expect 0 "the released gwctl writes through the upgraded node" old_gw 1 apply -f "$dir/mixed.yaml" --wait all
 check "both versions hold the same state" wait_until 20 in_sync 1 2 3
@@ -131,8 +143,9 @@ finalize() { gw 1 cluster upgrade finalize --yes >/dev/null 2>&1; }
 check "the upgrade is finalized" wait_until 20 finalize
 expect 0 "the new fields are accepted" expose_tls 3
 check "and the internal CA's certificate is served" printed_reaches hello
-expect 0 "so are the new values" gw 1 apply -f "$dir/newer.yaml"
+expect 0 "so are the new values" gw 1 apply -f "$dir/newer.yaml" -f "$dir/protected.yaml" --wait all
 for i in 1 2 3; do
+    check "node $i sends the secret header" is_true '.headers["x-key"] == "Bearer hidden"' <(fetch "$i" /paid)
     check "node $i redirects to its own HTTPS port" responds "308 https://new.example:${secure[i]}/" "${proxy[i]}" new.example /
     check "node $i serves the released configuration" serves_configuration "$i"
     load_stop "node$i" >"$dir/load"

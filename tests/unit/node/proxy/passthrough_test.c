@@ -2,6 +2,8 @@
  * comes; that the bytes arrive as they were; and what is told to who is refused. */
 #include "cast.h"
 
+#include "node/policy/banned.h"
+
 static struct gateway gateway;
 static int servers[3] = {-1, -1, -1}; /* a, any, none */
 static uint64_t revision;
@@ -337,6 +339,56 @@ static void a_closed_route_resets(void **state)
     publish("", "");
 }
 
+/* Returns the upstream's end of the connection. */
+static int open_through(struct visitor *visitor, const char *name, int which)
+{
+    char hello[600];
+    const size_t size = make_hello(name, hello);
+
+    visitor_open(visitor, gateway.port);
+    write_all(visitor->fd, hello, size);
+    const int fd = accept_at(which);
+    expect(fd, hello, size);
+    return fd;
+}
+
+static void assert_revoked(struct visitor *visitor, int upstream, const char *cause)
+{
+    char series[128], byte;
+
+    assert_true(visitor_is_closed(visitor));
+    assert_true(read(upstream, &byte, 1) == 0 || errno == ECONNRESET);
+    snprintf(series, sizeof series, "gw_revocations_total{kind=\"tunnel\",cause=\"%s\"}",
+             cause);
+    assert_true(gateway_metric(&gateway, series) == 1);
+    visitor_close(visitor);
+    close(upstream);
+}
+
+static void a_deny_list_or_a_ban_ends_an_open_connection(void **state)
+{
+    struct visitor kept, denied;
+    struct cidr loopback;
+    (void)state;
+    const int kept_upstream = open_through(&kept, "c.example", 1);
+    const int denied_upstream = open_through(&denied, "b.example", 1);
+    /* The connection is checked against the Route that would take its name now. */
+    publish_with("apiVersion: gw/v1\nkind: Route\nmetadata: {name: b}\n"
+                 "spec: {match: {hosts: [b.example]}, service: any, "
+                 "addresses: {deny: [127.0.0.0/8]}");
+    assert_revoked(&denied, denied_upstream, "address_denied");
+    write_text(kept.fd, "ping");
+    expect(kept_upstream, "ping", 4);
+
+    assert_true(cidr_parse(SLICE("127.0.0.0/8"), &loopback));
+    struct banned *banned = banned_new(NULL, &loopback, 1);
+    worker_ban(gateway.worker, banned);
+    banned_unref(banned);
+    assert_revoked(&kept, kept_upstream, "banned");
+    worker_ban(gateway.worker, NULL);
+    publish("", "");
+}
+
 static void much_goes_through_before_there_is_a_connection(void **state)
 {
     enum { SIZE = 1 << 20 };
@@ -379,6 +431,7 @@ int main(void)
         cmocka_unit_test(a_hello_has_the_size_of_a_head),
         cmocka_unit_test(the_proxy_header_comes_before_the_hello),
         cmocka_unit_test(a_closed_route_resets),
+        cmocka_unit_test(a_deny_list_or_a_ban_ends_an_open_connection),
         cmocka_unit_test(much_goes_through_before_there_is_a_connection),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
