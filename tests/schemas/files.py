@@ -136,7 +136,8 @@ def main():
            [f'{place}: {error}' for place, example in found for schema in (validator, by_kind[example['kind']])
             for error in errors_of(schema, example)] + ([] if len(found) > 30 else [f'only {len(found)} examples']))
     report('the schema accepts every spelling that gwctl accepts', compare_values(validator))
-    report('both accept arrays, lists, merge keys and empty authentication methods', compare_documents(validator, GOOD_DOCUMENTS, True))
+    report('both accept arrays, lists, merge keys and empty authentication methods',
+           compare_documents(validator, GOOD_DOCUMENTS, True))
     report('both reject wrong documents',
            compare_documents(validator, BAD_DOCUMENTS + [resource(*bad) for bad in BAD_SPECS], False))
     report('the schema of one kind rejects them too',

@@ -297,6 +297,20 @@ static void a_chain_has_at_most_ten_certificates(void **state)
     EVP_PKEY_free(key);
 }
 
+/* No tier has a healthy member. */
+static void a_tier_after_the_limit_does_not_spill_gradually(void **state)
+{
+    struct balance_tier tiers[SPILL_TIERS + 2];
+    const struct balance_set set = {.tiers = tiers, .tier_count = COUNT(tiers)};
+    struct spill spill = {0};
+
+    (void)state;
+    for (size_t i = 0; i < COUNT(tiers); i++)
+        tiers[i] = (struct balance_tier){.weight = 1};
+    assert_int_equal(spill_stays(&spill, &set, SPILL_TIERS - 1, BOARD_ALL, 1), 0);
+    assert_int_equal(spill_stays(&spill, &set, SPILL_TIERS, BOARD_ALL, 1), BOARD_ALL);
+}
+
 static void a_count_over_its_limit_blocks_only_growth(void **state)
 {
     (void)state;
@@ -417,6 +431,7 @@ int main(void)
             each_limit_is_accepted_and_one_more_is_rejected_with_the_number, reset),
         cmocka_unit_test(the_page_has_exactly_these_limits),
         cmocka_unit_test(a_chain_has_at_most_ten_certificates),
+        cmocka_unit_test(a_tier_after_the_limit_does_not_spill_gradually),
         cmocka_unit_test_teardown(a_count_over_its_limit_blocks_only_growth, reset),
         cmocka_unit_test_teardown(listeners_are_counted_for_each_region, reset),
         cmocka_unit_test_teardown(listeners_without_srv_records_get_a_warning, reset),
