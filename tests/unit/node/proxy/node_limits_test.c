@@ -184,13 +184,14 @@ static void one_worker_may_use_the_sockets_and_memory_of_the_node(void **state)
 static void slow_clients_of_another_worker_make_way(void **state)
 {
     (void)state;
-    gateway_descriptors = 128; /* 72 for clients */
+    gateway_descriptors =
+        128; /* 60 for clients, after the reserves and 32 listening sockets */
     start(origin.port, "", "", "");
-    while (fd_count < 72) {
+    while (fd_count < 60) {
         fds[fd_count] = dial(gateways[0].port);
         write_text(fds[fd_count++], "GET / HT");
     }
-    eventually(gateway_ledger->sockets == 72);
+    eventually(gateway_ledger->sockets == 60);
     assert_int_equal(ask_status(gateways[1].port, GET("/")), 200);
     stop();
 }
