@@ -1,6 +1,6 @@
 /* A YAML text: read, decoded, packed, unpacked, printed, read again. What decodes
  * comes back the same by either way; what does not has at least one problem. */
-#include "model/resource.h"
+#include "model/review.h"
 
 #include "fuzz.h"
 
@@ -47,6 +47,19 @@ static void check_printed(const struct resource *resource)
     buffer_deinit(&json);
 }
 
+/* The review parses regexes and paths again, and must cope with whatever decodes. */
+static void check_reviewed(const struct resource *resource)
+{
+    struct catalog catalog;
+    struct problems problems;
+    catalog_init(&catalog);
+    problems_init(&problems);
+    CHECK(catalog_put(&catalog, resource) && catalog_index(&catalog));
+    review_stored(&catalog, resource, &problems);
+    problems_deinit(&problems);
+    catalog_deinit(&catalog);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct arena arena;
@@ -66,6 +79,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             continue;
         check_packed(resource);
         check_printed(resource);
+        check_reviewed(resource);
         resource_unref(resource);
     }
     /* A file may hold any JSON object or array that the admin API accepts. */
