@@ -485,6 +485,8 @@ static void print_next(const struct invocation *invocation, struct slice code)
         {"precondition_failed",
          "gwctl get the object, then try again with its new revision"},
         {"unauthorised", "gwctl context import D/admin.yaml"},
+        {"forbidden",
+         "ask an admin, or use a context that has the permission: gwctl context list"},
         {"not_found", list_of(invocation->command->words)},
         {"compacted", "gwctl get all, which says the revision to go on from"},
         {"outcome_unknown", "run the same command again with the same --request-id"},

@@ -62,7 +62,7 @@ check "the node reads the file once it exists" wait_until 15 receives /node hidd
 gw 1 export >exported.yaml
 expect 0 "an operator applies an export" otto apply -f exported.yaml
 expect 7 "but cannot move the endpoint" otto patch service pay -p '{"spec": {"endpoints": [{"name": "a", "address": "127.0.0.1:1"}]}}'
-says "and is told which secret prevents it" "secret header 'x-key'"
+says "and is told which secret prevents it" "secret header 'x-key'" '^next: ask an admin'
 expect 7 "nor use an admin's sealed value" otto apply -f <(at_path own "$(sets "{sealed: '$(gw 1 seal token)'}")")
 expect 0 "unless it is sealed for the operator" otto apply -f <(at_path own "$(sets "{sealed: '$(gw 1 seal --for otto token)'}")")
 expect 0 "an operator sets its own secret" otto apply -f <(at_path own "$(sets '{env: TOKEN}')")
