@@ -253,8 +253,6 @@ static void proxy(struct exchange *exchange, const struct http_message *message,
         return;
     }
     pin_read_request(exchange, message);
-    exchange->accepts_events = slice_starts_with(message_value(message, HTTP_HEADER_ACCEPT),
-                                                 SLICE("text/event-stream"));
     if (!grant_begin(exchange, vars->query)) {
         refuse(exchange, REASON_OVERLOADED, 0, rest);
         return;
@@ -639,6 +637,12 @@ void exchange_begin(struct caller *caller, const struct http_message *message,
     if (method_result != GW_OK) {
         refuse_path(exchange, method_result, SLICE("invalid method"),
                     SLICE("the methods HEAD and CONNECT must be in upper case"), rest);
+        return;
+    }
+    exchange->accepts_events = slice_starts_with(message_value(message, HTTP_HEADER_ACCEPT),
+                                                 SLICE("text/event-stream"));
+    if (!exchange->is_guest && !grant_keep_head(exchange, message)) {
+        refuse(exchange, REASON_OVERLOADED, 0, rest);
         return;
     }
     struct template_vars vars = {

@@ -5,8 +5,10 @@
 
 #include "node/proxy/ban.h"
 #include "node/proxy/password_check.h"
+#include "node/proxy/pending.h"
 #include "node/proxy/proof.h"
 #include "node/snapshot/lookup.h"
+#include "node/snapshot/router.h"
 
 #include <openssl/evp.h>
 
@@ -14,6 +16,7 @@ struct grant {
     struct grant_credentials credentials;
     struct slice compared_hash;      /* the last changed hash of the user; may be empty */
     struct slice host, path, method; /* of the request */
+    const struct http_message *head; /* as it was routed; NULL: not kept */
     bool has_target;
 };
 
@@ -71,20 +74,43 @@ bool grant_keep_target(struct exchange *exchange, const struct route_query *quer
     return grant->has_target;
 }
 
+static bool matches_on_head(const struct plan *plan)
+{
+    return plan->match != NULL && (plan->match->conditions.header_count > 0 ||
+                                   plan->match->conditions.query_count > 0);
+}
+
+bool grant_keep_head(struct exchange *exchange, const struct http_message *message)
+{
+    const struct plan *plan = exchange->plan;
+
+    if (!message->upgrade && !exchange->accepts_events &&
+        (plan->guard == NULL || !matches_on_head(plan)))
+        return true;
+    struct http_message *head = arena_alloc(&exchange->arena, sizeof *head);
+    if (head == NULL || grant_of(exchange) == NULL ||
+        !pending_copy_head(&exchange->arena, message, head))
+        return false;
+    exchange->grant->head = head;
+    return true;
+}
+
 /* ---- the route ---- */
 
-/* Routes the request without its headers and query, which are not kept. */
+/* Routes the request, without headers and query if its head was not kept. */
 static const struct plan *route_again(const struct exchange *exchange,
                                       const struct snapshot *snapshot,
                                       const struct snapshot_listener *listener)
 {
     const struct grant *grant = exchange->grant;
-    const struct http_message message = {.method = exchange->method,
-                                         .method_name = grant->method};
+    const struct http_message bare = {.method = exchange->method,
+                                      .method_name = grant->method};
+    const struct http_message *message = grant->head != NULL ? grant->head : &bare;
     const struct route_query query = {.listener = listener,
                                       .host = grant->host,
                                       .path = grant->path,
-                                      .message = &message,
+                                      .query = message->query,
+                                      .message = message,
                                       .is_forwarded_https = true};
     uint32_t allowed;
 
@@ -106,14 +132,23 @@ static const struct plan *current_plan(const struct exchange *exchange,
         return NULL;
     if (listener->tcp != NULL)
         return listener->tcp;
-    /* If the old snapshot gives another route, headers or the query decided. */
+    /* If the old snapshot gives another route, a head that was not kept decided. */
     if (exchange->grant != NULL && exchange->grant->has_target &&
-        route_again(exchange, old, snapshot_listener_named(old, name)) == exchange->plan) {
+        (exchange->grant->head != NULL ||
+         route_again(exchange, old, snapshot_listener_named(old, name)) ==
+             exchange->plan)) {
         const struct plan *plan = route_again(exchange, snapshot, listener);
         if (plan != NULL)
             return plan;
     }
     return lookup_route(snapshot, listener, exchange->plan->route);
+}
+
+struct slice grant_current_route(const struct exchange *exchange)
+{
+    const struct plan *plan = current_plan(exchange, exchange->worker->serving->snapshot);
+
+    return (plan != NULL ? plan : exchange->plan)->route;
 }
 
 static const struct auth_plan *auth_of(const struct plan *plan)

@@ -22,6 +22,10 @@ struct grant_credentials {
 /* Each returns false when out of memory. */
 bool grant_keep_credentials(struct exchange *exchange,
                             const struct grant_credentials *credentials);
+/* Called once a request is routed, before authentication changes its head. Keeps the
+ * headers and the query of an upgrade or an event stream, and of a request whose Route
+ * matches on them and has `auth` or `authorize`. */
+bool grant_keep_head(struct exchange *exchange, const struct http_message *message);
 /* Keeps what is needed to route and authorize the request again. For TLS passthrough, the
  * query has only a host. */
 bool grant_keep_target(struct exchange *exchange, const struct route_query *query);
@@ -44,6 +48,10 @@ static inline struct slice grant_client_ip(const struct exchange *exchange)
     return exchange->forwarded_ip.size > 0 ? exchange->forwarded_ip
                                            : peer_ip(exchange->caller->peer);
 }
+
+/* The name of the Route whose rules grant_check() applies. If there is none, the name of
+ * the one that admitted the request. */
+struct slice grant_current_route(const struct exchange *exchange);
 
 /* Checks a routed request against the worker's newest configuration and bans. Returns
  * REVOCATION_PASSWORD_UNCHECKED while its password is being compared with a changed hash;

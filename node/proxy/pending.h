@@ -15,6 +15,10 @@ struct pending { /* in the exchange's arena */
     bool fits;
 };
 
+/* Makes a deep copy of a request head in the arena. False: out of memory. */
+bool pending_copy_head(struct arena *arena, const struct http_message *message,
+                       struct http_message *ret_copy);
+
 /* NULL: out of memory. */
 struct pending *pending_keep(struct exchange *exchange, const struct route_query *query,
                              const struct template_vars *vars, bool fits);

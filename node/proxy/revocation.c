@@ -58,7 +58,8 @@ static void report_exchange(const struct exchange *exchange, enum revocation_tar
               LOG_STR("listener", exchange->caller->peer->acceptor->name),
               LOG_SLICE("client", grant_client_ip(exchange)),
               LOG_SLICE("consumer", exchange->consumer),
-              LOG_SLICE("route", exchange->plan->route),
+              LOG_SLICE("route", grant_current_route(exchange)),
+              LOG_SLICE("admitted_by", exchange->plan->route),
               LOG_SLICE("request_id", exchange->request_id));
 }
 

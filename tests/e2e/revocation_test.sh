@@ -93,12 +93,20 @@ else
     skip "workers begin to leave" "the node has only one"
 fi
 
+cat >next.yaml <<YAML
+apiVersion: gw/v1
+kind: Route
+metadata: {name: next}
+spec: {priority: 1, service: echo, timeout: 500ms, auth: {apiKey: {}}}
+YAML
+expect 0 "another Route takes over" gw 1 apply -f next.yaml --wait all
 expect 0 "a Consumer is disabled" gw 1 consumers disable ann --yes
 check "its tunnels end on both nodes" have_ended "${anns[@]}"
 check "and so do their upstream connections" wait_until 10 upstream_has 1
 check "each is counted" [ "$(metric 2 'gw_revocations_total{kind="tunnel",cause="consumer_disabled"}')" = 8 ]
 check "the log names the cause" wait_until 10 grep -aq '"access revoked".*"cause":"consumer_disabled".*"consumer":"ann"' "${data[1]}.log"
-check "so does the access log" wait_until 10 grep -aq '"reason":"revoked".*"reason_detail":"consumer_disabled"' "${data[1]}.log"
+check "and both Routes" grep -aq '"access revoked".*"route":"next","admitted_by":"echo"' "${data[1]}.log"
+check "the access log names the cause" wait_until 10 grep -aq '"reason":"revoked".*"reason_detail":"consumer_disabled"' "${data[1]}.log"
 check "the other Consumer's tunnel goes on" echoes "$bobs"
 expect 0 "its address is banned at the other node" gw 2 bans add 127.0.0.1/32 --for 5m --reason test
 check "then it ends too" have_ended "$bobs"

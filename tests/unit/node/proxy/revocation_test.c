@@ -12,7 +12,7 @@
 
 #define OBJECT(kind, name, spec)                                                           \
     "---\napiVersion: gw/v1\nkind: " kind "\nmetadata: {name: " name "}\nspec: {" spec "}" \
-                                                                                       "\n"
+    "\n"
 #define ROUTE(spec) OBJECT("Route", "all", "service: one, " spec)
 #define ANN(spec)   OBJECT("Consumer", "ann", spec)
 #define HAS_KEY_A   "apiKeys: [{id: a, sha256: " KEY_A "}]"
@@ -341,6 +341,54 @@ static void a_tunnel_follows_the_route_that_would_take_it_now(void **state)
     assert_ends(tunnel, "address_denied");
 }
 
+static void a_deleted_route_leaves_its_tunnel_to_the_next_route(void **state)
+{
+    (void)state;
+    apply(TUNNELS(""));
+    struct visitor *tunnel = open_tunnel("");
+    apply(CANARY);
+    wait_for_scan();
+    apply(ROUTE("") CANARY);
+    wait_for_scan();
+    assert_echoes(tunnel);
+    apply(ROUTE("addresses: {allow: [10.0.0.0/8]}"));
+    assert_ends(tunnel, "address_denied");
+}
+
+static void a_renamed_route_that_matches_on_the_head_keeps_its_requests(void **state)
+{
+#define BY_HEAD(name)                                                                    \
+    OBJECT("Route", name,                                                                \
+           "service: one, auth: {apiKey: {}}, authorize: {rules: [{groups: [staff]}]}, " \
+           "match: {headers: [{name: x-api-key}], query: [{name: v, exact: '2'}]}")      \
+    ROUTE("addresses: {allow: [10.0.0.0/8]}") CANARY
+    (void)state;
+    apply(BY_HEAD("old") ANN("groups: [staff], " HAS_KEY_A));
+    struct visitor *tunnel = send_request(
+        "GET /tunnel/echo?v=2", "Connection: Upgrade\r\nUpgrade: websocket\r\n" AS_ANN);
+    read_until(tunnel, "hello");
+    struct visitor *download = send_request("GET /events?v=2", AS_ANN);
+    read_until(download, "first\r\n");
+    apply(BY_HEAD("new") ANN("groups: [staff], " HAS_KEY_A));
+    wait_for_scan();
+    assert_echoes(tunnel);
+    apply(BY_HEAD("new") ANN(HAS_KEY_A));
+    assert_ends(tunnel, "forbidden");
+    assert_true(visitor_is_closed(download));
+    assert_true(ended("request", "forbidden") == 1);
+}
+
+static void a_tunnel_follows_a_new_route_that_matches_its_headers(void **state)
+{
+    (void)state;
+    apply(ROUTE(""));
+    struct visitor *with = open_tunnel("X-V: 1\r\n"), *without = open_tunnel("");
+    apply(ROUTE("addresses: {allow: [10.0.0.0/8]}")
+              OBJECT("Route", "v", "service: one, match: {headers: [{name: x-v}]}"));
+    assert_ends(without, "address_denied");
+    assert_echoes(with);
+}
+
 static void a_ban_closes_idle_connections_unless_the_address_is_exempt(void **state)
 {
     (void)state;
@@ -494,6 +542,9 @@ int main(void)
         TEST(a_consumer_that_leaves_its_group_loses_its_tunnel),
         TEST(bans_and_deny_lists_use_the_address_behind_a_proxy),
         TEST(a_tunnel_follows_the_route_that_would_take_it_now),
+        TEST(a_deleted_route_leaves_its_tunnel_to_the_next_route),
+        TEST(a_renamed_route_that_matches_on_the_head_keeps_its_requests),
+        TEST(a_tunnel_follows_a_new_route_that_matches_its_headers),
         TEST(a_ban_closes_idle_connections_unless_the_address_is_exempt),
         TEST(a_ban_ends_a_tcp_connection),
         TEST(requests_in_every_phase_end),
