@@ -503,7 +503,7 @@ enum result compile_routes(struct compile *compile, struct error *err)
         return result;
     snapshot->router =
         router_build(&snapshot->arena, snapshot->routes, snapshot->route_count);
-    if (snapshot->router == NULL || !request_path_compile(snapshot))
+    if (snapshot->router == NULL || !request_path_compile(compile))
         return error_set(err, GW_NO_MEMORY, "build the router");
     return compile_names(snapshot, err);
 }

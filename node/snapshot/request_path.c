@@ -7,6 +7,8 @@
 #include "http/path_reading.h"
 #include "http/uri.h"
 #include "http/uri_path.h"
+#include "node/snapshot/regex_reading.h"
+#include "node/snapshot/route_terms.h"
 #include "node/snapshot/snapshot_private.h"
 
 static bool forwards_normal_form(const struct route_query *query)
@@ -64,36 +66,37 @@ static const struct router_route *route_of(const struct snapshot *snapshot,
     return number < snapshot->route_count ? &snapshot->routes[number] : NULL;
 }
 
+/* *ret_allowed is as for router_find(). */
 static const struct router_route *find_route(const struct check *check, struct slice path,
-                                             unsigned reading)
+                                             unsigned reading, uint32_t *ret_allowed)
 {
     const struct snapshot *snapshot = check->snapshot;
     const bool is_decoded =
         (reading & PATH_DECODE_RESERVED) != 0 && snapshot->decoded_router != NULL;
     struct route_query query = *check->query;
-    uint32_t allowed;
 
     query.path = path;
     const struct plan *plans = router_find(
-        is_decoded ? snapshot->decoded_router : snapshot->router, &query, &allowed);
+        is_decoded ? snapshot->decoded_router : snapshot->router, &query, ret_allowed);
     return plans == NULL ? NULL : route_of(snapshot, plans);
 }
 
 /* A route may ask for the unusual bytes itself, as "/projects/a%2Fb" does. Its own path is
- * then read in the same way as the request's. A regex cannot be, so it counts as matching
- * if it names what the reading changes. */
+ * then read in the same way as the request's. In a regex only escapes of reserved
+ * characters can be, so it counts as matching if it names what another step changes. */
 static bool route_still_matches(const struct check *check, struct slice path,
                                 unsigned reading)
 {
     struct router_route route = *check->route;
 
     if (route.path_type == ROUTE_PATH_REGEX) {
-        unsigned named = path_reading_steps(route.path) &
-                         ~(unsigned)(PATH_TURN_BACKSLASH | PATH_MERGE_SLASHES |
-                                     PATH_SKIP_AUTHORITY | PATH_CUT_LATE);
-        if ((named & PATH_CUT_PARAMETERS) != 0)
+        unsigned named =
+            path_reading_steps(route.path) &
+            ~(unsigned)(PATH_TURN_BACKSLASH | PATH_MERGE_SLASHES | PATH_SKIP_AUTHORITY |
+                        PATH_CUT_LATE | PATH_DECODE_RESERVED);
+        if ((named & (PATH_CUT_PARAMETERS | PATH_CUT_ESCAPED)) != 0)
             named |= PATH_CUT_LATE;
-        if (slice_find_byte(route.path, '%') != SIZE_MAX)
+        if (regex_reading_has_loose_percent(route.path))
             named |= PATH_DECODE_RESERVED;
         return (named & reading) != 0;
     }
@@ -127,28 +130,47 @@ static bool restricts(const struct plan *plan, const struct plan *chosen)
             (chosen->body_bytes == 0 || plan->body_bytes < chosen->body_bytes));
 }
 
-/* With `paths: normalize`, only "%2F" must keep the route. Other readings may lead to any
- * route that restricts nothing. */
-static bool is_tolerated(const struct check *check, const struct router_route *other,
-                         unsigned reading)
+static const struct plan *plan_of(const struct check *check,
+                                  const struct router_route *route)
 {
-    if (!forwards_normal_form(check->query) ||
-        (reading & ~(unsigned)PATH_MERGE_SLASHES) == PATH_DECODE_SLASH)
-        return false;
-    if (other == NULL)
-        return true;
-    return !restricts(&other->plans[check->plan - check->route->plans], check->plan);
+    return &route->plans[check->plan - check->route->plans];
+}
+
+/* Whether the request skips nothing by taking the chosen route instead of `other`. */
+static bool is_covered(const struct check *check, const struct router_route *other)
+{
+    return !forwards_normal_form(check->query) &&
+           route_terms_cover(check->snapshot, check->plan, plan_of(check, other));
+}
+
+/* Whether a reading may lead to `other`, which is NULL for no route. `allowed` has the
+ * methods for which there would be one. */
+static bool is_tolerated(const struct check *check, const struct router_route *other,
+                         unsigned reading, uint32_t allowed)
+{
+    /* With `paths: normalize`, only "%2F" must keep the route. Other readings may lead to
+     * any route that restricts nothing. */
+    if (forwards_normal_form(check->query))
+        return (reading & ~(unsigned)PATH_MERGE_SLASHES) != PATH_DECODE_SLASH &&
+               (other == NULL || !restricts(plan_of(check, other), check->plan));
+    if (other != NULL)
+        return is_covered(check, other);
+    /* A regex such as "^/pkg/[^/]+$" admits an encoded separator as data. The reading's
+     * other steps are also checked without it, so "/secret;.png" does not pass "png$". */
+    return check->route->path_type == ROUTE_PATH_REGEX && allowed == 0 &&
+           (reading & (PATH_DECODE_SLASH | PATH_DECODE_BACKSLASH)) != 0;
 }
 
 static bool reading_keeps_route(const struct check *check, struct slice path,
                                 unsigned reading)
 {
     const struct slice read = path_reading_apply(path, reading, check->request_buffer);
-    const struct router_route *other = find_route(check, read, reading);
+    uint32_t allowed;
+    const struct router_route *other = find_route(check, read, reading, &allowed);
 
     if (match_state_has_failed(check->query->state))
         return false;
-    if (other == check->route || is_tolerated(check, other, reading))
+    if (other == check->route || is_tolerated(check, other, reading, allowed))
         return true;
     if (other != NULL && is_other_spelling(check, other))
         return true;
@@ -169,7 +191,8 @@ static bool start_decides_route(const struct check *check, struct slice path)
         if (router_host_fits(route, check->query->host) &&
             (route->path_type == ROUTE_PATH_REGEX ||
              path_reading_may_change_match(start, route->path,
-                                           route->path_type == ROUTE_PATH_PREFIX)))
+                                           route->path_type == ROUTE_PATH_PREFIX)) &&
+            (route == check->route || !is_covered(check, route)))
             return false;
     }
     return true;
@@ -179,10 +202,12 @@ static bool start_decides_route(const struct check *check, struct slice path)
 static enum result check_readings(const struct check *check, struct slice path)
 {
     unsigned steps = path_reading_steps(path);
+    uint32_t allowed;
 
     if (check->snapshot->decoded_router != NULL)
         steps |= PATH_DECODE_RESERVED;
-    if (path.data != check->query->path.data && find_route(check, path, 0) != check->route)
+    if (path.data != check->query->path.data &&
+        find_route(check, path, 0, &allowed) != check->route)
         return GW_MALFORMED;
     if (!path_reading_is_affordable(steps, path.size))
         return start_decides_route(check, path) ? GW_OK : GW_LIMIT;
@@ -282,22 +307,46 @@ enum result request_path_check(const struct snapshot *snapshot, struct route_que
     return GW_OK;
 }
 
-static bool has_escaped_reserved(const struct router_route *route)
+/* Decodes the reserved characters in what `route` matches. False: out of memory. */
+static bool decode_route(struct compile *compile, struct router_route *route)
 {
-    return route->path_type != ROUTE_PATH_REGEX &&
-           (path_reading_steps(route->path) & PATH_DECODE_RESERVED) != 0;
+    if (route->path_type == ROUTE_PATH_REGEX) {
+        const struct slice regex = pattern_text(route->pattern);
+        const struct slice decoded = regex_reading_decode(&compile->scratch, regex);
+        struct error err = ERROR_NONE;
+        if (decoded.data == NULL || decoded.data == regex.data)
+            return decoded.data != NULL;
+        /* A stored Route must load, even if PCRE2 rejects its translation. */
+        if (compile_pattern(compile, decoded, &route->pattern, &err) == GW_INVALID)
+            compile_warn(compile, "match.path.regex matches reserved characters only as "
+                                  "escapes: write each escape as '%%' and two digits");
+        return err.code != GW_NO_MEMORY;
+    }
+    if ((path_reading_steps(route->path) & PATH_DECODE_RESERVED) == 0)
+        return true;
+    char *out = arena_alloc(&compile->snapshot->arena, route->path.size);
+    if (out != NULL)
+        route->path = path_reading_apply(route->path, PATH_DECODE_RESERVED, out);
+    return out != NULL;
 }
 
 /* A route for "/a%3Ab" must also be found for "/a:b", which is the same path to a server
  * that decodes. Most configurations have no such route and need no second router. */
-bool request_path_compile(struct snapshot *snapshot)
+static bool compile_decoded_router(struct compile *compile)
 {
+    struct snapshot *snapshot = compile->snapshot;
     struct router_route *routes = NULL;
     const size_t size = snapshot->route_count * sizeof *routes;
 
     for (uint32_t i = 0; i < snapshot->route_count; i++) {
         const struct router_route *route = &snapshot->routes[i];
-        if (!has_escaped_reserved(route))
+        struct router_route decoded = *route;
+        if (route->path_type == ROUTE_PATH_REGEX)
+            compile->subject =
+                arena_printf(&compile->scratch, "Route/%.*s", SLICE_ARG(route->name));
+        if (!decode_route(compile, &decoded))
+            return false;
+        if (decoded.path.data == route->path.data && decoded.pattern == route->pattern)
             continue;
         if (routes == NULL) {
             routes = arena_alloc(&snapshot->arena, size);
@@ -305,10 +354,7 @@ bool request_path_compile(struct snapshot *snapshot)
                 return false;
             memcpy(routes, snapshot->routes, size);
         }
-        char *out = arena_alloc(&snapshot->arena, route->path.size);
-        if (out == NULL)
-            return false;
-        routes[i].path = path_reading_apply(route->path, PATH_DECODE_RESERVED, out);
+        routes[i] = decoded;
     }
     if (routes == NULL)
         return true;
@@ -316,4 +362,9 @@ bool request_path_compile(struct snapshot *snapshot)
     snapshot->decoded_router =
         router_build(&snapshot->arena, routes, snapshot->route_count);
     return snapshot->decoded_router != NULL;
+}
+
+bool request_path_compile(struct compile *compile)
+{
+    return route_terms_compile(compile) && compile_decoded_router(compile);
 }

@@ -1,10 +1,12 @@
 /* Decides which path a request is matched on and which bytes the upstream gets, and rejects
- * a path that an upstream could read as that of another route (docs/PATHS.md). The proxy
+ * a path that an upstream could read as that of a stricter route (docs/PATHS.md). The proxy
  * and `explain` share this code. Any thread. */
 #ifndef GW_NODE_REQUEST_PATH_H
 #define GW_NODE_REQUEST_PATH_H
 
 #include "node/snapshot/snapshot.h"
+
+struct compile;
 
 /* Sets query->path and query->sent_path from the path of the request target. The query's
  * `listener` and `query` are set already. An ordinary path borrows `raw`, others live in
@@ -22,6 +24,6 @@ enum result request_path_check(const struct snapshot *snapshot, struct route_que
 
 /* Builds what request_path_check needs, after the routes are compiled. False: out of
  * memory. */
-bool request_path_compile(struct snapshot *snapshot);
+bool request_path_compile(struct compile *compile);
 
 #endif

@@ -35,6 +35,7 @@ struct snapshot {
     struct plan *plans; /* route by route, one for each class; then those of listeners */
     uint32_t plan_count;
     struct router *router;
+    const struct route_terms *route_terms; /* of each route */
     /* The routes with reserved characters decoded. NULL: none has an escaped one. */
     const struct router_route *decoded_routes;
     struct router *decoded_router;

@@ -501,7 +501,7 @@ static void no_parameter_leads_around_a_guarded_route(void **state)
                           "auth: {apiKey: {}}}\n"));
     assert_refused(WITH("/head/staff;x/a", ""), 400, "bad_request");
     assert_refused(WITH("/head/staff/a;x", ""), 401, "auth_missing");
-    assert_refused(WITH("/head/open;x", ""), 400, "bad_request");
+    assert_upstream(WITH("/head/open;x", ""), NULL, NULL);
     assert_upstream(WITH("/head/open/a;x", ""), NULL, NULL);
     gateway_stop(&gateway);
 }

@@ -9,7 +9,11 @@
     "---\napiVersion: gw/v1\nkind: Route\nmetadata: {name: " name "}\nspec: {" spec "}\n"
 #define PREFIX(name, prefix, more) \
     ROUTE(name, "match: {path: {prefix: '" prefix "'}}, service: one" more)
+#define REGEX(name, regex, more) \
+    ROUTE(name, "priority: 1, match: {path: {regex: '" regex "'}}, service: one" more)
 #define ALL PREFIX("all", "/", "")
+/* Makes a Route stricter than ALL, and still lets the test's requests through. */
+#define STRICT ", addresses: {deny: [192.0.2.0/24]}"
 
 static struct gateway gateway;
 static uint64_t revision = 1;
@@ -103,10 +107,9 @@ static void dot_segments_are_resolved_or_rejected_in_every_spelling(void **state
 static void a_path_that_could_select_another_route_is_rejected(void **state)
 {
     (void)state;
-    configure(
-        "", ALL PREFIX("admin", "/admin", "") PREFIX("colon", "/a:b", "")
-                PREFIX("bar", "/a%7Cb", "") ROUTE(
-                    "png", "priority: 1, match: {path: {regex: '\\.png$'}}, service: one"));
+    configure("", ALL PREFIX("admin", "/admin", STRICT) PREFIX("colon", "/a:b", STRICT)
+                      PREFIX("bar", "/a%7Cb", STRICT)
+                          REGEX("png", "\\.png$", ", bodyBytes: 1GiB"));
     REJECTED("/admin;x/users");
     REJECTED("/;x/admin");
     REJECTED("/admin%3Bx");
@@ -120,6 +123,115 @@ static void a_path_that_could_select_another_route_is_rejected(void **state)
     REJECTED("/secret;.png");
     UNCHANGED("/admin/a%2Fb;c");
     UNCHANGED("/a%7cb/c");
+}
+
+static void a_regex_with_an_escape_also_protects_the_decoded_path(void **state)
+{
+    static const char *const cases[][3] = {
+        {"^/u/%40admin", "/u/%40admin", "/u/@admin"},
+        {"^/v1/[^/]+%3adelete$", "/v1/x%3Adelete", "/v1/x:delete"},
+        {"^/a:%40b%2C", "/a:%40b%2c", "/a%3A@b%2C"},
+        {"^/\\Q%2B\\E1$", "/%2b1", "/+1"},
+        {"^/\\x2540a", "/%40a", "/@a"},
+        {"^/x%3[Aa]y", "/x%3ay", "/x:y"},
+        {"^/x%(40|3A)y", "/x%40y", "/x:y"},
+        {"(?<=%40)a$", "/%40a", "/@a"},
+        {"^/a%3Bb", "/a%3Bb", "/a;b"},
+    };
+    char routes[512];
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        snprintf(routes, sizeof routes, ALL REGEX("r", "%s", STRICT), cases[i][0]);
+        configure("", routes);
+        UNCHANGED(cases[i][1]);
+        REJECTED(cases[i][2]);
+        UNCHANGED("/other/@b:c");
+    }
+    configure("", PREFIX("all", "/", STRICT) REGEX("open", "^/(?!%40admin)", ""));
+    REJECTED("/@admin");
+    UNCHANGED("/@ann");
+    configure("", ALL REGEX("encoded", "%[0-9A-F]{2}", STRICT));
+    UNCHANGED("/a:b");
+    configure("", REGEX("only", "^/(last|u/[a-z0-9%]+)$", ""));
+    UNCHANGED("/u/a%40b");
+}
+
+#define POLICY(name, spec) \
+    "---\napiVersion: gw/v1\nkind: Policy\nmetadata: {name: " name "}\nspec: {" spec "}\n"
+#define LIMIT(key) "rateLimit: {rate: 1000/1s, scope: node, key: " key "}"
+#define POLICIES                                          \
+    POLICY("shared", LIMIT("client-ip"))                  \
+    POLICY("each", LIMIT("route"))                        \
+    POLICY("strict", "addresses: {deny: [192.0.2.0/24]}") \
+        POLICY("keys", "auth: {apiKey: {}}")
+
+static void another_reading_may_select_a_route_that_enforces_nothing_more(void **state)
+{
+    static const struct {
+        const char *all, *login; /* fields of the two Routes */
+        int status;
+    } cases[] = {
+        {"", "", 200},
+        {"", ", priority: 3, retry: {max: 1}, maintenance: {enabled: false}", 200},
+        {STRICT, "", 200},
+        {STRICT, STRICT, 200},
+        {", " LIMIT("client-ip") ", timeout: 9s", ", timeout: 9s", 200},
+        {", policies: [strict, shared]", ", policies: [shared]", 200},
+        {", policies: [keys]", "", 401},
+        {", auth: {apiKey: {}}", ", auth: {apiKey: {}}", 401},
+        {"", STRICT, 400},
+        {"", ", policies: [strict]", 400},
+        {"", ", auth: {apiKey: {}}", 400},
+        {"", ", bodyBytes: 1KiB", 400},
+        {"", ", headers: {request: {remove: [x-role]}}", 400},
+        {"", ", mirror: {service: one}", 400},
+        {"", ", upgrades: []", 400},
+        {STRICT, ", addresses: {deny: [198.51.100.0/24]}", 400},
+        /* The chosen Route permits more. */
+        {", bodyBytes: 1GiB", "", 400},
+        {", addresses: {allow: [127.0.0.0/8]}", "", 400},
+        {", policies: [keys], auth: {basic: {}}", ", policies: [keys]", 400},
+        /* Equal fields with different effects. */
+        {", " LIMIT("client-ip"), ", " LIMIT("client-ip"), 400},
+        {", bulkhead: {inFlight: 9}", ", bulkhead: {inFlight: 9}", 400},
+        {", policies: [each]", ", policies: [each]", 400},
+        {", rewrite: {prefix: /v}", ", rewrite: {prefix: /v}", 400},
+        {", headers: {request: {set: {x-r: '${route}'}}}",
+         ", headers: {request: {set: {x-r: '${route}'}}}", 400},
+    };
+    char routes[2048];
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        snprintf(routes, sizeof routes,
+                 POLICIES PREFIX("last", "/last", "") PREFIX("all", "/", "%s")
+                     PREFIX("login", "/login", "%s"),
+                 cases[i].all, cases[i].login);
+        configure("", routes);
+        const char *target = i % 2 == 0 ? "/login;jsessionid=AB" : "/login%2Fa";
+        expect(target, cases[i].status, cases[i].status == 200 ? target : NULL);
+    }
+    configure("", ALL "---\napiVersion: gw/v1\nkind: Service\nmetadata: {name: two}\n"
+                      "spec: {endpoints: [{name: a, address: '127.0.0.1:1'}]}\n" ROUTE(
+                          "login", "match: {path: {prefix: /login}}, service: two"));
+    REJECTED("/login;jsessionid=AB");
+}
+
+static void a_regex_admits_an_encoded_slash_that_leads_to_no_other_route(void **state)
+{
+    (void)state;
+    configure(
+        "",
+        PREFIX("last", "/last", "") REGEX("pkg", "^/pkg/[^/]+(/issues)?$", "")
+            REGEX("png", "\\.png$", "") PREFIX("private", "/pkg/private/a", STRICT) ROUTE(
+                "post",
+                "match: {path: {prefix: /pkg/post/a}, methods: [POST]}, service: one"));
+    UNCHANGED("/pkg/@scope%2fname");
+    UNCHANGED("/pkg/%40scope%2Fname/issues");
+    UNCHANGED("/pkg/CORP%5Cann");
+    REJECTED("/pkg/private%2Fa");
+    REJECTED("/pkg/post%2Fa");
+    REJECTED("/secret;.png");
+    REJECTED("/a%2Fsecret;.png");
 }
 
 static void slashes_are_merged_only_where_they_change_the_route_or_a_rule(void **state)
@@ -136,6 +248,8 @@ static void slashes_are_merged_only_where_they_change_the_route_or_a_rule(void *
     expect("/x//secret", 403, NULL);
     REJECTED("/x/;a/secret");
     configure("", ALL PREFIX("admin", "/admin", ""));
+    UNCHANGED("//host/admin");
+    configure("", ALL PREFIX("admin", "/admin", STRICT));
     FORWARDED("//host/admin", "/host/admin");
 }
 
@@ -232,8 +346,8 @@ static void too_many_readings_are_rejected_only_where_they_could_matter(void **s
     configure(
         "", PREFIX("all", "/",
                    ", authorize: {default: allow, rules: [{effect: deny, paths: [/r/s]}]}")
-                PREFIX("admin", "/admin", "") PREFIX("colon", "/c%3Ad", "")
-                    ROUTE("exact", "match: {path: {exact: /e/}}, service: one"));
+                PREFIX("admin", "/admin", STRICT) PREFIX("colon", "/c%3Ad", STRICT)
+                    ROUTE("exact", "match: {path: {exact: /e/}}, service: one" STRICT));
     UNCHANGED("/a;b/%2F/%5C/%3A//\\");
     UNCHANGED("/other" MANY_READINGS);
     UNCHANGED("/admin/" MANY_READINGS);
@@ -243,8 +357,10 @@ static void too_many_readings_are_rejected_only_where_they_could_matter(void **s
     REJECTED("/c:d/" MANY_READINGS);
     REJECTED("/e/" MANY_READINGS);
     REJECTED("/r/" MANY_READINGS);
-    configure("", ALL ROUTE("png", "match: {path: {regex: 'png$'}}, service: one"));
+    configure("", ALL REGEX("png", "png$", STRICT));
     REJECTED("/other" MANY_READINGS);
+    configure("", ALL REGEX("png", "png$", "") PREFIX("login", "/login", ""));
+    UNCHANGED("/login" MANY_READINGS);
 }
 
 static void a_listener_may_forward_the_normal_form(void **state)
@@ -331,10 +447,10 @@ static void no_server_reads_a_forwarded_path_as_another_route_or_rule(void **sta
             "",
             PREFIX("all", "/",
                    ", authorize: {default: allow, rules: [{effect: deny, paths: [/c/c]}]}")
-                PREFIX("a", "/a", "") PREFIX("ab", "/a/b/", "") PREFIX("colon", "/b:", "")
-                    ROUTE("exact", "match: {path: {exact: /b/a}}, service: one")
-                        ROUTE("png", "priority: 1, match: {path: {regex: "
-                                     "'^/b/[^/]*\\.png$'}}, service: one")),
+                PREFIX("a", "/a", ", timeout: 1s") PREFIX("ab", "/a/b/", ", timeout: 2s")
+                    PREFIX("colon", "/b:", ", timeout: 3s") ROUTE(
+                        "exact", "match: {path: {exact: /b/a}}, service: one, timeout: 4s")
+                        REGEX("png", "^/b/[^/]*\\.png$", ", timeout: 5s")),
         ++revision);
     unsigned forwarded = 0, rejected = 0, merged = 0;
     struct arena arena;
@@ -403,6 +519,9 @@ int main(void)
         cmocka_unit_test(the_upstream_gets_the_bytes_that_the_client_sent),
         cmocka_unit_test(dot_segments_are_resolved_or_rejected_in_every_spelling),
         cmocka_unit_test(a_path_that_could_select_another_route_is_rejected),
+        cmocka_unit_test(a_regex_with_an_escape_also_protects_the_decoded_path),
+        cmocka_unit_test(another_reading_may_select_a_route_that_enforces_nothing_more),
+        cmocka_unit_test(a_regex_admits_an_encoded_slash_that_leads_to_no_other_route),
         cmocka_unit_test(slashes_are_merged_only_where_they_change_the_route_or_a_rule),
         cmocka_unit_test(a_route_may_name_unusual_bytes_itself),
         cmocka_unit_test(a_prefix_is_stripped_by_segment_from_the_original_bytes),

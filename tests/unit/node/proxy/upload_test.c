@@ -46,16 +46,17 @@ static void start_with(const char *limits, uint16_t port, const char *service)
     char yaml[2048];
 
     snprintf(yaml, sizeof yaml,
-             AT "kind: Listener\nmetadata: {name: http}\n"
-                "spec: {bind: \"127.0.0.1:8080\", limits: {%s}}\n---\n" AT
-                "kind: Service\nmetadata: {name: one}\n"
-                "spec: {endpoints: [{name: a, address: \"127.0.0.1:%u\"}], %s}\n---\n" AT
-                "kind: Route\nmetadata: {name: early}\n"
-                "spec: {match: {path: {prefix: /early}}, service: one}\n---\n" AT
-                "kind: Route\nmetadata: {name: inner}\n"
-                "spec: {match: {path: {prefix: /own/inner}}, service: one}\n---\n" AT
-                "kind: Route\nmetadata: {name: own}\n"
-                "spec: {match: {path: {prefix: /own}}, respond: {status: 201}}\n",
+             AT
+             "kind: Listener\nmetadata: {name: http}\n"
+             "spec: {bind: \"127.0.0.1:8080\", limits: {%s}}\n---\n" AT
+             "kind: Service\nmetadata: {name: one}\n"
+             "spec: {endpoints: [{name: a, address: \"127.0.0.1:%u\"}], %s}\n---\n" AT
+             "kind: Route\nmetadata: {name: early}\n"
+             "spec: {match: {path: {prefix: /early}}, service: one}\n---\n" AT
+             "kind: Route\nmetadata: {name: inner}\n"
+             "spec: {match: {path: {prefix: /own/inner}}, respond: {status: 403}}\n---\n" AT
+             "kind: Route\nmetadata: {name: own}\n"
+             "spec: {match: {path: {prefix: /own}}, respond: {status: 201}}\n",
              limits, port, service);
     gateway_start(&gateway, yaml);
     visitor_open(&client, gateway.port);
