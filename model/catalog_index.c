@@ -5,6 +5,7 @@
 #include "model/catalog.h"
 
 #include "base/hash.h"
+#include "model/review_match.h"
 #include "model/route_clash.h"
 #include "model/route_shadow.h"
 
@@ -48,7 +49,12 @@ static bool change_index(struct catalog *catalog, const struct resource *resourc
     visit.shelf = &catalog->referrers;
     schema_references(kind_schema(resource->kind), resource->spec, "", visit_reference,
                       &visit);
-    if (resource->kind != KIND_ROUTE)
+    const struct policy_spec *policy = review_match_policy(resource);
+    if (policy != NULL && policy->rate_limit != NULL &&
+        policy->rate_limit->key == KEY_CONSUMER)
+        change_item(&visit, REVIEW_ORDER_CONSUMER_LIMITS);
+    /* What a Route with missing values matches is not known. */
+    if (resource->kind != KIND_ROUTE || resource->has_holes)
         return !visit.failed;
     const struct route_match *match = &resource->route->match;
     visit.shelf = &catalog->matches;

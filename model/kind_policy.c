@@ -72,7 +72,7 @@ static bool is_free_in_request(struct slice name)
         MAP(TEMPLATE, 2, struct header_changes, add, "add", HONOURED,             \
             .check_name = check_, .takes_secrets = (secrets), .help = "Adds."),   \
         LIST(HEADER, 3, struct header_changes, remove, "remove", HONOURED,        \
-             .check = check_,                                                     \
+             .check = check_, .empty = EMPTY_NOT_NULL,                            \
              .expected = "a header that may be changed; it is the gateway's own", \
              .help = "Removes."),                                                 \
         END

@@ -39,12 +39,22 @@ struct slice match_form_host(struct arena *arena, struct slice host)
     return normal.data == out ? arena_copy(arena, normal) : normal;
 }
 
-static bool is_escaped_in_paths(char byte)
+bool match_form_is_escaped(char byte)
 {
     return (unsigned char)byte <= ' ' || (unsigned char)byte >= 0x7f;
 }
 
-/* Escapes go into a group, so that a quantifier repeats the whole character. */
+static bool is_repeated(struct regex_scanner scanner)
+{
+    struct regex_token next = regex_token_next(&scanner);
+
+    while (next.type == REGEX_SETTING)
+        next = regex_token_next(&scanner);
+    return next.type == REGEX_QUANTIFIER;
+}
+
+/* Before a quantifier, escapes go into a group, so that it repeats the whole character.
+ * Elsewhere they do not, so that "ü" and "%C3%BC" get the same text. */
 static void write_literal(struct buffer *out, struct regex_scanner *scanner,
                           const struct regex_token *token)
 {
@@ -54,11 +64,11 @@ static void write_literal(struct buffer *out, struct regex_scanner *scanner,
     if (escape >= 0) {
         buffer_printf(out, GW_PLANTED("rule-regex-lower-case") ? "%%%02x" : "%%%02X",
                       (unsigned)escape);
-    } else if (is_escaped_in_paths(first)) {
+    } else if (match_form_is_escaped(first)) {
         char escapes[URI_PATH_ROOM(sizeof token->bytes)];
         const struct slice normal =
             uri_path_normalise_escapes(slice_of(token->bytes, token->byte_count), escapes);
-        buffer_printf(out, "(?:%.*s)", SLICE_ARG(normal));
+        buffer_printf(out, is_repeated(*scanner) ? "(?:%.*s)" : "%.*s", SLICE_ARG(normal));
     } else {
         if (token->is_quoted && !isalnum((unsigned char)first))
             buffer_append_byte(out, '\\');
@@ -69,7 +79,7 @@ static void write_literal(struct buffer *out, struct regex_scanner *scanner,
 static bool may_change(struct slice regex)
 {
     for (size_t i = 0; i < regex.size; i++)
-        if (is_escaped_in_paths(regex.data[i]) || regex.data[i] == '%')
+        if (match_form_is_escaped(regex.data[i]) || regex.data[i] == '%')
             return true;
     return slice_find(regex, SLICE("\\x")) != SIZE_MAX;
 }

@@ -17,7 +17,11 @@ struct slice match_form_host(struct arena *arena, struct slice host);
  * would not compile, as with a lookbehind whose branches get different lengths. */
 struct slice match_form_regex(struct arena *arena, struct slice regex);
 
-/* Whether a prefix matches a path: "/a" matches "/a" and "/a/b", but not "/ab". */
+/* Whether the normal form of a path has an escape in place of this raw byte. */
+bool match_form_is_escaped(char byte);
+
+/* Whether a prefix matches a path: "/a" matches "/a" and "/a/b", but not "/ab". "/a/" does
+ * not match "/a". */
 bool match_form_covers(struct slice prefix, struct slice path);
 
 #endif

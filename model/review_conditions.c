@@ -70,6 +70,9 @@ static void check_headers(struct review *review, const struct route_match *match
                            review_text(review, "spec.match.headers[%zu].%s", i,
                                        is_prefix ? "prefix" : "exact"),
                            is_prefix ? header->prefix : header->exact, is_prefix);
+        review_match_regex_syntax(review,
+                                  review_text(review, "spec.match.headers[%zu].regex", i),
+                                  header->regex, false);
         if (slice_equal(header->name, SLICE("x-consumer")) ||
             slice_equal(header->name, SLICE("x-consumer-groups")))
             review_warning(review, review_text(review, "spec.match.headers[%zu].name", i),
@@ -126,6 +129,9 @@ static void check_query(struct review *review, const struct route_match *match)
     for (size_t i = 0; i < match->query.count; i++) {
         const struct query_match *parameter = &match->query.items[i];
         check_parameter(review, review_text(review, "spec.match.query[%zu]", i), parameter);
+        review_match_regex_syntax(review,
+                                  review_text(review, "spec.match.query[%zu].regex", i),
+                                  parameter->regex, false);
         if (count < COMPARED_MAX)
             all[count++] =
                 (struct wanted){parameter->name, parameter->exact,

@@ -114,12 +114,12 @@ static void check_policy(struct review *review, const struct policy_spec *policy
         review_error(review, "spec.authorize.rules", "empty_value",
                      "add a rule, or remove the key",
                      "it is empty and the default is allow, so every request is allowed");
-    if (auth != NULL && is_given(&policy_schema, auth, "auth", "require") &&
-        auth->jwt == NULL && auth->api_key == NULL && auth->basic == NULL &&
-        auth->client_cert == NULL && auth->forward == NULL)
+    if (auth != NULL && auth->set != 0 && auth->jwt == NULL && auth->api_key == NULL &&
+        auth->basic == NULL && auth->client_cert == NULL && auth->forward == NULL)
         (stored != NULL && stored->auth != NULL ? review_warning : review_error)(
             review, "spec.auth", "empty_value", "add a method, such as apiKey: {}",
-            "it has require but no method, so no request is authenticated");
+            "it has %s but no method, so no request is authenticated",
+            is_given(&policy_schema, auth, "auth", "require") ? "require" : "optional");
 }
 
 void review_empty(struct review *review)

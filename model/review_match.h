@@ -8,6 +8,10 @@
 /* Limits a value that is quoted in a message. */
 #define REVIEW_SHOWN(text) SLICE_ARG(slice_sub(text, 0, 160))
 
+/* Under this order, the catalog's `referrers` list the Routes and Policies that have a rate
+ * limit per consumer. No Consumer can have this name. */
+#define REVIEW_ORDER_CONSUMER_LIMITS catalog_reference_order(KIND_CONSUMER, SLICE("*"))
+
 /* The sections of a Policy or those inline in a Route. NULL for other kinds and for NULL.
  */
 static inline const struct policy_spec *review_match_policy(const struct resource *resource)
@@ -17,6 +21,23 @@ static inline const struct policy_spec *review_match_policy(const struct resourc
     return resource != NULL && resource->kind == KIND_POLICY ? resource->policy : NULL;
 }
 
+/* Whether `listener` speaks HTTP and is one that the Route is for. */
+static inline bool review_match_is_served(const struct route_match *match,
+                                          const struct resource *listener)
+{
+    bool is_listed = match->listeners.count == 0;
+
+    for (size_t i = 0; i < match->listeners.count; i++)
+        is_listed |= slice_equal(match->listeners.items[i], listener->name);
+    return is_listed && listener->listener->mode == LISTENER_HTTP;
+}
+
+/* Whether a path below `prefix`, which is in normal form, can match a Route's `path`. */
+bool review_match_reaches(struct review *review, const struct path_match *path,
+                          struct slice prefix);
+/* Reports a regex that starts with syntax of nginx or JavaScript. Returns false then. */
+bool review_match_regex_syntax(struct review *review, const char *field, struct slice regex,
+                               bool is_path);
 /* Checks an exact path or a prefix. Returns false if it reported something. */
 bool review_match_path(struct review *review, const char *field, struct slice path,
                        bool is_prefix);

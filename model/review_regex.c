@@ -1,10 +1,13 @@
 /* Review of a regex that is matched against the normal form of paths. A flaw is an error if
  * every match needs the flawed part, and a warning if the regex can match without it. */
+#define PCRE2_CODE_UNIT_WIDTH 8
 #include "model/review_match.h"
 
 #include "http/fields.h"
 #include "model/match_form.h"
 #include "model/regex_token.h"
+
+#include <pcre2.h>
 
 struct flaw {
     const char *cause; /* NULL: none */
@@ -58,6 +61,24 @@ static struct flaw find_class_flaw(struct slice text)
                                       "not match it",
                              .hint = "write %20 outside the class, as in (?:[a-z]|%20)"};
     return (struct flaw){.cause = NULL};
+}
+
+/* A class such as [?] or [?&], which is meant for a query. `scanner` stands after it. */
+static struct flaw find_query_class_flaw(struct slice text, struct regex_scanner scanner)
+{
+    const struct slice members = slice_sub(text, 1, text.size - 2);
+    const bool has_mark = slice_find_byte(members, '?') != SIZE_MAX;
+
+    for (size_t i = 0; i < members.size; i++)
+        if (strchr("?#&\\", members.data[i]) == NULL)
+            return find_class_flaw(text);
+    if (!has_mark && slice_find_byte(members, '#') == SIZE_MAX)
+        return find_class_flaw(text);
+    const size_t row = has_mark ? 0 : 1;
+    return (struct flaw){impossible[row].cause, impossible[row].hint,
+                         slice_find_byte(members, '&') == SIZE_MAX &&
+                             slice_find(members, SLICE("\\\\")) == SIZE_MAX &&
+                             !regex_token_is_optional(scanner)};
 }
 
 /* Whether the literals from `scanner` on spell `text`, and none of them is optional. */
@@ -123,7 +144,9 @@ static struct flaw find_flaw(struct slice regex)
             flaw = find_start_flaw(scanner);
         else if (token.type == REGEX_LITERAL)
             flaw = find_literal_flaw(before);
-        else if (token.type == REGEX_CLASS || token.type == REGEX_OTHER)
+        else if (token.type == REGEX_CLASS)
+            flaw = find_query_class_flaw(token.text, scanner);
+        else if (token.type == REGEX_OTHER)
             flaw = find_class_flaw(token.text);
         flaw.is_fatal &= is_single && depth == 0;
         if (flaw.is_fatal)
@@ -152,9 +175,83 @@ static bool has_parameter(struct slice regex)
     return false;
 }
 
+/* Whether `letter` has case, and `regex` does not also have it in another case. PCRE2
+ * supplies the Unicode tables. */
+static bool lacks_other_case(struct review *review, struct slice regex, struct slice letter)
+{
+    const char *test =
+        review_text(review, "^(?=.*(?=\\p{L&})(?!ß)%.*s)(?!.*(?!%.*s)(?i)%.*s)",
+                    SLICE_ARG(letter), SLICE_ARG(letter), SLICE_ARG(letter));
+    int error;
+    PCRE2_SIZE offset;
+    pcre2_code *code = pcre2_compile((PCRE2_SPTR)test, PCRE2_ZERO_TERMINATED,
+                                     PCRE2_UTF | PCRE2_DOTALL, &error, &offset, NULL);
+    pcre2_match_data *data = pcre2_match_data_create(1, NULL);
+    const bool is_lacking =
+        code != NULL && data != NULL &&
+        pcre2_match(code, (PCRE2_SPTR)regex.data, regex.size, 0, 0, data, NULL) >= 0;
+
+    pcre2_match_data_free(data);
+    pcre2_code_free(code);
+    return is_lacking;
+}
+
+/* Returns a non-ASCII letter after "(?i)" or "(?i:" that matches in one case only. Empty:
+ * there is none. */
+static struct slice find_case_sensitive_letter(struct review *review, struct slice regex)
+{
+    struct regex_scanner scanner = {.rest = regex};
+    struct regex_token token;
+    bool is_caseless = false;
+
+    while ((token = regex_token_next(&scanner)).type != REGEX_END) {
+        const size_t flag = slice_find_byte(token.text, 'i');
+        if (slice_starts_with(token.text, SLICE("(?")) && flag != SIZE_MAX &&
+            token.text.data[2] != '#')
+            is_caseless = flag < slice_find_byte(token.text, '-');
+        if (!is_caseless || token.type != REGEX_LITERAL || token.byte_count == 1)
+            continue;
+        const struct slice letter =
+            slice_from(token.text, token.text.size - token.byte_count);
+        if (lacks_other_case(review, regex, letter))
+            return letter;
+    }
+    return SLICE("");
+}
+
+bool review_match_regex_syntax(struct review *review, const char *field, struct slice regex,
+                               bool is_path)
+{
+    static const struct {
+        const char *start, *hint;
+    } foreign[] = {
+        {"~*", "write (?i) in place of nginx's '~*'"},
+        {"~ ", "leave out nginx's '~'"},
+        {"~^", "leave out nginx's '~'"},
+        {"= ", "for nginx's '=', use exact in place of regex"},
+        {"=/", "for nginx's '=', use exact in place of regex"},
+        {"^~ ", "for nginx's '^~', use prefix in place of regex"},
+        {"!~", "negate with a lookahead, as in ^(?!.*text)"},
+        {"/^", "leave out the slashes around the regex"},
+    };
+
+    for (size_t i = 0; i < sizeof foreign / sizeof *foreign; i++)
+        if (slice_starts_with(regex, slice_from_string(foreign[i].start))) {
+            (is_path ? review_error : review_warning)(
+                review, field, "literal_pattern", foreign[i].hint,
+                "'%s' at the start of '%.*s' is a part of the regex, not a modifier",
+                foreign[i].start, REVIEW_SHOWN(regex));
+            return false;
+        }
+    return true;
+}
+
 bool review_match_regex(struct review *review, const char *field, struct slice regex)
 {
+    if (!review_match_regex_syntax(review, field, regex, true))
+        return false;
     const struct flaw flaw = find_flaw(regex);
+    const struct slice letter = find_case_sensitive_letter(review, regex);
 
     if (flaw.is_fatal)
         review_error(review, field, "never_matches", flaw.hint, "'%.*s' never matches: %s",
@@ -178,6 +275,11 @@ bool review_match_regex(struct review *review, const char *field, struct slice r
                        "write [^/]+ for one segment, or \\{ for a brace",
                        "'{' in '%.*s' is matched literally, not as a parameter",
                        REVIEW_SHOWN(regex));
+    else if (letter.size > 0)
+        review_warning(review, field, "never_matches", "write both cases, as in (?:ü|Ü)",
+                       "(?i) applies to ASCII letters only, so '%.*s' in '%.*s' does not "
+                       "match its other case",
+                       SLICE_ARG(letter), REVIEW_SHOWN(regex));
     else
         return true;
     return false;

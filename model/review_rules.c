@@ -46,7 +46,7 @@ static void check_names(struct review *review, size_t index,
     }
 }
 
-static bool route_reaches(struct review *review, const struct path_match *path,
+bool review_match_reaches(struct review *review, const struct path_match *path,
                           struct slice prefix)
 {
     const struct slice start = review_match_route_start(review, path);
@@ -66,7 +66,8 @@ static void check_paths(struct review *review, size_t index,
         const char *field = field_of(review, index, review_text(review, ".paths[%zu]", i));
         if (review_match_path(review, field, path, true) && match != NULL &&
             match->path != NULL &&
-            !route_reaches(review, match->path, match_form_path(review->scratch, path)))
+            !review_match_reaches(review, match->path,
+                                  match_form_path(review->scratch, path)))
             review_warning(
                 review, field, "never_matches",
                 "write the whole path as the client sends it, before any rewrite",

@@ -63,6 +63,13 @@ static int compare_numbers(uint64_t a, uint64_t b)
     return (a > b) - (a < b);
 }
 
+/* "/a/" outranks "/a", although both are kept without the slash. */
+static bool has_trailing_slash(const struct route_match_step *step)
+{
+    return step->path.size > 0 &&
+           slice_ends_with(step->route->route->match.path->prefix, SLICE("/"));
+}
+
 /* The router's precedence (node/snapshot/router.c). 0: the two may tie. */
 static int compare_ranks(const struct route_match_step *a, const struct route_match_step *b)
 {
@@ -75,6 +82,8 @@ static int compare_ranks(const struct route_match_step *a, const struct route_ma
         order = compare_numbers(a->path_rank, b->path_rank);
     if (order == 0)
         order = compare_numbers(a->path.size, b->path.size);
+    if (order == 0)
+        order = compare_numbers(has_trailing_slash(a), has_trailing_slash(b));
     if (order == 0)
         order = compare_numbers(x->match.methods.count > 0, y->match.methods.count > 0);
     if (order == 0)

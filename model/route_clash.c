@@ -7,8 +7,8 @@
 #include "model/route_clash.h"
 
 #include "base/hash.h"
-#include "http/uri.h"
 #include "model/match_form.h"
+#include "model/review.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -93,8 +93,7 @@ static bool differ_in_spelling(const struct route_match *a, const struct route_m
     const struct path_match *y = b->path != NULL ? b->path : &any;
 
     return !slice_equal(x->exact, y->exact) || !slice_equal(x->regex, y->regex) ||
-           !slice_equal(uri_without_final_slash(x->prefix),
-                        uri_without_final_slash(y->prefix)) ||
+           !slice_equal(x->prefix, y->prefix) ||
            (a->hosts.count > 0 &&
             !shares_item(a->hosts.items, a->hosts.count, b->hosts.items, b->hosts.count));
 }
@@ -157,8 +156,6 @@ static struct bucket bucket_of(struct arena *arena, const struct route_spec *spe
     bucket.host = match_form_host(arena, bucket.host);
     bucket.path = bucket.kind == 'r' ? match_form_regex(arena, bucket.path)
                                      : match_form_path(arena, bucket.path);
-    if (bucket.kind == 'p' && bucket.path.size > 1)
-        bucket.path = uri_without_final_slash(bucket.path); /* /a and /a/ match alike */
     return bucket;
 }
 
@@ -256,7 +253,7 @@ static bool check_by_index(const struct catalog *after, const struct change *cha
     arena_init(&arena, 0, 0);
     for (size_t i = 0; i < change->count; i++) {
         const struct resource *route = change->items[i].resource, *other;
-        if (route == NULL || route->kind != KIND_ROUTE)
+        if (route == NULL || route->kind != KIND_ROUTE || route->has_holes)
             continue;
         for (size_t host = 0; host < route_clash_hosts(&route->route->match); host++) {
             uint64_t order = route_clash_order(route, host);
@@ -280,6 +277,30 @@ static bool check_by_index(const struct catalog *after, const struct change *cha
     }
     arena_deinit(&arena);
     return !found.no_memory;
+}
+
+/* A change is checked by route_clash_check(). A stored pair is reported on its second
+ * Route by name, and each Route reports one pair at most. */
+void review_tied_routes(struct review *review)
+{
+    const struct resource *route = review->resource, *other;
+    struct ties found = {.arena = review->scratch};
+
+    if (route->kind != KIND_ROUTE || review->change != NULL)
+        return;
+    for (size_t host = 0; host < route_clash_hosts(&route->route->match); host++) {
+        const uint64_t order = route_clash_order(route, host);
+        struct shelf_cursor cursor = shelf_seek(&review->catalog->matches, order);
+        while (found.count == 0 && (other = shelf_next_of(&cursor, order)) != NULL)
+            if (slice_compare(other->name, route->name) < 0)
+                note_ties(&found, route, other);
+    }
+    if (found.count > 0)
+        review_warning(review, "spec.match", "ambiguous_route",
+                       "delete the Route that 'gwctl explain' does not select",
+                       "matches the same requests as Route/%.*s with the same precedence, "
+                       "so only one of them is used",
+                       SLICE_ARG(found.items[0].earlier->name));
 }
 
 /* --- by one pass ---------------------------------------------------------------------- */

@@ -20,7 +20,7 @@ enum path_type { PATH_PREFIX, PATH_EXACT, PATH_REGEX };
 
 struct path {
     enum path_type type;
-    struct slice text; /* in normal form; a prefix has no trailing slash, so "/" is "" */
+    struct slice text; /* in normal form */
 };
 
 static struct path path_of(struct arena *arena, const struct route_match *match)
@@ -31,12 +31,9 @@ static struct path path_of(struct arena *arena, const struct route_match *match)
         return (struct path){PATH_EXACT, match_form_path(arena, path->exact)};
     if (path != NULL && path->regex.size > 0)
         return (struct path){PATH_REGEX, match_form_regex(arena, path->regex)};
-    struct slice text = path == NULL || path->prefix.size == 0
-                            ? SLICE("")
-                            : match_form_path(arena, path->prefix);
-    while (slice_ends_with(text, SLICE("/")))
-        text.size--;
-    return (struct path){PATH_PREFIX, text};
+    if (path != NULL && path->prefix.size > 0)
+        return (struct path){PATH_PREFIX, match_form_path(arena, path->prefix)};
+    return (struct path){PATH_PREFIX, SLICE("/")};
 }
 
 static size_t host_count(const struct route_match *match)
@@ -82,7 +79,7 @@ bool route_shadow_orders(const struct resource *route, route_shadow_order_fn vis
 
 /* --- whether one match includes another ------------------------------------ */
 
-/* The whole segments that every matching path starts with: "/api" for "^/api/v[12]". */
+/* The whole segments that every matching path starts with: "/api/" for "^/api/v[12]". */
 static struct slice fixed_segments(struct arena *arena, struct path path)
 {
     if (path.type != PATH_REGEX)
@@ -91,15 +88,17 @@ static struct slice fixed_segments(struct arena *arena, struct path path)
     size_t size = 0, whole = 0;
     if (text == NULL || !slice_starts_with(path.text, SLICE("^")) ||
         regex_token_has_alternatives(path.text))
-        return SLICE("");
+        return SLICE("/");
     struct regex_scanner scanner = {.rest = slice_from(path.text, 1)};
     struct regex_token token;
     while ((token = regex_token_next(&scanner)).type == REGEX_LITERAL &&
            token.byte_count == 1 && !regex_token_is_optional(scanner)) {
         if (token.bytes[0] == '/')
-            whole = size;
+            whole = size + 1;
         text[size++] = token.bytes[0];
     }
+    if (whole == 0)
+        return SLICE("/");
     return slice_of(text, slice_equal(token.text, SLICE("$")) ? size : whole);
 }
 
@@ -224,10 +223,11 @@ static const struct resource *find_for_host(const struct search *search, struct 
         search->path.type == PATH_PREFIX ? NULL : find_at(search, host, search->path);
     const struct slice segments = search->segments;
 
-    for (size_t end = 0; found == NULL && end <= segments.size; end++)
-        if (end == segments.size || segments.data[end] == '/')
-            found = find_at(search, host,
-                            (struct path){PATH_PREFIX, slice_sub(segments, 0, end)});
+    for (size_t end = segments.size; found == NULL && end > 0; end--) {
+        const struct slice prefix = slice_sub(segments, 0, end);
+        if (match_form_covers(prefix, segments))
+            found = find_at(search, host, (struct path){PATH_PREFIX, prefix});
+    }
     return found;
 }
 
@@ -265,6 +265,20 @@ static const struct resource *find_shadow(struct review *review,
             result = found;
     }
     return result;
+}
+
+const struct resource *route_shadow_find_for_path(struct review *review, size_t host,
+                                                  struct slice path)
+{
+    struct route_spec lowest = *review->resource->route;
+    const struct search search = {review,
+                                  &lowest,
+                                  {PATH_EXACT, path},
+                                  path,
+                                  host_of(review->scratch, &lowest.match, host)};
+
+    lowest.priority = INT64_MIN;
+    return search.host.data == NULL ? NULL : find_cover(&search);
 }
 
 static const char *hint_for(struct review *review, const struct resource *hidden,

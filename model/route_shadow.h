@@ -13,4 +13,11 @@ typedef void (*route_shadow_order_fn)(void *context, uint64_t order);
 bool route_shadow_orders(const struct resource *route, route_shadow_order_fn visit,
                          void *context);
 
+struct review;
+/* Returns the most specific Route that would match all requests of the reviewed Route for
+ * its host number `host`, if their path were `path` (in normal form). NULL: there is none.
+ * Regexes and priorities are not considered. */
+const struct resource *route_shadow_find_for_path(struct review *review, size_t host,
+                                                  struct slice path);
+
 #endif

@@ -265,7 +265,7 @@ static void routes_that_tie_are_an_error_naming_both(void **state)
     (void)state;
 #define MATCH(name, match) OBJECT("Route", name, "{match: " match ", respond: {}}")
     add(MATCH("a", "{hosts: [x.example], path: {prefix: /a}}")
-            MATCH("b", "{hosts: [y.example, X.example], path: {prefix: /a/}}")
+            MATCH("b", "{hosts: [y.example, X.example], path: {prefix: /a}}")
                 MATCH("c", "{hosts: [x.example], path: {exact: /a}}")
                     MATCH("d", "{hosts: [x.example], path: {prefix: /a}, methods: [GET]}")
                         MATCH("e",

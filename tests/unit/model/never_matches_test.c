@@ -56,6 +56,21 @@ static void path_regexes_are_reviewed(void **state)
         {"(?x) ^ /a  # a comment?", SILENT},
         {"\\.(png|jpe?g)$", SILENT},
         {"^/\\{a\\}", SILENT},
+        {"^/a(?:[/?]|$)[&]", SILENT},
+        {"/~ann/a=/", SILENT},
+        {"(?i)^/(?:ü|Ü)ber/straße/日本", SILENT},
+        {"^/ü(?i)ber(?-i)ä", SILENT},
+        {"^/a[?]b=1", ERROR, "match.query"},
+        {"^/a[\\#]", ERROR, "'#'"},
+        {"^/a[?]?", WARNING, "a part of"},
+        {"[?&]b=1", WARNING, "match.query"},
+        {"~* \\.php$", ERROR, "(?i)"},
+        {"~ ^/a", ERROR, "leave out"},
+        {"= /x", ERROR, "exact"},
+        {"^~ /x", ERROR, "prefix"},
+        {"/^\\/a/i", ERROR, "slashes around"},
+        {"(?i)^/über", WARNING, "'ü'"},
+        {"^/(?i:Файл)", WARNING, "both cases"},
         {"^/a\\?x=1", ERROR, "match.query"},
         {"^/a#b", ERROR, "'#'"},
         {"^admin/", ERROR, "^/"},
@@ -83,11 +98,12 @@ static void path_regexes_are_reviewed(void **state)
 static void regexes_keep_their_syntax_in_normal_form(void **state)
 {
     static const char *const pairs[][2] = {
-        {"^/ü+ \\ x", "^/(?:%C3%BC)+(?:%20)(?:%20)x"},
-        {"\\xc3\\x41%c3%2[fF]", "(?:%C3)\\x41%C3%2[fF]"},
-        {"\\Q/a b.\\E.", "\\/a(?:%20)b\\.."},
-        {"[] ü[:alpha:] ] ", "[] ü[:alpha:] ](?:%20)"},
-        {"(?x) a\\ b # ü\n(?-x) (?# ü)", "(?x) a(?:%20)b # ü\n(?-x)(?:%20)(?# ü)"},
+        {"^/ü+ \\ x", "^/(?:%C3%BC)+%20%20x"},
+        {"(?x)ü (?#c){2}", "(?x)(?:%C3%BC) (?#c){2}"},
+        {"\\xc3\\x41%c3%2[fF]", "%C3\\x41%C3%2[fF]"},
+        {"\\Q/a b.\\E.", "\\/a%20b\\.."},
+        {"[] ü[:alpha:] ] ", "[] ü[:alpha:] ]%20"},
+        {"(?x) a\\ b # ü\n(?-x) (?# ü)", "(?x) a%20b # ü\n(?-x)%20(?# ü)"},
         {"(?<=(?:ä|ab))c", "(?<=(?:ä|ab))c"},
     };
     struct arena arena;
@@ -178,6 +194,9 @@ static void conditions_that_no_request_meets_are_reported(void **state)
         {"headers: [{name: a, exact: \"x\\n\"}]", ERROR, "control"},
         {"headers: [{name: a, exact: '*'}]", WARNING, "wildcard"},
         {"headers: [{name: x-consumer, exact: ann}]", WARNING, "authorize"},
+        {"headers: [{name: x-debug-*}]", WARNING, "by name"},
+        {"headers: [{name: a, regex: '~*bot'}]", WARNING, "(?i)"},
+        {"query: [{name: a, regex: '~^x'}]", WARNING, "nginx"},
         {"query: [{name: 'a[]', exact: '100% ü'}]", SILENT},
         {"query: [{name: a, exact: x}, {name: a, present: false}]", ERROR,
          "present and absent"},
@@ -276,7 +295,8 @@ static void two_spellings_of_a_match_clash(void **state)
 {
 #define MATCH(text) "service: s, match: {" text "}"
     static const char *const pairs[][2] = {
-        {MATCH("path: {prefix: /büro}"), MATCH("path: {prefix: //b%c3%bcro/}")},
+        {MATCH("path: {prefix: /büro}"), MATCH("path: {prefix: //b%c3%bcro}")},
+        {MATCH("path: {regex: ^/büro}"), MATCH("path: {regex: ^/b%C3%BCro}")},
         {MATCH("path: {exact: /a b}"), MATCH("path: {exact: /x/../%61%20b}")},
         {MATCH("path: {regex: /a%2f}"), MATCH("path: {regex: /a%2F}")},
         {MATCH("hosts: [a.test]"), MATCH("hosts: [A.test.]")},
@@ -290,6 +310,28 @@ static void two_spellings_of_a_match_clash(void **state)
     }
     assert_int_equal(
         clash(MATCH("path: {exact: /a/b}"), MATCH("path: {exact: /a%2Fb}"), false), SILENT);
+    assert_int_equal(
+        clash(MATCH("path: {prefix: /a}"), MATCH("path: {prefix: /a/}"), false), SILENT);
+}
+
+static void settings_that_do_nothing_are_reported(void **state)
+{
+    static const struct reviewed rows[] = {
+        {"headers: {request: {remove: [x-a]}, response: {remove: []}}", SILENT},
+        {"headers: {request: {remove: [x-a, x-internal-*]}}", WARNING, "remove[1]"},
+        {"headers: {response: {remove: ['*']}}", WARNING, "by name"},
+        {"auth: {forward: {service: s, take: [x-user-*]}}", WARNING, "take[0]"},
+        {"auth: {forward: {service: s, send: [x-user-*]}}", WARNING, "send[0]"},
+        {"headers: {request: {remove: null}}", ERROR, "empty"},
+        {"headers: {response: {remove: null}}", ERROR, "empty"},
+        {"auth: {optional: true, apiKey: {}}", SILENT},
+        {"auth: {optional: true}", ERROR, "optional but no method"},
+        {"auth: {optional: false}", ERROR, "optional but no method"},
+    };
+
+    (void)state;
+    ASSERT_ROWS("Policy", "", "", rows);
+    ASSERT_ROWS("Route", "service: s, ", "", rows);
 }
 
 int main(void)
@@ -303,6 +345,7 @@ int main(void)
         cmocka_unit_test(conditions_that_no_request_meets_are_reported),
         cmocka_unit_test(rewrites_and_redirects_that_cannot_work_are_reported),
         cmocka_unit_test(unreachable_authorize_rules_are_reported),
+        cmocka_unit_test(settings_that_do_nothing_are_reported),
         cmocka_unit_test(two_spellings_of_a_match_clash),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -133,6 +133,11 @@ static const struct {
     PAIR(false, "match: {path: {prefix: /api}}", "match: {path: {regex: '^/api/x|^/b'}}"),
     PAIR(false, "match: {path: {prefix: /api}}", "match: {path: {regex: '/api/x'}}"),
     PAIR(true, ABOVE "match: {path: {prefix: /a}}", "match: {path: {exact: /a/b}}"),
+    PAIR(true, ABOVE "match: {path: {prefix: /a}}", "match: {path: {prefix: /a/}}"),
+    PAIR(true, ABOVE "match: {path: {prefix: /a/}}", "match: {path: {exact: /a/}}"),
+    PAIR(false, ABOVE "match: {path: {prefix: /a/}}", "match: {path: {prefix: /a}}"),
+    PAIR(false, ABOVE "match: {path: {prefix: /a/}}", "match: {path: {exact: /a}}"),
+    PAIR(false, "match: {path: {prefix: /a/}}", "match: {path: {regex: '^/a$'}}"),
     PAIR(false, ABOVE "match: {path: {prefix: /a}}", "match: {path: {prefix: /ab}}"),
     PAIR(false, ABOVE "match: {path: {exact: /a}}", "match: {path: {prefix: /a}}"),
     PAIR(true, ABOVE "match: {path: {exact: /ü}}", "match: {path: {exact: /%c3%bc}}"),
@@ -182,6 +187,144 @@ static void a_shadowed_route_is_reported_whichever_is_applied_last(void **state)
     }
 }
 
+static void a_stored_tie_is_reported_once(void **state)
+{
+    (void)state;
+    store(ROUTE("a", "match: {hosts: [b.test.]}") ROUTE("b", "match: {hosts: [b.test]}")
+              ROUTE("c", "match: {hosts: [b.test], methods: [GET]}"));
+    for (const char *name = "abc"; *name != '\0'; name++)
+        review_stored(&stored, catalog_get(&stored, KIND_ROUTE, slice_of(name, 1)),
+                      &problems);
+    assert_int_equal(problems.count, 1);
+    assert_true(has_problem(&problems, "ambiguous_route", "same requests as Route/a"));
+}
+
+static void an_invalid_match_is_not_reported_as_lack_of_memory(void **state)
+{
+    static const char *const texts[] = {
+        ROUTE("r", "match: {hosts: ['a.b:80']}"),
+        ROUTE("r", "match: {hosts: [a.test, '', [x]]}"),
+        ROUTE("r", "match: {hosts: ['*'], path: {prefix: a}}"),
+        ROUTE("r", "match: {path: {exact: [a]}}"),
+        ROUTE("r", "match: {path: {regex: '('}}"),
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        struct source source;
+        struct change change;
+        struct catalog after;
+        source_init(&source);
+        change_init(&change);
+        assert_true(
+            source_add(&source, SLICE("t.yaml"), slice_from_string(texts[i]), &problems));
+        source_decode(&source, &change, &problems);
+        catalog_clone(&stored, &after);
+        assert_true(catalog_apply(&after, &change, NULL, NULL));
+        assert_false(catalog_check(&after, &change, NULL, 0, &problems));
+        assert_false(has_problem(&problems, "no_memory", ""));
+        catalog_deinit(&after);
+        change_deinit(&change);
+        source_deinit(&source);
+    }
+}
+
+#define RESOURCE(kind, name, spec) \
+    "---\n" GW "kind: " kind "\nmetadata: {name: " name "}\nspec: {" spec "}\n"
+#define KEYS                    "auth: {apiKey: {}}"
+#define DENY(when)              "authorize: {default: allow, rules: [{effect: deny, " when "}]}"
+#define PROXY(name, path, spec) RESOURCE("Route", name, "match: {path: {" path "}}, " spec)
+
+struct applied {
+    const char *text;
+    const char *warning; /* a part of it; NULL: there is none */
+};
+
+/* Each text is applied to a catalog with Listener "a", Services "s" and "t", and Policies.
+ */
+static void assert_warnings(const char *code, const struct applied *rows, size_t count)
+{
+    /* clang-format off */
+    store(LISTENER("a", "81")
+          RESOURCE("Service", "s", "endpoints: [{name: e, address: 'x:1'}]")
+          RESOURCE("Service", "t", "endpoints: [{name: e, address: 'x:2'}]")
+          RESOURCE("Jwks", "j", "issuer: 'https://i.test', url: 'https://i.test/keys'")
+          RESOURCE("Policy", "keys", KEYS)
+          RESOURCE("Policy", "staff", "authorize: {rules: [{groups: [staff]}]}")
+          RESOURCE("Policy", "block", DENY("groups: [x], paths: [/a]")));
+    /* clang-format on */
+    for (size_t i = 0; i < count; i++) {
+        const char *warning = rows[i].warning;
+        if (!is_accepted(APPLY, rows[i].text) || problems.warnings != (warning != NULL) ||
+            (warning != NULL && !has_problem(&problems, code, warning)))
+            fail_msg("%s%zu warnings, %.*s", rows[i].text, (size_t)problems.warnings,
+                     SLICE_ARG(problems_first(&problems)));
+    }
+}
+
+static void rules_on_an_identity_need_authentication(void **state)
+{
+    static const struct applied rows[] = {
+        {ROUTE("r", DENY("groups: [x]")), "'groups' needs"},
+        {ROUTE("r", DENY("consumers: [c]")) RESOURCE("Consumer", "c", ""), "'consumers'"},
+        {ROUTE("r", "auth: {forward: {service: s}}, " DENY("groups: [x]")), "'groups'"},
+        {ROUTE("r", KEYS ", " DENY("claims: {role: x}")), "'claims' needs JWT"},
+        {ROUTE("r", "policies: [keys], " DENY("scopes: [x]")), "'scopes' needs JWT"},
+        {ROUTE("r", "policies: [block]"), "Policy 'block'"},
+        {ROUTE("r", "policies: [block], match: {path: {prefix: /b}}")},
+        {ROUTE("r", "policies: [block, keys]")},
+        {ROUTE("r", "policies: [staff]")},
+        {ROUTE("r", DENY("sources: [10.0.0.0/8]"))},
+        {ROUTE("r",
+               "auth: {jwt: {jwks: j, audience: [a]}}, " DENY("scopes: [x], groups: [x]"))},
+        {ROUTE("r", DENY("groups: [x]"))
+             RESOURCE("Listener", "b", "bind: ':82', policies: [keys]")},
+        {ROUTE("r", "match: {listeners: [a]}, " DENY("groups: [x]"))
+             RESOURCE("Listener", "b", "bind: ':82', policies: [keys]"),
+         "'groups'"},
+    };
+
+    (void)state;
+    assert_warnings("never_matches", rows, sizeof rows / sizeof *rows);
+}
+
+static void a_consumers_rate_needs_a_limit_per_consumer(void **state)
+{
+#define LIMITED RESOURCE("Consumer", "c", "rateLimit: {rate: 5/1s}")
+    static const struct applied rows[] = {
+        {LIMITED},
+        {LIMITED ROUTE("r", KEYS), "key: consumer"},
+        {LIMITED ROUTE("r", KEYS ", rateLimit: {rate: 1/1s, key: route}"), "key: consumer"},
+        {LIMITED ROUTE("r", KEYS ", rateLimit: {rate: 1/1s, key: consumer}")},
+        {LIMITED ROUTE("r", KEYS ", policies: [p]")
+             RESOURCE("Policy", "p", "rateLimit: {rate: 1/1s, key: consumer}")},
+    };
+
+    (void)state;
+    assert_warnings("no_effect", rows, sizeof rows / sizeof *rows);
+}
+
+static void a_protected_prefix_with_a_slash_is_reported_if_it_leaves_a_gap(void **state)
+{
+#define ALL         PROXY("all", "prefix: /", "service: s")
+#define ADMIN(spec) PROXY("admin", "prefix: /admin/", spec)
+    static const struct applied rows[] = {
+        {ALL ADMIN("service: s, " KEYS), "'/admin', which Route/all"},
+        {ALL ADMIN("service: s, addresses: {allow: [10.0.0.0/8]}"), "Route/all"},
+        {ALL ADMIN("split: [{service: s, weight: 1}], policies: [keys]"), "Route/all"},
+        {ALL ADMIN("service: t, " KEYS)},
+        {ALL ADMIN("service: s, timeout: 1s")},
+        {ADMIN("service: s, " KEYS)},
+        {ALL ADMIN("service: s, " KEYS) PROXY("bare", "exact: /admin", "service: s")},
+        {ALL ADMIN("service: s, " KEYS) PROXY("bare", "prefix: /admin", "service: s")},
+        {ALL ADMIN("service: s, " KEYS)
+             RESOURCE("Listener", "a", "bind: ':81', policies: [keys]")},
+    };
+
+    (void)state;
+    assert_warnings("unprotected_path", rows, sizeof rows / sizeof *rows);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -191,6 +334,11 @@ int main(void)
         TEST(a_patch_is_blocked_only_by_errors_that_it_adds),
         TEST(a_stored_object_is_reported_with_its_error),
         TEST(a_shadowed_route_is_reported_whichever_is_applied_last),
+        TEST(a_stored_tie_is_reported_once),
+        TEST(an_invalid_match_is_not_reported_as_lack_of_memory),
+        TEST(rules_on_an_identity_need_authentication),
+        TEST(a_consumers_rate_needs_a_limit_per_consumer),
+        TEST(a_protected_prefix_with_a_slash_is_reported_if_it_leaves_a_gap),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
