@@ -10,6 +10,7 @@
 #include "model/match_form.h"
 #include "node/snapshot/https_redirect.h"
 #include "node/snapshot/request_path.h"
+#include "node/snapshot/route_spelling.h"
 
 #include <stdio.h>
 
@@ -209,6 +210,7 @@ static enum result compile_match(struct compile *compile, const struct resource 
     route->priority = (int16_t)spec->priority;
     if ((result = compile_hosts(compile, match, route, err)) != GW_OK ||
         (result = compile_path(compile, match->path, route, err)) != GW_OK ||
+        (result = route_spelling_compile(compile, match, route, err)) != GW_OK ||
         (result = compile_methods(compile, match, route, err)) != GW_OK ||
         (result = compile_conditions(compile, match, &route->conditions, err)) != GW_OK)
         return result;

@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-static int precedence_compare(const struct router_route *a, const struct router_route *b)
+int radix_rank_compare(const struct router_route *a, const struct router_route *b)
 {
     uint32_t a_matches = a->conditions.header_count + a->conditions.query_count;
     uint32_t b_matches = b->conditions.header_count + b->conditions.query_count;
@@ -16,8 +16,19 @@ static int precedence_compare(const struct router_route *a, const struct router_
         return a->priority > b->priority ? -1 : 1;
     if (a->has_methods != b->has_methods)
         return a->has_methods ? -1 : 1;
-    if (a_matches != b_matches)
-        return a_matches > b_matches ? -1 : 1;
+    return (a_matches < b_matches) - (a_matches > b_matches);
+}
+
+static int precedence_compare(const struct router_route *a, const struct router_route *b)
+{
+    const int order = radix_rank_compare(a, b);
+
+    if (order != 0)
+        return order;
+    /* Ties of regexes depend on the request, so the search decides them. */
+    if (a->path_type != ROUTE_PATH_REGEX &&
+        a->spelling.is_respelled != b->spelling.is_respelled)
+        return a->spelling.is_respelled ? 1 : -1;
     if (a->is_for_head != b->is_for_head)
         return a->is_for_head ? -1 : 1;
     return slice_compare(a->name, b->name); /* a tie is refused at apply */

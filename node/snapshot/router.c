@@ -113,6 +113,20 @@ static bool host_table_build(struct gather *gather, const struct table *buckets,
     return true;
 }
 
+/* The route as it is listed under one of its hosts. NULL: out of memory. */
+static const struct router_route *
+route_for_host(struct gather *gather, const struct router_route *route, uint32_t host)
+{
+    if (route->spelling.respelled_hosts == NULL || !route->spelling.respelled_hosts[host])
+        return route;
+    struct router_route *copy = arena_alloc(gather->pool.arena, sizeof *copy);
+    if (copy != NULL) {
+        *copy = *route;
+        copy->spelling.is_respelled = true;
+    }
+    return copy;
+}
+
 static bool gather_all(struct gather *gather, const struct router_route *routes,
                        size_t count)
 {
@@ -120,9 +134,11 @@ static bool gather_all(struct gather *gather, const struct router_route *routes,
         const struct router_route *route = &routes[i];
         if (route->host_count == 0 && !route_bucket_add(gather, &gather->any, route))
             return false;
-        for (uint32_t h = 0; h < route->host_count; h++)
-            if (!gather_host(gather, route->hosts[h], route))
+        for (uint32_t h = 0; h < route->host_count; h++) {
+            const struct router_route *listed = route_for_host(gather, route, h);
+            if (listed == NULL || !gather_host(gather, route->hosts[h], listed))
                 return false;
+        }
     }
     return true;
 }
@@ -321,6 +337,35 @@ static void tree_search(struct search *search, const struct radix_node *node)
         prefix_search(search, prefix);
 }
 
+/* For a request that the regex route matches in normal form. */
+static bool matches_as_written(const struct search *search,
+                               const struct router_route *route)
+{
+    return !route->spelling.is_respelled &&
+           (route->spelling.written_pattern == NULL ||
+            pattern_match(route->spelling.written_pattern, search->query->path,
+                          &search->query->state->regex) == PATTERN_MATCH);
+}
+
+/* Whether a matching regex route loses a tie to a later one (struct route_spelling). */
+static bool loses_tie(struct search *search, const struct host_class *class, uint32_t index)
+{
+    const struct router_route *route = class->regexes[index].route;
+
+    if (!route->spelling.is_respelled && route->spelling.written_pattern == NULL)
+        return false;
+    for (uint32_t i = index + 1; i < class->regex_count; i++) {
+        const struct candidate *other = &class->regexes[i];
+        if (radix_rank_compare(route, other->route) != 0)
+            return false;
+        if (slice_equal(route->spelling.normal_regex,
+                        other->route->spelling.normal_regex) &&
+            candidate_fits(search, other) && matches_as_written(search, other->route))
+            return !matches_as_written(search, route);
+    }
+    return false;
+}
+
 static void class_search(struct search *search, const struct host_class *class)
 {
     if (class->priority <= search->priority)
@@ -333,7 +378,7 @@ static void class_search(struct search *search, const struct host_class *class)
             return;
         if (pattern_match(candidate->route->pattern, search->query->path,
                           &search->query->state->regex) != PATTERN_MATCH ||
-            !candidate_fits(search, candidate))
+            !candidate_fits(search, candidate) || loses_tie(search, class, i))
             continue;
         search->found = candidate->plans;
         search->priority = candidate->priority;

@@ -19,6 +19,17 @@
 
 enum route_path { ROUTE_PATH_EXACT, ROUTE_PATH_PREFIX, ROUTE_PATH_REGEX };
 
+/* Stored format 6 matched some spellings as written, so that no request met them: a host
+ * with a trailing dot, raw non-ASCII text in a path, a lower-case escape in a regex. It can
+ * hold such a "respelled" route beside one with the same match in normal form. The latter
+ * served the requests, so it wins the tie. */
+struct route_spelling {
+    const bool *respelled_hosts;           /* one for each host; NULL: none is */
+    struct slice normal_regex;             /* regex routes with equal texts tie */
+    const struct pattern *written_pattern; /* NULL: the regex is written in normal form */
+    bool is_respelled; /* its path or prefix, or the host that it is listed under */
+};
+
 /* A route as the router needs it; outlives the router. */
 struct router_route {
     struct slice name;
@@ -36,6 +47,7 @@ struct router_route {
     uint32_t other_method_count;
     struct conditions_of_route conditions;
     const struct plan *plans; /* one for each class of listeners */
+    struct route_spelling spelling;
 };
 
 struct router;

@@ -99,6 +99,10 @@ struct line_pool {
 /* Whole lines, aligned, cleared. NULL: out of memory. */
 void *line_take(struct line_pool *pool, size_t size);
 
+/* Orders two routes of one path by priority, methods and the number of conditions.
+ * Negative: `a` goes first. */
+int radix_rank_compare(const struct router_route *a, const struct router_route *b);
+
 /* Fills the class from its routes, which it sorts. */
 bool radix_build(struct line_pool *pool, struct host_class *class,
                  const struct router_route **routes, size_t count);
