@@ -6,7 +6,8 @@ cluster_open
 cd "$dir" || exit 1
 upstream_start hello
 cluster_start 1 || exit 1
-basic | apply 1 >/dev/null && wait_until 10 serves 1 /hello || not_ok "the configuration is served"
+basic | apply 1 >/dev/null
+wait_until 10 serves 1 /hello || not_ok "the configuration is served"
 
 gives() { # STATUS HOST PATH
     [ "$(curl -s --max-time 5 -H "host: $2" -o /dev/null -w '%{http_code}' "http://127.0.0.1:${proxy[1]}$3")" = "$1" ]

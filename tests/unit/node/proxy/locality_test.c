@@ -63,25 +63,27 @@ static int tear_down(void **state)
     return 0;
 }
 
+/* clang-format off */
+#define CONFIGURATION \
+    DOCUMENT("Listener", "http") "spec: {bind: '127.0.0.1:8080', %s}\n" \
+    DOCUMENT("Region", "eu") "spec: {}\n" \
+    DOCUMENT("Region", "us") "spec: {}\n" \
+    DOCUMENT("Service", "s") \
+    "spec: {locality: %s, endpoints: [" ENDPOINT("eu") ", " ENDPOINT("us") "], %s}\n" \
+    DOCUMENT("Service", "other") \
+    "spec: {endpoints: [{name: eu, address: '127.0.0.1:%u', region: eu, weight: %u}, " \
+    ENDPOINT("us") "], %s}\n" \
+    DOCUMENT("Route", "all") "spec: {service: s, %s}\n"
+/* clang-format on */
+
 static void apply(const char *locality)
 {
     char yaml[4096];
 
-    snprintf(yaml, sizeof yaml,
-             DOCUMENT("Listener", "http") "spec: {bind: '127.0.0.1:8080', %s}\n" DOCUMENT("Region", "eu") "spec: {}\n" DOCUMENT("Region", "us") "spec: {}\n" DOCUMENT("Service", "s") "spec: {locality: %s, endpoints: [" ENDPOINT(
-                 "eu") ", " ENDPOINT("us") "], %s}\n" DOCUMENT("Service",
-                                                               "other") "spec: {endpoints: "
-                                                                        "[{name: eu, "
-                                                                        "address: "
-                                                                        "'127.0.0.1:%u', "
-                                                                        "region: eu, "
-                                                                        "weight: "
-                                                                        "%u}, " ENDPOINT("u"
-                                                                                         "s") "], %s}\n" DOCUMENT("Route",
-                                                                                                                  "all") "spec: {service: s, %s}\n",
-             scene.listener, locality, (unsigned)scene.home_port, (unsigned)abroad.port,
-             scene.service, (unsigned)spare.port, scene.other_weight, (unsigned)abroad.port,
-             scene.other, scene.route);
+    snprintf(yaml, sizeof yaml, CONFIGURATION, scene.listener, locality,
+             (unsigned)scene.home_port, (unsigned)abroad.port, scene.service,
+             (unsigned)spare.port, scene.other_weight, (unsigned)abroad.port, scene.other,
+             scene.route);
     if (gateway.serves == 0)
         gateway_start(&gateway, yaml);
     else

@@ -163,7 +163,7 @@ static void a_regex_with_an_escape_also_protects_the_decoded_path(void **state)
     POLICY("shared", LIMIT("client-ip"))                  \
     POLICY("each", LIMIT("route"))                        \
     POLICY("strict", "addresses: {deny: [192.0.2.0/24]}") \
-        POLICY("keys", "auth: {apiKey: {}}")
+    POLICY("keys", "auth: {apiKey: {}}")
 
 static void another_reading_may_select_a_route_that_enforces_nothing_more(void **state)
 {
