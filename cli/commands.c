@@ -123,7 +123,11 @@ static const struct option rollback_options[] = {
     {0}};
 static const struct option change_options[] = {CHANGES, {0}};
 static const struct option export_options[] = {
-    SELECTOR, {"--dir", 0, "DIR", "One file per object instead of standard output."}, {0}};
+    SELECTOR,
+    {"--dir", 0, "DIR", "One file per object instead of standard output."},
+    {"--revision", 0, "R",
+     "Export the objects of this revision (default: the current one)."},
+    {0}};
 static const struct option seal_options[] = {
     {"--for", 0, "ADMIN", "Let this operator use the secret (default: the caller)."}, {0}};
 static const struct option explain_options[] = {
@@ -145,6 +149,8 @@ static const struct option init_options[] = {
     {"--cluster", 0, "NAME", "The cluster's name."},
     {"--ca-cert", 0, "FILE", "An authority of your own instead of a new one."},
     {"--ca-key", 0, "FILE", "Its key."},
+    {"--keys", 0, "FILE", "Use the cluster key from keys export (default: a new key)."},
+    {"--passphrase-file", 0, "FILE", "For --keys. Its first line; - is standard input."},
     {"--token-out", 0, "FILE", "Write a join token for 8 uses."},
     {0}};
 static const struct option join_options[] = {

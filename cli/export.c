@@ -94,6 +94,7 @@ int run_export(struct invocation *invocation)
     const char *dir = option_value(invocation, "--dir");
     const struct pages_query query = {.kind = KIND_NONE,
                                       .selector = option_value(invocation, "--selector"),
+                                      .revision = option_value(invocation, "--revision"),
                                       .view = "export"};
     struct buffer records;
 

@@ -5,9 +5,11 @@
 #include "cli/command.h"
 #include "cli/node_options.h"
 
+#include "cli/passphrase.h"
 #include "cli/progress.h"
 #include "model/units.h"
 #include "pki/keyfile.h"
+#include "pki/seal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -93,18 +95,27 @@ static void say_made(const struct invocation *invocation,
 
 int run_cluster_init(struct invocation *invocation)
 {
+    const char *key_file = option_value(invocation, "--keys");
+    struct seal_key key;
     struct offline_options options;
     struct offline_made made;
     struct error err = ERROR_NONE;
     int exit_code = read_options(invocation, &options);
 
+    if (exit_code == EXIT_OK && key_file != NULL)
+        exit_code = passphrase_open(invocation, key_file, &key, NULL);
+    else if (exit_code == EXIT_OK && option_value(invocation, "--passphrase-file") != NULL)
+        exit_code = fail_help(invocation->command, "--passphrase-file needs --keys");
     if (exit_code != EXIT_OK)
         return exit_code;
+    options.cluster_key = key_file != NULL ? &key : NULL;
     options.cluster = option_value(invocation, "--cluster");
     options.ca_certificate = option_value(invocation, "--ca-cert");
     options.ca_key = option_value(invocation, "--ca-key");
     options.token_out = option_value(invocation, "--token-out");
-    if (offline_init(&options, &made, &err) != GW_OK)
+    const enum result result = offline_init(&options, &made, &err);
+    seal_key_wipe(&key);
+    if (result != GW_OK)
         return fail_error(&err, "choose an empty --data-dir, or --if-needed");
     say_made(invocation, &options, &made, "founded");
     return EXIT_OK;

@@ -118,6 +118,14 @@ int run_keys_export(struct invocation *invocation)
     return exit_code;
 }
 
+static const char *next_of_import(enum result code)
+{
+    if (code == GW_LOCKED)
+        return "stop gwd, then the same again";
+    return "import only restores a node's own, current key; to give this key to a new "
+           "cluster, run gwctl cluster init --keys FILE with an empty --data-dir";
+}
+
 int run_keys_import(struct invocation *invocation)
 {
     const char *file = invocation->arguments[0];
@@ -133,10 +141,7 @@ int run_keys_import(struct invocation *invocation)
     if (exit_code != EXIT_OK)
         return exit_code;
     if (offline_key_write(data_dir, &key, &err) != GW_OK)
-        exit_code =
-            fail_error(&err, err.code == GW_LOCKED ? "stop gwd, then the same again"
-                                                   : "gwctl cluster keys import the "
-                                                     "newest export");
+        exit_code = fail_error(&err, next_of_import(err.code));
     else
         say(invocation, "imported", file, about.cluster_id, about.key_name);
     seal_key_wipe(&key);

@@ -225,8 +225,11 @@ enum result secret_open(const struct secret_keys *keys, struct slice place,
             open_by(&keys->other, &label, place, buffer_slice(&blob), out, err) != GW_OK)
             error_set(err, GW_DAMAGED, "%s",
                       is_stored
-                          ? "it is sealed by another cluster key, or for another object: "
-                            "give the secret itself anew, by {file}"
+                          ? "the secret is sealed with another cluster key or for another "
+                            "object: "
+                            "to apply another cluster's export, save its key (gwctl "
+                            "cluster keys export F) and create this cluster with it (gwctl "
+                            "cluster init --keys F); or give the value as {file}"
                           : "it is sealed to another key than this cluster's, which may "
                             "have been rotated since: seal it anew (gwctl seal)");
     }

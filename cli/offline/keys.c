@@ -50,7 +50,7 @@ static enum result try_key(struct env *env, const char *data_dir,
     buffer_init(&plain, 1u << 20);
     result = record_get(txn, CA_KEY, &record);
     if (result == GW_NOT_FOUND)
-        error_set(err, GW_CONFLICT, "'%s' holds nothing yet that the key could be tried on",
+        error_set(err, GW_CONFLICT, "cannot verify the key: the node in '%s' has never run",
                   data_dir);
     else if (result != GW_OK || !ca_record_unpack(record.value, &ca))
         error_set(err, GW_DAMAGED, "the authority's record in '%s' cannot be read",

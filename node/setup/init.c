@@ -98,6 +98,10 @@ enum result offline_init(const struct offline_options *options,
         return GW_OK;
     }
     founding_init(&founding, options, &made, instant_wall_ms());
+    if (options->cluster_key != NULL) {
+        founding.key = *options->cluster_key;
+        founding.has_key = true;
+    }
     founding_remove_half(options);
     if (founding_make(&founding, err) == GW_OK && make_store(&founding, err) == GW_OK &&
         founding_write(&founding, err) == GW_OK)

@@ -14,6 +14,8 @@
 #define OFFLINE_TOKEN_USES    8
 #define OFFLINE_TOKEN_TTL_MS  (24ull * 3600 * 1000)
 
+struct seal_key;
+
 struct offline_listener {
     struct slice name, bind; /* NAME=BIND */
 };
@@ -31,6 +33,7 @@ struct offline_options {
     const struct offline_listener *listeners;
     size_t listener_count;
     const char *ca_certificate, *ca_key; /* init: files; both or none */
+    const struct seal_key *cluster_key;  /* init; default: a new one */
     const char *token_out; /* init: writes a token for OFFLINE_TOKEN_USES joiners, 0600 */
     struct slice token;    /* join: its text */
     const char *role;      /* join: NULL: the token's */
