@@ -8,6 +8,7 @@
 #include "node/board/board_private.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #define WORD_SHARE    0xffffu
@@ -185,8 +186,19 @@ unsigned board_region(struct board *board, struct slice name)
         else
             board->regions[board->region_count++] = slice_of(copy, name.size);
     }
+    if (number == BOARD_REGIONS)
+        snprintf(board->excess_region, sizeof board->excess_region, "%.*s",
+                 SLICE_ARG(name));
     pthread_mutex_unlock(&board->lock);
     return number;
+}
+
+bool board_excess_region(struct board *board, char ret_name[BOARD_REGION_NAME_SIZE])
+{
+    pthread_mutex_lock(&board->lock);
+    memcpy(ret_name, board->excess_region, BOARD_REGION_NAME_SIZE);
+    pthread_mutex_unlock(&board->lock);
+    return ret_name[0] != '\0';
 }
 
 uint64_t board_region_bit(struct board *board, struct slice name)

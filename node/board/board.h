@@ -39,10 +39,14 @@ void board_slot_unref(struct board *board, struct board_slot *slot);
 /* Slots in use. */
 size_t board_slot_count(struct board *board);
 
-/* A region's number, the same for as long as there is a board; BOARD_REGIONS: there are too
- * many, and this one is nowhere counted. */
+/* A region's number, which is never reused. Returns BOARD_REGIONS if all are taken: such a
+ * region gets no relayed requests, and its endpoints are not avoided when it is down. */
 #define BOARD_REGIONS 64u
 unsigned board_region(struct board *board, struct slice name);
+
+/* Copies the last name that got no number. Returns false if every name got one. */
+#define BOARD_REGION_NAME_SIZE 64
+bool board_excess_region(struct board *board, char ret_name[BOARD_REGION_NAME_SIZE]);
 
 /* The same as a bit; none where there are too many. */
 uint64_t board_region_bit(struct board *board, struct slice name);

@@ -72,6 +72,7 @@ struct board {
     int alarm_fd;                        /* alarm.c; -1: none */
     struct slice regions[BOARD_REGIONS]; /* names, owned */
     unsigned region_count;
+    char excess_region[BOARD_REGION_NAME_SIZE]; /* the last name that got no number */
     _Atomic uint64_t shunned, excess;
     _Atomic bool is_alarm_armed;
     _Atomic uint64_t failures[FAILURE_CELLS];      /* extra_trial.c */

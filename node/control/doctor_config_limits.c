@@ -84,6 +84,21 @@ static void check_entry_addresses(struct findings *findings)
                      CHART_ADDRESSES);
 }
 
+static void check_region_names(struct findings *findings)
+{
+    struct board *board = findings->control->board;
+    char name[BOARD_REGION_NAME_SIZE];
+
+    if (board != NULL && board_excess_region(board, name))
+        findings_add(findings, SEVERITY_WARNING, "config_over_limit", "regions",
+                     "use fewer region names in endpoints, then restart or reload this "
+                     "node with USR2",
+                     "this node has seen more than %u region names since it started: it "
+                     "relays no requests to '%s', and does not avoid that region's "
+                     "endpoints when it is evacuated",
+                     BOARD_REGIONS, name);
+}
+
 void doctor_check_node_limits(struct findings *findings)
 {
     const struct control *control = findings->control;
@@ -93,6 +108,7 @@ void doctor_check_node_limits(struct findings *findings)
     if (control->discover != NULL)
         check_dns(findings);
     check_entry_addresses(findings);
+    check_region_names(findings);
     if (control->anomalies.routes.count > CONFIG_ANOMALY_ROUTES_MAX)
         findings_add(
             findings, SEVERITY_WARNING, "config_over_limit", "anomaly",

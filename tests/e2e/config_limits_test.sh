@@ -63,6 +63,15 @@ cat big-zone >>zone
 object Service big "dns: [{name: big.test, port: 80, minTtl: 100ms}], health: {type: none}" | apply 1 >/dev/null
 check "doctor names a DNS name with too many addresses" wait_until 20 doctor_reports dns_addresses_dropped "'big.test'"
 
+# 64 region names, then one more.
+regional() { object Service "$1" "health: {type: none}, endpoints: [$(seq -s , -f "{name: e%g, address: '127.0.0.1:${upstream_port[hello]}'}" "$2" "$3" | sed -E 's/name: e([0-9]+)/&, region: r\1/g')]"; }
+lacks_region_finding() { ! doctor_reports config_over_limit 'region names'; }
+regional most 0 63 | sed "s/region: r0/region: ${region[1]}/" | apply 1 --wait all >/dev/null
+check "a node tracks 63 region names beside its own" lacks_region_finding
+regional last 64 64 | apply 1 --wait all >/dev/null
+check "doctor names the 65th" wait_until 20 doctor_reports config_over_limit "'r64'"
+gw 1 -q delete service/most service/last --yes
+
 objects 65 Webhook "url: 'http://127.0.0.1:${upstream_port[hello]}/#'" >webhooks.yaml
 expect 8 "the leader rejects the 65th Webhook" gw 1 apply -f webhooks.yaml
 says "with the limit" '65 Webhooks exceed the limit of 64'
