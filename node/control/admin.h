@@ -30,6 +30,7 @@ void apply_at_revision(struct request *request, struct slice body, uint64_t revi
 
 /* rollback.c, history.c */
 void rollback_post(struct request *request);
+void rollback_fail_too_large(struct request *request);
 void history_list(struct request *request);
 
 /* resources.c */

@@ -189,6 +189,10 @@ static void fail_detail(struct request *request, const struct write *write)
     struct command_detail detail;
     struct error err = write->err;
 
+    if (write->is_restore && write->result == GW_TOO_LARGE) {
+        rollback_fail_too_large(request);
+        return;
+    }
     if (command_detail_unpack(buffer_slice(&write->detail), &detail)) {
         if (detail.text.size != 0)
             error_set(&err, write->result, "%.*s", SLICE_ARG(detail.text));
@@ -288,6 +292,7 @@ static bool read_conditions(struct request *request, struct write *write)
         }
         write->has_prune = true;
         write->prune = text;
+        write->is_from_format_6_gwctl = request->is_from_format_6_gwctl;
     }
     return true;
 }

@@ -116,6 +116,10 @@ struct request *request_from_call(struct control *control, struct http_call *cal
     request->if_none_match = http_call_field(call, SLICE("if-none-match"));
     request->idempotency_key = http_call_field(call, SLICE("idempotency-key"));
     request->content_type = http_call_field(call, SLICE("content-type"));
+    /* Every gwctl sends this Host, and the later ones also send a User-Agent. */
+    request->is_from_format_6_gwctl =
+        slice_equal(http_call_field(call, SLICE("host")), SLICE("gwd")) &&
+        http_call_field(call, SLICE("user-agent")).size == 0;
     request->rights = *rights;
     request->actor = slice_from_string(request->rights.actor);
     if (call->peer.size != 0)

@@ -32,6 +32,7 @@ struct request {
     struct rights rights; /* his */
     struct slice parts[REQUEST_PATH_PARTS]; /* of the path behind /v1, decoded */
     size_t part_count;
+    bool is_from_format_6_gwctl;
     bool is_stale; /* ?consistency=stale */
     const struct admin_route *route;
 
@@ -54,6 +55,7 @@ struct request {
     struct job job;
     struct buffer out;      /* the body, where a job writes it */
     struct buffer prepared; /* the body of a write that was made here: rollback.c */
+    uint64_t rollback_to;   /* the revision that `prepared` returns to */
     request_fn again;       /* where that has to be made once more */
     struct error err;
     struct slice selector;

@@ -43,7 +43,7 @@ static bool read_rights(struct wire *wire, struct request *request)
 void request_encode(const struct request *request, struct buffer *out)
 {
     buffer_append_byte(out, 'H');
-    pack_array(out, 12);
+    pack_array(out, 13); /* nodes of stored format 6 read the first 12 */
     pack_text(out, request->method);
     pack_text(out, request->path);
     pack_text(out, request->query);
@@ -54,6 +54,7 @@ void request_encode(const struct request *request, struct buffer *out)
     pack_text(out, request->actor);
     pack_bytes(out, request->body);
     pack_rights(out, request);
+    pack_u64(out, request->is_from_format_6_gwctl);
 }
 
 bool request_decode(struct request *request, struct slice payload)
@@ -63,6 +64,7 @@ bool request_decode(struct request *request, struct slice payload)
         &request->if_match,     &request->if_none_match, &request->idempotency_key,
         &request->content_type, &request->actor,         &request->body};
     struct wire wire;
+    uint64_t is_from_format_6_gwctl = 0;
     size_t count;
 
     wire_init(&wire, slice_from(payload, 1));
@@ -80,6 +82,9 @@ bool request_decode(struct request *request, struct slice payload)
         request->rights = (struct rights){ADMIN_ADMIN, RIGHTS_ALL_KINDS, ""};
     else if (count < 12 || !read_rights(&wire, request))
         return false;
+    if (count > 12 && !wire_read_u64(&wire, &is_from_format_6_gwctl))
+        return false;
+    request->is_from_format_6_gwctl = is_from_format_6_gwctl != 0;
     return request->body.size <= CONTROL_BODY_MAX;
 }
 

@@ -21,6 +21,7 @@ struct rollback {
     uint64_t to;
     struct slice key; /* empty: everything */
     struct slice message;
+    bool is_too_large;
     struct error err;
 };
 
@@ -73,6 +74,7 @@ static void write_body(struct rollback *rollback, struct change *change)
     buffer_reset(out);
     emit_init(&emit, out, false);
     change_emit(&emit, change);
+    rollback->is_too_large = kept > CHANGE_ITEMS_MAX || out->size > VALUE_DOCUMENT_MAX;
 }
 
 /* Pool. */
@@ -91,6 +93,19 @@ static void rollback_run(struct job *job)
     change_deinit(&change);
 }
 
+void rollback_fail_too_large(struct request *request)
+{
+    const unsigned long long to = request->rollback_to;
+
+    request_fail(
+        request, GW_TOO_LARGE,
+        "the rollback to revision %llu exceeds one transaction: apply an export of "
+        "that revision. Unlike a rollback, this restores revoked keys and Admins, "
+        "and deletes newer objects only with --prune; "
+        "next: gwctl export --revision %llu | gwctl apply -f -",
+        to, to);
+}
+
 static void begin_at_leader(struct request *request);
 
 static void rollback_done(struct job *job)
@@ -102,12 +117,16 @@ static void rollback_done(struct job *job)
 
     /* "As of R" is of everything; undoing a change leaves alone what it did not touch. */
     bool is_exact = rollback->has_to && rollback->key.size == 0;
+    const bool is_too_large = rollback->is_too_large;
 
+    request->rollback_to = rollback->to;
     rollback_free(rollback);
     if (err.code == GW_AGAIN)
         request_try_again(request, begin_at_leader);
     else if (err.code != GW_OK)
         request_fail_error(request, &err);
+    else if (is_too_large)
+        rollback_fail_too_large(request);
     else if (request->prepared.failed)
         request_fail(request, GW_NO_MEMORY, "roll back");
     else

@@ -8,6 +8,7 @@
 #include "model/resource_list.h"
 #include "node/control/internal_ca.h"
 #include "node/control/node_files.h"
+#include "node/control/prune_guard.h"
 #include "node/control/secret_rights.h"
 #include "store/format.h"
 
@@ -234,6 +235,9 @@ static enum result read_change(struct write *write, const struct edition *base)
             return fail_decoded(write, base);
         if (write->has_prune && !change_prune(&write->change, before, write->prune))
             return no_memory(write);
+        if (write->is_from_format_6_gwctl &&
+            prune_guard_check(&write->change, before, &write->err) != GW_OK)
+            return fail(write, write->err.code);
         return GW_OK;
     }
 

@@ -34,6 +34,7 @@ struct write {
     struct slice name;
     bool has_prune;
     struct slice prune; /* selector */
+    bool is_from_format_6_gwctl;
     bool dry_run;
     bool is_strict;  /* warnings are errors */
     bool is_restore; /* a rollback */

@@ -153,6 +153,9 @@ for i in 1 2 3; do
     check "no request to node $i failed" is_true '.requests > 0 and .failures == 0' "$dir/load"
 done
 
+expect 5 "the released gwctl cannot prune what its export omits" old_gw 2 apply -f "$dir/export" --prune -l '!keep' --dry-run
+says "and names the remedy" 'would delete' 'as new as the nodes'
+
 check "a stored rule with non-ASCII text is enforced" [ "$(status_of 1 /b%C3%BCro)" = 403 ]
 check "doctor lists a stored rule that cannot match" prints 'warning +route/unmatchable: spec.match.path.exact' gw 1 doctor
 expect 0 "it can be applied unchanged" gw 1 apply -f "$dir/export"
