@@ -126,6 +126,58 @@ static void aliases_and_merges_cannot_expand_without_bound(void **state)
     buffer_deinit(&text);
 }
 
+/* Whether a file of `file_bytes` is read whose aliases expand to exactly `nodes` nodes. */
+static bool reads_alias_nodes(size_t file_bytes, size_t nodes)
+{
+    struct buffer text;
+
+    buffer_init(&text, 0);
+    buffer_printf(&text, "- &one x\n- &hundred [x");
+    for (int i = 0; i < 98; i++)
+        buffer_printf(&text, ",x");
+    buffer_printf(&text, "]\n");
+    for (size_t i = 0; i < nodes / 100; i++)
+        buffer_printf(&text, "- *hundred\n");
+    for (size_t i = 0; i < nodes % 100; i++)
+        buffer_printf(&text, "- *one\n");
+    assert_true(text.size <= file_bytes);
+    while (text.size < file_bytes)
+        buffer_append_byte(&text, '#');
+    teardown(NULL);
+    setup(NULL);
+    const bool is_read =
+        yaml_read(&arena, SLICE("t"), buffer_slice(&text), &problems) != NULL;
+    buffer_deinit(&text);
+    return is_read;
+}
+
+static void aliases_expand_to_exactly_the_limit_on_nodes(void **state)
+{
+    (void)state;
+    assert_true(reads_alias_nodes(5000, 30000));
+    assert_false(reads_alias_nodes(5000, 30001));
+    assert_true(has_problem(&problems, "too_many_aliases", "30000 nodes"));
+    assert_true(reads_alias_nodes(600000, 2000000));
+    assert_false(reads_alias_nodes(600000, 2000001));
+    assert_true(has_problem(&problems, "too_many_aliases", "2000000 nodes"));
+}
+
+static void aliases_expand_to_exactly_the_limit_on_text(void **state)
+{
+    struct buffer text;
+
+    (void)state;
+    buffer_init(&text, 0);
+    buffer_printf(&text, "- &byte x\n- &mebibyte %0*d\n", 1 << 20, 1);
+    for (int i = 0; i < 64; i++)
+        buffer_printf(&text, "- *mebibyte\n");
+    assert_non_null(yaml_read(&arena, SLICE("t"), buffer_slice(&text), &problems));
+    buffer_printf(&text, "- *byte\n");
+    assert_null(yaml_read(&arena, SLICE("t"), buffer_slice(&text), &problems));
+    assert_true(has_problem(&problems, "too_many_aliases", "64 MiB"));
+    buffer_deinit(&text);
+}
+
 static void a_long_file_may_merge_into_every_item(void **state)
 {
     struct buffer text;
@@ -254,6 +306,8 @@ int main(void)
         TEST(an_alias_inside_its_anchor_is_refused),
         TEST(a_small_alias_is_a_copy),
         TEST(own_keys_override_merged_ones_and_earlier_merges_later_ones),
+        TEST(aliases_expand_to_exactly_the_limit_on_nodes),
+        TEST(aliases_expand_to_exactly_the_limit_on_text),
         TEST(aliases_and_merges_cannot_expand_without_bound),
         TEST(a_long_file_may_merge_into_every_item),
         TEST(standard_tags_are_accepted),

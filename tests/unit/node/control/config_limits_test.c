@@ -6,6 +6,8 @@
 #include "configured_cast.h"
 #include "node/balance/spill.h"
 #include "node/control/findings.h"
+#include "node/control/pages.h"
+#include "node/control/tls_make.h"
 #include "node/control/troubles.h"
 #include "node/proxy/badge.h"
 #include "node/steer/pick.h"
@@ -113,6 +115,23 @@ static const struct limit_case constants[] = {
     {"conditions that the leader tracks for events", TROUBLES_MAX},
     {"expiring certificates of a node that cause events", EXPIRING_MAX},
     {"bytes in `x-forwarded-client-cert`", BADGE_BYTES},
+    {"region names that a node has seen since it started", BOARD_REGIONS},
+    {"objects in a transaction", CHANGE_ITEMS_MAX},
+    {"nodes that a file's YAML aliases and merges expand to", VALUE_ALIAS_NODE_MAX},
+};
+
+/* The rows in bytes. A number stands for a constant that is private to its file. */
+static const struct limit_case sizes[] = {
+    {"changed objects of a transaction, in stored form", WRITE_ENCODED_MAX},
+    {"body of an admin API request", CONTROL_BODY_MAX},
+    {"a resource file", 1u << 30},
+    {"a file that a `{file}` value names", VALUE_DOCUMENT_MAX},
+    {"a secret, including a `{sealed}` deny list", SECRET_MAX},
+    {"a response body from a `nodeFile`", PAGES_FILE_MAX},
+    {"a deny list from a `nodeFile`", PAGES_LIST_MAX},
+    {"a CA bundle", TLS_MAKE_FILE_MAX},
+    {"the key set of a Jwks", 1u << 20},
+    {"text that they expand to", 64u << 20},
 };
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
@@ -248,6 +267,17 @@ static void assert_row(const char *page, const struct limit_case *one)
         fail_msg("the page lacks the row:%s", row);
 }
 
+static void assert_size_row(const char *page, const struct limit_case *one)
+{
+    const unsigned unit = one->limit >= 1u << 30 ? 3 : one->limit >= 1u << 20 ? 2 : 1;
+    char row[200];
+
+    snprintf(row, sizeof row, "\n| %s | %zu %ciB |", one->row, one->limit >> 10 * unit,
+             " KMG"[unit]);
+    if (strstr(page, row) == NULL)
+        fail_msg("the page lacks the row:%s", row);
+}
+
 static void the_page_has_exactly_these_limits(void **state)
 {
     char *page = read_whole(GW_SOURCE "docs/CONFIGURATION_LIMITS.md");
@@ -259,9 +289,11 @@ static void the_page_has_exactly_these_limits(void **state)
         assert_row(page, &cases[i]);
     for (size_t i = 0; i < COUNT(constants); i++)
         assert_row(page, &constants[i]);
+    for (size_t i = 0; i < COUNT(sizes); i++)
+        assert_size_row(page, &sizes[i]);
     for (const char *at = page; (at = strstr(at, "\n| ")) != NULL; at++)
         rows += strncmp(at, "\n| what |", 9) != 0 && strncmp(at, "\n| ---", 6) != 0;
-    assert_int_equal(rows, COUNT(cases) + COUNT(constants));
+    assert_int_equal(rows, COUNT(cases) + COUNT(constants) + COUNT(sizes));
     free(page);
 }
 

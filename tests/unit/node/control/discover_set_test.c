@@ -55,6 +55,22 @@ static void of_too_many_the_same_ones_stay(void **state)
     assert_true(discover_set_equal(&up, &down));
 }
 
+static void the_65th_address_is_the_first_to_be_dropped(void **state)
+{
+    struct discover_set set = {0};
+    (void)state;
+
+    for (uint8_t i = 1; i <= 64; i++)
+        add(&set, i, 80, 1);
+    add(&set, 64, 80, 1);
+    assert_int_equal(set.count, 64);
+    assert_int_equal(set.dropped, 0);
+    add(&set, 65, 80, 1);
+    assert_int_equal(set.count, 64);
+    assert_int_equal(set.dropped, 1);
+    assert_int_equal(set.items[63].bytes[3], 64);
+}
+
 static void backups_fall_out_first(void **state)
 {
     struct discover_set up = {0}, down = {0};
@@ -140,6 +156,7 @@ int main(void)
         cmocka_unit_test(the_order_of_answers_does_not_matter),
         cmocka_unit_test(another_weight_is_another_set),
         cmocka_unit_test(of_too_many_the_same_ones_stay),
+        cmocka_unit_test(the_65th_address_is_the_first_to_be_dropped),
         cmocka_unit_test(backups_fall_out_first),
         cmocka_unit_test(weights_are_scaled_to_what_an_endpoint_may_have),
         cmocka_unit_test(what_did_not_answer_keeps_its_own_only),
