@@ -3,6 +3,8 @@
 #include "cli/command.h"
 
 #include "base/arena.h"
+#include "cli/repeated_options.h"
+#include "model/selector.h"
 #include "model/spelling.h"
 #include "model/units.h"
 
@@ -236,11 +238,13 @@ static int set_global(struct invocation *invocation, const struct option *option
         for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++) {
             if (strcmp(formats[i], value) == 0) {
                 invocation->output = (enum output_format)i;
+                invocation->has_output = true;
                 failure_format(invocation->output);
                 return EXIT_OK;
             }
         }
-        return fail(GW_USAGE, "gwctl … -o json", "unknown output format '%s'", value);
+        return fail(GW_USAGE, "gwctl … -o json", "unknown output format '%s' in %s", value,
+                    option->name);
     }
     return EXIT_OK;
 }
@@ -250,8 +254,9 @@ static int set_global(struct invocation *invocation, const struct option *option
 static int sort_out(int argc, char **argv, const struct command *command, char **words,
                     int *ret_words, struct invocation *invocation, bool *ret_help)
 {
+    struct given_option globals[COMMAND_OPTIONS_MAX];
     bool only_words = false;
-    int count = 0;
+    int count = 0, global_count = 0;
 
     for (int i = 1; i < argc; i++) {
         char *text = argv[i];
@@ -288,19 +293,34 @@ static int sort_out(int argc, char **argv, const struct command *command, char *
             return fail(GW_USAGE, "gwctl --help", "option '%s' takes no value",
                         option->name);
         }
-        if (own == NULL) {
-            int exit_code = set_global(invocation, option, value, ret_help);
-            if (exit_code != EXIT_OK)
-                return exit_code;
-        } else if (invocation->option_count < COMMAND_OPTIONS_MAX) {
+        if (invocation->option_count + global_count == COMMAND_OPTIONS_MAX)
+            return fail(GW_USAGE, "gwctl --help", "more than %d options",
+                        COMMAND_OPTIONS_MAX);
+        if (own != NULL) {
             invocation->options[invocation->option_count++] =
                 (struct given_option){own, value};
-        } else {
-            return fail_help(command, "more than %d options", COMMAND_OPTIONS_MAX);
+            continue;
         }
+        globals[global_count++] = (struct given_option){option, value};
+        const int exit_code = set_global(invocation, option, value, ret_help);
+        if (exit_code != EXIT_OK)
+            return exit_code;
     }
     *ret_words = count;
-    return EXIT_OK;
+    /* No global option is a list, so they need no arena. */
+    return command != NULL ? repeated_options_resolve(globals, global_count, NULL)
+                           : EXIT_OK;
+}
+
+/* An older node accepts any selector, so it is checked here too. */
+static int check_selector(const struct invocation *invocation)
+{
+    const char *selector = option_value(invocation, "--selector");
+    struct error err = ERROR_NONE;
+
+    if (selector == NULL || selector_check(slice_from_string(selector), &err) == GW_OK)
+        return EXIT_OK;
+    return fail_error(&err, "gwctl … -l 'team=apps,tier!=web'");
 }
 
 /* NULL if the variable is unset or empty. */
@@ -342,10 +362,11 @@ int command_parse(int argc, char **argv, struct invocation *ret_invocation, bool
     invocation.endpoints = variable("GWCTL_ENDPOINTS");
     const char *output = variable("GWCTL_OUTPUT");
     if (output != NULL) {
-        int exit_code =
-            set_global(&invocation, find_option(global_options, "-o", 2), output, ret_help);
+        int exit_code = set_global(&invocation, &(struct option){.name = "GWCTL_OUTPUT"},
+                                   output, ret_help);
         if (exit_code != EXIT_OK)
             return exit_code;
+        invocation.has_output = false;
     }
 
     int exit_code = sort_out(argc, argv, NULL, words, &count, &invocation, ret_help);
@@ -375,6 +396,11 @@ int command_parse(int argc, char **argv, struct invocation *ret_invocation, bool
     }
     exit_code =
         sort_out(argc, argv, invocation.command, words, &count, &invocation, ret_help);
+    if (exit_code == EXIT_OK)
+        exit_code =
+            repeated_options_resolve(invocation.options, invocation.option_count, &arena);
+    if (exit_code == EXIT_OK)
+        exit_code = check_selector(&invocation);
     if (exit_code != EXIT_OK)
         return exit_code;
     for (int i = 0; i < invocation.option_count; i++)

@@ -42,6 +42,7 @@ struct invocation {
     enum output_format output;
     uint64_t timeout_ms;
     bool has_endpoints; /* given by -e, not by the environment */
+    bool has_output;    /* given by -o, not by the environment */
     bool has_timeout, stale, quiet, verbose, yes, color;
 };
 
@@ -53,7 +54,8 @@ extern const struct option global_options[];
  * was printed. */
 int command_parse(int argc, char **argv, struct invocation *ret_invocation, bool *ret_help);
 void command_help(const struct command *command);
-/* The value of an option, the last given; NULL when not given. "" for a flag. */
+/* The value of an option, the last given (see cli/repeated_options.h); NULL when not given.
+ * "" for a flag. */
 const char *option_value(const struct invocation *invocation, const char *name);
 /* For options given more than once: start with *position 0. */
 const char *option_next(const struct invocation *invocation, const char *name,

@@ -239,6 +239,8 @@ int run_get(struct invocation *invocation)
     const int name_count = invocation->argument_count - first_name(invocation);
     struct answer answer;
 
+    if (name_count > 0 && option_value(invocation, "--selector") != NULL)
+        return fail_help(invocation->command, "give either names or --selector, not both");
     int exit_code = name_count == 0 ? fetch_list(invocation, &answer)
                                     : fetch_named(invocation, &answer);
     if (exit_code != EXIT_OK)

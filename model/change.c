@@ -1,6 +1,8 @@
 /* Change sets: from an apply body, compared with what is there. */
 #include "model/change.h"
 
+#include "model/selector.h"
+
 #include <stdio.h>
 
 void change_init(struct change *change)

@@ -516,8 +516,7 @@ struct value *resource_value(struct arena *arena, const struct resource *resourc
     return value;
 }
 
-/* --- keys and selectors
- * ----------------------------------------------------------------------- */
+/* --- keys --- */
 
 bool resource_key(enum kind kind, struct slice name, char *out)
 {
@@ -545,72 +544,4 @@ bool resource_key_parse(struct slice key, enum kind *ret_kind, struct slice *ret
             return name_is_valid(name);
         }
     return false;
-}
-
-/* One term off the front: name, wanted value, and what kind of term it is. */
-enum term { TERM_EQUAL, TERM_DIFFERENT, TERM_PRESENT, TERM_ABSENT, TERM_BAD };
-
-static enum term next_term(struct slice *rest, struct slice *ret_name,
-                           struct slice *ret_value)
-{
-    struct slice term;
-    *ret_name = *ret_value = SLICE("");
-    if (!slice_next(rest, ',', &term))
-        return TERM_BAD;
-    term = slice_trim(term);
-    size_t sign = slice_find_byte(term, '=');
-    enum term type = TERM_PRESENT;
-    *ret_value = SLICE("");
-    if (sign != SIZE_MAX) {
-        bool different = sign > 0 && term.data[sign - 1] == '!';
-        struct slice value = slice_from(term, sign + 1);
-        if (value.size > 0 && value.data[0] == '=')
-            value = slice_from(value, 1);
-        *ret_value = slice_trim(value);
-        type = different ? TERM_DIFFERENT : TERM_EQUAL;
-        term = slice_trim(slice_sub(term, 0, sign - different));
-    } else if (term.size > 0 && term.data[0] == '!') {
-        type = TERM_ABSENT;
-        term = slice_trim(slice_from(term, 1));
-    }
-    *ret_name = term;
-    return term.size == 0 ? TERM_BAD : type;
-}
-
-bool selector_is_valid(struct slice selector)
-{
-    struct slice name, value;
-    if (slice_is_empty(selector))
-        return false;
-    while (selector.size > 0)
-        if (next_term(&selector, &name, &value) == TERM_BAD)
-            return false;
-    return true;
-}
-
-bool selector_matches_labels(struct slice selector, const struct pair *labels, size_t count)
-{
-    struct slice name, value;
-    while (selector.size > 0) {
-        enum term type = next_term(&selector, &name, &value);
-        const struct pair *label = NULL;
-        for (size_t i = 0; i < count; i++)
-            if (slice_equal(labels[i].name, name))
-                label = &labels[i];
-        bool equal = label != NULL && slice_equal(label->value, value);
-        bool holds = type == TERM_EQUAL       ? equal
-                     : type == TERM_DIFFERENT ? !equal
-                     : type == TERM_PRESENT   ? label != NULL
-                     : type == TERM_ABSENT    ? label == NULL
-                                              : false;
-        if (!holds)
-            return false;
-    }
-    return true;
-}
-
-bool selector_matches(struct slice selector, const struct resource *resource)
-{
-    return selector_matches_labels(selector, resource->labels.items,
-                                   resource->labels.count);
 }

@@ -103,10 +103,4 @@ bool resource_key(enum kind kind, struct slice name, char *out);
 /* The reverse; false for other records' keys. */
 bool resource_key_parse(struct slice key, enum kind *ret_kind, struct slice *ret_name);
 
-/* Labels against "team=apps,tier!=web,env": all must hold. */
-bool selector_is_valid(struct slice selector);
-bool selector_matches(struct slice selector, const struct resource *resource);
-bool selector_matches_labels(struct slice selector, const struct pair *labels,
-                             size_t count);
-
 #endif

@@ -6,6 +6,7 @@
 #include "node/control/breaker_list.h"
 
 #include "base/instant.h"
+#include "model/selector.h"
 #include "raft/verdicts.h"
 #include "verdict/path.h"
 

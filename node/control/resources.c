@@ -2,6 +2,7 @@
  * thousand of them and is written on the pool, from an edition that stays. */
 #include "model/effective.h"
 #include "model/resource_emit.h"
+#include "model/selector.h"
 #include "node/control/admin.h"
 #include "node/control/rewind.h"
 

@@ -1,6 +1,7 @@
 #include "fixture.h"
 
 #include "model/rows.h"
+#include "model/selector.h"
 
 /* Every field of a kind, most of them off their defaults. */
 static const char *const whole[] = {
@@ -531,6 +532,50 @@ static void every_cut_of_a_record_is_refused(void **state)
     problems_deinit(&problems);
 }
 
+static void a_selector_that_would_be_misread_is_rejected(void **state)
+{
+    static const char *const valid[] = {
+        "a==b",           " a != b , !c, d ", "a=",       "a=Jo O'Neil",
+        "x.io/a:b=1.0+c", "a=b,a=b",          "a!=b,a!=c"};
+    static const char *const invalid[][2] = {
+        {"", "empty"},
+        {"a=b,", "empty"},
+        {"a!=", "empty"},
+        {"=x", "no label name"},
+        {"a,,b", "no label name"},
+        {"a!=\"b\"", "quotes"},
+        {"'a!=b'", "quotes"},
+        {"a!=\xe2\x80\x9cx\xe2\x80\x9d", "typographic"},
+        {"a!=b\nc", "control"},
+        {"a!=b c=d", "comma"},
+        {"a!=b c", "comma"},
+        {"a!=b&&c", "comma"},
+        {"a=b or c", "comma"},
+        {"a in (b,c)", "sets"},
+        {"a!=b|c", "sets"},
+        {"a notin b", "space"},
+        {"a!=b*", "patterns"},
+        {"a=~b", "patterns"},
+        {"a!=$B", "variable"},
+        {"!a=b", "operator"},
+        {"a<>b", "operator"},
+        {"!a:b", "operator"},
+        {"a+!=+b", "'+'"},
+        {"a=b,a=c", "two values"}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof valid / sizeof *valid; i++) {
+        struct error err = ERROR_NONE;
+        assert_int_equal(selector_check(slice_from_string(valid[i]), &err), GW_OK);
+    }
+    for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++) {
+        struct error err = ERROR_NONE;
+        if (selector_check(slice_from_string(invalid[i][0]), &err) != GW_MALFORMED ||
+            strstr(err.text, invalid[i][1]) == NULL)
+            fail_msg("'%s': %s", invalid[i][0], err.text);
+    }
+}
+
 static void selectors_choose_by_label(void **state)
 {
     (void)state;
@@ -541,8 +586,6 @@ static void selectors_choose_by_label(void **state)
     assert_true(selector_matches(SLICE("team"), resource));
     assert_false(selector_matches(SLICE("team=apps"), resource));
     assert_false(selector_matches(SLICE("!team"), resource));
-    assert_false(selector_is_valid(SLICE("=x")));
-    assert_false(selector_is_valid(SLICE("")));
     assert_true(slice_equal(resource->annotations.items[0].value, SLICE("price is ${x}")));
     resource_unref(resource);
     problems_deinit(&problems);
@@ -593,6 +636,7 @@ int main(void)
         cmocka_unit_test(unknown_numbers_of_a_newer_version_are_skipped_and_counted),
         cmocka_unit_test(every_cut_of_a_record_is_refused),
         cmocka_unit_test(selectors_choose_by_label),
+        cmocka_unit_test(a_selector_that_would_be_misread_is_rejected),
         cmocka_unit_test(kinds_are_found_in_any_case_and_number),
         cmocka_unit_test(help_tells_types_defaults_and_what_has_no_effect),
     };
