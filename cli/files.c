@@ -12,12 +12,16 @@
 /* "-" is standard input. */
 static int add_path(struct files *files, const char *path)
 {
+    const size_t before = files->source.object_count;
     struct error err = ERROR_NONE;
 
-    if (strcmp(path, "-") == 0)
+    if (strcmp(path, "-") == 0) {
         source_files_add_stream(&files->source, stdin, path, &files->problems, &err);
-    else
+        if (files->source.object_count == before)
+            source_walk_note_empty(&files->walk, path);
+    } else {
         source_walk_add(&files->walk, path, &files->source, &files->problems, &err);
+    }
     return err.code == GW_OK ? EXIT_OK : fail_error(&err, "gwctl … -f FILE");
 }
 
@@ -152,7 +156,12 @@ static int open_files(struct files *files, const struct invocation *invocation,
     source_walk_inspect(
         &files->walk, option_value(invocation, "--prune") != NULL ? &files->skipped : NULL,
         &files->skipped_problems);
-    if (files->walk.skipped_count > 0 && option_value(invocation, "--strict") != NULL)
+    const bool rejects_skipped =
+        files->walk.skipped_count > 0 && option_value(invocation, "--strict") != NULL;
+    if (rejects_skipped && source_walk_is_broken_link(files->walk.skipped[0]))
+        return fail(GW_INVALID, "correct or remove the link",
+                    "--strict: the symbolic link '%s' is broken", files->walk.skipped[0]);
+    if (rejects_skipped)
         return fail(GW_INVALID, "add -R, or name the files with -f",
                     "--strict: the skipped directory '%s' holds resource files",
                     files->walk.skipped[0]);
@@ -226,11 +235,15 @@ int files_finish(struct files *files, int exit_code)
         files->is_decoded && (exit_code == EXIT_OK || !failure_is_document());
 
     for (size_t i = 0; warns && i < files->walk.skipped_count; i++)
-        fprintf(
-            stderr,
-            "warning: skipped the directory '%s', which %s resource files; -R reads it\n",
-            files->walk.skipped[i],
-            problems_failed(&files->skipped_problems) ? "may hold" : "holds");
+        if (source_walk_is_broken_link(files->walk.skipped[i]))
+            fprintf(stderr, "warning: skipped the broken symbolic link '%s'\n",
+                    files->walk.skipped[i]);
+        else
+            fprintf(stderr,
+                    "warning: skipped the directory '%s', which %s resource files; -R "
+                    "reads it\n",
+                    files->walk.skipped[i],
+                    problems_failed(&files->skipped_problems) ? "may hold" : "holds");
     files_close(files);
     return exit_code;
 }

@@ -4,39 +4,28 @@
 #include "model/units.h"
 
 #define SKIPPED_ADVICE "add -R, or name the directory with -f; nothing was applied"
+#define EMPTY_ADVICE   "check the input, or add --yes if it is meant to be empty"
 
 struct guard {
     const struct files *files;
     struct table defined; /* "route/shop" to its struct source_object */
     struct slice doubt;   /* why the skipped objects are not all known; empty: they are */
+    const char *empty_input; /* if set, nothing may be deleted */
 };
 
 int prune_selector(const struct invocation *invocation, const char **ret_selector)
 {
-    *ret_selector = NULL;
-    if (option_value(invocation, "--prune") == NULL)
-        return EXIT_OK;
+    const bool prunes = option_value(invocation, "--prune") != NULL;
+
     *ret_selector = option_value(invocation, "--selector");
-    if (*ret_selector == NULL)
+    if (prunes && *ret_selector == NULL)
         return fail(GW_USAGE, "gwctl apply --prune -l team=apps -f FILE",
                     "--prune needs a selector, so that it deletes only what is yours");
-    if ((*ret_selector)[0] == '\0' || !selector_is_valid(slice_from_string(*ret_selector)))
-        return fail(GW_MALFORMED, "gwctl apply --prune -l team=apps -f FILE",
-                    "invalid selector '%s': expected labels such as team=apps",
-                    *ret_selector);
+    if (!prunes && *ret_selector != NULL)
+        return fail(GW_USAGE, "add --prune, or remove the selector",
+                    "--selector needs --prune: it selects what to delete, and does not "
+                    "filter the input");
     return EXIT_OK;
-}
-
-int prune_check_empty(const struct invocation *invocation, const struct files *files,
-                      const char *selector)
-{
-    if (files->source.object_count > 0 || invocation->yes ||
-        option_value(invocation, "--dry-run") != NULL)
-        return EXIT_OK;
-    return fail(GW_USAGE, "check the input, or add --yes to delete them",
-                "the input has no objects, so --prune would delete all that match '%s'; "
-                "nothing was applied",
-                selector);
 }
 
 static int check_page(void *owner, const struct answer *page, bool is_first)
@@ -52,6 +41,11 @@ static int check_page(void *owner, const struct answer *page, bool is_first)
         if (kind == KIND_NONE || change_find(&guard->files->change, kind, name) != NULL ||
             !resource_key(kind, name, key))
             continue;
+        if (guard->empty_input != NULL)
+            return fail(GW_USAGE, EMPTY_ADVICE,
+                        "refusing to prune '%s': the input '%s' has no objects; nothing "
+                        "was applied",
+                        key, guard->empty_input);
         const struct source_object *object =
             table_get(&guard->defined, slice_from_string(key));
         if (object != NULL)
@@ -60,11 +54,37 @@ static int check_page(void *owner, const struct answer *page, bool is_first)
                 "refusing to prune '%s': it is defined in '%.*s', in a skipped directory",
                 key, SLICE_ARG(object->file));
         if (guard->doubt.size > 0)
-            return fail(GW_USAGE, SKIPPED_ADVICE,
-                        "refusing to prune '%s': a skipped directory may define it (%.*s)",
-                        key, SLICE_ARG(guard->doubt));
+            return fail(GW_USAGE, "correct or remove that path; nothing was applied",
+                        "refusing to prune '%s': a skipped path may define it (%.*s)", key,
+                        SLICE_ARG(guard->doubt));
     }
     return EXIT_OK;
+}
+
+static int check_deletes(const struct invocation *invocation, const char *selector,
+                         struct guard *guard)
+{
+    return pages_read(invocation,
+                      &(struct pages_query){.kind = KIND_NONE, .selector = selector},
+                      check_page, guard);
+}
+
+int prune_check_empty(const struct invocation *invocation, const struct files *files,
+                      const char *selector)
+{
+    if (invocation->yes || option_value(invocation, "--dry-run") != NULL)
+        return EXIT_OK;
+    if (files->source.object_count == 0)
+        return fail(
+            GW_USAGE, EMPTY_ADVICE,
+            "the input has no objects, so --prune would delete all that match '%s'; "
+            "nothing was applied",
+            selector);
+    if (files->walk.first_empty == NULL)
+        return EXIT_OK;
+    return check_deletes(
+        invocation, selector,
+        &(struct guard){.files = files, .empty_input = files->walk.first_empty});
 }
 
 int prune_check_skipped(const struct invocation *invocation, const struct files *files,
@@ -99,9 +119,7 @@ int prune_check_skipped(const struct invocation *invocation, const struct files 
             guard.doubt = arena_printf(&arena, "%.*s: cannot resolve the name '%.*s'",
                                        SLICE_ARG(object->file), SLICE_ARG(object->name));
     }
-    const int exit_code = pages_read(
-        invocation, &(struct pages_query){.kind = KIND_NONE, .selector = selector},
-        check_page, &guard);
+    const int exit_code = check_deletes(invocation, selector, &guard);
     table_deinit(&guard.defined);
     arena_deinit(&arena);
     return exit_code;

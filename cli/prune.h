@@ -7,7 +7,8 @@
 
 /* Sets *ret_selector to that of --prune, or to NULL without --prune. */
 int prune_selector(const struct invocation *invocation, const char **ret_selector);
-/* Refuses input without objects, unless --yes or --dry-run is given. */
+/* Refuses input without objects, and any delete if one part of the input is empty, unless
+ * --yes or --dry-run is given. */
 int prune_check_empty(const struct invocation *invocation, const struct files *files,
                       const char *selector);
 /* Refuses to delete an object that a skipped directory defines, or may define. */

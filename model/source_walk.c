@@ -6,6 +6,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <strings.h>
 #include <sys/stat.h>
 
 struct visit {
@@ -15,6 +16,7 @@ struct visit {
     struct error *err;
     bool is_inspection;
     bool has_resources; /* inspection: a resource file was found */
+    bool has_repeats;   /* it met a file or directory that was read before */
 };
 
 void source_walk_init(struct source_walk *walk, bool is_recursive)
@@ -28,6 +30,19 @@ void source_walk_deinit(struct source_walk *walk)
 {
     table_deinit(&walk->visited);
     arena_deinit(&walk->arena);
+}
+
+void source_walk_note_empty(struct source_walk *walk, const char *path)
+{
+    if (walk->first_empty == NULL)
+        walk->first_empty = path;
+}
+
+bool source_walk_is_broken_link(const char *path)
+{
+    struct stat info;
+
+    return stat(path, &info) != 0 && lstat(path, &info) == 0 && S_ISLNK(info.st_mode);
 }
 
 static enum result no_memory(struct visit *visit)
@@ -49,6 +64,7 @@ static enum result mark_visited(struct visit *visit, const struct stat *info,
     struct slice key = slice_of(identity, sizeof identity);
 
     *ret_is_new = table_get(&walk->visited, key) == NULL;
+    visit->has_repeats |= !*ret_is_new;
     if (!*ret_is_new)
         return GW_OK;
     key = arena_copy(&walk->arena, key);
@@ -60,8 +76,9 @@ static bool has_resource_suffix(const char *name)
 {
     const char *suffix = strrchr(name, '.');
 
-    return suffix != NULL && (strcmp(suffix, ".yaml") == 0 || strcmp(suffix, ".yml") == 0 ||
-                              strcmp(suffix, ".json") == 0);
+    return suffix != NULL &&
+           (strcasecmp(suffix, ".yaml") == 0 || strcasecmp(suffix, ".yml") == 0 ||
+            strcasecmp(suffix, ".json") == 0);
 }
 
 /* Other tools keep YAML and JSON in the same trees. */
@@ -102,7 +119,12 @@ static enum result visit_file(struct visit *visit, const char *path,
     /* In a tree, a link and its target are both found. */
     if (!is_new && visit->walk->is_recursive)
         return GW_OK;
-    return source_files_add_file(visit->source, path, visit->problems, visit->err);
+    const size_t before = visit->source->object_count;
+    const enum result result =
+        source_files_add_file(visit->source, path, visit->problems, visit->err);
+    if (info->st_size == 0 && visit->source->object_count == before)
+        source_walk_note_empty(visit->walk, path);
+    return result;
 }
 
 static enum result note_skipped(struct visit *visit, const char *path)
@@ -133,10 +155,13 @@ static enum result visit_entry(struct visit *visit, const char *directory, const
     if (path == NULL)
         return no_memory(visit);
     if (stat(path, &info) != 0) {
-        const bool is_dangling = errno == ENOENT || errno == ELOOP;
+        const bool is_dangling = errno == ENOENT || errno == ELOOP || errno == ENOTDIR;
         if (has_resource_suffix(name) || (descends && !is_dangling))
             return unreadable(visit, path);
-        return is_dangling ? GW_OK : note_skipped(visit, path);
+        /* A broken link may have led to a directory of resource files. */
+        if (!visit->is_inspection)
+            return note_skipped(visit, path);
+        return visit->source != NULL ? unreadable(visit, path) : GW_OK;
     }
     if (S_ISDIR(info.st_mode))
         return descends ? visit_directory(visit, path, &info) : note_skipped(visit, path);
@@ -190,8 +215,12 @@ enum result source_walk_add(struct source_walk *walk, const char *path,
                             struct error *err)
 {
     struct visit visit = {.walk = walk, .source = source, .problems = problems, .err = err};
+    const size_t before = source->object_count;
+    const enum result result = visit_path(&visit, path);
 
-    return visit_path(&visit, path);
+    if (source->object_count == before && !visit.has_repeats)
+        source_walk_note_empty(walk, path);
+    return result;
 }
 
 void source_walk_inspect(struct source_walk *walk, struct source *source,

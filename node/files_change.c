@@ -159,9 +159,13 @@ static void log_skipped(struct source_walk *walk)
     source_walk_inspect(walk, NULL, &ignored);
     problems_deinit(&ignored);
     for (size_t i = 0; i < walk->skipped_count; i++)
-        log_event(LOG_WARN, "main", "a directory with resource files was skipped",
-                  LOG_STR("directory", walk->skipped[i]),
-                  LOG_STR("next", "start gwd with -R, or name the directory with -f"));
+        if (source_walk_is_broken_link(walk->skipped[i]))
+            log_event(LOG_WARN, "main", "a broken symbolic link was skipped",
+                      LOG_STR("path", walk->skipped[i]));
+        else
+            log_event(LOG_WARN, "main", "a directory with resource files was skipped",
+                      LOG_STR("directory", walk->skipped[i]),
+                      LOG_STR("next", "start gwd with -R, or name the directory with -f"));
 }
 
 static enum result read_paths(struct files_change *change, struct error *err)
