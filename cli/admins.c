@@ -86,7 +86,8 @@ static int hand_over(struct invocation *invocation, const char *name,
     }
     arena_init(&arena, 0, 0);
     if (context_load(invocation->context, &arena, &context, &err) == GW_OK &&
-        context_write_token(&context, slice_from_string(made->text), path, &err) == GW_OK &&
+        context_write_token(&context, name, slice_from_string(made->text), path, &err) ==
+            GW_OK &&
         !invocation->quiet)
         printf("context of %s written to %s; next: gwctl context import %s\n", name, path,
                path);

@@ -5,10 +5,13 @@
 #include "cli/command.h"
 #include "model/problems.h"
 #include "model/value.h"
+#include "pki/certificate.h"
 #include "pki/key.h"
 #include "pki/keyfile.h"
 
 #include <dirent.h>
+#include <openssl/sha.h>
+#include <openssl/x509.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -118,6 +121,7 @@ static enum result parse(struct slice text, const char *path, struct arena *aren
         .certificate = value_text(root, "certificate"),
         .key = value_text(root, "key"),
         .token = value_text(root, "token"),
+        .admin = value_text(root, "admin"),
     };
     const struct value *items = value_get(root, "endpoints");
     buffer_init(&endpoints, 8192);
@@ -207,6 +211,7 @@ static enum result with_endpoints(const struct context *context, const char *end
     emit_string(&emit, context->ca);
     emit_given(&emit, "certificate", context->certificate);
     emit_given(&emit, "key", context->key);
+    emit_given(&emit, "admin", context->admin);
     emit_given(&emit, "token", context->token);
     emit_object_end(&emit);
     buffer_append_byte(out, '\n');
@@ -246,18 +251,58 @@ enum result context_renew(const struct context *context, struct slice ca,
     return write_file(&fresh, path, err);
 }
 
-enum result context_write_token(const struct context *context, struct slice token,
-                                const char *path, struct error *err)
+enum result context_write_token(const struct context *context, const char *admin,
+                                struct slice token, const char *path, struct error *err)
 {
     struct context fresh = *context;
 
     fresh.certificate = fresh.key = (struct slice){0};
     fresh.token = token;
+    fresh.admin = slice_from_string(admin);
     return write_file(&fresh, path, err);
 }
 
-/* Whether a context of this name exists and is not known to be for the same cluster. */
-static bool is_taken(const char *name, const struct context *imported, struct arena *arena)
+/* The Admin that the credentials belong to. Empty if the file does not tell. */
+static struct slice admin_of(const struct context *context, struct arena *arena)
+{
+    struct error ignored = ERROR_NONE;
+    struct identity identity;
+    X509 *certificate = NULL;
+
+    if (context->certificate.size == 0)
+        return context->admin;
+    const bool is_known =
+        certificate_from_pem(context->certificate, &certificate, &ignored) == GW_OK &&
+        identity_from_certificate(certificate, &identity, &ignored) == GW_OK;
+    X509_free(certificate);
+    return is_known ? arena_copy(arena, slice_from_string(identity.name)) : SLICE("");
+}
+
+enum occupant {
+    OCCUPANT_NONE, /* the name is free, or the import renews its credentials */
+    OCCUPANT_OTHER_CLUSTER,
+    OCCUPANT_OTHER_ADMIN,
+    OCCUPANT_UNKNOWN_TOKEN, /* two tokens, and at least one file does not name its Admin */
+};
+
+static enum occupant compare_admins(const struct context *stored,
+                                    const struct context *imported, struct arena *arena)
+{
+    const struct slice before = admin_of(stored, arena), after = admin_of(imported, arena);
+
+    if (slice_equal(stored->certificate, imported->certificate) &&
+        slice_equal(stored->token, imported->token))
+        return OCCUPANT_NONE;
+    if (before.size > 0 && after.size > 0)
+        return slice_equal(before, after) ? OCCUPANT_NONE : OCCUPANT_OTHER_ADMIN;
+    return stored->certificate.size == 0 && imported->certificate.size == 0
+               ? OCCUPANT_UNKNOWN_TOKEN
+               : OCCUPANT_OTHER_ADMIN;
+}
+
+/* What an import under this name would destroy. */
+static enum occupant find_occupant(const char *name, const struct context *imported,
+                                   struct arena *arena)
 {
     struct error ignored = ERROR_NONE;
     struct context stored = {0};
@@ -265,17 +310,36 @@ static bool is_taken(const char *name, const struct context *imported, struct ar
     struct buffer text;
 
     if (!path_of(name, path) || access(path, F_OK) != 0)
-        return false;
+        return OCCUPANT_NONE;
     buffer_init(&text, CONTEXT_FILE_MAX);
     if (keyfile_read(path, CONTEXT_FILE_MAX, &text, &ignored) == GW_OK)
         parse(arena_copy(arena, buffer_slice(&text)), path, arena, &stored, &ignored);
     key_buffer_wipe(&text);
-    return imported->cluster_id.size > 0
-               ? !slice_equal(stored.cluster_id, imported->cluster_id)
-               : !slice_equal(stored.ca, imported->ca);
+    const bool is_same_cluster = imported->cluster_id.size > 0
+                                     ? slice_equal(stored.cluster_id, imported->cluster_id)
+                                     : slice_equal(stored.ca, imported->ca);
+    return is_same_cluster ? compare_admins(&stored, imported, arena)
+                           : OCCUPANT_OTHER_CLUSTER;
 }
 
-/* The cluster's name. Clusters often share one, so the start of the id may be added. */
+/* Tells the contexts of one cluster apart: the Admin's name, or else a hash. */
+static struct slice admin_suffix(const struct context *context, struct arena *arena)
+{
+    const struct slice admin = admin_of(context, arena);
+    const struct slice credential =
+        context->certificate.size > 0 ? context->certificate : context->token;
+    uint8_t hash[SHA256_DIGEST_LENGTH];
+    char hex[ID_IN_NAME + 1];
+
+    if (admin.size > 0)
+        return admin;
+    SHA256((const unsigned char *)credential.data, credential.size, hash);
+    slice_to_hex(slice_of(hash, ID_IN_NAME / 2), hex);
+    return arena_copy(arena, slice_of(hex, ID_IN_NAME));
+}
+
+/* The cluster's name. If that is taken, the start of the cluster id or the Admin is added.
+ */
 static void default_name(const struct context *context, struct arena *arena, char *out,
                          size_t size)
 {
@@ -283,9 +347,15 @@ static void default_name(const struct context *context, struct arena *arena, cha
         context->cluster_name.size > 0 ? context->cluster_name : SLICE("default");
 
     snprintf(out, size, "%.*s", SLICE_ARG(name));
-    if (is_taken(out, context, arena) && context->cluster_id.size > 0)
+    if (find_occupant(out, context, arena) == OCCUPANT_OTHER_CLUSTER &&
+        context->cluster_id.size > 0)
         snprintf(out, size, "%.*s-%.*s", SLICE_ARG(name),
                  SLICE_ARG(slice_sub(context->cluster_id, 0, ID_IN_NAME)));
+    const enum occupant occupant = find_occupant(out, context, arena);
+    if (occupant == OCCUPANT_OTHER_ADMIN || occupant == OCCUPANT_UNKNOWN_TOKEN) {
+        const struct slice suffix = admin_suffix(context, arena);
+        snprintf(out + strlen(out), size - strlen(out), "-%.*s", SLICE_ARG(suffix));
+    }
 }
 
 int run_context_import(struct invocation *invocation)
@@ -296,24 +366,26 @@ int run_context_import(struct invocation *invocation)
     struct context context;
     struct arena arena;
     struct buffer text, other;
-    char path[PATH_SIZE], own[128];
+    char path[PATH_SIZE], own[128], previous[128] = "";
 
     arena_init(&arena, 0, 0);
     buffer_init(&text, CONTEXT_FILE_MAX);
     buffer_init(&other, CONTEXT_FILE_MAX);
+    current_name(previous, sizeof previous);
     if (keyfile_read_text(file, CONTEXT_FILE_MAX, &text, &err) == GW_OK &&
         parse(buffer_slice(&text), file, &arena, &context, &err) == GW_OK) {
         if (name == NULL) {
             default_name(&context, &arena, own, sizeof own);
             name = own;
         }
+        const enum occupant occupant = find_occupant(name, &context, &arena);
         if (!path_of(name, path)) {
             error_set(&err, GW_USAGE, "'%s' is no name for a context", name);
-        } else if (is_taken(name, &context, &arena)) {
+        } else if (occupant == OCCUPANT_OTHER_CLUSTER || occupant == OCCUPANT_OTHER_ADMIN) {
             error_set(&err, GW_CONFLICT,
-                      "context '%s' is for another cluster; next: choose another --name, "
+                      "context '%s' is for another %s; next: choose another --name, "
                       "or run 'gwctl context rm %s' first",
-                      name, name);
+                      name, occupant == OCCUPANT_OTHER_CLUSTER ? "cluster" : "Admin", name);
         } else if (!invocation->has_endpoints ||
                    with_endpoints(&context, invocation->endpoints, &other, &err) == GW_OK) {
             make_folder();
@@ -329,6 +401,8 @@ int run_context_import(struct invocation *invocation)
         return fail_error(&err, "gwctl context import D/admin.yaml");
     if (!invocation->quiet)
         printf("context '%s' is now the current one\n", name);
+    if (!invocation->quiet && previous[0] != '\0' && strcmp(previous, name) != 0)
+        printf("to switch back: gwctl context use %s\n", previous);
     return EXIT_OK;
 }
 

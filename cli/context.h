@@ -12,6 +12,7 @@ struct context {
     struct slice endpoints;            /* with commas */
     struct slice ca, certificate, key; /* PEM; the last two may be empty … */
     struct slice token;                /* … where there is one */
+    struct slice admin; /* the token's Admin; empty in files of older versions */
 };
 
 /* `name` NULL: the current one. GW_NOT_FOUND. Everything lives in `arena`. */
@@ -22,8 +23,8 @@ enum result context_load(const char *name, struct arena *arena, struct context *
 enum result context_renew(const struct context *context, struct slice ca,
                           struct slice certificate, struct slice key, struct error *err);
 
-/* Writes a file for `context import`: the cluster of this context, and that token. */
-enum result context_write_token(const struct context *context, struct slice token,
-                                const char *path, struct error *err);
+/* Writes a file for `context import`: the cluster of this context, and an Admin's token. */
+enum result context_write_token(const struct context *context, const char *admin,
+                                struct slice token, const char *path, struct error *err);
 
 #endif

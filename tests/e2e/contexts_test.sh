@@ -42,6 +42,15 @@ expect 2 "--out does not pair a token with another cluster's context" gw 2 admin
 says "and names both clusters" "$(id_of 1).*$(id_of 2)"
 expect 4 "no Admin was created" gw 2 get admin ann
 expect 0 "--out works through the socket of the context's cluster" gw 1 admins create ann --role viewer --out "$dir/ann.yaml"
+expect 0 "another Admin's context is imported" "$gwctl" context import "$dir/ann.yaml"
+says "under a name of its own" "'default-ann'" 'context use default$'
+expect 5 "--name does not replace another Admin's context" "$gwctl" context import "$dir/ann.yaml" --name default
+gw 1 -q admins rotate ann --out "$dir/ann.yaml"
+"$gwctl" -q context import "$dir/ann.yaml"
+check "a rotated token replaces the old one" cmp "$dir/ann.yaml" "$contexts/default-ann.yaml"
+expect 0 "a token file that names no Admin is imported" "$gwctl" context import <(grep -v '^admin:' "$dir/ann.yaml")
+check "and the first credentials are intact" cmp "$dir/before.yaml" "$contexts/default.yaml"
+"$gwctl" context use default
 expect 0 "the other cluster's CA is rotated" gw 2 cluster certs rotate --ca --yes
 check "which leaves the current context alone" cmp "$dir/before.yaml" "$contexts/default.yaml"
 expect 2 "a named context and another cluster's socket are refused" env GWCTL_ENDPOINTS="$socket_two" "$gwctl" --context default apply -f \
@@ -58,6 +67,7 @@ chmod 600 "$contexts/default.yaml"
 
 # Environment variables.
 "$gwctl" -q context import "${data[2]}/admin.yaml"
+check "a renewed certificate replaces the old one" cmp "${data[2]}/admin.yaml" "$contexts/$two.yaml"
 check "GWCTL_CONTEXT selects a context" reaches 1 env GWCTL_CONTEXT=default "$gwctl"
 check "--context overrides it" reaches 2 env GWCTL_CONTEXT=default "$gwctl" --context "$two"
 check "GWCTL_ENDPOINTS selects a node" reaches 1 env GWCTL_ENDPOINTS="unix:${data[1]}/admin.sock" "$gwctl"
