@@ -41,13 +41,24 @@ struct slice endpoint_url_convert(struct arena *arena, struct slice text)
     return host_port_parse(address, false, &host, &port) ? address : text;
 }
 
+bool endpoint_url_has_credentials(struct slice text)
+{
+    const size_t at = slice_find_byte(text, '@');
+    const struct slice rest = after_scheme(text);
+
+    /* A password may contain '/', but "http://host/@name" has none. */
+    return at != SIZE_MAX && !slice_starts_with(text, SLICE("unix:")) &&
+           (slice_find_byte(rest, '@') <= slice_find_byte(rest, '/') ||
+            slice_find_byte(rest, ':') < slice_find_byte(rest, '/'));
+}
+
 const char *endpoint_url_hint(struct slice text)
 {
     const struct slice rest = after_scheme(text);
 
     if (slice_starts_with(text, SLICE("unix:")))
         return NULL;
-    if (slice_find_byte(rest, '@') < slice_find_byte(rest, '/'))
+    if (endpoint_url_has_credentials(text))
         return "remove the credentials, and set an Authorization header on the Route";
     if (slice_find_byte(rest, '/') != SIZE_MAX || slice_find_byte(rest, '?') != SIZE_MAX)
         return "remove the path and query; a Route's rewrite.prefix adds a path";

@@ -11,6 +11,8 @@
 struct slice endpoint_url_convert(struct arena *arena, struct slice text);
 /* Why `text` is not an address, as a static string. NULL if no cause is known. */
 const char *endpoint_url_hint(struct slice text);
+/* Whether an invalid address has the form USER:PASSWORD@HOST, with or without a scheme. */
+bool endpoint_url_has_credentials(struct slice text);
 /* Reports each scheme that contradicts `service`, which was decoded from `spec`. */
 void endpoint_url_check(struct decode *decode, const struct service_spec *service,
                         const struct value *spec);

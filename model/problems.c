@@ -21,6 +21,29 @@ void problems_deinit(struct problems *problems)
     arena_deinit(&problems->arena);
 }
 
+/* Overwrites the password of each SCHEME://USER:PASSWORD@HOST with '*', because messages
+ * end up in CI logs. The size stays, so that columns remain valid. */
+static void mask_passwords(char *text, size_t size)
+{
+    size_t start = 0, found;
+
+    while ((found = slice_find(slice_of(text + start, size - start), SLICE("://"))) !=
+           SIZE_MAX) {
+        size_t colon = 0, at = 0;
+        start += found + strlen("://");
+        for (size_t i = start; i < size && strchr(" \"", text[i]) == NULL; i++) {
+            if (text[i] == '/' && (colon == 0 || at > 0))
+                break;
+            if (text[i] == ':' && colon == 0)
+                colon = i;
+            if (text[i] == '@')
+                at = i;
+        }
+        if (colon > 0 && at > colon)
+            memset(text + colon + 1, '*', at - colon - 1);
+    }
+}
+
 static void add(struct problems *problems, const struct problem *place, bool is_warning,
                 const char *code, struct slice message)
 {
@@ -56,6 +79,7 @@ static void add_printed(struct problems *problems, const struct problem *place,
         size = 0;
     if ((size_t)size >= sizeof text)
         size = (int)sizeof text - 1;
+    mask_passwords(text, (size_t)size);
     add(problems, place, is_warning, code, slice_of(text, (size_t)size));
 }
 
@@ -116,8 +140,11 @@ static void print_source(struct buffer *out, const struct problem *problem,
     struct slice line = line_of(text, problem->line);
     if (line.data == NULL)
         return;
-    if (line.size > 400)
-        line.size = 400;
+    char masked[4096];
+    line = slice_sub(line, 0, sizeof masked);
+    memcpy(masked, line.data, line.size);
+    mask_passwords(masked, line.size);
+    line = slice_sub(slice_of(masked, line.size), 0, 400);
     buffer_printf(out, "%5u | ", problem->line);
     uint32_t columns = 0;
     for (size_t i = 0; i < line.size; i++) {

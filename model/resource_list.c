@@ -10,7 +10,8 @@ static void drop_extension_keys(struct value *map)
     map->count = 0;
     for (struct value *next; entry != NULL; entry = next) {
         next = entry->next;
-        if (!slice_starts_with(entry->key, SLICE("x-")))
+        if (!slice_starts_with(entry->key, SLICE("x-")) &&
+            !slice_equal(entry->key, SLICE("$schema")))
             value_append(map, entry);
     }
 }

@@ -410,8 +410,8 @@ static void emit_kind(struct writer *writer, enum kind kind)
     emit_json(emit, "status", "{\"description\":\"Set by the server. Writes ignore it.\"}");
     emit_json(emit, "source", "{\"description\":\"Writes ignore it.\"}");
     emit_object_end(emit);
-    if (writer->is_file) /* a place for YAML anchors */
-        emit_json(emit, "patternProperties", "{\"^x-\":{}}");
+    if (writer->is_file) /* a place for YAML anchors, and an editor's schema link */
+        emit_json(emit, "patternProperties", "{\"^x-\":{},\"^[$]schema$\":{}}");
     emit_json(emit, "additionalProperties", "false");
     emit_json(emit, "required",
               needs_fields(spec) ? "[\"apiVersion\",\"kind\",\"metadata\",\"spec\"]"

@@ -5,6 +5,7 @@
 #include "model/schema_private.h"
 
 #include "base/instant.h"
+#include "model/endpoint_url.h"
 #include "model/spelling.h"
 #include "model/units.h"
 #include "model/variables.h"
@@ -78,6 +79,11 @@ static bool check_words(struct decode *decode, const struct field *field,
 static bool bad_value(struct decode *decode, const struct field *field,
                       const struct value *value)
 {
+    /* The value is not shown, because it may hold a password. */
+    if (field->type == FIELD_ADDRESS && endpoint_url_has_credentials(value->text))
+        return decode_report(decode, value, false, "bad_value",
+                             spelling_hint(field, value->text),
+                             "an address with credentials is not supported");
     return decode_report(
         decode, value, false, "bad_value", spelling_hint(field, value->text),
         "'%.*s' is not %s", value->text.size > 80 ? 80 : (int)value->text.size,
@@ -144,6 +150,16 @@ static bool check_regex(struct decode *decode, const struct value *value, struct
     PCRE2_SIZE offset;
     pcre2_code *regex = pcre2_compile((PCRE2_SPTR)text.data, text.size,
                                       PCRE2_NEVER_BACKSLASH_C, &code, &offset, NULL);
+    if (regex == NULL && code == PCRE2_ERROR_PATTERN_TOO_LARGE)
+        return decode_report(decode, value, false, "bad_regex",
+                             "shorten it, or split it over several Routes or rules",
+                             "the regular expression is too large: its %zu bytes compile "
+                             "to more than the limit of 65,536 bytes",
+                             text.size);
+    if (regex == NULL && code == PCRE2_ERROR_PARENTHESES_NEST_TOO_DEEP)
+        return decode_report(
+            decode, value, false, "bad_regex", NULL,
+            "the regular expression has parentheses nested more than 250 deep");
     if (regex == NULL) {
         PCRE2_UCHAR message[120];
         pcre2_get_error_message(code, message, sizeof message);

@@ -32,12 +32,15 @@ bool syntax_fail_too_deep(struct syntax_error *error, struct text_position at)
 static bool fail_duplicate(struct syntax_error *error, const struct value *first,
                            const struct value *second)
 {
-    const bool starts_resource = slice_equal(second->key, SLICE("apiVersion"));
+    const char *advice = "";
 
+    if (slice_equal(second->key, SLICE("apiVersion")))
+        advice = ": separate resources with a line of '---'";
+    else if (slice_equal(second->key, SLICE("<<")))
+        advice = ": merge several maps with one key, as in <<: [*a, *b]";
     syntax_fail(error, (struct text_position){second->key_line, second->key_column},
                 "duplicate_key", "duplicate key '%.*s', first on line %u%s",
-                SLICE_ARG(slice_sub(second->key, 0, KEY_SHOWN)), first->key_line,
-                starts_resource ? ": separate resources with a line of '---'" : "");
+                SLICE_ARG(slice_sub(second->key, 0, KEY_SHOWN)), first->key_line, advice);
     error->width = (uint32_t)second->key.size;
     return false;
 }

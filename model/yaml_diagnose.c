@@ -230,6 +230,23 @@ static bool is_colon(const struct failure *failure)
            found_missing_colon(failure, previous);
 }
 
+static bool has_closing_bracket_next(const struct failure *failure)
+{
+    return slice_starts_with(failure->after, SLICE("]")) ||
+           slice_starts_with(failure->after, SLICE("}"));
+}
+
+/* A new line follows a complete document. Text on the same line is another mistake. */
+static bool is_missing_separator(const struct failure *failure)
+{
+    return has(failure->problem, "expected <document start>") &&
+           indent_of(failure->before) == failure->before.size &&
+           !has_closing_bracket_next(failure) &&
+           found(
+               failure, failure->at,
+               "text after the end of a document: separate resources with a line of '---'");
+}
+
 static bool is_indentation(const struct failure *failure)
 {
     const uint32_t indent = indent_of(failure->before), previous = previous_line(failure);
@@ -237,6 +254,11 @@ static bool is_indentation(const struct failure *failure)
     if (previous == 0 || failure->after.size == 0 ||
         (indent < failure->before.size && !has(failure->problem, "mapping values")))
         return false;
+    if (indent == indent_of(line_of(failure, previous)))
+        return !has_closing_bracket_next(failure) &&
+               found(failure, failure->at,
+                     "this line does not continue the map or list above it: check its "
+                     "indentation, or separate resources with a line of '---'");
     return !syntax_fail(failure->error,
                         (struct text_position){failure->at.line, indent + 1}, "syntax",
                         "bad indentation: this line is indented by %u and line %u by %u; "
@@ -251,8 +273,7 @@ static bool is_text_after_value(const struct failure *failure)
     if (has(failure->problem, "block sequence entries are not allowed"))
         return found(failure, failure->at,
                      "start a list on a new line, or put a value of '-' in quotes");
-    if (slice_starts_with(failure->after, SLICE("]")) ||
-        slice_starts_with(failure->after, SLICE("}")))
+    if (has_closing_bracket_next(failure))
         return found(failure, failure->at, "closing bracket without an opening bracket");
     return before.size > 0 && strchr("\"']}", before.data[before.size - 1]) != NULL &&
            found(failure, failure->at,
@@ -263,9 +284,9 @@ void yaml_diagnose(const yaml_parser_t *parser, const struct yaml_history *histo
                    struct slice text, struct syntax_error *error)
 {
     static bool (*const rules[])(const struct failure *) = {
-        is_foreign_line, is_escape,           is_unclosed_quote, is_tab,
-        is_lookalike,    is_unquoted_value,   is_in_brackets,    is_colon,
-        is_indentation,  is_text_after_value,
+        is_foreign_line,      is_escape,         is_unclosed_quote,   is_tab,
+        is_lookalike,         is_unquoted_value, is_in_brackets,      is_colon,
+        is_missing_separator, is_indentation,    is_text_after_value,
     };
     struct failure failure = {
         .problem = parser->problem != NULL ? parser->problem : "invalid YAML",

@@ -133,7 +133,8 @@ static enum result check_known(const struct query_rules *rules, struct slice que
         return error_set(err, GW_MALFORMED,
                          "invalid percent-encoding in the query parameter '%s': '%.*s'",
                          parameter->name, SHOWN(value));
-    if (!rules->is_write)
+    /* A list that ignores a selector is too long, and scripts delete what they list. */
+    if (!rules->is_write && strcmp(parameter->name, "selector") != 0)
         return GW_OK;
     if (parameter->type == QUERY_FLAG && !is_flag_on(value) && !is_flag_off(value))
         return error_set(err, GW_MALFORMED,
@@ -154,13 +155,16 @@ static enum result check_unknown(const struct query_rules *rules,
                                  struct error *err)
 {
     const char *meant = find_near_miss(rules, item->name);
+    struct slice shown = item->name;
 
     if (resembles_dry_run(item)) {
+        if (!resembles_dry_run(&(struct query_item){.text = shown, .name = shown}))
+            shown = item->text;
         if (query_declared(rules->parameters, SLICE("dryRun")) != NULL)
             meant = "dryRun";
         else if (!slice_equal(item->name, SLICE("dryRun")) || !is_flag_off(item->value))
             return error_set(err, GW_MALFORMED, "unsupported query parameter '%.*s': %s",
-                             SHOWN(item->name),
+                             SHOWN(shown),
                              rules->has_dry_run_in_body
                                  ? "for a dry run, put \"dryRun\": true in the request body"
                                  : "this operation has no dry run");
@@ -168,11 +172,25 @@ static enum result check_unknown(const struct query_rules *rules,
     if (meant != NULL)
         return error_set(err, GW_MALFORMED,
                          "unknown query parameter '%.*s' (did you mean '%s'?)",
-                         SHOWN(item->name), meant);
+                         SHOWN(shown), meant);
     problems_warn_once(warnings, &(struct problem){.is_warning = true}, item->name,
                        "unknown_parameter", "unknown query parameter '%.*s' was ignored",
                        SHOWN(item->name));
     return GW_OK;
+}
+
+/* The parameter that follows a ';' in `text`, as in "wait=all;dryRun=1". NULL if none. */
+static const struct query_parameter *find_after_semicolon(const struct query_rules *rules,
+                                                          struct slice text)
+{
+    const struct query_parameter *parameter = NULL;
+    struct slice part;
+
+    slice_next(&text, ';', &part);
+    while (parameter == NULL && slice_next(&text, ';', &part))
+        parameter = query_declared(rules->parameters,
+                                   slice_sub(part, 0, slice_find_byte(part, '=')));
+    return parameter;
 }
 
 enum result query_check(const struct query_rules *rules, struct slice query,
@@ -184,8 +202,15 @@ enum result query_check(const struct query_rules *rules, struct slice query,
     while (next_item(&rest, &item)) {
         const struct query_parameter *parameter =
             query_declared(rules->parameters, item.name);
+        const struct query_parameter *hidden =
+            rules->is_write ? find_after_semicolon(rules, item.text) : NULL;
         enum result result = GW_OK;
-        if (parameter != NULL) {
+        if (hidden != NULL) {
+            result = error_set(err, GW_MALFORMED,
+                               "invalid query '%.*s': write '&' before '%s', or %%3B for a "
+                               "';' in a value",
+                               SHOWN(item.text), hidden->name);
+        } else if (parameter != NULL) {
             result = check_known(rules, query, parameter, item.value, err);
         } else if (rules->is_write && item.text.size != 0) {
             result = check_unknown(rules, &item, warnings, err);

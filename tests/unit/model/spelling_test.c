@@ -128,7 +128,12 @@ static void an_endpoint_url_is_stored_as_host_and_port(void **state)
     assert_rejects(OBJECT("Service", "s", "endpoints: ['http://a']"),
                    "write {name: ..., address: ...}");
     assert_rejects(SERVICE("http://a/v1", ""), "rewrite.prefix");
-    assert_rejects(SERVICE("http://u:p@a", ""), "credentials");
+    assert_rejects(SERVICE("http://u:p@a", ""), "with credentials is not supported");
+    assert_rejects(SERVICE("http://u:p/w@a", ""), "http://u:***@a");
+    assert_rejects(OBJECT("Webhook", "w", "url: 'ftp://u:pw@a/'"), "'ftp://u:**@a/' is");
+    assert_rejects(
+        OBJECT("Route", "r", "respond: {}, match: {path: {regex: '(?:abcdefgh){9000}'}}"),
+        "65,536");
     assert_rejects(SERVICE("grpc://a:1", ""), "http or https");
 }
 
@@ -154,6 +159,7 @@ static void a_list_of_resources_is_read_in_every_form(void **state)
     static const char *const lists[] = {
         BOTH,
         "{apiVersion: v1, kind: List, metadata: {}, items: " BOTH "}",
+        "{$schema: s.json, items: [" POLICY("a") ", " POLICY("b") "]}",
         "{revision: '7', stale: false, items: " BOTH "}",
         "[{kind: PolicyList, items: [" POLICY("a") "]}]\n---\nitems: []\n---\n" POLICY("b"),
         "{x-base: &p " POLICY("a") ", items: [*p, {<<: *p, metadata: {name: b}}]}",

@@ -45,7 +45,7 @@ static void no_write_ignores_a_misspelt_dry_run(void **state)
         "dryrun=true",  "dry-run=true",  "dry_run=true", "DRYRUN",        "DryRun=1",
         "dryRn=true",   "dyrRun=true",   "drRun=true",   "dry=true",      "dry%52un=true",
         "?dryRun=true", "dryRun%3Dtrue", "dryRun[]=1",   "isDryRun=true", "dry+run=true",
-        "mode=dry-run", "a=1;dryRun=1",  "&&amp;dryRun", "--dry-run",     "dryRun%20=true"};
+        "mode=dry-run", "a=1;dryrun=1",  "&&amp;dryrun", "--dry-run",     "dryRun%20=true"};
 
     (void)state;
     for (size_t i = 0; i < admin_route_count; i++) {
@@ -93,6 +93,12 @@ static void values_are_understood_or_rejected(void **state)
     check(apply, "dryRun=False", GW_MALFORMED, "dryRun=true or dryRun=false");
     check(apply, "dryRun=false&dryRun=true", GW_MALFORMED, "twice");
     check(apply, "ifRevision=1&ifRevision=2", GW_MALFORMED, "twice");
+    check(apply, "x=1;dryRun=1", GW_MALFORMED, "write '&' before 'dryRun'");
+    check(apply, "message=a;dryRun", GW_MALFORMED, "write '&' before 'dryRun'");
+    check(apply, "message=a;b", GW_OK, "");
+    check(apply, "mode=dry-run", GW_MALFORMED, "'mode=dry-run'");
+    check(route_of("GET", "v1/resources/*"), "selector=a&selector=b", GW_MALFORMED,
+          "twice");
     check(apply, "dryRun=%zz", GW_MALFORMED, "percent-encoding");
     check(apply, "ifRevision=1%00", GW_MALFORMED, "percent-encoding");
     check(apply, "message=100%", GW_MALFORMED, "percent-encoding");
