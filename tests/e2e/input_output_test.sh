@@ -37,6 +37,39 @@ owned stale 4 | apply 1 -q
 expect 0 "a directory that is given too is not skipped" prune -f repo -f repo/team/deep
 check "and the rest is pruned" [ "$(routes) $(wc -c <err)" = "cart top 0" ]
 
+# Input that was not read, or is empty. route/cart depends on it.
+mkdir partial
+cp repo/top.yaml partial
+: >empty.yaml
+ln -s ../gone partial/team
+expect 2 "a broken link stops a prune" prune -R -f partial --yes
+says "and is named" "refusing to prune 'route/cart'.*partial/team"
+expect 0 "but not an apply" gw 1 apply -R -f partial
+says "which warns" "broken symbolic link 'partial/team'"
+rm partial/team
+for input in - empty.yaml; do
+    expect 2 "so does one empty -f among several" prune -f partial -f "$input" </dev/null
+done
+expect 2 "and a renderer that failed" prune -f partial -f <(false)
+cp empty.yaml partial/cart.YAML
+expect 2 "and a file of zero bytes in a directory" prune -f partial
+says "which is named" "'partial/cart.YAML' has no objects"
+owned cart 2 >partial/cart.YAML
+expect 0 "an empty input is harmless if nothing is to be deleted" prune -f partial -f empty.yaml
+check "an upper-case suffix is read" [ "$(routes)" = "cart top" ]
+
+# Selectors and repeated options.
+expect 0 "selectors are combined" gw 1 apply -f repo/top.yaml --prune -l team=a -l by=git
+expect 8 "a malformed one is rejected" gw 1 apply -f repo/top.yaml --prune -l 'by!="git"'
+check "by the API too" prints 'without quotes' curl -s --unix-socket "${data[1]}/admin.sock" --json '{"objects": []}' 'http://gwd/v1/apply?prune=by!=%22git%22'
+check "and none of them deleted anything" [ "$(routes)" = "cart top" ]
+expect 2 "a selector is not ignored without --prune" gw 1 apply -f repo/top.yaml -l by=git
+expect 2 "or beside a name" gw 1 get route top -l by=git
+expect 2 "two endpoints are rejected" gw 1 -e "unix:$dir/other.sock" delete route top
+expect 2 "so are two revisions" gw 1 rollback --to 1 --to 2
+GWCTL_OUTPUT=json expect 0 "export ignores GWCTL_OUTPUT" gw 1 export -l by=nobody
+says "and warns if nothing matches" 'no object matches'
+
 # A Kubernetes ConfigMap volume, for gwctl and gwd.
 mkdir -p volume/..2026_01_01/team
 owned outer 5 >volume/..2026_01_01/outer.yaml
@@ -68,7 +101,7 @@ check "and deletes them" [ "$(routes)" = "cart inner outer top" ]
 # More revisions than one page of the history, and of the events.
 for i in $(seq 1010); do
     printf 'next\nunix-socket %s\nrequest PATCH\njson {"spec":{"priority":%d}}\nurl http://gwd/v1/resources/route/top\n' "${data[1]}/admin.sock" "$i"
-done | tail -n +2 | curl -s -K - >/dev/null
+done | tail -n +2 | curl -s --no-progress-meter --parallel --parallel-max 16 -K - >/dev/null
 check "history --limit pages" is_true '[.items[].revision] | unique | length == 105' <(gw 1 history --limit 105 -o json)
 check "and 0 lists all" is_true '.before == null and (.items | length) >= 1000' <(gw 1 history --limit 0 -o json)
 gw 1 events --since 1h -o json >events.json
@@ -99,7 +132,6 @@ says "naming it" "cannot write 'exported/route-cart.yaml': No space left"
 
 # Empty input.
 mkdir nothing
-: >empty.yaml
 printf '# rendered\n---\n' >comments.yaml
 echo '{"apiVersion": "v1", "kind": "List", "items": []}' >list.json
 for input in nothing empty.yaml comments.yaml list.json -; do
