@@ -24,9 +24,10 @@ const struct option global_options[] = {
         "--recursive", 'R', NULL,                                         \
             "Read the subdirectories of each -f too, except hidden ones." \
     }
-#define SELECTOR                                                         \
-    {                                                                    \
-        "--selector", 'l', "SELECTOR", "Labels, as team=apps,tier!=web." \
+#define SELECTOR                                                                  \
+    {                                                                             \
+        "--selector", 'l', "SELECTOR",                                            \
+            "Match all of these labels, as team=apps,tier!=web. May be repeated." \
     }
 #define VARIABLES                                                                        \
     {"--env", 0, "NAMES", "Environment variables to fill in beside GW_*, with commas."}, \

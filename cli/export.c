@@ -98,11 +98,14 @@ int run_export(struct invocation *invocation)
                                       .view = "export"};
     struct buffer records;
 
-    if (invocation->output != OUTPUT_TABLE && invocation->output != OUTPUT_YAML)
+    if (invocation->has_output && invocation->output != OUTPUT_TABLE &&
+        invocation->output != OUTPUT_YAML)
         return fail(GW_USAGE, "gwctl get all -o json",
                     "export writes YAML, for files to apply again");
     buffer_init(&records, 0);
     int exit_code = pages_read(invocation, &query, take_page, &records);
+    if (exit_code == EXIT_OK && records.size == 0 && query.selector != NULL)
+        fprintf(stderr, "warning: no object matches the selector '%s'\n", query.selector);
     if (exit_code == EXIT_OK && dir != NULL)
         exit_code = write_records(dir, buffer_slice(&records));
     else if (exit_code == EXIT_OK)

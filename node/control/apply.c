@@ -1,6 +1,7 @@
 /* Writes of resources: from the request to the proposer and back. All four ways
  * answer with the same object. */
 #include "base/log.h"
+#include "model/selector.h"
 #include "model/units.h"
 #include "node/control/admin.h"
 #include "node/control/laggards.h"
@@ -284,10 +285,12 @@ static bool read_conditions(struct request *request, struct write *write)
         }
     }
     if (write->type == WRITE_APPLY && request_query(request, "prune", &text)) {
-        if (text.size == 0 || !selector_is_valid(text)) {
-            request_fail(request, GW_MALFORMED,
-                         "prune is '%.*s': a label selector is needed, as team=apps",
-                         SLICE_ARG(text));
+        struct error err = ERROR_NONE;
+        if (slice_equal_nocase(text, SLICE("true")))
+            error_set(&err, GW_MALFORMED,
+                      "expected a label selector, as in prune=team=apps");
+        if (err.code != GW_OK || selector_check(text, &err) != GW_OK) {
+            request_fail(request, GW_MALFORMED, "query parameter 'prune': %s", err.text);
             return false;
         }
         write->has_prune = true;

@@ -3,6 +3,7 @@
 #include "node/control/request.h"
 
 #include "base/log.h"
+#include "model/selector.h"
 #include "node/control/admin_routes.h"
 #include "node/control/request_inner.h"
 
@@ -179,11 +180,12 @@ bool request_query(struct request *request, const char *name, struct slice *ret_
 
 bool request_selector(struct request *request)
 {
+    struct error err = ERROR_NONE;
+
     if (!request_query(request, "selector", &request->selector) ||
-        selector_is_valid(request->selector))
+        selector_check(request->selector, &err) == GW_OK)
         return true;
-    request_fail(request, GW_MALFORMED, "'%.*s' is no selector, as team=apps,tier!=web",
-                 SLICE_ARG(request->selector));
+    request_fail(request, GW_MALFORMED, "%s", err.text);
     return false;
 }
 
