@@ -257,8 +257,10 @@ static bool is_indentation(const struct failure *failure)
     if (indent == indent_of(line_of(failure, previous)))
         return !has_closing_bracket_next(failure) &&
                found(failure, failure->at,
-                     "this line does not continue the map or list above it: check its "
-                     "indentation, or separate resources with a line of '---'");
+                     indent > 0 ? "bad indentation: this line does not continue the map or "
+                                  "list above it"
+                                : "this line does not continue the map or list above it: "
+                                  "indent it, or separate resources with a line of '---'");
     return !syntax_fail(failure->error,
                         (struct text_position){failure->at.line, indent + 1}, "syntax",
                         "bad indentation: this line is indented by %u and line %u by %u; "
