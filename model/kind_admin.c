@@ -21,7 +21,7 @@ static bool is_kind(struct slice text)
 
 static const struct field token_fields[] = {
     STRING(1, struct admin_token, id, "id", .required = true, HONOURED,
-           .help = "By which it is told from his others, as in the log."),
+           .help = "Identifies this token among the Admin's tokens, and in the log."),
     STRING(2, struct admin_token, sha256, "sha256", .required = true, .check = is_sha256,
            .expected = "64 hex digits: printf %s TOKEN | sha256sum", HONOURED,
            .help = "SHA-256 of the token, in hex."),
@@ -42,15 +42,15 @@ static const struct field fields[] = {
          .empty = EMPTY_NOT_NULL,
          .help = "Subject of a client certificate that the cluster's authority signed."),
     LIST(CIDR, 4, struct admin_spec, sources, "sources", HONOURED, .empty = EMPTY_REJECTED,
-         .help = "Where he may come from; default: anywhere."),
+         .help = "Client addresses that may use this Admin; default: any."),
     LIST(STRING, 5, struct admin_spec, kinds, "kinds", .check = is_kind, HONOURED,
          .empty = EMPTY_REJECTED, .expected = "a kind of resource, as Route",
-         .help = "What he may write; default: all that his role may."),
+         .help = "Kinds that this Admin may write; default: all that its role allows."),
     END,
 };
 
 PUBLIC_SCHEMA(admin_schema, struct admin_spec, "Admin", .fields = fields,
-              .help = "Who may use the admin API, and for what. His name stands in the "
+              .help = "A user of the admin API, with a role. Its name appears in the "
                       "history and in events.");
 
 const char *admin_role_word(enum admin_role role)

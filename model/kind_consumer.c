@@ -30,7 +30,7 @@ static bool is_subject(struct slice text)
 
 static const struct field key_fields[] = {
     STRING(1, struct consumer_api_key, id, "id", .required = true, HONOURED,
-           .help = "By which it is told from his others."),
+           .help = "Identifies this key among the Consumer's keys."),
     STRING(2, struct consumer_api_key, sha256, "sha256", .required = true,
            .check = is_sha256, .expected = "64 hex digits: printf %s KEY | sha256sum",
            HONOURED, .help = "SHA-256 of the key, in hex."),
@@ -105,7 +105,7 @@ static const struct field fields[] = {
     LIST(STRING, 1, struct consumer_spec, groups, "groups", HONOURED,
          .help = "For rules of authorize."),
     BOOL(DISABLED, struct consumer_spec, disabled, "disabled", .initial = "false", HONOURED,
-         .empty = EMPTY_NOT_NULL, .help = "None of his credentials is good any more."),
+         .empty = EMPTY_NOT_NULL, .help = "Rejects all of the Consumer's credentials."),
     STRUCT_LIST(API_KEYS, struct consumer_spec, api_keys, "apiKeys", key_schema, HONOURED,
                 .empty = EMPTY_NOT_NULL,
                 .help = "Several, so that one can replace another without a gap."),
@@ -122,7 +122,7 @@ static const struct field fields[] = {
            HONOURED, .help = "Instead of the Route's."),
     DURATION(9, struct consumer_spec, fail_closed_after_ms, "failClosedAfter", .min = 1000,
              .max = 2592000000, HONOURED, .empty = EMPTY_NOT_NULL,
-             .help = "Without quorum for this long, his credentials stop working."),
+             .help = "Without quorum for this long, the credentials stop working."),
     SECTION(
         10, struct consumer_spec, quota, "quota", quota_schema, HONOURED,
         .empty = EMPTY_NOT_NULL, .format = 7,
@@ -132,7 +132,7 @@ static const struct field fields[] = {
 };
 
 PUBLIC_SCHEMA(consumer_schema, struct consumer_spec, "Consumer", .fields = fields,
-              .help = "Who calls, and by what a Policy's auth knows him.");
+              .help = "A client identity and the credentials that authenticate it.");
 
 bool consumer_says_keys(const struct consumer_spec *spec)
 {

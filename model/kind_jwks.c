@@ -68,7 +68,7 @@ static const struct field fields[] = {
          .help = "Or the keys themselves: a JWKS document."),
     BLOB(4, struct jwks_spec, ca, "ca", HONOURED, .empty = EMPTY_NOT_NULL,
          .value_format = ca_bundle_format,
-         .help = "Who vouches for url; default: the system's."),
+         .help = "The CAs that verify url; default: the system's."),
     LIST(
         STRING, 5, struct jwks_spec, algorithms, "algorithms",
         .initial = "[RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384, ES512, EdDSA]",
@@ -83,7 +83,7 @@ static const struct field fields[] = {
              .max = 86400000, HONOURED, .help = "Keys are fetched again."),
     DURATION(8, struct jwks_spec, refetch_every_ms, "refetchEvery", .initial = "30s",
              .min = 1000, .max = 3600000, HONOURED,
-             .help = "At most, for a key that a token names and nobody knows."),
+             .help = "The shortest interval between fetches for an unknown key id."),
     DURATION(9, struct jwks_spec, stale_for_ms, "staleFor", .initial = "24h", .min = 0,
              .max = 2592000000, HONOURED,
              .help = "They go on being used while none can be fetched."),
@@ -139,4 +139,4 @@ static void check(struct decode *decode, const void *object, const struct value 
 }
 
 PUBLIC_SCHEMA(jwks_schema, struct jwks_spec, "Jwks", .fields = fields, .check = check,
-              .help = "Who signs tokens, and with which keys.");
+              .help = "A JWT issuer and its signing keys.");

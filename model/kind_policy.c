@@ -304,7 +304,7 @@ SCHEMA(log_schema, struct sample_policy, "accessLog", .fields = log_fields);
 
 static const struct field sample_fields[] = {
     SHARE(1, struct sample_policy, sample, "sample", .min = 0, .max = 10000, HONOURED,
-          .help = "Of requests that nobody has decided on, instead of the Cluster's."),
+          .help = "Of requests without a sampling decision, instead of the Cluster's."),
     END,
 };
 SCHEMA(sample_schema, struct sample_policy, "sample", .fields = sample_fields);
@@ -349,9 +349,10 @@ static const struct field fields[] = {
     SECTION(9, struct policy_spec, compress, "compress", compress_schema, HONOURED,
             .help = "Of responses."),
     SECTION(10, struct policy_spec, auth, "auth", policy_auth_schema, HONOURED,
-            .empty = EMPTY_NOT_NULL, .help = "Who calls; none given: anonymous."),
+            .empty = EMPTY_NOT_NULL,
+            .help = "Authentication methods; with none, clients are anonymous."),
     SECTION(11, struct policy_spec, authorize, "authorize", policy_authorize_schema,
-            HONOURED, .empty = EMPTY_NOT_NULL, .help = "Who may. Stacks."),
+            HONOURED, .empty = EMPTY_NOT_NULL, .help = "Authorization rules. Stacks."),
     SECTION(12, struct policy_spec, rate_limit, "rateLimit", rate_limit_schema, HONOURED,
             .empty = EMPTY_NOT_NULL, .help = "How often; answers 429. Stacks."),
     SECTION(13, struct policy_spec, in_flight, "inFlight", in_flight_schema, HONOURED,

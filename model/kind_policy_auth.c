@@ -240,7 +240,7 @@ static const struct field rule_fields[] = {
     LIST(PATH, 3, struct authorize_rule, paths, "paths", HONOURED, .empty = EMPTY_REJECTED,
          .help = "And what is below."),
     REF_LIST(4, struct authorize_rule, consumers, "consumers", KIND_CONSUMER, HONOURED,
-             .empty = EMPTY_REJECTED, .help = "Who are known by name."),
+             .empty = EMPTY_REJECTED, .help = "Names of Consumers."),
     LIST(STRING, 5, struct authorize_rule, groups, "groups", HONOURED,
          .empty = EMPTY_REJECTED, .help = "Of Consumers."),
     LIST(STRING, 6, struct authorize_rule, scopes, "scopes", HONOURED,

@@ -57,9 +57,8 @@ static const struct field fields[] = {
     END,
 };
 
-PUBLIC_SCHEMA(
-    webhook_schema, struct webhook_spec, "Webhook", .fields = fields,
-    .help = "Who is told of events. Sent by the leader, in order, at least once.");
+PUBLIC_SCHEMA(webhook_schema, struct webhook_spec, "Webhook", .fields = fields,
+              .help = "A receiver of events. Sent by the leader, in order, at least once.");
 
 bool webhook_wants(const struct webhook_spec *webhook, struct slice type,
                    struct slice region)
