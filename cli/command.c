@@ -308,8 +308,9 @@ static int sort_out(int argc, char **argv, const struct command *command, char *
     }
     *ret_words = count;
     /* No global option is a list, so they need no arena. */
-    return command != NULL ? repeated_options_resolve(globals, global_count, NULL)
-                           : EXIT_OK;
+    if (command != NULL)
+        repeated_options_resolve(globals, global_count, NULL);
+    return EXIT_OK;
 }
 
 /* An older node accepts any selector, so it is checked here too. */
@@ -396,11 +397,10 @@ int command_parse(int argc, char **argv, struct invocation *ret_invocation, bool
     }
     exit_code =
         sort_out(argc, argv, invocation.command, words, &count, &invocation, ret_help);
-    if (exit_code == EXIT_OK)
-        exit_code =
-            repeated_options_resolve(invocation.options, invocation.option_count, &arena);
-    if (exit_code == EXIT_OK)
+    if (exit_code == EXIT_OK) {
+        repeated_options_resolve(invocation.options, invocation.option_count, &arena);
         exit_code = check_selector(&invocation);
+    }
     if (exit_code != EXIT_OK)
         return exit_code;
     for (int i = 0; i < invocation.option_count; i++)

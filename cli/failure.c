@@ -74,6 +74,19 @@ int fail(enum result code, const char *next, const char *format, ...)
     return exit_code;
 }
 
+void failure_warn(const char *format, ...)
+{
+    char text[512];
+    va_list args;
+
+    if (failure_is_document())
+        return;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    fprintf(stderr, "warning: %.*s\n", SLICE_ARG(terminal_line(slice_from_string(text))));
+}
+
 int fail_error(const struct error *err, const char *next)
 {
     return fail(err->code, strstr(err->text, "next: ") != NULL ? NULL : next, "%s",

@@ -44,5 +44,7 @@ int fail_kind(const char *text);
 /* Bad usage of a command: next is its help. */
 int fail_help(const struct command *command, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* Prints "warning: TEXT" on stderr, unless stderr is reserved for a problem document. */
+void failure_warn(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 #endif

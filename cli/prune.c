@@ -3,6 +3,9 @@
 #include "cli/pages.h"
 #include "model/units.h"
 
+#define IGNORED_SELECTOR \
+    "--selector has no effect without --prune: it does not filter the input"
+
 #define SKIPPED_ADVICE "add -R, or name the directory with -f; nothing was applied"
 #define EMPTY_ADVICE   "check the input, or add --yes if it is meant to be empty"
 
@@ -21,10 +24,12 @@ int prune_selector(const struct invocation *invocation, const char **ret_selecto
     if (prunes && *ret_selector == NULL)
         return fail(GW_USAGE, "gwctl apply --prune -l team=apps -f FILE",
                     "--prune needs a selector, so that it deletes only what is yours");
-    if (!prunes && *ret_selector != NULL)
-        return fail(GW_USAGE, "add --prune, or remove the selector",
-                    "--selector needs --prune: it selects what to delete, and does not "
-                    "filter the input");
+    if (prunes || *ret_selector == NULL)
+        return EXIT_OK;
+    *ret_selector = NULL;
+    if (option_value(invocation, "--strict") != NULL)
+        return fail(GW_USAGE, "add --prune, or remove the selector", IGNORED_SELECTOR);
+    failure_warn(IGNORED_SELECTOR);
     return EXIT_OK;
 }
 

@@ -1,7 +1,6 @@
 #include "cli/repeated_options.h"
 
 static const char *const lists[] = {"--selector", "--env", NULL};
-/* Of other options, such as --output and --timeout, the last value overrides an alias. */
 static const char *const targets[] = {
     "--context", "--endpoint", "--data-dir",    "--node",       "--region", "--name",
     "--role",    "--to",       "--if-revision", "--request-id", "--patch",  "--for",
@@ -16,7 +15,7 @@ static bool is_among(const char *const *names, const struct option *option)
     return false;
 }
 
-int repeated_options_resolve(struct given_option *options, int count, struct arena *arena)
+void repeated_options_resolve(struct given_option *options, int count, struct arena *arena)
 {
     for (int i = 1; i < count; i++) {
         struct given_option *given = &options[i];
@@ -29,9 +28,7 @@ int repeated_options_resolve(struct given_option *options, int count, struct are
         if (is_among(lists, given->option))
             given->value = arena_printf(arena, "%s,%s", earlier, given->value).data;
         else if (is_among(targets, given->option) && strcmp(earlier, given->value) != 0)
-            return fail(GW_USAGE, "give the option once",
-                        "option '%s' is given twice, as '%s' and '%s'", given->option->name,
-                        earlier, given->value);
+            failure_warn("option '%s' is given twice: '%s' replaces '%s'",
+                         given->option->name, given->value, earlier);
     }
-    return EXIT_OK;
 }

@@ -240,7 +240,7 @@ int run_get(struct invocation *invocation)
     struct answer answer;
 
     if (name_count > 0 && option_value(invocation, "--selector") != NULL)
-        return fail_help(invocation->command, "give either names or --selector, not both");
+        failure_warn("--selector has no effect beside a name");
     int exit_code = name_count == 0 ? fetch_list(invocation, &answer)
                                     : fetch_named(invocation, &answer);
     if (exit_code != EXIT_OK)

@@ -63,10 +63,13 @@ expect 0 "selectors are combined" gw 1 apply -f repo/top.yaml --prune -l team=a 
 expect 8 "a malformed one is rejected" gw 1 apply -f repo/top.yaml --prune -l 'by!="git"'
 check "by the API too" prints 'without quotes' curl -s --unix-socket "${data[1]}/admin.sock" --json '{"objects": []}' 'http://gwd/v1/apply?prune=by!=%22git%22'
 check "and none of them deleted anything" [ "$(routes)" = "cart top" ]
-expect 2 "a selector is not ignored without --prune" gw 1 apply -f repo/top.yaml -l by=git
-expect 2 "or beside a name" gw 1 get route top -l by=git
-expect 2 "two endpoints are rejected" gw 1 -e "unix:$dir/other.sock" delete route top
-expect 2 "so are two revisions" gw 1 rollback --to 1 --to 2
+expect 0 "a selector without --prune is accepted" gw 1 apply -f repo/top.yaml -l by=git
+says "with a warning" '^warning: --selector has no effect'
+check "and deletes nothing" [ "$(routes)" = "cart top" ]
+expect 2 "--strict rejects it" gw 1 apply -f repo/top.yaml -l by=git --strict
+check "a selector beside a name gets a warning" prints '^warning: --selector has no effect' gw 1 get route top -l by=git
+expect 6 "the last of two endpoints counts" gw 1 -e "unix:$dir/other.sock" get route top
+says "with a warning" "^warning: option '--endpoint' is given twice"
 GWCTL_OUTPUT=json expect 0 "export ignores GWCTL_OUTPUT" gw 1 export -l by=nobody
 says "and warns if nothing matches" 'no object matches'
 
@@ -100,7 +103,7 @@ check "and deletes them" [ "$(routes)" = "cart inner outer top" ]
 
 # More revisions than one page of the history, and of the events.
 for i in $(seq 1010); do
-    printf 'next\nunix-socket %s\nrequest PATCH\njson {"spec":{"priority":%d}}\nurl http://gwd/v1/resources/route/top\n' "${data[1]}/admin.sock" "$i"
+    printf 'next\nunix-socket %s\nrequest PATCH\njson {"spec":{"priority":%d}}\nurl http://gwd/v1/resources/route/top\n' "${data[1]}/admin.sock" "$((i - 500))"
 done | tail -n +2 | curl -s --no-progress-meter --parallel --parallel-max 16 -K - >/dev/null
 check "history --limit pages" is_true '[.items[].revision] | unique | length == 105' <(gw 1 history --limit 105 -o json)
 check "and 0 lists all" is_true '.before == null and (.items | length) >= 1000' <(gw 1 history --limit 0 -o json)
