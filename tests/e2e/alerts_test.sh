@@ -91,10 +91,10 @@ for flood in 1 2 3 4 5 6; do load_start 1 "flood$flood" 0; done
 meanwhile=starve fires "a node gets too little of the processor" RequestsShed
 for flood in 1 2 3 4 5 6; do load_stop "flood$flood" >/dev/null; done
 
-# As on a mount that hangs.
-cp short.key hangs
+# As on a mount that hangs. The node opens the file relative to its directory, so strace matches the directory.
+mkdir hangs && cp short.key hangs/key
 if trace_start 2 "a file of the configuration does not come: RevisionNotServed" openat delay_enter=60s "$(realpath hangs)"; then
-    change certificate own '{"key": {"sealed": null, "nodeFile": "'"$dir"'/hangs"}}'
+    change certificate own '{"key": {"sealed": null, "nodeFile": "'"$dir"'/hangs/key"}}'
     fires "a file of the configuration does not come" RevisionNotServed
     trace_stop
 else

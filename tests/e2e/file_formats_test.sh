@@ -9,7 +9,7 @@ cd "$dir" || exit 1
 chmod o+x "$dir"
 
 # As Windows PowerShell redirects output.
-as_utf16() { sed 's/$/\r/' | iconv -t UTF-16; }
+as_utf16() { sed 's/$/\r/' | iconv -f UTF-8 -t UTF-16; }
 post() { curl -sS --fail-with-body --max-time 20 --unix-socket "${data[1]}/admin.sock" -H 'content-type: application/json' --data-binary "@$1" http://gwd/v1/apply; }
 serves_image() { fetch 1 /image | cmp -s - image; }
 
@@ -18,7 +18,7 @@ expect 0 "a UTF-16 file with an endpoint URL is applied" gw 1 apply -f basic.yam
 check "and served" wait_until 10 all_serve /hello
 
 { printf '\xff\xfe\x24\x24{path}'; for byte in $(seq 0 255); do printf '%b' "\\x$(printf %02x "$byte")"; done; } >image
-printf '# partners\r192.0.2.1\r127.0.0.1\r' | iconv -t UTF-16 >deny.txt
+printf '# partners\r192.0.2.1\r127.0.0.1\r' | iconv -f UTF-8 -t UTF-16 >deny.txt
 chmod o+r deny.txt
 cat >routes.json <<JSON
 [
@@ -35,7 +35,7 @@ expect 0 "a JSON array is applied" gw 1 apply --wait all -f routes.json
 check "a binary body is served byte for byte" serves_image
 check "so is text with escapes" [ "$(fetch 1 /text | xxd -p)" = f09f9aa7007fc285efbfbf0d ]
 check "a deny list in UTF-16 with CR line endings is enforced" all_serve /denied 403
-printf '# partners\r192.0.2.1\r' | iconv -t UTF-16 >deny.txt
+printf '# partners\r192.0.2.1\r' | iconv -f UTF-8 -t UTF-16 >deny.txt
 check "and denies only its addresses" wait_until 20 all_serve /denied
 
 for command in 'export' 'get all -o yaml' 'get all -o json' 'get route -o yaml' 'get route text -o yaml' 'get route image -o json'; do

@@ -20,6 +20,6 @@ for i in 1 2; do
     curl -s -o /dev/null --unix-socket "${data[i]}/admin.sock" -X POST http://node/last-request
     wait_until 20 grep -aq last-request "${data[i]}.log" || not_ok "node $i logs the last request"
 done
-check "no handler reads a query parameter that its route does not declare" \
-    [ -z "$(grep -ah 'undeclared query parameter' "${data[1]}.log" "${data[2]}.log" "${data[3]}.log" | tee /dev/stderr)" ]
+expect 1 "no handler reads a query parameter that its route does not declare" \
+    grep -ah 'undeclared query parameter' "${data[1]}.log" "${data[2]}.log" "${data[3]}.log"
 tap_end

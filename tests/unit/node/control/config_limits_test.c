@@ -116,6 +116,8 @@ static const struct limit_case constants[] = {
     {"expiring certificates of a node that cause events", EXPIRING_MAX},
     {"bytes in `x-forwarded-client-cert`", BADGE_BYTES},
     {"region names that a node has seen since it started", BOARD_REGIONS},
+    {"bytes in a compiled regex", 65536}, /* these two are PCRE2's defaults */
+    {"nested parentheses in a regex", 250},
     {"objects in a transaction", CHANGE_ITEMS_MAX},
     {"nodes that a file's YAML aliases and merges expand to", VALUE_ALIAS_NODE_MAX},
 };
