@@ -84,7 +84,8 @@ static bool current_name(char *out, size_t size)
     if (has)
         snprintf(out, size, "%.*s", SLICE_ARG(slice_trim(buffer_slice(&text))));
     buffer_deinit(&text);
-    out[strcspn(out, "\n")] = '\0';
+    if (has)
+        out[strcspn(out, "\n")] = '\0';
     return has;
 }
 
