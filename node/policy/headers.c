@@ -113,8 +113,8 @@ static enum result add_section(struct policy_compile *compile,
     return GW_OK;
 }
 
-/* Who sets or removes a name speaks for all before: their changes to it go. The
- * changes from index `mandatory` on also overrule other spellings in those before it. */
+/* Drops each change that a later set or remove of the same header overrides. Changes from
+ * index `mandatory` on also override aliases, such as x_a for x-a, in the earlier ones. */
 static uint32_t drop_overruled(struct header_change *changes, uint32_t count,
                                uint32_t mandatory)
 {
