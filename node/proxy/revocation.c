@@ -277,7 +277,7 @@ static void on_timer(struct wheel_timer *timer, uint64_t now_ms)
         struct client *client = container_of(revocation->next, struct client, link);
         revocation->next = client->link.next;
         check_client(client);
-        if (instant_monotonic_us() >= until_us) {
+        if (revocation->next != &worker->clients && instant_monotonic_us() >= until_us) {
             loop_start_timer(&worker->loop, timer, 1);
             return;
         }

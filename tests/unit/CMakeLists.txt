@@ -6,7 +6,8 @@ set(separate
   model/work_test
   node/control/cpus_test node/control/issuers_test node/control/traces_test node/control/webhook_send_test
   node/health/check_test
-  node/proxy/malloc_test node/proxy/publish_test node/proxy/retry_test node/proxy/shortage_test
+  node/proxy/malloc_test node/proxy/publish_test node/proxy/retry_test node/proxy/revocation_test
+  node/proxy/shortage_test
   node/snapshot/accepted_rules_test
   raft/calls_test
   store/env_room_test)
@@ -61,6 +62,7 @@ endforeach()
 target_link_options(unit_node_control_issuers_test PRIVATE
   LINKER:--wrap=instant_monotonic_ms,--wrap=uv_timer_start,--wrap=http_client_start,--wrap=http_client_cancel)
 
+target_link_options(unit_node_proxy_revocation_test PRIVATE LINKER:--wrap=uv_now)
 target_link_options(unit_node_proxy_shortage_test PRIVATE LINKER:--wrap=socket,--wrap=connect)
 
 # model/work_test.c counts the steps of its own copy of what it tests.

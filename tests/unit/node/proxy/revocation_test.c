@@ -33,6 +33,20 @@ static const char *listener; /* fields besides `bind` */
 static struct visitor visitors[4];
 static unsigned visitor_count;
 
+/* The worker's clock. It stands still at this time unless that is 0. */
+static _Atomic uint64_t stopped_at_ms;
+
+/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+uint64_t __real_uv_now(const uv_loop_t *loop);
+uint64_t __wrap_uv_now(const uv_loop_t *loop);
+uint64_t __wrap_uv_now(const uv_loop_t *loop)
+{
+    const uint64_t now_ms = stopped_at_ms;
+
+    return now_ms != 0 ? now_ms : __real_uv_now(loop);
+}
+/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+
 static int set_up(void **state)
 {
     (void)state;
@@ -48,6 +62,7 @@ static int tear_down(void **state)
     while (visitor_count > 0)
         visitor_close(&visitors[--visitor_count]);
     gateway_stop(&gateway);
+    stopped_at_ms = 0;
     origin_stop(&origin);
     return 0;
 }
@@ -463,6 +478,24 @@ static void a_request_may_finish_within_the_drain_time(void **state)
     read_until(upload, "abcd");
 }
 
+static void a_stream_has_ended_when_the_drain_time_is_over(void **state)
+{
+    (void)state;
+    listener = "drain: 30s";
+    apply(BY_KEY ANN(HAS_KEY_A));
+    struct visitor *events = send_request("GET /events", AS_ANN);
+    read_until(events, "first\r\n");
+    struct visitor *bob = open_tunnel(AS_BOB), *ann = open_tunnel(AS_ANN);
+    apply(BY_KEY);
+    const uint64_t changed_ms = instant_monotonic_ms();
+    assert_ends(ann, "credential_revoked");
+    assert_echoes(bob); /* the scan is over */
+    assert_true(ended("request", "credential_revoked") == 0);
+    stopped_at_ms = changed_ms + 30000;
+    assert_true(visitor_is_closed(events));
+    assert_true(ended("request", "credential_revoked") == 1);
+}
+
 static void a_ban_shorter_than_the_drain_time_ends_a_request(void **state)
 {
     (void)state;
@@ -549,6 +582,7 @@ int main(void)
         TEST(a_ban_ends_a_tcp_connection),
         TEST(requests_in_every_phase_end),
         TEST(a_request_may_finish_within_the_drain_time),
+        TEST(a_stream_has_ended_when_the_drain_time_is_over),
         TEST(a_ban_shorter_than_the_drain_time_ends_a_request),
         TEST(other_streams_of_an_http2_connection_go_on),
         TEST(a_scan_survives_connections_that_close_during_it),
