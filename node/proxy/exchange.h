@@ -167,9 +167,8 @@ struct exchange {
     bool is_auth_unavailable; /* rejected because credentials could not be checked */
     bool is_fallback;         /* the route's fallback has been used */
     /* See revocation.h. */
-    struct grant *grant; /* in the arena; may be NULL */
-    struct slice
-        forwarded_ip; /* the client's, from a trusted proxy; in the arena; or empty */
+    struct grant *grant;       /* in the arena; may be NULL */
+    struct slice forwarded_ip; /* in the arena; empty unless a trusted proxy sent it */
     struct revocation_mark revocation;
     /* See detour.h. */
     struct serving_service

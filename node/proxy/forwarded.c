@@ -226,8 +226,8 @@ static bool goes_upstream(const struct http_header *header, bool is_trusted,
         return false;
     if (header->id != HTTP_HEADER_OTHER)
         return true;
-    /* PHP also reads '.' as '-'. The headers that the gateway vouches for begin with 'x'.
-     */
+    /* PHP also reads '.' as '-'. That matters for the headers that an upstream trusts the
+     * gateway to set, and they all begin with 'x'. */
     const bool is_unusual = (header->flags & HTTP_HEADER_UNDERSCORE) != 0 ||
                             ((header->name.data[0] | 0x20) == 'x' &&
                              slice_find_byte(header->name, '.') != SIZE_MAX);

@@ -120,8 +120,8 @@ enum reason guest_admit(struct exchange *exchange, const struct http_message *me
         counts_relay(&worker->counts, RELAY_IN_UNKNOWN);
         return REASON_REGION_PATH;
     }
-    /* The other gateway has an older configuration, or is of a release that relays these.
-     */
+    /* A gateway with an older configuration or release can relay a request for a strictly
+     * local Service out of its region. */
     if (target->is_strictly_local &&
         !slice_equal(by.region, snapshot_node_region(serving->snapshot))) {
         counts_relay(&worker->counts, RELAY_IN_UNKNOWN);
