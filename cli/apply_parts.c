@@ -277,23 +277,19 @@ static void take_actions(struct parts *parts, const struct answer *answer,
                          bool repeats_listeners)
 {
     const struct value *objects = value_get(answer->root, "objects");
-    struct change *change = &parts->files->change;
     struct emit emit;
 
     for (const struct value *object = objects == NULL ? NULL : objects->first;
          object != NULL; object = object->next) {
-        const enum kind kind = kind_by_name(value_text(object, "kind"));
-        const struct change_item *item =
-            kind == KIND_NONE ? NULL
-                              : change_find(change, kind, value_text(object, "name"));
-        const bool may_be_repeat = kind == KIND_LISTENER && repeats_listeners;
+        struct change_item *item = files_find_item(parts->files, object);
         if (item == NULL) {
             emit_init(&emit, &parts->extra, false);
             value_emit(&emit, object);
             buffer_append_byte(&parts->extra, '\n');
-        } else if (item->action == CHANGE_CHANGED && !may_be_repeat &&
+        } else if (item->action == CHANGE_CHANGED &&
+                   !(repeats_listeners && item->kind == KIND_LISTENER) &&
                    slice_equal(value_text(object, "action"), SLICE("unchanged"))) {
-            change->items[item - change->items].action = CHANGE_UNCHANGED;
+            item->action = CHANGE_UNCHANGED;
         }
     }
 }

@@ -60,16 +60,13 @@ static bool differs_in_secrets_only(const struct change_item *item)
     return is_so;
 }
 
-static void take_unchanged(struct change *change, const struct value *objects)
+static void take_unchanged(struct files *files, const struct value *objects)
 {
     for (const struct value *object = objects == NULL ? NULL : objects->first;
          object != NULL; object = object->next) {
-        const enum kind kind = kind_by_name(value_text(object, "kind"));
-        const struct change_item *item =
-            kind == KIND_NONE ? NULL
-                              : change_find(change, kind, value_text(object, "name"));
+        struct change_item *item = files_find_item(files, object);
         if (item != NULL && slice_equal(value_text(object, "action"), SLICE("unchanged")))
-            change->items[item - change->items].action = CHANGE_UNCHANGED;
+            item->action = CHANGE_UNCHANGED;
     }
 }
 
@@ -104,7 +101,7 @@ static int compare_secrets(struct invocation *invocation, struct files *files)
         exit_code = client_post(invocation, SLICE("/v1/apply?dryRun=true"),
                                 buffer_slice(&body), &answer);
         if (exit_code == EXIT_OK) {
-            take_unchanged(change, value_get(answer.root, "objects"));
+            take_unchanged(files, value_get(answer.root, "objects"));
             answer_free(&answer);
         }
     }

@@ -9,26 +9,23 @@
 #include <unistd.h>
 
 /* `owner` is a buffer that gets each object's file name and YAML, both ended by a NUL. */
-static int take_page(void *owner, const struct answer *page, bool is_first)
+static int add_record(void *owner, const struct value *item, struct resource *resource)
 {
     struct buffer *records = owner;
 
+    buffer_printf(records, "%s-%.*s.yaml", kind_word(resource->kind),
+                  SLICE_ARG(resource->name));
+    buffer_append_byte(records, '\0');
+    output_yaml_text(records, item);
+    buffer_append_byte(records, '\0');
+    return EXIT_OK;
+}
+
+static int take_page(void *records, const struct answer *page, bool is_first)
+{
     if (is_first)
         buffer_reset(records);
-    for (const struct value *item = value_get(page->root, "items")->first; item != NULL;
-         item = item->next) {
-        struct error err = ERROR_NONE;
-        struct resource *resource = pages_decode(item, &err);
-        if (resource == NULL)
-            return fail_error(&err, NULL);
-        buffer_printf(records, "%s-%.*s.yaml", kind_word(resource->kind),
-                      SLICE_ARG(resource->name));
-        buffer_append_byte(records, '\0');
-        output_yaml_text(records, item);
-        buffer_append_byte(records, '\0');
-        resource_unref(resource);
-    }
-    return EXIT_OK;
+    return pages_decode(page, add_record, records);
 }
 
 static bool next_record(struct slice *rest, struct slice *ret_name, struct slice *ret_text)

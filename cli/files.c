@@ -248,6 +248,16 @@ int files_finish(struct files *files, int exit_code)
     return exit_code;
 }
 
+struct change_item *files_find_item(struct files *files, const struct value *entry)
+{
+    struct change *change = &files->change;
+    const enum kind kind = kind_by_name(value_text(entry, "kind"));
+    const struct change_item *item =
+        kind == KIND_NONE ? NULL : change_find(change, kind, value_text(entry, "name"));
+
+    return item == NULL ? NULL : &change->items[item - change->items];
+}
+
 /* References to names that nobody defines may be to what the cluster holds, or to what
  * stands in a text that could not be read, so only near misses are told of them. */
 static void keep_sure(struct problems *into, const struct problems *from)

@@ -39,6 +39,8 @@ void files_close(struct files *files);
 /* Ends a command with -f: warns of the skipped directories that hold resource files, and
  * closes. Returns `exit_code`. */
 int files_finish(struct files *files, int exit_code);
+/* The item of the change that an entry of an apply response's "objects" names, or NULL. */
+struct change_item *files_find_item(struct files *files, const struct value *entry);
 /* Checks what was decoded, what had errors too, against itself and `known`, a catalog of
  * what the cluster holds. NULL: there is none (validate). */
 void files_check(struct files *files, const struct catalog *known);

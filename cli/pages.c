@@ -183,22 +183,35 @@ int pages_collect(const struct invocation *invocation, const struct pages_query 
     return exit_code;
 }
 
-struct resource *pages_decode(const struct value *item, struct error *err)
+int pages_decode(const struct answer *page, pages_resource_fn take, void *owner)
 {
-    struct problems problems;
+    int exit_code = EXIT_OK;
 
-    problems_init(&problems);
-    struct resource *resource = resource_decode(item, SLICE(""), 0, &problems);
-    if (resource == NULL)
-        error_set(
-            err, GW_FAILED,
-            "cannot decode the cluster's '%.*s/%.*s': %.*s; next: use a gwctl that is "
-            "as new as the nodes",
-            SLICE_ARG(value_text(item, "kind")),
-            SLICE_ARG(value_text(value_get(item, "metadata"), "name")),
-            SLICE_ARG(problems_first(&problems)));
-    problems_deinit(&problems);
-    return resource;
+    for (const struct value *item = value_get(page->root, "items")->first;
+         item != NULL && exit_code == EXIT_OK; item = item->next) {
+        struct problems problems;
+        problems_init(&problems);
+        struct resource *resource = resource_decode(item, SLICE(""), 0, &problems);
+        if (resource == NULL)
+            exit_code = fail(GW_FAILED, "use a gwctl that is as new as the nodes",
+                             "cannot decode the cluster's '%.*s/%.*s': %.*s",
+                             SLICE_ARG(value_text(item, "kind")),
+                             SLICE_ARG(value_text(value_get(item, "metadata"), "name")),
+                             SLICE_ARG(problems_first(&problems)));
+        else
+            exit_code = take(owner, item, resource);
+        resource_unref(resource);
+        problems_deinit(&problems);
+    }
+    return exit_code;
+}
+
+static int add_to_catalog(void *owner, const struct value *item, struct resource *resource)
+{
+    slice_parse_u64(value_text(value_get(item, "metadata"), "revision"),
+                    &resource->mod_revision);
+    return catalog_put(owner, resource) ? EXIT_OK
+                                        : fail(GW_NO_MEMORY, NULL, "out of memory");
 }
 
 static int decode_page(void *owner, const struct answer *page, bool is_first)
@@ -208,20 +221,7 @@ static int decode_page(void *owner, const struct answer *page, bool is_first)
     if (is_first)
         catalog_deinit(catalog);
     slice_parse_u64(value_text(page->root, "revision"), &catalog->revision);
-    for (const struct value *item = value_get(page->root, "items")->first; item != NULL;
-         item = item->next) {
-        struct error err = ERROR_NONE;
-        struct resource *resource = pages_decode(item, &err);
-        if (resource == NULL)
-            return fail_error(&err, NULL);
-        slice_parse_u64(value_text(value_get(item, "metadata"), "revision"),
-                        &resource->mod_revision);
-        const bool is_put = catalog_put(catalog, resource);
-        resource_unref(resource);
-        if (!is_put)
-            return fail(GW_NO_MEMORY, NULL, "out of memory");
-    }
-    return EXIT_OK;
+    return pages_decode(page, add_to_catalog, catalog);
 }
 
 int pages_catalog(const struct invocation *invocation, const char *revision,

@@ -16,6 +16,9 @@ struct pages_query {
 /* Takes one page, which is borrowed and has "revision" and "items". The list may start
  * again at a newer revision: on `is_first`, drop what earlier pages gave. */
 typedef int (*pages_fn)(void *owner, const struct answer *page, bool is_first);
+/* Takes one item of a page and its decoded form. Both are borrowed. */
+typedef int (*pages_resource_fn)(void *owner, const struct value *item,
+                                 struct resource *resource);
 
 int pages_read(const struct invocation *invocation, const struct pages_query *query,
                pages_fn take, void *owner);
@@ -32,7 +35,7 @@ int pages_catalog(const struct invocation *invocation, const char *revision,
 void pages_merge(struct answer *whole, const struct answer *page, const char *key);
 /* A deep copy, with its key. */
 struct value *pages_copy(struct arena *arena, const struct value *value);
-/* Decodes an item of a list. The caller owns the reference. NULL: `err` says why. */
-struct resource *pages_decode(const struct value *item, struct error *err);
+/* Decodes each item of a page and passes it to `take`, until one fails. */
+int pages_decode(const struct answer *page, pages_resource_fn take, void *owner);
 
 #endif
