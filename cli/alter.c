@@ -151,33 +151,21 @@ int run_patch(struct invocation *invocation)
 
 /* ---- edit ---- */
 
-/* output_yaml writes to stdout: that is the file for as long as it takes. */
-static bool write_yaml(int fd, const struct value *root)
-{
-    fflush(stdout);
-    int saved = dup(STDOUT_FILENO);
-
-    if (saved < 0 || dup2(fd, STDOUT_FILENO) < 0)
-        return false;
-    output_yaml(root);
-    bool ok = fflush(stdout) == 0 && !ferror(stdout);
-    dup2(saved, STDOUT_FILENO);
-    close(saved);
-    return ok;
-}
-
 static bool make_file(char *path, size_t size, const struct value *root, enum kind kind)
 {
     const char *folder = getenv("TMPDIR");
+    struct buffer text;
 
     snprintf(path, size, "%s/gwctl-%s-XXXXXX.yaml",
              folder != NULL && folder[0] != '\0' ? folder : "/tmp", kind_word(kind));
     int fd = mkstemps(path, 5);
     if (fd < 0)
         return false;
-    bool ok = write_yaml(fd, root);
-    close(fd);
-    return ok;
+    buffer_init(&text, 0);
+    output_yaml_text(&text, root);
+    const bool is_written = dprintf(fd, "%.*s", SLICE_ARG(buffer_slice(&text))) >= 0;
+    buffer_deinit(&text);
+    return close(fd) == 0 && is_written;
 }
 
 /* The editor may be a command with options: it is the shell's to split. */
