@@ -197,6 +197,6 @@ int run_admins_revoke(struct invocation *invocation)
         answer_free(&before);
     }
     if (exit_code == EXIT_OK && !invocation->quiet)
-        printf("admin/%s has no credential that is good any more\n", name);
+        printf("admin/%s has no valid credentials any more\n", name);
     return exit_code;
 }

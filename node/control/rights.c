@@ -272,15 +272,15 @@ enum result rights_check_last(const struct catalog *before, const struct catalog
 
     if (catalog_get(before, KIND_ADMIN, founder) != NULL &&
         catalog_get(after, KIND_ADMIN, founder) == NULL)
-        return error_set(err, GW_CONFLICT,
-                         "without Admin/%s the founder's certificate would be admin again: "
-                         "leave it, without credentials (gwctl admins revoke %s)",
-                         IDENTITY_FOUNDER, IDENTITY_FOUNDER);
+        return error_set(
+            err, GW_CONFLICT,
+            "deleting Admin/%s would make the founder's certificate valid again; "
+            "next: keep it without credentials: gwctl admins revoke %s",
+            IDENTITY_FOUNDER, IDENTITY_FOUNDER);
     if (count_usable(after, wall_ms) > 0 ||
         (count_usable(before, wall_ms) == 0 && !is_founder_shut_out))
         return GW_OK;
     return error_set(err, GW_CONFLICT,
-                     "this would leave nobody with the role admin and a credential that is "
-                     "good: give it to another one first (gwctl admins create NAME --role "
-                     "admin)");
+                     "the change would leave no Admin with the role admin and a valid "
+                     "credential; next: gwctl admins create NAME --role admin");
 }

@@ -139,6 +139,7 @@ check "as it does not" refused
 
 # ---- the last one ----
 expect 5 "the founder's certificate is the last admin" gw 1 admins revoke init
+says "and the next step is to create another" '^next: gwctl admins create'
 boss=$(gw 1 -q admins create boss --role admin)
 expect 0 "not any more" gw 1 admins revoke init
 founder_refused() { "$GW_BIN/gwctl" --context founder cluster leader >/dev/null 2>&1; [ $? = 7 ]; }
