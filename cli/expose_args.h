@@ -5,9 +5,9 @@
 #include "base/arena.h"
 #include "cli/command.h"
 
-enum expose_tls { EXPOSE_TLS_UNSET, EXPOSE_TLS_NONE, EXPOSE_TLS_INTERNAL };
 #define EXPOSE_UPSTREAMS_MAX 64
 
+enum expose_tls { EXPOSE_TLS_UNSET, EXPOSE_TLS_NONE, EXPOSE_TLS_INTERNAL };
 enum expose_scheme { EXPOSE_SCHEME_UNSET, EXPOSE_SCHEME_HTTP, EXPOSE_SCHEME_HTTPS };
 
 struct expose_args {
@@ -15,8 +15,7 @@ struct expose_args {
     struct slice prefix; /* "/", or a path without a trailing slash */
     bool is_any_host;    /* the host is "*" */
     bool is_ip;          /* the host is an IP address */
-    struct slice
-        upstreams[EXPOSE_UPSTREAMS_MAX]; /* endpoint addresses, without duplicates */
+    struct slice upstreams[EXPOSE_UPSTREAMS_MAX]; /* distinct endpoint addresses */
     size_t upstream_count;
     enum expose_scheme scheme; /* of the upstreams */
     enum expose_tls tls;

@@ -1,4 +1,4 @@
-/* get, describe, delete, schema: objects one by one and all together. */
+/* get, describe, delete: objects one by one and all together. */
 #include "cli/describe.h"
 #include "cli/output.h"
 #include "cli/pages.h"

@@ -102,8 +102,7 @@ int run_upgrade_finalize(struct invocation *invocation)
             invocation,
             "the stored format will be %.*s for good: an older gwd will not start on this "
             "cluster's data, nor join it. Upgrade every gwctl first: the export of an "
-            "older "
-            "one silently omits the objects that use newer fields",
+            "older one silently omits the objects that use newer fields",
             SLICE_ARG(value_text(answer.root, "targetFormat")));
     answer_free(&answer);
     return exit_code == EXIT_OK ? finalize(invocation) : exit_code;

@@ -1,5 +1,5 @@
 /* Rounds begin from one timer, set to the next that is due. Finding it walks all names, so
- * the end of a round only moves the timer forward. */
+ * the end of a round can only make the timer fire earlier. */
 #include "node/control/discover.h"
 
 #include "base/instant.h"

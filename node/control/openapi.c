@@ -9,10 +9,9 @@
 static const char info[] =
     "{\"title\":\"Quorumgate admin API\",\"version\":\"" CONTROL_VERSION "\","
     "\"description\":\"Every node serves every operation, and forwards writes to the "
-    "leader. "
-    "On the admin port, a client authenticates with a token or a TLS client certificate. "
-    "The UNIX socket needs neither. x-least-role is the lowest role that may call an "
-    "operation.\"}";
+    "leader. On the admin port, a client authenticates with a token or a TLS client "
+    "certificate. The UNIX socket needs neither. x-least-role is the lowest role that may "
+    "call an operation.\"}";
 
 static const char security_schemes[] =
     "{\"token\":{\"type\":\"http\",\"scheme\":\"bearer\","
@@ -20,10 +19,9 @@ static const char security_schemes[] =
 
 static const char problem_response[] =
     "{\"problem\":{\"description\":\"An error. 400 or 422: an invalid request. 401: "
-    "missing "
-    "or wrong credentials. 403: the role is too low. 404: no such object. 409 or 412: a "
-    "conflict or a failed precondition. 410: the revision is no longer kept. 429: too many "
-    "requests. 503: no quorum, or the node cannot take the request.\","
+    "missing or wrong credentials. 403: the role is too low. 404: no such object. 409 or "
+    "412: a conflict or a failed precondition. 410: the revision is no longer kept. 429: "
+    "too many requests. 503: no quorum, or the node cannot take the request.\","
     "\"content\":{\"application/problem+json\":"
     "{\"schema\":{\"$ref\":\"#/components/schemas/Problem\"}}}}}";
 
