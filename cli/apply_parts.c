@@ -33,8 +33,10 @@ struct parts {
     struct files *files;
     struct rollout rollout;
     struct rollout_size *sizes; /* of each item of the change */
+    uint64_t *item_revisions;   /* of each item as read or applied; 0: it does not exist */
     uint64_t revision;          /* that was read, then that of the last part applied */
-    struct buffer sent;  /* uint32_t: the items under "objects" of the last request */
+    uint32_t *sent;             /* the items under "objects" of the last request */
+    size_t sent_count;
     struct buffer extra; /* JSON: the results for objects that the leader added */
     char request_id[2 * SHA256_DIGEST_LENGTH + 1];
 };
@@ -55,6 +57,7 @@ static void add_sealing(void *context, const char *path, const struct field *fie
         size->stored_bytes += blob->value.size / 3 + SEALED_OVERHEAD;
 }
 
+/* Allocates the arrays of `parts`, and fills in the size and revision of each item. */
 static void measure(struct parts *parts)
 {
     struct change *change = &parts->files->change;
@@ -62,11 +65,14 @@ static void measure(struct parts *parts)
     struct emit emit;
 
     parts->sizes = arena_alloc(&change->arena, change->count * sizeof *parts->sizes);
+    parts->item_revisions = arena_alloc(&change->arena, change->count * sizeof(uint64_t));
+    parts->sent = arena_alloc(&change->arena, change->count * sizeof *parts->sent);
     buffer_init(&bytes, 0);
     for (uint32_t i = 0; i < change->count; i++) {
         const struct change_item *item = &change->items[i];
         struct rollout_size *size = &parts->sizes[i];
         *size = (struct rollout_size){1, RESOURCE_KEY_MAX, REQUEST_OVERHEAD};
+        parts->item_revisions[i] = item->stored == NULL ? 0 : item->stored->mod_revision;
         if (item->resource == NULL ||
             (item->action == CHANGE_UNCHANGED && item->kind != KIND_LISTENER))
             continue;
@@ -94,7 +100,7 @@ static void emit_name(struct emit *emit, const struct change_item *item)
 static void emit_put(struct parts *parts, struct emit *emit, uint32_t index)
 {
     value_emit(emit, document_of(parts, index));
-    buffer_append(&parts->sent, &index, sizeof index);
+    parts->sent[parts->sent_count++] = index;
 }
 
 /* A response reports only on the Listeners of its request. The last part, which waits for
@@ -118,24 +124,29 @@ static void repeat_listeners(struct parts *parts, struct emit *emit,
     }
 }
 
-/* An object is pruned only as it was read: its labels may have changed since. */
+static void emit_precondition(const struct parts *parts, struct emit *emit, uint32_t index)
+{
+    emit_object(emit);
+    emit_name(emit, &parts->files->change.items[index]);
+    emit_key(emit, "revision");
+    emit_u64_string(emit, parts->item_revisions[index]);
+    emit_object_end(emit);
+}
+
+/* An object is pruned only as it was read: its labels may have changed since. --if-revision
+ * also covers every object that is sent, including the repeated Listeners. */
 static void emit_preconditions(const struct parts *parts, struct emit *emit, size_t part)
 {
     const struct rollout *rollout = &parts->rollout;
-    const bool covers_puts = option_value(parts->invocation, "--if-revision") != NULL;
 
     emit_key(emit, "preconditions");
     emit_array(emit);
-    for (size_t i = rollout_part_start(rollout, part); i < rollout->ends[part]; i++) {
-        const struct change_item *item = &parts->files->change.items[rollout->items[i]];
-        if (item->resource != NULL && !covers_puts)
-            continue;
-        emit_object(emit);
-        emit_name(emit, item);
-        emit_key(emit, "revision");
-        emit_u64_string(emit, item->stored == NULL ? 0 : item->stored->mod_revision);
-        emit_object_end(emit);
-    }
+    for (size_t i = rollout_part_start(rollout, part); i < rollout->ends[part]; i++)
+        if (parts->files->change.items[rollout->items[i]].resource == NULL)
+            emit_precondition(parts, emit, rollout->items[i]);
+    if (option_value(parts->invocation, "--if-revision") != NULL)
+        for (size_t i = 0; i < parts->sent_count; i++)
+            emit_precondition(parts, emit, parts->sent[i]);
     emit_array_end(emit);
 }
 
@@ -149,7 +160,7 @@ static void write_body(struct parts *parts, size_t part, bool is_final, struct b
 
     change_init(&own);
     rollout_part_change(rollout, change, part, &own);
-    buffer_reset(&parts->sent);
+    parts->sent_count = 0;
     emit_init(&emit, body, false);
     emit_object(&emit);
     emit_key(&emit, "objects");
@@ -258,14 +269,10 @@ static void take_problems(struct parts *parts, const struct answer *answer, bool
     problems_read(&found, value_get(answer->root, "warnings"), true);
     for (size_t i = 0; i < found.count; i++) {
         struct problem problem = found.items[i];
-        uint32_t index;
         if ((!takes_all && !is_lasting(problem.code)) || is_known(into, &problem))
             continue;
-        if (problem.item > 0 && (size_t)problem.item * sizeof index <= parts->sent.size) {
-            memcpy(&index, parts->sent.data + (size_t)(problem.item - 1) * sizeof index,
-                   sizeof index);
-            problem.item = parts->files->change.items[index].place;
-        }
+        if (problem.item > 0 && (size_t)problem.item <= parts->sent_count)
+            problem.item = parts->files->change.items[parts->sent[problem.item - 1]].place;
         snprintf(code, sizeof code, "%.*s", SLICE_ARG(problem.code));
         problems_add(into, &problem, code, "%.*s", SLICE_ARG(problem.message));
     }
@@ -369,6 +376,9 @@ static int take_response(struct parts *parts, const struct answer *answer, size_
     parts->revision = revision;
     take_problems(parts, answer, parts->rollout.part_count == 1);
     take_actions(parts, answer, part > 0 && part + 1 == parts->rollout.part_count);
+    for (size_t i = 0; i < parts->sent_count; i++)
+        if (parts->files->change.items[parts->sent[i]].action != CHANGE_UNCHANGED)
+            parts->item_revisions[parts->sent[i]] = revision;
     return EXIT_OK;
 }
 
@@ -479,15 +489,24 @@ static int execute(struct parts *parts, struct client *client, struct answer *re
     const struct invocation *invocation = parts->invocation;
     const bool is_dry = option_value(invocation, "--dry-run") != NULL;
     const size_t count = parts->rollout.part_count;
-    int exit_code = is_dry || count > 1 ? check_parts(parts, client, ret_answer) : EXIT_OK;
+    const bool is_strict = option_value(invocation, "--strict") != NULL;
+    const int exit_code =
+        is_dry || is_strict || count > 1 ? check_parts(parts, client, ret_answer) : EXIT_OK;
 
-    if (exit_code == EXIT_OK && count > 1 && !invocation->quiet && !failure_is_document())
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    /* The parts are sent without ?strict, because a later part may resolve a warning. */
+    if (is_strict && parts->files->problems.warnings > 0) {
+        problems_promote_warnings(&parts->files->problems);
+        files_complain(parts->files, invocation);
+        return EXIT_INVALID;
+    }
+    if (count > 1 && !invocation->quiet && !failure_is_document())
         fprintf(stderr,
                 "%zu changes exceed one transaction: %s in %zu parts, not atomically\n",
                 parts->rollout.item_count,
                 is_dry ? "they would be applied" : "applying them", count);
-    return exit_code != EXIT_OK || is_dry ? exit_code
-                                          : commit_parts(parts, client, ret_answer);
+    return is_dry ? EXIT_OK : commit_parts(parts, client, ret_answer);
 }
 
 int apply_parts(const struct invocation *invocation, struct files *files,
@@ -500,7 +519,6 @@ int apply_parts(const struct invocation *invocation, struct files *files,
     struct send send;
 
     make_plain(&parts.plain, invocation);
-    buffer_init(&parts.sent, 0);
     buffer_init(&parts.extra, 0);
     answer_init(&answer);
     int exit_code = plan(&parts, selector);
@@ -521,7 +539,6 @@ int apply_parts(const struct invocation *invocation, struct files *files,
     }
     client_close(client);
     rollout_deinit(&parts.rollout);
-    buffer_deinit(&parts.sent);
     buffer_deinit(&parts.extra);
     return exit_code;
 }

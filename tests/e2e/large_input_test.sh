@@ -31,6 +31,9 @@ says "with its place" '^broken\.yaml:2:[0-9]+: error: .*missing' 'nothing applie
 object Webhook hook 'url: "http://127.0.0.1:1/", secret: {sealed: AAAA}' >sealed.yaml
 expect 8 "so is what only the leader can check" gw 1 apply -f large.yaml -f sealed.yaml
 says "with its place" '^sealed\.yaml:2:[0-9]+: error: '
+object Webhook hook "url: \"http://127.0.0.1:1/\", secret: {nodeFile: ${data[1]}/gwd.yaml}" >warned.yaml
+expect 8 "--strict covers the warnings of the leader" gw 1 apply -f large.yaml -f warned.yaml --strict
+says "with their place" '^warned\.yaml:2:[0-9]+: error: '
 expect 5 "--if-revision covers what is pruned" gw 1 apply -f large.yaml --prune -l by=git --if-revision $((before - 1))
 expect 0 "--dry-run" gw 1 apply -f large.yaml --prune -l by=git --dry-run
 says "tells the parts and every object" 'would be applied in [0-9] parts' '^route/r34 created \(dry run\)' '^route/stale deleted'
@@ -48,6 +51,8 @@ check "-o json is one response for all objects" is_true '.parts > 1 and .changed
 check "all is served" serves 1 /r34
 expect 4 "and the rest is pruned" gw 1 get route/stale
 expect 0 "diff finds nothing" gw 1 diff -f large.yaml --prune -l by=git
+fault race 1
+expect 5 "--if-revision covers a Listener that is only repeated" faulty apply -f large.yaml --if-revision "$(revision)"
 object Route victim 'match: {path: {prefix: /victim}}, respond: {}' >small.yaml
 gw 1 apply -f large.yaml -f small.yaml -o json >out
 check "a small difference is one transaction" is_true '.parts == 1' out
