@@ -1,5 +1,7 @@
 #include "model/auth_strength.h"
 
+#include "model/name_list.h"
+
 enum method {
     METHOD_JWT,
     METHOD_API_KEY,
@@ -28,21 +30,6 @@ static bool needs_every_method(const struct auth_policy *auth)
     return auth->require == REQUIRE_ALL || __builtin_popcount(methods_of(auth)) == 1;
 }
 
-static bool is_subset(const struct slice *part, size_t part_count,
-                      const struct slice *whole, size_t whole_count)
-{
-    for (size_t i = 0; i < part_count; i++) {
-        size_t k = 0;
-        while (k < whole_count && !slice_equal(part[i], whole[k]))
-            k++;
-        if (k == whole_count)
-            return false;
-    }
-    return true;
-}
-#define IS_SUBSET(part, whole) \
-    is_subset((part).items, (part).count, (whole).items, (whole).count)
-
 static bool sends_claim(const struct auth_jwt *jwt, const struct pair *entry)
 {
     for (size_t i = 0; i < jwt->claims_to_headers.count; i++)
@@ -57,11 +44,11 @@ static const char *compare_jwt(const struct auth_jwt *base, const struct auth_jw
     if (!slice_equal(base->jwks, other->jwks))
         return "it uses another jwt.jwks";
     if (base->audience.count > 0 &&
-        (other->audience.count == 0 || !IS_SUBSET(other->audience, base->audience)))
+        (other->audience.count == 0 || !NAME_LIST_HAS_ALL(base->audience, other->audience)))
         return "it accepts another jwt.audience";
-    if (!IS_SUBSET(base->scopes, other->scopes))
+    if (!NAME_LIST_HAS_ALL(other->scopes, base->scopes))
         return "it does not require all of jwt.scopes";
-    if (!IS_SUBSET(other->from, base->from))
+    if (!NAME_LIST_HAS_ALL(base->from, other->from))
         return "it reads the token from another place";
     for (size_t i = 0; i < base->claims_to_headers.count; i++)
         if (!sends_claim(other, &base->claims_to_headers.items[i]))
@@ -89,7 +76,8 @@ static const char *compare_forward(const struct auth_forward *base,
         return "it allows requests when the auth service fails";
     if (other->cache_ms > base->cache_ms)
         return "it caches decisions for longer";
-    if (!IS_SUBSET(base->send, other->send) || !IS_SUBSET(base->take, other->take))
+    if (!NAME_LIST_HAS_ALL(other->send, base->send) ||
+        !NAME_LIST_HAS_ALL(other->take, base->take))
         return "it drops a header of forward.send or forward.take";
     return NULL;
 }

@@ -7,6 +7,7 @@
 #include "model/catalog.h"
 
 #include "model/change.h"
+#include "model/name_list.h"
 #include "model/review.h"
 #include "model/route_clash.h"
 #include "model/route_passthrough.h"
@@ -271,18 +272,6 @@ static void check_cluster(struct check *check)
     }
 }
 
-static bool shares_name(const struct slice *a, size_t a_count, const struct slice *b,
-                        size_t b_count)
-{
-    if (a_count == 0 || b_count == 0)
-        return true; /* everywhere */
-    for (size_t i = 0; i < a_count; i++)
-        for (size_t j = 0; j < b_count; j++)
-            if (slice_equal(a[i], b[j]))
-                return true;
-    return false;
-}
-
 static bool binds_clash(const struct listener_spec *a, const struct listener_spec *b)
 {
     struct slice a_host, b_host;
@@ -295,8 +284,8 @@ static bool binds_clash(const struct listener_spec *a, const struct listener_spe
     bool b_any = b_host.size == 0 || slice_equal(b_host, SLICE("0.0.0.0")) ||
                  slice_equal(b_host, SLICE("::"));
     return (a_any || b_any || slice_equal_nocase(a_host, b_host)) &&
-           shares_name(a->regions.items, a->regions.count, b->regions.items,
-                       b->regions.count);
+           (a->regions.count == 0 || b->regions.count == 0 ||
+            NAME_LIST_HAS_ANY(a->regions, b->regions));
 }
 
 /* Compares a Listener of the change with the others. A clash between two Listeners of the

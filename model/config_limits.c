@@ -2,6 +2,8 @@
  * the new catalog is counted, and the old one is rebuilt only if a limit is exceeded. */
 #include "model/config_limits.h"
 
+#include "model/name_list.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -52,14 +54,6 @@ static bool is_listener(const struct catalog *after, const struct change_item *i
     return item->kind == KIND_LISTENER;
 }
 
-static bool has_name(const struct slice *names, size_t count, struct slice name)
-{
-    for (size_t i = 0; i < count; i++)
-        if (slice_equal(names[i], name))
-            return true;
-    return false;
-}
-
 static size_t count_listeners(const struct catalog *catalog, struct slice region)
 {
     const struct resource *resource;
@@ -68,8 +62,7 @@ static size_t count_listeners(const struct catalog *catalog, struct slice region
     catalog_each(catalog, KIND_LISTENER, resource)
     {
         const struct listener_spec *spec = resource->listener;
-        count += spec->regions.count == 0 ||
-                 has_name(spec->regions.items, spec->regions.count, region);
+        count += spec->regions.count == 0 || NAME_LIST_HAS(spec->regions, region);
     }
     return count;
 }

@@ -3,6 +3,7 @@
 #include "model/effective.h"
 
 #include "model/auth_strength.h"
+#include "model/name_list.h"
 
 static bool push(struct arena *arena, struct effective_stack *stack, const void *section,
                  struct effective_origin origin)
@@ -60,11 +61,7 @@ static bool lay(struct arena *arena, struct effective *effective,
 
 static bool is_mandatory(const struct resource *listener, struct slice name)
 {
-    for (size_t i = 0; listener != NULL && i < listener->listener->mandatory_policies.count;
-         i++)
-        if (slice_equal(listener->listener->mandatory_policies.items[i], name))
-            return true;
-    return false;
+    return listener != NULL && NAME_LIST_HAS(listener->listener->mandatory_policies, name);
 }
 
 /* Skips the mandatory Policies of `listener`, so that they apply only once. */

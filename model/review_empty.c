@@ -1,6 +1,5 @@
 /* Review of [], {} and "" where they would weaken a check. The schema tables mark the
- * fields
- * (`enum field_empty`); schema_empty.c checks null. */
+ * fields (`enum field_empty`); schema_empty.c checks null. */
 #include "model/review_match.h"
 
 /* One step of the way to a value. The path is formatted only for a report. */

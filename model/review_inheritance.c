@@ -8,6 +8,7 @@
 
 #include "model/auth_strength.h"
 #include "model/effective.h"
+#include "model/name_list.h"
 #include "model/route_passthrough.h"
 
 #define LISTED_MAX 5u /* findings about other Routes; the rest are counted */
@@ -66,15 +67,6 @@ static struct layer inherited_auth(const struct walk *walk)
                ? of_cluster
                : LAST_AUTH(walk, walk->listener->listener->policies, of_cluster);
 }
-
-static bool has_name(const struct slice *names, size_t count, struct slice name)
-{
-    for (size_t i = 0; i < count; i++)
-        if (slice_equal(names[i], name))
-            return true;
-    return false;
-}
-#define HAS_NAME(list, name) has_name((list).items, (list).count, name)
 
 /* ---- reports ---- */
 
@@ -215,7 +207,7 @@ static bool replaces_header(const struct header_changes *changes, struct slice n
     for (size_t i = 0; i < changes->replace.count; i++)
         if (slice_equal(changes->replace.items[i].name, name))
             return true;
-    return HAS_NAME(changes->remove, name);
+    return NAME_LIST_HAS(changes->remove, name);
 }
 
 /* Returns a header that `own` changes and `mandatory` sets or removes; empty if none. */
@@ -230,7 +222,7 @@ static struct slice overruled_header(const struct header_changes *own,
             return own->add.items[i].name;
     for (size_t i = 0; i < own->remove.count; i++)
         if (replaces_header(mandatory, own->remove.items[i]) &&
-            !HAS_NAME(mandatory->remove, own->remove.items[i]))
+            !NAME_LIST_HAS(mandatory->remove, own->remove.items[i]))
             return own->remove.items[i];
     return SLICE("");
 }
@@ -289,7 +281,7 @@ static void check_mandatory(struct walk *walk)
             const struct layer own = route_layer(walk, i);
             if (own.spec != NULL &&
                 (own.resource == walk->route ||
-                 !HAS_NAME(listener->mandatory_policies, own.resource->name)))
+                 !NAME_LIST_HAS(listener->mandatory_policies, own.resource->name)))
                 check_sections(walk, own, mandatory);
         }
     }
@@ -303,7 +295,7 @@ static void check_on_listener(struct walk *walk, const struct resource *listener
     if (mode == LISTENER_TCP ||
         (mode == LISTENER_TLS_PASSTHROUGH && route_passthrough_fault(route) != NULL) ||
         (route->match.listeners.count > 0 &&
-         !HAS_NAME(route->match.listeners, listener->name)))
+         !NAME_LIST_HAS(route->match.listeners, listener->name)))
         return;
     walk->listener = listener;
     check_auth(walk);
@@ -350,11 +342,11 @@ static bool is_inherited(const struct catalog *catalog, struct slice policy)
 
     catalog_each(catalog, KIND_LISTENER, listener)
     {
-        if (HAS_NAME(listener->listener->policies, policy) ||
-            HAS_NAME(listener->listener->mandatory_policies, policy))
+        if (NAME_LIST_HAS(listener->listener->policies, policy) ||
+            NAME_LIST_HAS(listener->listener->mandatory_policies, policy))
             return true;
     }
-    return HAS_NAME(catalog_settings(catalog)->defaults.policies, policy);
+    return NAME_LIST_HAS(catalog_settings(catalog)->defaults.policies, policy);
 }
 
 /* Whether the change can alter what any Route inherits. */

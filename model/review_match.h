@@ -3,6 +3,7 @@
 #ifndef GW_MODEL_REVIEW_MATCH_H
 #define GW_MODEL_REVIEW_MATCH_H
 
+#include "model/name_list.h"
 #include "model/review.h"
 
 /* Limits a value that is quoted in a message. */
@@ -25,11 +26,8 @@ static inline const struct policy_spec *review_match_policy(const struct resourc
 static inline bool review_match_is_served(const struct route_match *match,
                                           const struct resource *listener)
 {
-    bool is_listed = match->listeners.count == 0;
-
-    for (size_t i = 0; i < match->listeners.count; i++)
-        is_listed |= slice_equal(match->listeners.items[i], listener->name);
-    return is_listed && listener->listener->mode == LISTENER_HTTP;
+    return listener->listener->mode == LISTENER_HTTP &&
+           (match->listeners.count == 0 || NAME_LIST_HAS(match->listeners, listener->name));
 }
 
 /* Whether a path below `prefix`, which is in normal form, can match a Route's `path`. */

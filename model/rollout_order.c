@@ -3,10 +3,10 @@
  * - An object is created before what refers to it, and deleted after that.
  * - Routes that overlap change in the order of rollout_routes.h.
  * - A "switch" is a change that alters the protection or the upstream of Routes from
- *   outside: to a Policy's auth, authorize or addresses, to a Service's endpoints, or to
- * the Listeners and the Cluster. The switches of one Route happen together. They also
- * happen together with a change to that Route's own protection, because protection may be
- * moving from one object to the other.
+ *   outside: to a Policy's auth, authorize or addresses, to a Service's endpoints, or
+ *   to the Listeners and the Cluster. The switches of one Route happen together. They
+ *   also happen together with a change to that Route's own protection, because protection
+ *   may be moving from one object to the other.
  *
  * Without an edge, items follow `enum phase`. */
 #include "model/rollout_order.h"

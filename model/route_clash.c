@@ -8,6 +8,7 @@
 
 #include "base/hash.h"
 #include "model/match_form.h"
+#include "model/name_list.h"
 #include "model/review.h"
 
 #include <stdio.h>
@@ -18,16 +19,6 @@ struct entry {
     const struct entry *next;
     bool is_changed;
 };
-
-static bool shares_item(const struct slice *a, size_t a_count, const struct slice *b,
-                        size_t b_count)
-{
-    for (size_t i = 0; i < a_count; i++)
-        for (size_t j = 0; j < b_count; j++)
-            if (slice_equal(a[i], b[j]))
-                return true;
-    return false;
-}
 
 /* Two matches of one name that no request meets both. */
 static bool excludes(uint64_t a_set, struct slice a_exact, bool a_present, uint64_t b_set,
@@ -63,12 +54,10 @@ static bool ties(const struct route_match *a, const struct route_match *b)
     /* A list of methods goes before none, so only like meets like. */
     if ((a->methods.count == 0) != (b->methods.count == 0))
         return false;
-    if (a->methods.count > 0 && !shares_item(a->methods.items, a->methods.count,
-                                             b->methods.items, b->methods.count))
+    if (a->methods.count > 0 && !NAME_LIST_HAS_ANY(a->methods, b->methods))
         return false;
     if (a->listeners.count > 0 && b->listeners.count > 0 &&
-        !shares_item(a->listeners.items, a->listeners.count, b->listeners.items,
-                     b->listeners.count))
+        !NAME_LIST_HAS_ANY(a->listeners, b->listeners))
         return false;
     return !is_apart(a, b);
 }
@@ -94,8 +83,7 @@ static bool differ_in_spelling(const struct route_match *a, const struct route_m
 
     return !slice_equal(x->exact, y->exact) || !slice_equal(x->regex, y->regex) ||
            !slice_equal(x->prefix, y->prefix) ||
-           (a->hosts.count > 0 &&
-            !shares_item(a->hosts.items, a->hosts.count, b->hosts.items, b->hosts.count));
+           (a->hosts.count > 0 && !NAME_LIST_HAS_ANY(a->hosts, b->hosts));
 }
 
 static void report(const struct resource *a, const struct resource *b, struct slice host,

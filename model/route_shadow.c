@@ -10,6 +10,7 @@
 #include "model/match_form.h"
 #include "model/regex_token.h"
 #include "model/review.h"
+#include "model/route_clash.h"
 
 #define ORDER_OUTRANKABLE 0x5ad0 /* arbitrary, as the other orders are hashes */
 /* Above this product of changed objects and stored Routes, only `doctor` finds the stored
@@ -36,11 +37,6 @@ static struct path path_of(struct arena *arena, const struct route_match *match)
     return (struct path){PATH_PREFIX, SLICE("/")};
 }
 
-static size_t host_count(const struct route_match *match)
-{
-    return match->hosts.count == 0 ? 1 : match->hosts.count;
-}
-
 /* "a.example", ".example" for a wildcard, or "" for any host. */
 static struct slice host_of(struct arena *arena, const struct route_match *match, size_t i)
 {
@@ -65,7 +61,7 @@ bool route_shadow_orders(const struct resource *route, route_shadow_order_fn vis
     arena_init(&arena, 0, 0);
     const struct path path = path_of(&arena, match);
     bool is_ok = path.text.data != NULL;
-    for (size_t i = 0; is_ok && i < host_count(match); i++) {
+    for (size_t i = 0; is_ok && i < route_clash_hosts(match); i++) {
         const struct slice host = host_of(&arena, match, i);
         is_ok = host.data != NULL;
         if (is_ok)
@@ -254,7 +250,7 @@ static const struct resource *find_shadow(struct review *review,
     const struct resource *result = NULL;
 
     search.segments = fixed_segments(review->scratch, search.path);
-    for (size_t i = 0; i < host_count(match); i++) {
+    for (size_t i = 0; i < route_clash_hosts(match); i++) {
         search.host = host_of(review->scratch, match, i);
         const struct resource *found =
             search.host.data == NULL || search.path.text.data == NULL ? NULL
@@ -292,8 +288,8 @@ static const char *hint_for(struct review *review, const struct resource *hidden
 static bool may_share_host(struct arena *arena, const struct route_match *wide,
                            const struct route_match *narrow)
 {
-    for (size_t i = 0; i < host_count(wide); i++)
-        for (size_t j = 0; j < host_count(narrow); j++)
+    for (size_t i = 0; i < route_clash_hosts(wide); i++)
+        for (size_t j = 0; j < route_clash_hosts(narrow); j++)
             if (slice_ends_with(host_of(arena, narrow, j), host_of(arena, wide, i)))
                 return true;
     return false;
