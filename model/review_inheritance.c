@@ -172,13 +172,29 @@ static void check_weakened(struct walk *walk, struct layer own, struct layer bas
                    why);
 }
 
+/* As in effective.c, a mandatory Policy is not a layer of a Route that also names it. */
+static bool is_own_layer(const struct walk *walk, struct layer layer)
+{
+    return layer.spec != NULL &&
+           (layer.resource == walk->route || walk->listener == NULL ||
+            !NAME_LIST_HAS(walk->listener->listener->mandatory_policies,
+                           layer.resource->name));
+}
+
+static struct layer own_auth(const struct walk *walk)
+{
+    for (size_t i = walk->route->route->policies.count + 1; i-- > 0;) {
+        const struct layer layer = route_layer(walk, i);
+        if (is_own_layer(walk, layer) && layer.spec->auth != NULL)
+            return layer;
+    }
+    return (struct layer){0};
+}
+
 static void check_auth(struct walk *walk)
 {
     const struct route_spec *route = walk->route->route;
-    const struct layer none = {0};
-    const struct layer own = route->policy.auth != NULL
-                                 ? route_layer(walk, route->policies.count)
-                                 : LAST_AUTH(walk, route->policies, none);
+    const struct layer none = {0}, own = own_auth(walk);
 
     if (own.spec == NULL)
         return;
@@ -279,9 +295,7 @@ static void check_mandatory(struct walk *walk)
         for (size_t i = 0;
              mandatory.spec != NULL && i <= walk->route->route->policies.count; i++) {
             const struct layer own = route_layer(walk, i);
-            if (own.spec != NULL &&
-                (own.resource == walk->route ||
-                 !NAME_LIST_HAS(listener->mandatory_policies, own.resource->name)))
+            if (is_own_layer(walk, own))
                 check_sections(walk, own, mandatory);
         }
     }
@@ -364,9 +378,7 @@ static bool affects_all_routes(const struct review *review)
         return before == NULL || !SAME_NAMES(before->cluster->defaults.policies,
                                              now->cluster->defaults.policies);
     case KIND_POLICY:
-        /* Without an index, the Routes of a new Policy are all in the change. */
-        return is_inherited(review->catalog, now->name) ||
-               (!review->catalog->is_indexed && before != NULL);
+        return is_inherited(review->catalog, now->name);
     default:
         return false;
     }
@@ -387,7 +399,7 @@ static void check_other_routes(struct walk *walk)
         {
             check_route(walk, route);
         }
-    } else if (resource->kind == KIND_POLICY && review->catalog->is_indexed) {
+    } else if (resource->kind == KIND_POLICY) {
         const uint64_t order = catalog_reference_order(KIND_POLICY, resource->name);
         struct shelf_cursor cursor = shelf_seek(&review->catalog->referrers, order);
         while ((route = shelf_next_of(&cursor, order)) != NULL)
@@ -399,6 +411,41 @@ static void check_other_routes(struct walk *walk)
                        "%zu more settings of Routes weaken inherited authentication or "
                        "cannot override a mandatory Policy",
                        walk->finding_count - LISTED_MAX);
+}
+
+/* Only the last mandatory `auth` runs, so it has to enforce the earlier ones. */
+static void check_mandatory_list(struct walk *walk, const struct resource *listener)
+{
+    const struct listener_spec *spec = listener->listener;
+    const struct layer last = LAST_AUTH(walk, spec->mandatory_policies, (struct layer){0});
+
+    for (size_t i = 0; last.spec != NULL && i < spec->mandatory_policies.count; i++) {
+        const struct layer earlier = policy_named(walk, spec->mandatory_policies.items[i]);
+        const char *why = earlier.spec != NULL && earlier.spec->auth != NULL
+                              ? weakening(earlier, last)
+                              : NULL;
+        if (why != NULL)
+            review_error(
+                walk->review,
+                walk->review->resource == listener ? "spec.mandatoryPolicies" : "",
+                "mandatory_policy", "put both in one auth section with 'require: all'",
+                "the 'auth' of Policy '%.*s' replaces that of Policy '%.*s', which is "
+                "also mandatory on Listener '%.*s': %s",
+                SLICE_ARG(last.resource->name), SLICE_ARG(earlier.resource->name),
+                SLICE_ARG(listener->name), why);
+    }
+}
+
+static void check_lists_with_policy(struct walk *walk)
+{
+    const struct resource *listener;
+
+    catalog_each(walk->review->catalog, KIND_LISTENER, listener)
+    {
+        if (NAME_LIST_HAS(listener->listener->mandatory_policies,
+                          walk->review->resource->name))
+            check_mandatory_list(walk, listener);
+    }
 }
 
 /* A mandatory `auth` replaces the one that the Listener has otherwise. */
@@ -427,13 +474,18 @@ void review_inheritance(struct review *review)
         check_route(&walk, resource);
         return;
     }
-    if (resource->kind == KIND_LISTENER)
+    if (resource->kind == KIND_LISTENER) {
         check_listener(&walk);
+        check_mandatory_list(&walk, resource);
+    }
     /* For stored objects, each Route reports for itself. */
     const struct change_item *item =
         review->change == NULL
             ? NULL
             : change_find(review->change, resource->kind, resource->name);
-    if (item != NULL && item->action != CHANGE_UNCHANGED)
-        check_other_routes(&walk);
+    if (item == NULL || item->action == CHANGE_UNCHANGED)
+        return;
+    if (resource->kind == KIND_POLICY)
+        check_lists_with_policy(&walk);
+    check_other_routes(&walk);
 }

@@ -200,6 +200,28 @@ static void a_mandatory_auth_that_replaces_the_listeners_own_is_reported(void **
     assert_reported("weakens_auth", "spec.mandatoryPolicies");
 }
 
+static void one_mandatory_auth_cannot_replace_another(void **state)
+{
+    (void)state;
+    assert_quiet(KEY POLICY("more", "timeout: 1s")
+                     LISTENER("mandatoryPolicies: [must, more]"));
+    assert_false(apply(POLICY("more", "auth: {basic: {}}")));
+    assert_reported("mandatory_policy", "replaces that of Policy 'must'");
+    assert_quiet(POLICY("more", "auth: {require: all, apiKey: {}, basic: {}}"));
+    assert_false(apply(LISTENER("mandatoryPolicies: [more, must]")));
+    assert_reported("mandatory_policy", "does not require basic");
+}
+
+/* The Route's list is applied without the mandatory Policy, so its `auth` is basic. */
+static void naming_the_mandatory_policy_does_not_hide_a_conflict(void **state)
+{
+    (void)state;
+    assert_true(apply(KEY POLICY("own", "auth: {basic: {}}") LISTENER("drain: 1s")
+                          ROUTE("policies: [own, must]")));
+    assert_false(apply(LISTENER("mandatoryPolicies: [must]")));
+    assert_reported("mandatory_policy", "403");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -213,6 +235,8 @@ int main(void)
         TEST(a_route_cannot_override_a_mandatory_policy),
         TEST(a_listener_is_blocked_only_if_it_would_close_a_route),
         TEST(a_mandatory_auth_that_replaces_the_listeners_own_is_reported),
+        TEST(one_mandatory_auth_cannot_replace_another),
+        TEST(naming_the_mandatory_policy_does_not_hide_a_conflict),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
