@@ -139,6 +139,8 @@ static const char *misspelt_method(struct slice method)
                                         "PATCH", "OPTIONS", "TRACE", "CONNECT"};
     const char *nearest = NULL;
 
+    if (slice_equal(method, SLICE("TRACK"))) /* of IIS; often denied together with TRACE */
+        return NULL;
     for (size_t i = 0; i < sizeof known / sizeof *known; i++) {
         const size_t distance = slice_distance(method, slice_from_string(known[i]), 1);
         if (distance == 0)

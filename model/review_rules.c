@@ -3,6 +3,7 @@
 #include "model/review_match.h"
 
 #include "model/match_form.h"
+#include "model/schema_private.h"
 
 #define COMPARED_MAX 64 /* rules, and paths of a rule, that are compared in pairs */
 
@@ -23,6 +24,29 @@ static void check_scopes(struct review *review, const char *field,
                          REVIEW_SHOWN(scopes[i]));
 }
 
+/* Whether `text` starts with an attribute type that OpenSSL does not print so. */
+static bool starts_with_wrong_type(struct slice text)
+{
+    const struct slice type = slice_sub(text, 0, slice_find_byte(text, '='));
+
+    return slice_starts_with(type, SLICE(" ")) || has_word("cn ou o l st c dc", type);
+}
+
+/* A subject is compared byte for byte with its form in RFC 2253. */
+static bool is_subject(struct slice text)
+{
+    if (slice_find_byte(text, '=') == SIZE_MAX || text.data[0] == '/' ||
+        slice_find(text, SLICE(" = ")) != SIZE_MAX || starts_with_wrong_type(text))
+        return false;
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.data[i] == '\\')
+            i++;
+        else if (text.data[i] == ',' && starts_with_wrong_type(slice_from(text, i + 1)))
+            return false;
+    }
+    return true;
+}
+
 static void check_names(struct review *review, size_t index,
                         const struct authorize_rule *rule)
 {
@@ -34,9 +58,7 @@ static void check_names(struct review *review, size_t index,
                            REVIEW_SHOWN(rule->groups.items[i]));
     for (size_t i = 0; i < rule->certificates.count; i++) {
         const struct slice subject = rule->certificates.items[i];
-        if (subject.size > 0 &&
-            (slice_find_byte(subject, '=') == SIZE_MAX || subject.data[0] == '/' ||
-             slice_find(subject, SLICE(" = ")) != SIZE_MAX))
+        if (subject.size > 0 && !is_subject(subject))
             review_error(
                 review, field_of(review, index, ".certificates"), "never_matches",
                 "write it as CN=ann,O=Shop, the form of openssl x509 -subject "

@@ -186,6 +186,7 @@ static void conditions_that_no_request_meets_are_reported(void **state)
         {"methods: ['*']", ERROR, "leave methods out"},
         {"methods: [GET|POST]", ERROR, "[GET, POST]"},
         {"methods: [DELET]", WARNING, "'DELETE'"},
+        {"methods: [TRACE, TRACK]", SILENT},
         {"headers: [{name: a, prefix: 'Bearer '}, {name: a, regex: x}]", SILENT},
         {"headers: [{name: a}, {name: A, present: false}]", ERROR, "present and absent"},
         {"headers: [{name: a, exact: x}, {name: a, exact: y}]", WARNING, "twice"},
@@ -249,6 +250,9 @@ static void unreachable_authorize_rules_are_reported(void **state)
         {"{paths: [/büro]}, {effect: deny, paths: [/büro/a]}", WARNING, "never used"},
         {"{scopes: [read write]}", ERROR, "[read, write]"},
         {"{certificates: [/CN=ann]}", ERROR, "CN=ann,O=Shop"},
+        {"{certificates: ['CN=ann, O=Shop']}", ERROR, "CN=ann,O=Shop"},
+        {"{certificates: ['CN=ann,o=Shop']}", ERROR, "CN=ann,O=Shop"},
+        {"{certificates: ['emailAddress=a@b.test,O=Shop\\, Inc.']}", SILENT},
         {"{groups: ['*']}", WARNING, "wildcard"},
     };
 
