@@ -120,6 +120,12 @@ size_t route_clash_hosts(const struct route_match *match)
     return match->hosts.count == 0 ? 1 : match->hosts.count;
 }
 
+static struct slice host_of(struct arena *arena, const struct route_match *match, size_t i)
+{
+    return match->hosts.count == 0 ? SLICE("")
+                                   : match_form_host(arena, match->hosts.items[i]);
+}
+
 /* The path and the host are in normal form. */
 static struct bucket bucket_of(struct arena *arena, const struct route_spec *spec,
                                size_t host)
@@ -129,8 +135,7 @@ static struct bucket bucket_of(struct arena *arena, const struct route_spec *spe
                             .matches = match->headers.count + match->query.count,
                             .kind = 'p',
                             .path = SLICE("/"),
-                            .host = match->hosts.count == 0 ? SLICE("")
-                                                            : match->hosts.items[host]};
+                            .host = host_of(arena, match, host)};
 
     if (match->path != NULL && match->path->exact.size > 0) {
         bucket.path = match->path->exact;
@@ -141,7 +146,6 @@ static struct bucket bucket_of(struct arena *arena, const struct route_spec *spe
     } else if (match->path != NULL && match->path->prefix.size > 0) {
         bucket.path = match->path->prefix;
     }
-    bucket.host = match_form_host(arena, bucket.host);
     bucket.path = bucket.kind == 'r' ? match_form_regex(arena, bucket.path)
                                      : match_form_path(arena, bucket.path);
     return bucket;
@@ -203,27 +207,29 @@ static int compare_ties(const void *a, const void *b)
     return order;
 }
 
-static void note_ties(struct ties *found, const struct resource *a,
-                      const struct resource *b)
+/* Notes where `other` ties with host number `host` of `route`. */
+static void note_ties(struct ties *found, const struct resource *route, size_t host,
+                      const struct resource *other)
 {
-    bool swap = slice_compare(a->name, b->name) > 0;
-    const struct resource *earlier = swap ? b : a, *later = swap ? a : b;
+    const struct route_match *match = &other->route->match;
 
-    if (!ties(&earlier->route->match, &later->route->match))
+    if (!ties(&route->route->match, match))
         return;
-    for (size_t i = 0; i < route_clash_hosts(&later->route->match); i++)
-        for (size_t j = 0; j < route_clash_hosts(&earlier->route->match); j++) {
-            struct bucket x = bucket_of(found->arena, later->route, i),
-                          y = bucket_of(found->arena, earlier->route, j);
-            if (!same_bucket(&x, &y))
-                continue;
-            struct tie *tie = arena_grow(found->arena, (void **)&found->items,
-                                         &found->count, &found->capacity, sizeof *tie);
-            if (tie == NULL)
-                found->no_memory = true;
-            else
-                *tie = (struct tie){earlier, later, j, i};
-        }
+    const struct bucket own = bucket_of(found->arena, route->route, host);
+    struct bucket theirs = bucket_of(found->arena, other->route, 0);
+    for (size_t i = 0; i < route_clash_hosts(match); i++) {
+        theirs.host = host_of(found->arena, match, i);
+        if (!same_bucket(&own, &theirs))
+            continue;
+        struct tie *tie = arena_grow(found->arena, (void **)&found->items, &found->count,
+                                     &found->capacity, sizeof *tie);
+        if (tie == NULL)
+            found->no_memory = true;
+        else if (slice_compare(route->name, other->name) < 0)
+            *tie = (struct tie){route, other, host, i};
+        else
+            *tie = (struct tie){other, route, i, host};
+    }
 }
 
 static bool is_changed(const struct change *change, const struct resource *route)
@@ -248,7 +254,7 @@ static bool check_by_index(const struct catalog *after, const struct change *cha
             struct shelf_cursor cursor = shelf_seek(&after->matches, order);
             while ((other = shelf_next_of(&cursor, order)) != NULL)
                 if (other != route)
-                    note_ties(&found, route, other);
+                    note_ties(&found, route, host, other);
         }
     }
     if (found.count > 1)
@@ -256,7 +262,7 @@ static bool check_by_index(const struct catalog *after, const struct change *cha
     for (size_t i = 0; i < found.count; i++) {
         const struct tie *tie = &found.items[i];
         if (i > 0 && compare_ties(tie, tie - 1) == 0)
-            continue; /* found from both sides, or by two hosts */
+            continue; /* found from both sides */
         struct slice host = bucket_of(&arena, tie->later->route, tie->later_host).host;
         if (is_changed(change, tie->later))
             report(tie->earlier, tie->later, host, change, problems);
@@ -281,7 +287,7 @@ void review_tied_routes(struct review *review)
         struct shelf_cursor cursor = shelf_seek(&review->catalog->matches, order);
         while (found.count == 0 && (other = shelf_next_of(&cursor, order)) != NULL)
             if (slice_compare(other->name, route->name) < 0)
-                note_ties(&found, route, other);
+                note_ties(&found, route, host, other);
     }
     if (found.count > 0)
         review_warning(review, "spec.match", "ambiguous_route",

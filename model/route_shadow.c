@@ -227,14 +227,20 @@ static const struct resource *find_for_host(const struct search *search, struct 
     return found;
 }
 
-/* Tries the host itself, each wildcard above it, and any host. */
+/* Whether the rest of `host` from `at` is the host itself, a wildcard above it, or "" for
+ * any host. */
+static bool starts_pattern(struct slice host, size_t at)
+{
+    return at == 0 || at == host.size || host.data[at] == '.';
+}
+
 static const struct resource *find_cover(const struct search *search)
 {
     const struct slice host = search->host;
     const struct resource *found = NULL;
 
     for (size_t at = 0; found == NULL && at <= host.size; at++)
-        if (at == 0 || at == host.size || host.data[at] == '.')
+        if (starts_pattern(host, at))
             found = find_for_host(search, slice_from(host, at));
     return found;
 }
@@ -284,24 +290,29 @@ static const char *hint_for(struct review *review, const struct resource *hidden
                        SLICE_ARG(hidden->name), (long long)shadow->route->priority);
 }
 
-/* A cheap test that rules out most pairs: whether a host of `wide` ends one of `narrow`. */
-static bool may_share_host(struct arena *arena, const struct route_match *wide,
-                           const struct route_match *narrow)
+/* A cheap test that rules out most pairs: whether `hosts` has one that includes a host of
+ * `narrow`. */
+static bool shares_host(struct arena *arena, const struct table *hosts,
+                        const struct route_match *narrow)
 {
-    for (size_t i = 0; i < route_clash_hosts(wide); i++)
-        for (size_t j = 0; j < route_clash_hosts(narrow); j++)
-            if (slice_ends_with(host_of(arena, narrow, j), host_of(arena, wide, i)))
+    for (size_t i = 0; i < route_clash_hosts(narrow); i++) {
+        const struct slice host = host_of(arena, narrow, i);
+        for (size_t at = 0; at <= host.size; at++)
+            if (starts_pattern(host, at) && table_get(hosts, slice_from(host, at)) != NULL)
                 return true;
+    }
     return false;
 }
 
-static void report_if_hidden(struct review *review, const struct resource *other)
+/* `hosts` has those of the reviewed Route. */
+static void report_if_hidden(struct review *review, const struct table *hosts,
+                             const struct resource *other)
 {
     const struct resource *route = review->resource;
 
     if (other->route->priority <= route->route->priority &&
         includes_rest(&route->route->match, &other->route->match) &&
-        may_share_host(review->scratch, &route->route->match, &other->route->match) &&
+        shares_host(review->scratch, hosts, &other->route->match) &&
         find_shadow(review, other, route) == route)
         review_warning(
             review, "spec.match", "shadowed_route", hint_for(review, other, route),
@@ -312,20 +323,27 @@ static void report_if_hidden(struct review *review, const struct resource *other
 static void review_stored_routes(struct review *review)
 {
     const struct catalog *catalog = review->catalog;
+    const struct route_match *match = &review->resource->route->match;
     const bool is_raised = review->resource->route->priority > 0;
     struct shelf_cursor cursor = is_raised
                                      ? shelf_first(&catalog->shelves[KIND_ROUTE])
                                      : shelf_seek(&catalog->matches, ORDER_OUTRANKABLE);
+    struct table hosts;
 
+    table_init(&hosts);
+    for (size_t i = 0; i < route_clash_hosts(match); i++)
+        if (!table_put(&hosts, host_of(review->scratch, match, i), review))
+            review_error(review, "spec.match.hosts", "no_memory", NULL, "out of memory");
     for (size_t left = COMPARISONS_MAX / review->change->count; left > 0; left--) {
         const struct resource *other =
             is_raised ? shelf_next(&cursor) : shelf_next_of(&cursor, ORDER_OUTRANKABLE);
         if (other == NULL)
-            return;
+            break;
         if (!other->has_holes &&
             change_find(review->change, KIND_ROUTE, other->name) == NULL)
-            report_if_hidden(review, other);
+            report_if_hidden(review, &hosts, other);
     }
+    table_deinit(&hosts);
 }
 
 void review_shadowed_routes(struct review *review)
