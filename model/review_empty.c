@@ -96,26 +96,43 @@ static bool is_given(const struct schema *schema, const void *object, const char
                         schema_field(outer->schema, slice_from_string(name), NULL)->number);
 }
 
+static bool lacks_lists(const struct addresses_policy *addresses)
+{
+    return addresses != NULL && addresses->set == 0;
+}
+
+static bool lacks_methods(const struct auth_policy *auth)
+{
+    return auth != NULL && auth->set != 0 && auth->jwt == NULL && auth->api_key == NULL &&
+           auth->basic == NULL && auth->client_cert == NULL && auth->forward == NULL;
+}
+
+/* A patch that deletes the last list or method leaves an empty section. That is a warning,
+ * and stays one in later changes. Any other way to empty the section is an error. */
 static void check_policy(struct review *review, const struct policy_spec *policy)
 {
-    const struct policy_spec *stored = review_match_policy(review->stored);
+    static const struct policy_spec none = {.set = 0};
+    const struct policy_spec *stored =
+        review->stored != NULL ? review_match_policy(review->stored) : &none;
+    const bool is_patch = review->change != NULL && review->change->is_merged;
     const struct auth_policy *auth = policy->auth;
     const struct authorize_policy *authorize = policy->authorize;
 
-    /* A patch that deletes the last list leaves the empty section. */
-    if (policy->addresses != NULL && policy->addresses->set == 0)
-        (stored != NULL && stored->addresses != NULL ? review_warning : review_error)(
-            review, "spec.addresses", "empty_value", "add allow or deny, or remove the key",
-            "it is empty, so it restricts nothing");
+    if (lacks_lists(policy->addresses))
+        ((is_patch ? stored->addresses != NULL : lacks_lists(stored->addresses))
+             ? review_warning
+             : review_error)(review, "spec.addresses", "empty_value",
+                             "add allow or deny, or remove the key",
+                             "it is empty, so it restricts nothing");
     if (authorize != NULL && authorize->initial == DEFAULT_ALLOW &&
         authorize->rules.count == 0 &&
         is_given(&policy_schema, authorize, "authorize", "rules"))
         review_error(review, "spec.authorize.rules", "empty_value",
                      "add a rule, or remove the key",
                      "it is empty and the default is allow, so every request is allowed");
-    if (auth != NULL && auth->set != 0 && auth->jwt == NULL && auth->api_key == NULL &&
-        auth->basic == NULL && auth->client_cert == NULL && auth->forward == NULL)
-        (stored != NULL && stored->auth != NULL ? review_warning : review_error)(
+    if (lacks_methods(auth))
+        ((is_patch ? stored->auth != NULL : lacks_methods(stored->auth)) ? review_warning
+                                                                         : review_error)(
             review, "spec.auth", "empty_value", "add a method, such as apiKey: {}",
             "it has %s but no method, so no request is authenticated",
             is_given(&policy_schema, auth, "auth", "require") ? "require" : "optional");

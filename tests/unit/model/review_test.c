@@ -103,6 +103,25 @@ static void a_patch_is_blocked_only_by_errors_that_it_adds(void **state)
     assert_false(is_accepted(PATCH, ROUTE("old", "match: {path: {prefix: '/b?y=1'}}")));
 }
 
+static void only_a_patch_may_empty_a_section_that_restricts(void **state)
+{
+    static const char *const emptied[] = {
+        ROUTE("r", "addresses: {}, auth: {require: all, apiKey: {}}"),
+        ROUTE("r", "addresses: {allow: [10.0.0.0/8]}, auth: {require: all}"),
+    };
+
+    (void)state;
+    store(ROUTE("r", "addresses: {allow: [10.0.0.0/8]}, auth: {require: all, apiKey: {}}"));
+    for (size_t i = 0; i < sizeof emptied / sizeof *emptied; i++) {
+        assert_false(is_accepted(APPLY, emptied[i]));
+        assert_true(is_accepted(PATCH, emptied[i]));
+        assert_int_equal(problems.warnings, 1);
+    }
+    store(ROUTE("r", "addresses: {}, auth: {require: all}"));
+    assert_true(is_accepted(APPLY, ROUTE("r", "addresses: {}, auth: {require: all}, "
+                                              "timeout: 1s")));
+}
+
 static void a_stored_object_is_reported_with_its_error(void **state)
 {
     (void)state;
@@ -197,6 +216,32 @@ static void a_stored_tie_is_reported_once(void **state)
                       &problems);
     assert_int_equal(problems.count, 1);
     assert_true(has_problem(&problems, "ambiguous_route", "same requests as Route/a"));
+}
+
+static void print_route_with_hosts(struct buffer *out, const char *name, size_t count)
+{
+    buffer_reset(out);
+    buffer_printf(out, GW "kind: Route\nmetadata: {name: %s}\n", name);
+    buffer_printf(out, "spec: {respond: {}, match: {path: {regex: '^/a b'}, hosts: [");
+    for (size_t i = 0; i < count; i++)
+        buffer_printf(out, "h%zu.test, ", i);
+    buffer_printf(out, "]}}\n");
+    buffer_append_byte(out, '\0');
+}
+
+/* This takes minutes if all pairs of hosts are compared for each shared one. */
+static void a_copy_of_a_route_with_many_hosts_ties_on_each(void **state)
+{
+    struct buffer text;
+
+    (void)state;
+    buffer_init(&text, 0);
+    print_route_with_hosts(&text, "a", 500);
+    store(buffer_slice(&text).data);
+    print_route_with_hosts(&text, "b", 500);
+    assert_false(is_accepted(APPLY, buffer_slice(&text).data));
+    assert_int_equal(problems.errors, 500);
+    buffer_deinit(&text);
 }
 
 static void an_invalid_match_is_not_reported_as_lack_of_memory(void **state)
@@ -332,9 +377,11 @@ int main(void)
         TEST(an_error_blocks_new_and_changed_objects),
         TEST(unchanged_objects_and_rollbacks_get_a_warning),
         TEST(a_patch_is_blocked_only_by_errors_that_it_adds),
+        TEST(only_a_patch_may_empty_a_section_that_restricts),
         TEST(a_stored_object_is_reported_with_its_error),
         TEST(a_shadowed_route_is_reported_whichever_is_applied_last),
         TEST(a_stored_tie_is_reported_once),
+        TEST(a_copy_of_a_route_with_many_hosts_ties_on_each),
         TEST(an_invalid_match_is_not_reported_as_lack_of_memory),
         TEST(rules_on_an_identity_need_authentication),
         TEST(a_consumers_rate_needs_a_limit_per_consumer),
