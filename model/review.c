@@ -114,8 +114,11 @@ void review_change(const struct catalog *after, const struct change *change,
 
     if (!after->is_indexed) {
         catalog_clone(after, &indexed);
-        if (!catalog_index(&indexed))
+        if (!catalog_index(&indexed)) {
             problems_add(problems, NULL, "no_memory", "out of memory");
+            catalog_deinit(&indexed);
+            return;
+        }
     }
     arena_init(&scratch, 0, 0);
     for (size_t i = 0; i < change->count; i++) {

@@ -104,12 +104,12 @@ static void check_rewritten_host(struct review *review, struct slice template)
 static void check_rewritten_path(struct review *review, struct slice template)
 {
     const struct slice filled = fill_variables(review, template, SLICE("20"));
-    const char *text = review_text(review, "/%.*s", SLICE_ARG(filled));
-    const struct slice path = slice_of(text, strcspn(text, "?"));
+    const struct slice target = arena_printf(review->scratch, "/%.*s", SLICE_ARG(filled));
+    const struct slice path = slice_sub(target, 0, slice_find_byte(target, '?'));
     char *out = arena_alloc(review->scratch, URI_PATH_ROOM(path.size));
     struct slice normal;
 
-    if (out != NULL &&
+    if (out != NULL && path.data != NULL &&
         (!uri_path_normalise(path, out, &normal) || uri_path_has_dot_segment(path)))
         review_error(review, "spec.rewrite.path", "bad_value",
                      "remove dot segments, and write a literal '%' as %25",
