@@ -113,35 +113,42 @@ static void warn(void *owner, struct slice name, uint64_t until_ms)
 
 /* ---- for the leader ---- */
 
+static void add(struct expiring *expiring, const char *kind, struct slice name,
+                uint64_t until_ms)
+{
+    snprintf(expiring->items[expiring->count].object, sizeof expiring->items[0].object,
+             "%s/%.*s", kind, SLICE_ARG(name));
+    expiring->items[expiring->count++].until_s = until_ms / 1000;
+}
+
+void expiry_add_certificate(struct expiring *expiring, struct slice name, uint64_t until_ms)
+{
+    if (expiring->count < EXPIRING_MAX)
+        add(expiring, "certificate", name, until_ms);
+}
+
+void expiry_add_node(struct expiring *expiring, const char *name, uint64_t until_ms)
+{
+    if (expiring->count <= EXPIRING_MAX)
+        add(expiring, "node", slice_from_string(name), until_ms);
+}
+
 static void note(void *owner, struct slice name, uint64_t until_ms)
 {
-    struct expiring *expiring = owner;
-
-    if (expiring->count == EXPIRING_MAX)
-        return;
-    int size =
-        snprintf(expiring->items[expiring->count].object, sizeof expiring->items[0].object,
-                 "certificate/%.*s", SLICE_ARG(name));
-    expiring->items[expiring->count].until_s = until_ms / 1000;
-    expiring->count += (size_t)size < sizeof expiring->items[0].object;
+    expiry_add_certificate(owner, name, until_ms);
 }
 
 /* Renewed at two thirds of its life (renewal.h): at five sixths something is wrong. */
 static void note_own(struct control *control, uint64_t wall_ms)
 {
-    struct expiring *expiring = &control->expiring;
     uint64_t from_ms, until_ms;
 
     if (control->credentials == NULL)
         return;
     certificate_validity(credentials_certificate(control->credentials), &from_ms,
                          &until_ms);
-    if (expiring->count == EXPIRING_MAX || until_ms < from_ms ||
-        wall_ms < until_ms - (until_ms - from_ms) / 6)
-        return;
-    snprintf(expiring->items[expiring->count].object, sizeof expiring->items[0].object,
-             "node/%s", control->options.identity.name);
-    expiring->items[expiring->count++].until_s = until_ms / 1000;
+    if (until_ms >= from_ms && wall_ms >= until_ms - (until_ms - from_ms) / 6)
+        expiry_add_node(&control->expiring, control->options.identity.name, until_ms);
 }
 
 static void look_again(struct control *control, uint64_t now_ms, uint64_t wall_ms)

@@ -10,7 +10,7 @@
 
 #include <stdint.h>
 
-#define EXPIRING_MAX 32 /* what is beyond is not told to the leader */
+#define EXPIRING_MAX 32 /* Certificates that are reported to the leader */
 
 struct control;
 struct snapshot;
@@ -20,10 +20,16 @@ struct expiring {
     struct {
         char object[80]; /* "certificate/shop", "node/us-1" */
         uint64_t until_s;
-    } items[EXPIRING_MAX];
+    } items[EXPIRING_MAX + 1]; /* the node's own certificate comes last, and always fits */
     const struct snapshot *seen; /* that it is of: never looked into */
     uint64_t again_ms;
 };
+
+/* Adds a Certificate, unless EXPIRING_MAX are listed. */
+void expiry_add_certificate(struct expiring *expiring, struct slice name,
+                            uint64_t until_ms);
+/* Adds the node's own certificate, after all Certificates. */
+void expiry_add_node(struct expiring *expiring, const char *name, uint64_t until_ms);
 
 void expiry_gauges(struct control *control);
 /* Once a second; the log is written when the first configuration is served, and daily. */

@@ -10,6 +10,7 @@
 #include "node/control/tls_make.h"
 #include "node/control/troubles.h"
 #include "node/proxy/badge.h"
+#include "node/snapshot/pattern.h"
 #include "node/steer/pick.h"
 #include "pki/chain.h"
 #include "pki/jwks.h"
@@ -31,6 +32,10 @@
 #define ED25519_KEY                                             \
     "{\"kty\": \"OKP\", \"crv\": \"Ed25519\", \"kid\": \"#\", " \
     "\"x\": \"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo\"}"
+
+/* PCRE2's defaults. */
+#define REGEX_COMPILED_MAX 65536
+#define REGEX_NESTING_MAX  250
 
 /* The input for a count N is `head`, N - `given` copies of `item`, and `tail`. */
 struct limit_case {
@@ -116,8 +121,8 @@ static const struct limit_case constants[] = {
     {"expiring certificates of a node that cause events", EXPIRING_MAX},
     {"bytes in `x-forwarded-client-cert`", BADGE_BYTES},
     {"region names that a node has seen since it started", BOARD_REGIONS},
-    {"bytes in a compiled regex", 65536}, /* these two are PCRE2's defaults */
-    {"nested parentheses in a regex", 250},
+    {"bytes in a compiled regex", REGEX_COMPILED_MAX},
+    {"nested parentheses in a regex", REGEX_NESTING_MAX},
     {"objects in a transaction", CHANGE_ITEMS_MAX},
     {"nodes that a file's YAML aliases and merges expand to", VALUE_ALIAS_NODE_MAX},
 };
@@ -331,6 +336,57 @@ static void a_chain_has_at_most_ten_certificates(void **state)
     EVP_PKEY_free(key);
 }
 
+/* Applies a Route whose regex is `count` times `left`, then `count` times `right`. The
+ * router must compile exactly the regexes that are accepted. */
+static bool apply_regex(const char *left, const char *right, size_t count)
+{
+    struct buffer regex, text;
+    struct pattern *pattern = NULL;
+    struct error err;
+
+    buffer_init(&regex, 0);
+    buffer_init(&text, 0);
+    append_items(&regex, left, 1, count);
+    append_items(&regex, right, 1, count);
+    buffer_printf(&text, SPEC("Route") "{respond: {}, match: {path: {regex: '%.*s'}}}\n",
+                  SLICE_ARG(buffer_slice(&regex)));
+    const bool is_accepted = apply(buffer_slice(&text), FORMAT_NEWEST, false);
+    assert_int_equal(pattern_new(buffer_slice(&regex), &pattern, &err) == GW_OK,
+                     is_accepted);
+    pattern_free(pattern);
+    buffer_deinit(&text);
+    buffer_deinit(&regex);
+    return is_accepted;
+}
+
+static void a_regex_is_limited_in_size_and_depth(void **state)
+{
+    /* A dot compiles to one byte, and the frame of a pattern to seven. */
+    const size_t dots = REGEX_COMPILED_MAX - 7;
+
+    (void)state;
+    assert_true(apply_regex(".", "", dots));
+    assert_false(apply_regex(".", "", dots + 1));
+    assert_true(has_problem(&problems, "bad_regex", "65,536 bytes"));
+    assert_true(apply_regex("(", ")", REGEX_NESTING_MAX));
+    assert_false(apply_regex("(", ")", REGEX_NESTING_MAX + 1));
+    assert_true(mentions(problems_first(&problems), REGEX_NESTING_MAX));
+}
+
+static void expiring_certificates_are_cut_off_but_not_the_nodes_own(void **state)
+{
+    (void)state;
+    for (unsigned count = EXPIRING_MAX; count <= EXPIRING_MAX + 1; count++) {
+        control.expiring.count = 0;
+        for (unsigned i = 0; i < count; i++)
+            expiry_add_certificate(&control.expiring, SLICE("shop"), 1000);
+        assert_int_equal(control.expiring.count, EXPIRING_MAX);
+        assert_int_equal(expiry_of_node_s(&control, control.options.identity.node_id), 0);
+        expiry_add_node(&control.expiring, "n1", 5000);
+        assert_int_equal(expiry_of_node_s(&control, control.options.identity.node_id), 5);
+    }
+}
+
 /* No tier has a healthy member. */
 static void a_tier_after_the_limit_does_not_spill_gradually(void **state)
 {
@@ -465,6 +521,9 @@ int main(void)
             each_limit_is_accepted_and_one_more_is_rejected_with_the_number, reset),
         cmocka_unit_test(the_page_has_exactly_these_limits),
         cmocka_unit_test(a_chain_has_at_most_ten_certificates),
+        cmocka_unit_test_teardown(a_regex_is_limited_in_size_and_depth, reset),
+        cmocka_unit_test_teardown(expiring_certificates_are_cut_off_but_not_the_nodes_own,
+                                  reset),
         cmocka_unit_test(a_tier_after_the_limit_does_not_spill_gradually),
         cmocka_unit_test_teardown(a_count_over_its_limit_blocks_only_growth, reset),
         cmocka_unit_test_teardown(listeners_are_counted_for_each_region, reset),
