@@ -5,6 +5,17 @@
 #include "model/idn.h"
 #include "model/match_form.h"
 
+/* With a scheme of an app's own, the host need not be a DNS name: Electron apps use
+ * "app://.". */
+static bool is_app_origin(struct slice scheme, struct slice authority)
+{
+    for (size_t i = 0; i < authority.size; i++)
+        if (match_form_is_escaped(authority.data[i]) || authority.data[i] == ',')
+            return false;
+    return uri_scheme_is_valid(scheme) && !slice_equal_nocase(scheme, SLICE("http")) &&
+           !slice_equal_nocase(scheme, SLICE("https"));
+}
+
 /* A browser sends an origin in one spelling (RFC 6454 §6.2). The decoder has checked that
  * `origin` has no path. */
 static void check_origin(struct review *review, size_t index, struct slice origin)
@@ -21,6 +32,8 @@ static void check_origin(struct review *review, size_t index, struct slice origi
     const struct slice ascii = idn_to_ascii(review->scratch, name);
     struct slice port = slice_from(authority, name.size), host = ascii;
 
+    if (is_app_origin(scheme, authority))
+        return;
     if (ascii.data == name.data) {
         if (!uri_scheme_is_valid(scheme) || !uri_host_split(authority, &parts)) {
             review_error(review, field, "never_matches",

@@ -138,6 +138,8 @@ static void hosts_get_the_right_form_as_a_hint(void **state)
     static const struct reviewed origins[] = {
         {"https://*.App.test:8443", SILENT},
         {"http://[::1]:3000", SILENT},
+        {"app://.", SILENT},
+        {"app://a b", ERROR, "not an origin"},
         {"https://büro.test:8443", ERROR, "write 'https://xn--bro-hoa.test:8443'"},
         {"http://[0::1]", ERROR, "write 'http://[::1]'"},
         {"https://a.test?x", ERROR, "not an origin"},
