@@ -63,8 +63,8 @@ static bool apply_whole(const struct invocation *invocation, struct files *files
         buffer_deinit(&body);
         return false;
     }
-    if (body.size > LARGE_BODY_BYTES && !patient.has_timeout)
-        patient.timeout_ms = APPLY_LARGE_TIMEOUT_MS;
+    if (body.size > LARGE_BODY_BYTES)
+        apply_allow_large(&patient);
     send_init(&send, &patient, "POST", SLICE("/v1/apply"));
     if (selector != NULL)
         send_query(&send, "prune", slice_from_string(selector));

@@ -12,6 +12,8 @@
 #include <openssl/sha.h>
 #include <stdlib.h>
 
+#define LARGE_TIMEOUT_MS 60000
+
 /* Upper bounds of what is added to each object. */
 #define REQUEST_OVERHEAD 256 /* its precondition or its delete */
 #define STORED_OVERHEAD  112 /* its times and author */
@@ -444,6 +446,13 @@ static void summarise(struct parts *parts, struct answer *answer)
 
 /* ---- the command ---- */
 
+void apply_allow_large(struct invocation *invocation)
+{
+    if (!invocation->has_timeout)
+        invocation->timeout_ms = LARGE_TIMEOUT_MS;
+    invocation->retries_no_quorum = true;
+}
+
 static void make_plain(struct invocation *plain, const struct invocation *invocation)
 {
     *plain = *invocation;
@@ -451,8 +460,7 @@ static void make_plain(struct invocation *plain, const struct invocation *invoca
     for (int i = 0; i < invocation->option_count; i++)
         if (strcmp(invocation->options[i].option->name, "--wait") == 0)
             plain->options[plain->option_count++] = invocation->options[i];
-    if (!plain->has_timeout)
-        plain->timeout_ms = APPLY_LARGE_TIMEOUT_MS;
+    apply_allow_large(plain);
     plain->stale = false; /* what is compared and pruned must be current */
 }
 

@@ -5,8 +5,9 @@
 
 #include "cli/files.h"
 
-/* The default --timeout of a request with a large body. */
-#define APPLY_LARGE_TIMEOUT_MS 60000
+/* Prepares for requests with large bodies: they get a longer default timeout, and are
+ * retried during a leader election, which they can cause on a slow disk or a busy CPU. */
+void apply_allow_large(struct invocation *invocation);
 
 /* `files` has been decoded without errors. `selector` is that of --prune, or NULL. Prints
  * the outcome and returns the exit code. */

@@ -32,7 +32,7 @@ struct client {
     /* Of a context that was named: a socket must belong to this cluster. Else empty. */
     struct slice cluster_id, context_name;
     uint64_t timeout_ms;
-    bool verbose;
+    bool verbose, retries_no_quorum;
 };
 
 static int load_tls(struct client *client, const struct context *context)
@@ -106,6 +106,7 @@ int client_open(const struct invocation *invocation, struct client **ret_client)
     arena_init(&client->arena, 0, 0);
     client->timeout_ms = invocation->timeout_ms;
     client->verbose = invocation->verbose;
+    client->retries_no_quorum = invocation->retries_no_quorum;
     has_context =
         context_load(invocation->context, &client->arena, &context, &err) == GW_OK;
     /* A current context that cannot be read must not send the command to the local node. */
@@ -340,22 +341,13 @@ static enum result parse_body(const struct call *call, struct answer *answer,
     return GW_OK;
 }
 
-enum result client_call(struct client *client, const struct call *asked,
-                        struct answer *ret_answer, struct error *err)
+/* Tries the endpoints in turn. `request_id` is NULL for a read. */
+static enum result call_any_endpoint(struct client *client, const struct call *call,
+                                     const char *request_id, uint64_t deadline_ms,
+                                     struct answer *ret_answer, struct error *err)
 {
-    const struct call with_token = by_whom(client, asked), *call = &with_token;
-    uint64_t deadline_ms = instant_monotonic_ms() + client->timeout_ms;
-    bool is_write = strcmp(call->method, "GET") != 0 && strcmp(call->method, "HEAD") != 0;
     bool may_have_run = false;
-    char drawn[40] = "";
-    const char *request_id = call->request_id;
 
-    if (is_write && request_id == NULL) {
-        uint8_t bytes[16];
-        random_bytes(bytes, sizeof bytes);
-        slice_to_hex(slice_of(bytes, sizeof bytes), drawn);
-        request_id = drawn;
-    }
     for (;;) {
         for (size_t i = 0; i < client->endpoint_count; i++) {
             const struct call_deadlines by = share(call, instant_monotonic_ms(),
@@ -365,8 +357,7 @@ enum result client_call(struct client *client, const struct call *asked,
             answer_init(ret_answer);
             ret_answer->taker = call->taker;
             enum result result = call_endpoint(client, call, client->endpoints[i],
-                                               is_write ? request_id : NULL, &by,
-                                               ret_answer, &was_sent, err);
+                                               request_id, &by, ret_answer, &was_sent, err);
             progress_clear(); /* the body taker may have shown progress */
             if (client->verbose)
                 fprintf(stderr, "gwctl: %s %.*s at %.*s: %s\n", call->method,
@@ -374,7 +365,7 @@ enum result client_call(struct client *client, const struct call *asked,
                         result == GW_OK ? "answered" : err->text);
             if (result == GW_OK && !is_worth_asking_again(ret_answer))
                 return parse_body(call, ret_answer, err);
-            may_have_run = may_have_run || (was_sent && is_write);
+            may_have_run = may_have_run || (was_sent && request_id != NULL);
             answer_free(ret_answer);
         }
         /* Nobody reached and nothing sent: at once an error. Sent and no answer: the same
@@ -389,6 +380,40 @@ enum result client_call(struct client *client, const struct call *asked,
             "no answer within %llu ms: whether it was done is unknown (request id %s)",
             (unsigned long long)client->timeout_ms, request_id);
     return err->code;
+}
+
+static bool is_no_quorum(const struct answer *answer)
+{
+    return answer->status == 503 &&
+           result_from_word(value_text(answer->root, "code")) == GW_NO_QUORUM;
+}
+
+enum result client_call(struct client *client, const struct call *asked,
+                        struct answer *ret_answer, struct error *err)
+{
+    const struct call call = by_whom(client, asked);
+    const uint64_t deadline_ms = instant_monotonic_ms() + client->timeout_ms;
+    const bool is_write =
+        strcmp(call.method, "GET") != 0 && strcmp(call.method, "HEAD") != 0;
+    const char *request_id = is_write ? call.request_id : NULL;
+    char drawn[40] = "";
+
+    if (is_write && request_id == NULL) {
+        uint8_t bytes[16];
+        random_bytes(bytes, sizeof bytes);
+        slice_to_hex(slice_of(bytes, sizeof bytes), drawn);
+        request_id = drawn;
+    }
+    for (;;) {
+        const enum result result =
+            call_any_endpoint(client, &call, request_id, deadline_ms, ret_answer, err);
+        /* The last attempt gets enough time to report the missing quorum. */
+        if (result != GW_OK || !client->retries_no_quorum || !is_no_quorum(ret_answer) ||
+            instant_monotonic_ms() + 2 * (uint64_t)SHARE_LEAST_MS >= deadline_ms)
+            return result;
+        answer_free(ret_answer);
+        progress_pause(200 * 1000, "no quorum: retrying");
+    }
 }
 
 enum result client_call_json(struct client *client, const struct call *call,

@@ -44,6 +44,7 @@ struct invocation {
     bool has_endpoints; /* given by -e, not by the environment */
     bool has_output;    /* given by -o, not by the environment */
     bool has_timeout, stale, quiet, verbose, yes, color;
+    bool retries_no_quorum; /* until timeout_ms; set by a command, not by an option */
 };
 
 extern const struct command commands[]; /* ends with NULL words */

@@ -44,8 +44,11 @@ fault reject 2
 expect 1 "the second part fails" faulty apply -f large.yaml --prune -l by=git --request-id job --if-revision "$before"
 says "and gwctl says how far it got" 'applying them in [0-9] parts, not atomically' 'part 2 of [0-9] failed, and the 1 before it stay applied'
 expect 0 "nothing is pruned yet" gw 1 get route/stale
-expect 0 "the same command completes it" \
-    gw 1 apply -f large.yaml --prune -l by=git --request-id job --if-revision "$before" --wait all -o json
+fault election 0
+expect 6 "a lasting loss of quorum is reported" faulty apply -f large.yaml --timeout 6s
+fault election 1
+expect 0 "the same command completes it, also during an election" \
+    faulty apply -f large.yaml --prune -l by=git --request-id job --if-revision "$before" --wait all -o json
 check "-o json is one response for all objects" is_true '.parts > 1 and .changed and .revision == .nodes[0].revision and
     (.objects | length == 37 and ([.[].action] | unique) == ["created", "deleted", "unchanged"])' out
 check "all is served" serves 1 /r34

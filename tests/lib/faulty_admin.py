@@ -36,7 +36,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if version != Handler.version:
             Handler.version, Handler.count = version, 0
         is_commit = self.command == 'POST' and 'dryRun' not in self.path
-        if not (is_commit if fault in ('reject', 'race') else self.path.startswith('/v1/resources/')):
+        if not (is_commit if fault in ('reject', 'election', 'race') else self.path.startswith('/v1/resources/')):
             return None
         Handler.count += 1
         return fault if int(number) in (0, Handler.count) else None
@@ -52,6 +52,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             call('PATCH', '/v1/resources/listener/http', b'{"metadata": {"labels": {"by": "hand"}}}')
         if fault == 'reject':
             status, body = 503, b'{"code": "disk_low", "detail": "injected"}'
+        elif fault == 'election':
+            status, body = 503, b'{"code": "no_quorum", "detail": "injected"}'
         elif fault == 'compacted' and 'continue=' in self.path:
             status, body = 410, b'{"code": "compacted", "detail": "injected"}'
         else:
