@@ -5,10 +5,10 @@
  * that shares it, and has no effect on regular files. */
 #include "base/log_queue.h"
 
+#include "base/fd.h"
 #include "base/instant.h"
 #include "base/log.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <poll.h>
 #include <pthread.h>
@@ -56,18 +56,10 @@ static struct slice next_piece(struct slice bytes)
 
 static bool write_piece(struct slice piece)
 {
-    while (piece.size > 0) {
-        ssize_t written = write(STDERR_FILENO, piece.data, piece.size);
-        if (written > 0) {
-            piece = slice_from(piece, (size_t)written);
-        } else if (written < 0 && errno == EAGAIN) { /* another process set O_NONBLOCK */
-            poll(&(struct pollfd){.fd = STDERR_FILENO, .events = POLLOUT}, 1, -1);
-        } else if (written == 0 || errno != EINTR) {
-            queue.dropped += count_lines(piece);
-            return false;
-        }
-    }
-    return true;
+    if (fd_write_all(STDERR_FILENO, piece))
+        return true;
+    queue.dropped += count_lines(piece);
+    return false;
 }
 
 static struct slice take_pending(void)

@@ -1,5 +1,6 @@
 #include "cli/internal_root.h"
 
+#include "base/fd.h"
 #include "base/hash.h"
 #include "cli/client.h"
 #include "model/kind_certificate.h"
@@ -95,8 +96,7 @@ static bool save_temporary(struct slice pem, char *path, size_t size)
     int fd = mkstemps(path, (int)strlen(".crt"));
     if (fd < 0)
         return false;
-    bool is_saved =
-        fchmod(fd, 0644) == 0 && write(fd, pem.data, pem.size) == (ssize_t)pem.size;
+    bool is_saved = fchmod(fd, 0644) == 0 && fd_write_all(fd, pem);
     return close(fd) == 0 && is_saved;
 }
 

@@ -1,6 +1,7 @@
 /* snapshot save, inspect, restore. */
 #include "cli/offline/snapshot.h"
 
+#include "base/fd.h"
 #include "base/instant.h"
 #include "cli/client.h"
 #include "cli/node_options.h"
@@ -36,15 +37,9 @@ static bool save_piece(void *owner, struct slice piece, struct error *err)
 {
     struct saving *saving = owner;
 
-    while (piece.size > 0) {
-        ssize_t n = write(saving->fd, piece.data, piece.size);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0) {
-            error_set(err, GW_IO, "write '%s': %s", saving->part, strerror(errno));
-            return false;
-        }
-        piece = slice_from(piece, (size_t)n);
+    if (!fd_write_all(saving->fd, piece)) {
+        error_set(err, GW_IO, "write '%s': %s", saving->part, strerror(errno));
+        return false;
     }
     progress_show("%lld KiB saved", (long long)lseek(saving->fd, 0, SEEK_CUR) >> 10);
     return true;

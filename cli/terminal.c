@@ -1,6 +1,7 @@
 #include "cli/terminal.h"
 
 #include "base/escape.h"
+#include "base/fd.h"
 #include "cli/failure.h"
 
 #include <errno.h>
@@ -18,18 +19,6 @@ struct stream {
 };
 
 static struct stream standard_output, standard_error;
-
-static bool write_all(int fd, struct slice bytes)
-{
-    while (bytes.size > 0) {
-        const ssize_t written = write(fd, bytes.data, bytes.size);
-        if (written < 0 && errno != EINTR)
-            return false;
-        if (written > 0)
-            bytes = slice_from(bytes, (size_t)written);
-    }
-    return true;
-}
 
 /* The number of bytes at the end of `text` that begin a UTF-8 character but do not end it.
  */
@@ -65,7 +54,7 @@ static ssize_t stream_write(void *cookie, const char *data, size_t size)
     /* Output with a gap could pass for complete, so nothing follows a failed write. */
     if (stream->failure != 0 && stream->fd == STDOUT_FILENO)
         return 0;
-    if (!stream->escaped.failed && write_all(stream->fd, buffer_slice(&stream->escaped)))
+    if (!stream->escaped.failed && fd_write_all(stream->fd, buffer_slice(&stream->escaped)))
         return (ssize_t)size;
     stream->failure = errno;
     return 0;
@@ -112,7 +101,7 @@ int terminal_finish(void)
 void terminal_control(int fd, const char *sequence)
 {
     fflush(fd == STDOUT_FILENO ? stdout : stderr);
-    write_all(fd, slice_from_string(sequence));
+    fd_write_all(fd, slice_from_string(sequence));
 }
 
 struct slice terminal_line(struct slice text)

@@ -2,6 +2,7 @@
  * directory. The price is two syncs a file; they are written once. */
 #include "pki/keyfile.h"
 
+#include "base/fd.h"
 #include "base/text.h"
 #include "pki/random.h"
 
@@ -33,19 +34,6 @@ static int sync_directory_of(const char *path)
     return rc;
 }
 
-static int write_all(int fd, struct slice bytes)
-{
-    while (bytes.size > 0) {
-        ssize_t n = write(fd, bytes.data, bytes.size);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return -1;
-        bytes = slice_from(bytes, (size_t)n);
-    }
-    return 0;
-}
-
 enum result keyfile_write(const char *path, struct slice bytes, mode_t mode,
                           struct error *err)
 {
@@ -64,7 +52,7 @@ enum result keyfile_write(const char *path, struct slice bytes, mode_t mode,
         free(temporary);
         return err->code;
     }
-    if (fchmod(fd, mode) != 0 || write_all(fd, bytes) != 0 || fsync(fd) != 0) {
+    if (fchmod(fd, mode) != 0 || !fd_write_all(fd, bytes) || fsync(fd) != 0) {
         error_set(err, GW_IO, "write '%s': %s", path, strerror(errno));
         close(fd);
         goto fail;

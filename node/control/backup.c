@@ -3,6 +3,7 @@
  * pages LMDB could not use again. */
 #include "node/control/backup.h"
 
+#include "base/fd.h"
 #include "base/instant.h"
 #include "base/log.h"
 #include "node/control/admin.h"
@@ -40,19 +41,11 @@ void backup_write_init(struct backup_write *write, const struct control *control
     copy(write->admin, sizeof write->admin, self == NULL ? "" : self->admin);
 }
 
-static enum result write_all(struct backup_write *write, struct slice bytes)
+static enum result append(struct backup_write *write, struct slice bytes)
 {
-    while (bytes.size > 0) {
-        ssize_t n = write->fd < 0
-                        ? -1
-                        : pwrite(write->fd, bytes.data, bytes.size, (off_t)write->size);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return error_set(&write->err, GW_IO, "write the snapshot: %s", strerror(errno));
-        bytes = slice_from(bytes, (size_t)n);
-        write->size += (uint64_t)n;
-    }
+    if (!fd_write_all(write->fd, bytes))
+        return error_set(&write->err, GW_IO, "write the snapshot: %s", strerror(errno));
+    write->size += bytes.size;
     return GW_OK;
 }
 
@@ -98,9 +91,9 @@ void backup_write_run(struct backup_write *write)
     if (write->result == GW_OK && !backup_head(&head, &about, buffer_slice(&dump)))
         write->result = error_set(&write->err, GW_NO_MEMORY, "write the snapshot");
     if (write->result == GW_OK)
-        write->result = write_all(write, buffer_slice(&head));
+        write->result = append(write, buffer_slice(&head));
     if (write->result == GW_OK)
-        write->result = write_all(write, buffer_slice(&dump));
+        write->result = append(write, buffer_slice(&dump));
     buffer_deinit(&head);
     buffer_deinit(&dump);
 }
