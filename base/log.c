@@ -5,6 +5,7 @@
  * A pair that does not fit is left out, and the line says so. */
 #include "base/log.h"
 
+#include "base/escape.h"
 #include "base/instant.h"
 #include "base/log_queue.h"
 
@@ -49,29 +50,25 @@ static void put_quoted(struct line *line, struct slice s)
 
     put(line, "\"", 1);
     while (s.size > 0 && !line->full) {
-        unsigned char c = (unsigned char)s.data[0];
-        size_t size = slice_utf8_size(s);
-        char escape[8];
-        if (size == 0) {
+        const struct escape_character next = escape_first_character(s);
+        const unsigned char c = (unsigned char)s.data[0];
+        char escape[16];
+        if (next.point == ESCAPE_INVALID) {
             snprintf(escape, sizeof escape, json ? "\\ufffd" : "\\x%02x", c);
             put_string(line, escape);
-            size = 1;
         } else if (c == '"' || c == '\\') {
             put(line, "\\", 1);
             put(line, s.data, 1);
         } else if (c == '\n' || c == '\r' || c == '\t') {
             put_string(line, c == '\n' ? "\\n" : c == '\r' ? "\\r" : "\\t");
-        } else if (c < 0x20 || c == 0x7f) {
-            snprintf(escape, sizeof escape, json ? "\\u%04x" : "\\x%02x", c);
-            put_string(line, escape);
-        } else if (c == 0xc2 && (unsigned char)s.data[1] < 0xa0) {
-            /* C1 controls, of which U+009B starts terminal sequences. */
-            snprintf(escape, sizeof escape, "\\u%04x", (unsigned char)s.data[1]);
+        } else if (next.is_control) {
+            snprintf(escape, sizeof escape, json || next.size > 1 ? "\\u%04x" : "\\x%02x",
+                     next.point);
             put_string(line, escape);
         } else {
-            put(line, s.data, size);
+            put(line, s.data, next.size);
         }
-        s = slice_from(s, size);
+        s = slice_from(s, next.size);
     }
     put(line, "\"", 1);
 }

@@ -132,8 +132,8 @@ static struct slice line_of(struct slice text, uint32_t line)
     return text;
 }
 
-/* Columns count code points, so the underline stands right under UTF-8 too.
- * Control characters are not passed on to a terminal. */
+/* Columns count code points. A control character becomes a space, because an escape would
+ * move the text away from its underline. */
 static void print_source(struct buffer *out, const struct problem *problem,
                          struct slice text)
 {
@@ -147,10 +147,12 @@ static void print_source(struct buffer *out, const struct problem *problem,
     line = slice_sub(slice_of(masked, line.size), 0, 400);
     buffer_printf(out, "%5u | ", problem->line);
     uint32_t columns = 0;
-    for (size_t i = 0; i < line.size; i++) {
-        unsigned char c = (unsigned char)line.data[i];
-        columns += (c & 0xc0) != 0x80;
-        buffer_append_byte(out, c < ' ' || c == 0x7f ? ' ' : line.data[i]);
+    for (; line.size > 0; columns++) {
+        const struct escape_character next = escape_first_character(line);
+        buffer_append_slice(out, next.point == ESCAPE_INVALID ? SLICE("?")
+                                 : next.is_control            ? SLICE(" ")
+                                                   : slice_sub(line, 0, next.size));
+        line = slice_from(line, next.size);
     }
     if (problem->column == 0 || problem->column > columns + 1) {
         buffer_append_byte(out, '\n');

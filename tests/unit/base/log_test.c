@@ -76,6 +76,14 @@ static void json_values_are_escaped(void **state)
                            "\"g\":18446744073709551615}\n"));
 }
 
+static void a_unicode_line_separator_is_escaped(void **state)
+{
+    (void)state;
+    log_configure(LOG_INFO, LOG_TEXT, NULL);
+    write_event((const struct log_pair[]){LOG_STR("a", "ü\xe2\x80\xa8"), {.key = NULL}});
+    assert_non_null(strstr(output, "a=\"ü\\u2028\""));
+}
+
 static void a_pair_too_large_is_left_out_and_the_line_says_so(void **state)
 {
     static char big[5000];
@@ -110,6 +118,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(text_values_are_quoted_and_escaped),
         cmocka_unit_test(json_values_are_escaped),
+        cmocka_unit_test(a_unicode_line_separator_is_escaped),
         cmocka_unit_test(a_pair_too_large_is_left_out_and_the_line_says_so),
         cmocka_unit_test(levels_below_the_configured_one_are_off),
     };

@@ -137,6 +137,14 @@ static void an_endpoint_url_is_stored_as_host_and_port(void **state)
     assert_rejects(SERVICE("grpc://a:1", ""), "http or https");
 }
 
+static void a_source_line_is_printed_without_control_characters(void **state)
+{
+    (void)state;
+    assert_rejects("a: x\xc2\x9b"
+                   "y\xe9\n",
+                   "| a: x y?\n");
+}
+
 static void an_endpoint_scheme_must_agree_with_tls(void **state)
 {
     struct catalog catalog;
@@ -233,6 +241,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(other_spellings_are_sent_and_stored_in_the_canonical_one),
         TEST(an_endpoint_url_is_stored_as_host_and_port),
+        TEST(a_source_line_is_printed_without_control_characters),
         TEST(an_endpoint_scheme_must_agree_with_tls),
         TEST(a_list_of_resources_is_read_in_every_form),
         TEST(a_body_keeps_its_bytes),
