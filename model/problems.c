@@ -2,6 +2,7 @@
 #include "model/problems.h"
 
 #include "base/escape.h"
+#include "model/password_mask.h"
 #include "model/value.h"
 
 #include <stdio.h>
@@ -19,29 +20,6 @@ void problems_deinit(struct problems *problems)
         return;
     table_deinit(&problems->seen);
     arena_deinit(&problems->arena);
-}
-
-/* Overwrites the password of each SCHEME://USER:PASSWORD@HOST with '*', because messages
- * end up in CI logs. The size stays, so that columns remain valid. */
-static void mask_passwords(char *text, size_t size)
-{
-    size_t start = 0, found;
-
-    while ((found = slice_find(slice_of(text + start, size - start), SLICE("://"))) !=
-           SIZE_MAX) {
-        size_t colon = 0, at = 0;
-        start += found + strlen("://");
-        for (size_t i = start; i < size && strchr(" \"", text[i]) == NULL; i++) {
-            if (text[i] == '/' && (colon == 0 || at > 0))
-                break;
-            if (text[i] == ':' && colon == 0)
-                colon = i;
-            if (text[i] == '@')
-                at = i;
-        }
-        if (colon > 0 && at > colon)
-            memset(text + colon + 1, '*', at - colon - 1);
-    }
 }
 
 static void add(struct problems *problems, const struct problem *place, bool is_warning,
@@ -79,8 +57,8 @@ static void add_printed(struct problems *problems, const struct problem *place,
         size = 0;
     if ((size_t)size >= sizeof text)
         size = (int)sizeof text - 1;
-    mask_passwords(text, (size_t)size);
-    add(problems, place, is_warning, code, slice_of(text, (size_t)size));
+    add(problems, place, is_warning, code,
+        password_mask(slice_of(text, (size_t)size), text, sizeof text));
 }
 
 void problems_add(struct problems *problems, const struct problem *place, const char *code,
@@ -140,11 +118,8 @@ static void print_source(struct buffer *out, const struct problem *problem,
     struct slice line = line_of(text, problem->line);
     if (line.data == NULL)
         return;
-    char masked[4096];
-    line = slice_sub(line, 0, sizeof masked);
-    memcpy(masked, line.data, line.size);
-    mask_passwords(masked, line.size);
-    line = slice_sub(slice_of(masked, line.size), 0, 400);
+    char shown[400];
+    line = password_mask(line, shown, sizeof shown);
     buffer_printf(out, "%5u | ", problem->line);
     uint32_t columns = 0;
     for (; line.size > 0; columns++) {

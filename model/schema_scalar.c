@@ -6,6 +6,7 @@
 
 #include "base/instant.h"
 #include "model/endpoint_url.h"
+#include "model/password_mask.h"
 #include "model/spelling.h"
 #include "model/units.h"
 #include "model/variables.h"
@@ -79,15 +80,18 @@ static bool check_words(struct decode *decode, const struct field *field,
 static bool bad_value(struct decode *decode, const struct field *field,
                       const struct value *value)
 {
+    char shown[80];
+
     /* The value is not shown, because it may hold a password. */
     if (field->type == FIELD_ADDRESS && endpoint_url_has_credentials(value->text))
         return decode_report(decode, value, false, "bad_value",
                              spelling_hint(field, value->text),
                              "an address with credentials is not supported");
-    return decode_report(
-        decode, value, false, "bad_value", spelling_hint(field, value->text),
-        "'%.*s' is not %s", value->text.size > 80 ? 80 : (int)value->text.size,
-        value->text.data, field->expected != NULL ? field->expected : decode_wanted(field));
+    const struct slice excerpt = password_mask(value->text, shown, sizeof shown);
+    return decode_report(decode, value, false, "bad_value",
+                         spelling_hint(field, value->text), "'%.*s' is not %s",
+                         SLICE_ARG(excerpt),
+                         field->expected != NULL ? field->expected : decode_wanted(field));
 }
 
 static void print_bound(const struct field *field, int64_t bound, char *out)

@@ -3,6 +3,7 @@
 #include "http/uri.h"
 #include "http/uri_path.h"
 #include "model/idn.h"
+#include "model/password_mask.h"
 #include "model/schema_private.h"
 #include "model/units.h"
 
@@ -113,9 +114,12 @@ bool schema_url_decode(struct decode *decode, const struct field *field,
     } else if (field->type == FIELD_PATH) {
         mistake = find_path_mistake(value->text, hint);
     }
-    if (mistake != NULL)
+    if (mistake != NULL) {
+        char shown[SHOWN_SIZE];
+        const struct slice excerpt = password_mask(value->text, shown, sizeof shown);
         return decode_report(decode, value, false, "bad_value", hint, "'%.*s' %s",
-                             SLICE_ARG(slice_sub(value->text, 0, SHOWN_SIZE)), mistake);
+                             SLICE_ARG(excerpt), mistake);
+    }
     if (field->convert != NULL)
         converted.text = field->convert(decode->arena, converted.text);
     return decode_scalar(decode, field, &converted, slot);

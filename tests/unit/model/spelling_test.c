@@ -129,8 +129,6 @@ static void an_endpoint_url_is_stored_as_host_and_port(void **state)
                    "write {name: ..., address: ...}");
     assert_rejects(SERVICE("http://a/v1", ""), "rewrite.prefix");
     assert_rejects(SERVICE("http://u:p@a", ""), "with credentials is not supported");
-    assert_rejects(SERVICE("http://u:p/w@a", ""), "http://u:***@a");
-    assert_rejects(OBJECT("Webhook", "w", "url: 'ftp://u:pw@a/'"), "'ftp://u:**@a/' is");
     assert_rejects(
         OBJECT("Route", "r", "respond: {}, match: {path: {regex: '(?:abcdefgh){9000}'}}"),
         "65,536");
@@ -143,6 +141,26 @@ static void a_source_line_is_printed_without_control_characters(void **state)
     assert_rejects("a: x\xc2\x9b"
                    "y\xe9\n",
                    "| a: x y?\n");
+}
+
+static void errors_do_not_show_passwords(void **state)
+{
+#define FORTY "0123456789012345678901234567890123456789"
+    static const char *const cases[][2] = {
+        {SERVICE("http://u:pw/w@a", ""), "http://u:****@a"},
+        {SERVICE("u:pw@a:80", ""), "'u:**@a:80'"},
+        {OBJECT("Webhook", "w", "url: 'ftp://u:pw@a/'"), "'ftp://u:**@a/' is"},
+        {OBJECT("Webhook", "w", "url: 'u:pw@a/'"), "without user:password@"},
+        {OBJECT("Webhook", "w", "url: 'https://u:pw" FORTY FORTY "@a/'"), "**' is not"},
+        {OBJECT("Webhook", "w", "url: 'mailto:ops@a'"), "'mailto:ops@a' is"},
+        {OBJECT("Webhook", "w", "url: '/:id/@me'"), "'/:id/@me' is"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        assert_rejects(cases[i][0], cases[i][1]);
+        assert_true(slice_find(buffer_slice(&out), SLICE("pw")) == SIZE_MAX);
+    }
 }
 
 static void an_endpoint_scheme_must_agree_with_tls(void **state)
@@ -242,6 +260,7 @@ int main(void)
         TEST(other_spellings_are_sent_and_stored_in_the_canonical_one),
         TEST(an_endpoint_url_is_stored_as_host_and_port),
         TEST(a_source_line_is_printed_without_control_characters),
+        TEST(errors_do_not_show_passwords),
         TEST(an_endpoint_scheme_must_agree_with_tls),
         TEST(a_list_of_resources_is_read_in_every_form),
         TEST(a_body_keeps_its_bytes),
