@@ -305,7 +305,9 @@ struct value *json_parse(struct arena *arena, struct slice text, enum json_diale
         syntax_fail_no_memory(error);
         return NULL;
     }
+    if (!syntax_check_utf8(error, text))
+        return NULL;
     skip_space(&parser);
     const bool ok = (dialect == JSON_FILE ? parse_file : parse_one)(&parser, documents);
-    return ok && syntax_check_utf8(error, text) ? documents : NULL;
+    return ok ? documents : NULL;
 }

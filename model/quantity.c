@@ -152,6 +152,15 @@ static void print(const struct unit *unit, uint64_t value, char *out)
              (int)strcspn(unit->names, " "), unit->names);
 }
 
+/* "10.000" is ten in some countries and ten thousand in others. */
+static bool may_group_thousands(struct slice text)
+{
+    const struct slice whole = take_while(&text, is_digit);
+
+    return whole.size > 0 && whole.size <= 3 && whole.data[0] != '0' &&
+           slice_equal(text, SLICE(".000"));
+}
+
 bool number_parse(struct slice text, int64_t *ret_number)
 {
     const bool is_negative = take_byte(&text, '-');
@@ -160,7 +169,7 @@ bool number_parse(struct slice text, int64_t *ret_number)
 
     if (!is_negative)
         take_byte(&text, '+');
-    if (!take_decimal(&text, &number))
+    if (may_group_thousands(text) || !take_decimal(&text, &number))
         return false;
     if (take_byte(&text, 'e') || take_byte(&text, 'E')) {
         const bool is_down = take_byte(&text, '-');

@@ -219,6 +219,9 @@ static bool decode_map(struct decode *decode, const struct field *field,
             ok = decode_report(decode, v, true, "bad_value", NULL, "'%.*s' is not %s",
                                SLICE_ARG(v->key),
                                names_are_headers ? "a header name" : "a name");
+        else if (slice_find_byte(v->key, '\0') != SIZE_MAX) /* jansson rejects such keys */
+            ok = decode_report(decode, v, true, "bad_value", NULL,
+                               "a name cannot contain a NUL character");
         else if (field->check_name != NULL && !field->check_name(*name))
             ok = decode_report(decode, v, true, "reserved_header", NULL,
                                "header '%.*s' is the gateway's own and cannot be changed",

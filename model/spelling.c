@@ -72,6 +72,11 @@ const char *spelling_hint(const struct field *field, struct slice text)
     int64_t number;
 
     switch (field->type) {
+    case FIELD_NUMBER:
+        return slice_find_byte(text, '.') != SIZE_MAX ||
+                       slice_find_byte(text, ',') != SIZE_MAX
+                   ? "write a whole number without separators"
+                   : NULL;
     case FIELD_DURATION:
         return quantity_hint(QUANTITY_DURATION, text);
     case FIELD_SIZE:

@@ -116,6 +116,7 @@ static void other_spellings_are_sent_and_stored_in_the_canonical_one(void **stat
         assert_stores(cases[i][0], cases[i][1]);
     }
     assert_rejects(SERVICE("a:1", ", pool: {streamWindow: 10m}"), "ambiguous");
+    assert_rejects(OBJECT("Policy", "p", "retry: {max: 1.000}"), "without separators");
 }
 
 static void an_endpoint_url_is_stored_as_host_and_port(void **state)
@@ -161,6 +162,12 @@ static void errors_do_not_show_passwords(void **state)
         assert_rejects(cases[i][0], cases[i][1]);
         assert_true(slice_find(buffer_slice(&out), SLICE("pw")) == SIZE_MAX);
     }
+}
+
+static void a_name_in_a_map_cannot_contain_nul(void **state)
+{
+    (void)state;
+    assert_rejects(OBJECT("Policy", "p, labels: {\"a\\0b\": c}", "timeout: 1s"), "NUL");
 }
 
 static void an_endpoint_scheme_must_agree_with_tls(void **state)
@@ -261,6 +268,7 @@ int main(void)
         TEST(an_endpoint_url_is_stored_as_host_and_port),
         TEST(a_source_line_is_printed_without_control_characters),
         TEST(errors_do_not_show_passwords),
+        TEST(a_name_in_a_map_cannot_contain_nul),
         TEST(an_endpoint_scheme_must_agree_with_tls),
         TEST(a_list_of_resources_is_read_in_every_form),
         TEST(a_body_keeps_its_bytes),

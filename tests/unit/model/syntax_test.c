@@ -157,6 +157,7 @@ static void a_request_body_is_strict_json(void **state)
         {"{\"a\": 1.}", "expected a value"},
         {"{\"a\": \"\t\"}", "control character"},
         {"{\"a\": \"\xe9\"}", "invalid in UTF-8"},
+        {"{\"a\": \"\\n\xe9\"}", "invalid in UTF-8"},
         {"{\"a\": \"\\", "unclosed quote"},
         {"{} {}", "the end of the input"},
         {"", "end of input"},
