@@ -223,20 +223,6 @@ bool scan_member(struct slice *rest, struct scan_value *ret_name,
     return take(rest, ':') && take_value(rest, 0, ret_value);
 }
 
-static size_t put_utf8(char *out, uint32_t code)
-{
-    if (code < 0x80) {
-        out[0] = (char)code;
-        return 1;
-    }
-    size_t more = code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-    static const unsigned char leads[] = {0, 0xc0, 0xe0, 0xf0};
-    out[0] = (char)(leads[more] | code >> 6 * more);
-    for (size_t i = 1; i <= more; i++)
-        out[i] = (char)(0x80 | (code >> 6 * (more - i) & 0x3f));
-    return more + 1;
-}
-
 struct slice scan_string(const struct scan_value *value, struct arena *arena)
 {
     struct slice text = value->text;
@@ -253,7 +239,7 @@ struct slice scan_string(const struct scan_value *value, struct arena *arena)
             out[size++] = text.data[at++];
             continue;
         }
-        size += put_utf8(out + size, code);
+        size += slice_from_code_point(code, out + size).size;
         at += escape;
     }
     return slice_of(out, out == NULL ? 0 : size);

@@ -261,3 +261,14 @@ bool slice_is_utf8(struct slice s)
     }
     return true;
 }
+
+struct slice slice_from_code_point(uint32_t code, char *out)
+{
+    static const unsigned char leads[] = {0x00, 0xc0, 0xe0, 0xf0};
+    const size_t more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
+
+    out[0] = (char)(leads[more] | code >> 6 * more);
+    for (size_t i = 1; i <= more; i++)
+        out[i] = (char)(0x80 | (code >> 6 * (more - i) & 0x3f));
+    return slice_of(out, more + 1);
+}

@@ -83,5 +83,7 @@ char *slice_to_string(struct slice s);
 /* Bytes of the UTF-8 character that `s` begins with; 0 when it begins with none. */
 size_t slice_utf8_size(struct slice s);
 bool slice_is_utf8(struct slice s);
+/* Encodes a code point as UTF-8 into `out`, which holds up to 4 bytes. */
+struct slice slice_from_code_point(uint32_t code, char *out);
 
 #endif

@@ -35,19 +35,10 @@ static struct encoding detect_encoding(struct slice text)
     return (struct encoding){1, false};
 }
 
-static void append_utf8(struct buffer *out, uint32_t code)
-{
-    static const unsigned char leads[] = {0x00, 0xc0, 0xe0, 0xf0};
-    unsigned more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-
-    buffer_append_byte(out, (char)(leads[more] | code >> 6 * more));
-    while (more-- > 0)
-        buffer_append_byte(out, (char)(0x80 | (code >> 6 * more & 0x3f)));
-}
-
 static bool decode_wide(struct buffer *out, struct slice text, struct encoding encoding)
 {
     size_t at = 0;
+    char bytes[4];
 
     for (; at + encoding.unit_bytes <= text.size; at += encoding.unit_bytes) {
         uint32_t code = unit_at(text, at, encoding);
@@ -60,7 +51,7 @@ static bool decode_wide(struct buffer *out, struct slice text, struct encoding e
         }
         if (code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff))
             return false;
-        append_utf8(out, code);
+        buffer_append_slice(out, slice_from_code_point(code, bytes));
     }
     return at == text.size;
 }
