@@ -248,15 +248,7 @@ bool jwt_may_use_key(const struct jwt *jwt, const struct jwk *key)
 }
 
 enum jwt_result jwt_verify(const struct jwt *jwt, const struct jwks *jwks,
-                           uint32_t algorithms)
-{
-    const struct jwk *key;
-
-    return jwt_find_signer(jwt, jwks, algorithms, &key);
-}
-
-enum jwt_result jwt_find_signer(const struct jwt *jwt, const struct jwks *jwks,
-                                uint32_t algorithms, const struct jwk **ret_key)
+                           uint32_t algorithms, const struct jwk **ret_key)
 {
     unsigned tried = 0;
 
@@ -267,7 +259,8 @@ enum jwt_result jwt_find_signer(const struct jwt *jwt, const struct jwks *jwks,
         if (!jwt_may_use_key(jwt, key))
             continue;
         tried++;
-        *ret_key = key;
+        if (ret_key != NULL)
+            *ret_key = key;
         if (key->key != NULL ? is_signed_by(jwt, key->key) : is_sealed_by(jwt, key->secret))
             return JWT_OK;
     }

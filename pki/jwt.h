@@ -63,12 +63,10 @@ struct jwt_rules {
 struct slice jwt_result_text(enum jwt_result result);
 /* The frame and the header. */
 enum jwt_result jwt_read(struct slice token, struct arena *arena, struct jwt *ret_jwt);
-/* `algorithms`: bits that are allowed. JWT_UNKNOWN_KEY: newer keys may do. */
+/* `algorithms`: bits that are allowed. JWT_UNKNOWN_KEY: newer keys may do. After JWT_OK,
+ * *ret_key is the key of `jwks` that signed the token; `ret_key` may be NULL. */
 enum jwt_result jwt_verify(const struct jwt *jwt, const struct jwks *jwks,
-                           uint32_t algorithms);
-/* The same. After JWT_OK, *ret_key is the key of `jwks` that signed the token. */
-enum jwt_result jwt_find_signer(const struct jwt *jwt, const struct jwks *jwks,
-                                uint32_t algorithms, const struct jwk **ret_key);
+                           uint32_t algorithms, const struct jwk **ret_key);
 /* Whether the key fits the token's `alg` and `kid`. */
 bool jwt_may_use_key(const struct jwt *jwt, const struct jwk *key);
 /* Only once the signature is known to be good. */

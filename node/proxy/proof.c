@@ -213,7 +213,7 @@ static enum jwt_result verify(struct hearing *hearing, const struct jwt *jwt,
         return JWT_OK;
     }
     enum jwt_result result =
-        jwt_find_signer(jwt, keys->jwks, keys->algorithms, &hearing->valid.signing_key);
+        jwt_verify(jwt, keys->jwks, keys->algorithms, &hearing->valid.signing_key);
     if (result == JWT_OK) {
         seen->signer = hearing->valid.signing_key;
         seen->keys = keys->jwks->id;

@@ -24,7 +24,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         for (size_t i = 0; i < sizeof tokens / sizeof *tokens; i++) {
             struct jwt jwt;
             CHECK(jwt_read(slice_from_string(tokens[i]), &arena, &jwt) == JWT_OK);
-            CHECK(jwt_verify(&jwt, jwks, UINT32_MAX) != JWT_OK);
+            CHECK(jwt_verify(&jwt, jwks, UINT32_MAX, NULL) != JWT_OK);
         }
     } else {
         CHECK(err.text[0] != '\0');

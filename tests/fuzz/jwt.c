@@ -55,7 +55,7 @@ static void fuzz_token(struct slice token, const struct jwks *jwks, struct arena
     if (jwt_read(token, arena, &jwt) != JWT_OK)
         return;
     CHECK(jwt.algorithm < JWT_ALGORITHM_COUNT);
-    CHECK(jwt_verify(&jwt, jwks, UINT32_MAX) != JWT_OK);
+    CHECK(jwt_verify(&jwt, jwks, UINT32_MAX, NULL) != JWT_OK);
     if (jwt_read_claims(&jwt, arena) != JWT_OK)
         return;
     jwt_check(&jwt, &rules, 1700000000000u);

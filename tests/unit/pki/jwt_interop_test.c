@@ -65,7 +65,7 @@ static enum jwt_result verify(const char *token, bool is_altered)
     assert_int_equal(keys->count, 3);
     assert_int_equal(jwt_read(slice_from_string(token), &arena, &jwt), JWT_OK);
     jwt.signed_part.size -= is_altered;
-    const enum jwt_result result = jwt_verify(&jwt, keys, ALL);
+    const enum jwt_result result = jwt_verify(&jwt, keys, ALL, NULL);
     jwks_unref(keys);
     return result;
 }

@@ -48,7 +48,7 @@ static enum jwt_result judge(const char *token, const struct jwks *with)
     arena_reset(&arena);
     enum jwt_result result = jwt_read(slice_from_string(token), &arena, &jwt);
     if (result == JWT_OK)
-        result = jwt_verify(&jwt, with, ALL);
+        result = jwt_verify(&jwt, with, ALL, NULL);
     if (result == JWT_OK)
         result = jwt_read_claims(&jwt, &arena);
     return result == JWT_OK ? jwt_check(&jwt, &rules, NOW_MS) : result;
@@ -303,7 +303,8 @@ static void only_what_is_allowed_counts(void **state)
     (void)state;
     arena_reset(&arena);
     assert_int_equal(jwt_read(slice_from_string(token), &arena, &jwt), JWT_OK);
-    assert_int_equal(jwt_verify(&jwt, keys, ALL & ~(1u << JWT_RS256)), JWT_BAD_ALGORITHM);
+    assert_int_equal(jwt_verify(&jwt, keys, ALL & ~(1u << JWT_RS256), NULL),
+                     JWT_BAD_ALGORITHM);
     free(token);
 }
 
