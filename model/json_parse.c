@@ -105,6 +105,9 @@ static bool unescape(struct parser *parser, struct slice literal, struct slice *
     /* The message of jansson is not shown, because it may quote a secret. */
     if (string == NULL && json_error_code(&problem) == json_error_out_of_memory)
         return syntax_fail_no_memory(parser->error);
+    if (string == NULL && !slice_is_utf8(literal))
+        return fail_at(parser, parser->at,
+                       "this string is invalid in UTF-8: save the file as UTF-8");
     if (string == NULL)
         return fail_at(parser, parser->at,
                        strstr(problem.text, "invalid Unicode") == problem.text
@@ -305,9 +308,7 @@ struct value *json_parse(struct arena *arena, struct slice text, enum json_diale
         syntax_fail_no_memory(error);
         return NULL;
     }
-    if (!syntax_check_utf8(error, text))
-        return NULL;
     skip_space(&parser);
     const bool ok = (dialect == JSON_FILE ? parse_file : parse_one)(&parser, documents);
-    return ok ? documents : NULL;
+    return ok && syntax_check_utf8(error, text) ? documents : NULL;
 }
