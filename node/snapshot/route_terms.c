@@ -9,6 +9,7 @@ enum term_flag {
     TERM_IGNORED = 1 << 0,   /* protects nothing, so it is no term */
     TERM_RESTRICTS = 1 << 1, /* the chosen Route may have it in addition */
     TERM_PER_ROUTE = 1 << 2, /* equal values in two Routes do not have the same effect */
+    TERM_SKIPPABLE = 1 << 3, /* the other Route may have it in addition */
 };
 
 struct term {
@@ -35,6 +36,10 @@ static const struct {
     {"hedge", TERM_IGNORED},
     {"trace", TERM_IGNORED},
     {"tcpKeepAlive", TERM_IGNORED},
+    {"timeout", TERM_IGNORED},
+    {"idle", TERM_IGNORED},
+    {"responseHeaderTimeout", TERM_IGNORED},
+    {"compress", TERM_SKIPPABLE},
     {"auth", TERM_RESTRICTS}, /* unless it replaces one: see route_terms_cover() */
     {"authorize", TERM_RESTRICTS},
     {"addresses", TERM_RESTRICTS},
@@ -65,7 +70,37 @@ static unsigned flags_of(const struct field *field)
     return 0;
 }
 
-/* The same, for the fields where it depends on the value. */
+/* Whether a Cache-Control value has only directives that allow caching (RFC 9111 §5.2.2).
+ */
+static bool allows_caching(struct slice value)
+{
+    struct slice directive, name;
+
+    while (slice_next(&value, ',', &directive)) {
+        directive = slice_trim(directive);
+        if (!slice_next(&directive, '=', &name) || slice_equal(directive, SLICE("0")) ||
+            !(slice_equal(name, SLICE("public")) || slice_equal(name, SLICE("immutable")) ||
+              slice_equal(name, SLICE("max-age")) || slice_equal(name, SLICE("s-maxage"))))
+            return false;
+    }
+    return true;
+}
+
+/* The usual setting of a Route for static files. */
+static bool only_allows_caching(const struct headers_policy *headers)
+{
+    const struct header_changes *response = &headers->response;
+
+    if (headers->request.set != 0 || response->remove.count > 0 ||
+        response->replace.count + response->add.count != 1)
+        return false;
+    const struct pair *header =
+        response->add.count > 0 ? response->add.items : response->replace.items;
+    return slice_equal(header->name, SLICE("cache-control")) && header->value.size > 0 &&
+           allows_caching(header->value);
+}
+
+/* As flags_of(), for the fields where it depends on the value. */
 static unsigned flags_of_value(const struct field *field, const void *object)
 {
     const struct route_spec *route = object;
@@ -80,6 +115,8 @@ static unsigned flags_of_value(const struct field *field, const void *object)
     /* `allow` also exempts clients from bans. */
     if (strcmp(field->name, "addresses") == 0 && policy->addresses->allow.count > 0)
         return 0;
+    if (strcmp(field->name, "headers") == 0 && only_allows_caching(policy->headers))
+        return TERM_SKIPPABLE;
     return flags_of(field);
 }
 
@@ -202,6 +239,16 @@ static bool is_same_term(const struct term *a, const struct term *b)
            slice_equal(a->policy, b->policy) && slice_equal(a->value, b->value);
 }
 
+/* The first term from `at` on that is `term` or cannot be skipped. `term` may be NULL. */
+static size_t skip_terms(const struct route_terms *terms, size_t at,
+                         const struct term *term)
+{
+    while (at < terms->count && (terms->items[at].flags & TERM_SKIPPABLE) != 0 &&
+           (term == NULL || !is_same_term(term, &terms->items[at])))
+        at++;
+    return at;
+}
+
 bool route_terms_cover(const struct snapshot *snapshot, const struct plan *chosen,
                        const struct plan *other)
 {
@@ -213,11 +260,12 @@ bool route_terms_cover(const struct snapshot *snapshot, const struct plan *chose
 
     for (size_t i = 0; i < has->count; i++) {
         const struct term *term = &has->items[i];
-        if (found < needs->count && is_same_term(term, &needs->items[found]))
-            found++;
+        const size_t next = skip_terms(needs, found, term);
+        if (next < needs->count && is_same_term(term, &needs->items[next]))
+            found = next + 1;
         else if ((term->flags & TERM_RESTRICTS) == 0 ||
                  (other->guard != NULL && strcmp(term->field->name, "auth") == 0))
             return false;
     }
-    return found == needs->count && !depends_on_route(other);
+    return skip_terms(needs, found, NULL) == needs->count && !depends_on_route(other);
 }

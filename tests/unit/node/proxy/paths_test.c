@@ -158,7 +158,8 @@ static void a_regex_with_an_escape_also_protects_the_decoded_path(void **state)
 
 #define POLICY(name, spec) \
     "---\napiVersion: gw/v1\nkind: Policy\nmetadata: {name: " name "}\nspec: {" spec "}\n"
-#define LIMIT(key) "rateLimit: {rate: 1000/1s, scope: node, key: " key "}"
+#define CACHE(value) ", headers: {response: {set: {Cache-Control: " value "}}}"
+#define LIMIT(key)   "rateLimit: {rate: 1000/1s, scope: node, key: " key "}"
 #define POLICIES                                          \
     POLICY("shared", LIMIT("client-ip"))                  \
     POLICY("each", LIMIT("route"))                        \
@@ -187,7 +188,19 @@ static void another_reading_may_select_a_route_that_enforces_nothing_more(void *
         {"", ", mirror: {service: one}", 400},
         {"", ", upgrades: []", 400},
         {STRICT, ", addresses: {deny: [198.51.100.0/24]}", 400},
+        /* Settings that protect no resource. */
+        {"", ", timeout: 5m, idle: 5m, responseHeaderTimeout: 5m", 200},
+        {"", ", compress: {}" CACHE("'public, max-age=3600'"), 200},
+        {", compress: {}", ", compress: {}" CACHE("max-age=60"), 200},
+        {CACHE("max-age=60"), CACHE("max-age=60"), 200},
+        {"", CACHE("no-store"), 400},
+        {"", CACHE("'max-age=60, private'"), 400},
+        {"", CACHE("max-age=0"), 400},
+        {"", CACHE("max-age=60") STRICT, 400},
+        {"", ", headers: {response: {set: {Cache-Control: public, X-Frame-Options: DENY}}}",
+         400},
         /* The chosen Route permits more. */
+        {CACHE("max-age=60"), "", 400},
         {", bodyBytes: 1GiB", "", 400},
         {", addresses: {allow: [127.0.0.0/8]}", "", 400},
         {", policies: [keys], auth: {basic: {}}", ", policies: [keys]", 400},
@@ -447,10 +460,12 @@ static void no_server_reads_a_forwarded_path_as_another_route_or_rule(void **sta
             "",
             PREFIX("all", "/",
                    ", authorize: {default: allow, rules: [{effect: deny, paths: [/c/c]}]}")
-                PREFIX("a", "/a", ", timeout: 1s") PREFIX("ab", "/a/b/", ", timeout: 2s")
-                    PREFIX("colon", "/b:", ", timeout: 3s") ROUTE(
-                        "exact", "match: {path: {exact: /b/a}}, service: one, timeout: 4s")
-                        REGEX("png", "^/b/[^/]*\\.png$", ", timeout: 5s")),
+                PREFIX("a", "/a", ", bodyBytes: 1KiB") PREFIX("ab", "/a/b/",
+                                                              ", bodyBytes: 2KiB")
+                    PREFIX("colon", "/b:", ", bodyBytes: 3KiB")
+                        ROUTE("exact",
+                              "match: {path: {exact: /b/a}}, service: one, bodyBytes: 4KiB")
+                            REGEX("png", "^/b/[^/]*\\.png$", ", bodyBytes: 5KiB")),
         ++revision);
     unsigned forwarded = 0, rejected = 0, merged = 0;
     struct arena arena;
