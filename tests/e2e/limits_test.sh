@@ -52,7 +52,9 @@ check "each region has the whole of a regional limit, and no more" wait_until 60
     limited spend 'rate: 60/1s, key: route'
 } >shares.yaml
 expect 0 "leases and shares are changed" gw 1 apply --wait all -f shares.yaml
-check "a region has its share of the cluster's limit, the other the rest" wait_until 60 spent 48 12
+# Demand alone can divide the limit in about the same way, so the share must also hold while eu is idle.
+keeps_share() { spent 48 12 && tool spend 12 12 2 "127.0.0.1:${proxy[2]}=80" | is_true '.peak <= .burst + 2'; }
+check "a region has its share of the cluster's limit, the other the rest" wait_until 60 keeps_share
 check "the new leases come into force" wait_until 40 shows 1 '.leases == {ownershipMs: 3000, grantMs: 1000, changing: false}'
 
 is_granted() { serves 2 /strict && shows 1 'any(.items[0].nodes[]; .name == "us-1" and part > 0)' --policy strict --key 127.0.0.1; }
