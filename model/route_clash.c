@@ -6,6 +6,7 @@
  * cheap comparisons, of pairs with a changed route. */
 #include "model/route_clash.h"
 
+#include "base/buffer.h"
 #include "base/hash.h"
 #include "model/match_form.h"
 #include "model/name_list.h"
@@ -13,6 +14,12 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+
+#define OVERLAP_SIZE_MAX 600 /* of the description of a request in a message */
+
+#define HINT_OVERLAP                                                                       \
+    "give the Route that should get such a request a higher priority, or add a condition " \
+    "that excludes it, such as {name: NAME, present: false}"
 
 struct entry {
     const struct resource *route;
@@ -86,6 +93,103 @@ static bool differ_in_spelling(const struct route_match *a, const struct route_m
            (a->hosts.count > 0 && !NAME_LIST_HAS_ANY(a->hosts, b->hosts));
 }
 
+/* A header or query condition. */
+struct condition {
+    const char *kind, *relation; /* `relation` is empty if any value matches */
+    struct slice name, value;
+    bool is_present;
+};
+
+/* Header conditions are numbered first, then query conditions. */
+static struct condition condition_at(const struct route_match *match, size_t index)
+{
+    const char *kind = "header";
+    struct header_match item;
+
+    if (index < match->headers.count) {
+        item = match->headers.items[index];
+    } else {
+        const struct query_match *query = &match->query.items[index - match->headers.count];
+        item = (struct header_match){.set = query->set,
+                                     .name = query->name,
+                                     .exact = query->exact,
+                                     .regex = query->regex,
+                                     .present = query->present};
+        kind = "query parameter";
+    }
+    if (field_is_set(&item, MATCH_EXACT))
+        return (struct condition){kind, "equal to", item.name, item.exact, true};
+    if (item.prefix.size > 0)
+        return (struct condition){kind, "starting with", item.name, item.prefix, true};
+    if (item.regex.size > 0)
+        return (struct condition){kind, "matching", item.name, item.regex, true};
+    return (struct condition){kind, "", item.name, SLICE(""), item.present};
+}
+
+static bool has_condition(const struct route_match *match, const struct condition *wanted)
+{
+    for (size_t i = 0; i < match->headers.count + match->query.count; i++) {
+        const struct condition own = condition_at(match, i);
+        if (strcmp(own.kind, wanted->kind) == 0 &&
+            strcmp(own.relation, wanted->relation) == 0 &&
+            own.is_present == wanted->is_present && slice_equal(own.name, wanted->name) &&
+            slice_equal(own.value, wanted->value))
+            return true;
+    }
+    return false;
+}
+
+static const char *conjunction(const struct buffer *out)
+{
+    return out->size > 0 ? " and " : "";
+}
+
+/* Prints the conditions of `match`, without those that `other` has too. */
+static void print_conditions(struct buffer *out, const struct route_match *match,
+                             const struct route_match *other)
+{
+    for (size_t i = 0; i < match->headers.count + match->query.count; i++) {
+        const struct condition own = condition_at(match, i);
+        if (has_condition(other, &own))
+            continue;
+        buffer_printf(out, "%s%s%s '%.*s'", conjunction(out), own.is_present ? "" : "no ",
+                      own.kind, SLICE_ARG(slice_sub(own.name, 0, 80)));
+        if (own.relation[0] != '\0')
+            buffer_printf(out, " %s '%.*s'", own.relation,
+                          SLICE_ARG(slice_sub(own.value, 0, 80)));
+    }
+}
+
+/* If two lists differ, prints a name that both admit. An empty list admits every name. */
+static void print_shared(struct buffer *out, const char *kind, const struct slice *a,
+                         size_t a_count, const struct slice *b, size_t b_count)
+{
+    if (name_list_has_all(a, a_count, b, b_count) &&
+        name_list_has_all(b, b_count, a, a_count))
+        return;
+    const struct slice *names = a_count > 0 ? a : b;
+    for (size_t i = 0; i < (a_count > 0 ? a_count : b_count); i++)
+        if (b_count == 0 || name_list_has(b, b_count, names[i])) {
+            buffer_printf(out, "%s%s %.*s", conjunction(out), kind, SLICE_ARG(names[i]));
+            return;
+        }
+}
+
+/* Describes a request that matches both of two Routes that tie on a host, as far as the
+ * Routes differ. `out` stays empty if they match the same requests there. The caller
+ * deinitialises it. */
+static void describe_overlap(struct buffer *out, const struct route_match *a,
+                             const struct route_match *b)
+{
+    buffer_init(out, OVERLAP_SIZE_MAX);
+    print_shared(out, "method", a->methods.items, a->methods.count, b->methods.items,
+                 b->methods.count);
+    print_shared(out, "Listener", a->listeners.items, a->listeners.count,
+                 b->listeners.items, b->listeners.count);
+    print_conditions(out, a, b);
+    print_conditions(out, b, a);
+}
+
 static void report(const struct resource *a, const struct resource *b, struct slice host,
                    const struct change *change, struct problems *problems)
 {
@@ -101,10 +205,24 @@ static void report(const struct resource *a, const struct resource *b, struct sl
         .is_warning = change != NULL && keeps_match(change, a) && keeps_match(change, b) &&
                       differ_in_spelling(&a->route->match, &b->route->match),
     };
-    problems_add(problems, &place, "ambiguous_route",
-                 "%s and Route/%.*s match the same requests%s%.*s with the same precedence",
-                 object, SLICE_ARG(a->name), host.size > 0 ? " of host " : "",
-                 SLICE_ARG(host));
+    const char *of_host = host.size > 0 ? " of host " : "";
+    struct buffer overlap;
+
+    describe_overlap(&overlap, &b->route->match, &a->route->match);
+    if (overlap.size == 0) {
+        problems_add(
+            problems, &place, "ambiguous_route",
+            "%s and Route/%.*s match the same requests%s%.*s with the same precedence",
+            object, SLICE_ARG(a->name), of_host, SLICE_ARG(host));
+    } else {
+        place.hint = SLICE(HINT_OVERLAP);
+        problems_add(problems, &place, "ambiguous_route",
+                     "%s and Route/%.*s overlap: a request%s%.*s with %.*s can match "
+                     "both, and they have the same precedence",
+                     object, SLICE_ARG(a->name), of_host, SLICE_ARG(host),
+                     SLICE_ARG(buffer_slice(&overlap)));
+    }
+    buffer_deinit(&overlap);
 }
 
 /* What routes of one bucket have in common. */
@@ -289,12 +407,23 @@ void review_tied_routes(struct review *review)
             if (slice_compare(other->name, route->name) < 0)
                 note_ties(&found, route, host, other);
     }
-    if (found.count > 0)
+    if (found.count == 0)
+        return;
+    struct buffer overlap;
+    other = found.items[0].earlier;
+    describe_overlap(&overlap, &route->route->match, &other->route->match);
+    if (overlap.size > 0)
+        review_warning(review, "spec.match", "ambiguous_route", HINT_OVERLAP,
+                       "overlaps with Route/%.*s: a request with %.*s can match both, "
+                       "and they have the same precedence",
+                       SLICE_ARG(other->name), SLICE_ARG(buffer_slice(&overlap)));
+    else
         review_warning(review, "spec.match", "ambiguous_route",
                        "delete the Route that 'gwctl explain' does not select",
                        "matches the same requests as Route/%.*s with the same precedence, "
                        "so only one of them is used",
-                       SLICE_ARG(found.items[0].earlier->name));
+                       SLICE_ARG(other->name));
+    buffer_deinit(&overlap);
 }
 
 /* --- by one pass ---------------------------------------------------------------------- */

@@ -284,6 +284,25 @@ static void routes_told_apart_by_a_header_do_not_tie(void **state)
                     MATCH("d", "{headers: [{name: w, exact: \"1\"}]}"));
     assert_false(validate());
     assert_int_equal(problems.errors, 3); /* d with each of the others */
+    assert_true(
+        has_problem(&problems, "ambiguous_route",
+                    "a request with header 'w' equal to '1' and header 'v' equal to '2'"));
+    assert_true(has_problem(&problems, "ambiguous_route", "and no header 'v'"));
+    assert_false(has_problem(&problems, "ambiguous_route", "same requests"));
+}
+
+static void a_partial_tie_names_the_requests_that_match_both_routes(void **state)
+{
+    (void)state;
+    add(MATCH("a", "{methods: [GET, PUT], query: [{name: q}]}")
+            MATCH("b", "{methods: [PUT, POST], query: [{name: q}]}")
+                MATCH("c", "{headers: [{name: v}, {name: w}]}")
+                    MATCH("d", "{headers: [{name: w}, {name: v}]}"));
+    assert_false(validate());
+    assert_true(has_problem(&problems, "ambiguous_route",
+                            "a request with method PUT can match both"));
+    assert_true(
+        has_problem(&problems, "ambiguous_route", "Route/c match the same requests"));
 }
 
 static void a_route_that_names_a_passthrough_listener_matches_by_hosts_alone(void **state)
@@ -622,6 +641,7 @@ int main(void)
         TEST(deleting_what_is_not_there_is_an_error),
         TEST(routes_that_tie_are_an_error_naming_both),
         TEST(routes_told_apart_by_a_header_do_not_tie),
+        TEST(a_partial_tie_names_the_requests_that_match_both_routes),
         TEST(a_route_that_names_a_passthrough_listener_matches_by_hosts_alone),
         TEST(a_listener_becomes_passthrough_only_if_its_routes_allow),
         TEST(binds_must_not_clash),
