@@ -271,12 +271,13 @@ SCHEMA(ban_schema, struct ban_policy, "ban", .fields = ban_fields, .check = chec
 
 static const struct field addresses_fields[] = {
     LIST(CIDR, 1, struct addresses_policy, allow, "allow", HONOURED,
-         .empty = EMPTY_REJECTED, .help = "First; when not empty it denies the rest."),
+         .empty = EMPTY_REJECTED,
+         .help = "Only these clients pass; deny and denyList then have no effect."),
     LIST(CIDR, 2, struct addresses_policy, deny, "deny", HONOURED, .empty = EMPTY_NOT_NULL,
-         .help = "Then."),
+         .help = "Clients to deny, in a section without allow."),
     BLOB(3, struct addresses_policy, deny_list, "denyList", HONOURED,
          .empty = EMPTY_NOT_NULL, .value_format = content_list_format,
-         .help = "More of them, a prefix per line."),
+         .help = "More clients to deny, one prefix per line."),
     END,
 };
 

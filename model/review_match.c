@@ -207,8 +207,9 @@ void review_match(struct review *review)
         review_match_path(review, "spec.match.path.exact", path->exact, false);
     else if (path != NULL && path->prefix.size > 0)
         review_match_path(review, "spec.match.path.prefix", path->prefix, true);
-    else if (path != NULL)
-        review_match_regex(review, "spec.match.path.regex", path->regex);
+    else if (path != NULL &&
+             review_match_regex(review, "spec.match.path.regex", path->regex))
+        review_match_regex_escapes(review, "spec.match.path.regex", path->regex);
     review_match_methods(review, "spec.match.methods", match->methods.items,
                          match->methods.count);
     check_listeners(review, match);

@@ -41,6 +41,12 @@ bool review_match_path(struct review *review, const char *field, struct slice pa
                        bool is_prefix);
 /* Checks a regex that is matched against paths. Returns false if it reported something. */
 bool review_match_regex(struct review *review, const char *field, struct slice regex);
+/* Warns about "[%]40" in a Route's path regex. Unlike "%40", it does not keep the decoded
+ * spelling of the path from another Route. */
+void review_match_regex_escapes(struct review *review, const char *field,
+                                struct slice regex);
+/* Returns the number of capture groups, or UINT32_MAX if it is not known. */
+uint32_t review_match_regex_groups(struct slice regex);
 void review_match_methods(struct review *review, const char *field,
                           const struct slice *methods, size_t count);
 

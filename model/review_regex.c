@@ -4,6 +4,7 @@
 #include "model/review_match.h"
 
 #include "http/fields.h"
+#include "http/path_reading.h"
 #include "model/match_form.h"
 #include "model/regex_token.h"
 
@@ -283,6 +284,54 @@ bool review_match_regex(struct review *review, const char *field, struct slice r
     else
         return true;
     return false;
+}
+
+static bool is_percent_class(struct slice text)
+{
+    return slice_equal(text, SLICE("[%]")) || slice_equal(text, SLICE("[\\%]")) ||
+           slice_equal(text, SLICE("[\\x25]"));
+}
+
+void review_match_regex_escapes(struct review *review, const char *field,
+                                struct slice regex)
+{
+    struct regex_scanner scanner = {.rest = regex};
+    struct regex_token token;
+
+    while ((token = regex_token_next(&scanner)).type != REGEX_END) {
+        if (token.type != REGEX_CLASS || !is_percent_class(token.text))
+            continue;
+        const int byte = regex_token_read_escape(&scanner);
+        if (byte < 0)
+            continue;
+        const char *escape = review_text(review, "%%%02X", (unsigned)byte);
+        const bool is_unreserved = fields_is((char)byte, FIELDS_UNRESERVED);
+        if (!is_unreserved &&
+            (path_reading_steps(slice_from_string(escape)) & PATH_DECODE_RESERVED) == 0)
+            continue;
+        review_warning(review, field, "literal_pattern",
+                       is_unreserved
+                           ? "write the character itself"
+                           : review_text(review, "write %s without the brackets", escape),
+                       "'%.*s' has the '%%' of %s in a character class, so that part does "
+                       "not cover a path with a plain '%c'",
+                       REVIEW_SHOWN(regex), escape, byte);
+        return;
+    }
+}
+
+uint32_t review_match_regex_groups(struct slice regex)
+{
+    int code;
+    PCRE2_SIZE offset;
+    uint32_t count = UINT32_MAX; /* if it is not known */
+    pcre2_code *compiled =
+        pcre2_compile((PCRE2_SPTR)regex.data, regex.size, 0, &code, &offset, NULL);
+
+    if (compiled != NULL)
+        pcre2_pattern_info(compiled, PCRE2_INFO_CAPTURECOUNT, &count);
+    pcre2_code_free(compiled);
+    return count;
 }
 
 struct slice review_match_regex_start(struct review *review, struct slice regex)

@@ -1,12 +1,9 @@
 /* Review of a Route's `rewrite` and `redirect`. */
-#define PCRE2_CODE_UNIT_WIDTH 8
 #include "model/review_match.h"
 
 #include "http/uri.h"
 #include "http/uri_path.h"
 #include "model/variables.h"
-
-#include <pcre2.h>
 
 /* The template with `filler`, of at most three bytes, in place of each variable. */
 static struct slice fill_variables(struct review *review, struct slice template,
@@ -26,20 +23,6 @@ static struct slice fill_variables(struct review *review, struct slice template,
     return slice_of(out, size);
 }
 
-static uint32_t count_groups(struct slice regex)
-{
-    int code;
-    PCRE2_SIZE offset;
-    uint32_t count = UINT32_MAX; /* if it is not known */
-    pcre2_code *compiled =
-        pcre2_compile((PCRE2_SPTR)regex.data, regex.size, 0, &code, &offset, NULL);
-
-    if (compiled != NULL)
-        pcre2_pattern_info(compiled, PCRE2_INFO_CAPTURECOUNT, &count);
-    pcre2_code_free(compiled);
-    return count;
-}
-
 /* `regexes` are those that the template can take captures from; either may be empty. */
 static void check_captures(struct review *review, const char *field, struct slice template,
                            const struct slice regexes[2])
@@ -53,8 +36,8 @@ static void check_captures(struct review *review, const char *field, struct slic
         if (!is_variable || !slice_starts_with(piece, mark) ||
             !slice_parse_u64(slice_from(piece, mark.size), &number))
             continue;
-        if ((regexes[0].size == 0 || number > count_groups(regexes[0])) &&
-            (regexes[1].size == 0 || number > count_groups(regexes[1])))
+        if ((regexes[0].size == 0 || number > review_match_regex_groups(regexes[0])) &&
+            (regexes[1].size == 0 || number > review_match_regex_groups(regexes[1])))
             review_error(review, field, "never_matches",
                          "put the part to keep in parentheses in the regex",
                          "${%.*s} is always empty: no regex of the Route has this group",
@@ -62,12 +45,10 @@ static void check_captures(struct review *review, const char *field, struct slic
     }
 }
 
-/* nginx's $1 and $request_uri, and Envoy's \1. */
+/* nginx's $1 and Envoy's \1. Named variables are in review_variables.c. */
 static void check_foreign_syntax(struct review *review, const char *field,
                                  struct slice text)
 {
-    static const char *const names[] = {"$request_uri", "$uri", "$args", "$host"};
-
     for (size_t i = 0; i + 1 < text.size; i++) {
         const char next = text.data[i + 1];
         if ((text.data[i] == '$' || text.data[i] == '\\') && next >= '1' && next <= '9') {
@@ -77,11 +58,6 @@ static void check_foreign_syntax(struct review *review, const char *field,
             return;
         }
     }
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (slice_find(text, slice_from_string(names[i])) != SIZE_MAX)
-            review_warning(review, field, "literal_pattern",
-                           "the variables are ${host}, ${path} and ${query}",
-                           "'%s' is sent literally", names[i]);
 }
 
 static void check_rewritten_host(struct review *review, struct slice template)

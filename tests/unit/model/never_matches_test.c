@@ -340,6 +340,87 @@ static void settings_that_do_nothing_are_reported(void **state)
     ASSERT_ROWS("Route", "service: s, ", "", rows);
 }
 
+static void deny_entries_beside_allow_are_reported(void **state)
+{
+    static const struct reviewed rows[] = {
+        {"allow: [10.0.0.0/8], deny: []", SILENT},
+        {"deny: [10.0.0.0/8], denyList: {nodeFile: /list}", SILENT},
+        {"allow: [127.0.0.0/8], deny: [127.0.0.1]", ERROR, "separate Policy"},
+        {"allow: [10.0.0.1], deny: [10.0.0.1]", ERROR, "deny[0]"},
+        {"allow: [11.0.0.0/8, 10.0.0.0/24, 10.0.0.0/8, 10.1.0.0/16, 9.0.0.0/8], "
+         "deny: [8.0.0.1, 10.2.0.0/16]",
+         ERROR, "'10.0.0.0/8' in allow"},
+        {"allow: ['2001:db8::/32'], deny: ['2001:db8::1']", ERROR},
+        {"allow: [10.0.0.0/9], deny: ['::ffff:10.127.0.1']", ERROR},
+        {"allow: ['::/0'], deny: [10.0.0.1]", ERROR},
+        {"allow: [10.0.0.0/8], denyList: {inline: \"9.0.0.1\\n10.0.0.1\"}", ERROR,
+         "'10.0.0.1/32'"},
+        {"allow: [10.0.0.0/8], denyList: {nodeFile: /list}", ERROR, "separate Policy"},
+        {"allow: [10.0.0.0/8], denyList: {inline: 9.0.0.1}", WARNING, "no effect"},
+        {"allow: [10.0.0.0/9], deny: [10.128.0.1, '::1']", WARNING, "no effect"},
+        {"allow: [10.0.0.0/16], deny: [10.0.0.0/8]", WARNING, "authorize"},
+        {"allow: [10.0.0.0/8], deny: [0.0.0.0/0]", WARNING, "no effect"},
+    };
+
+    (void)state;
+    ASSERT_ROWS("Policy", "addresses: {", "}", rows);
+    ASSERT_ROWS("Route", "service: s, addresses: {", "}", rows);
+}
+
+static void nginx_variables_are_reported(void **state)
+{
+    static const struct reviewed values[] = {
+        {"$remote_addr", WARNING, "${client.ip}"},
+        {"${scheme}://$host", WARNING, "${host}"},
+        {"$scheme", WARNING, "${scheme}"},
+        {"$proxy_add_x_forwarded_for", WARNING, "X-Forwarded-For"},
+        {"a $http_user_agent", WARNING, "${header.user-agent}"},
+        {"t=$upstream_response_time", WARNING, "'$upstream_response_time'"},
+        {"$cors_origin", WARNING, "'$cors_origin'"},
+        {"$5", SILENT},
+        {"US$ 5, $$, $", SILENT},
+        {"$2b$10$host.8uOickgx2ZMRZoMyeIjZAgcfl7p92ldGxad68LJZdL17lhWy", SILENT},
+        {"$hostile $schema $metadata pa$s_word", SILENT},
+        {"${host} $${host}", SILENT},
+    };
+    static const struct reviewed routes[] = {
+        {"service: s, rewrite: {host: $http_host}", WARNING, "${host}"},
+        {"service: s, rewrite: {path: /$remote_user}", WARNING, "${consumer}"},
+        {"service: s, rewrite: {prefix: /$host}", WARNING, "no variables"},
+        {"service: s, rewrite: {path: /$hostile}", SILENT},
+        {"redirect: {path: '/?from=$scheme'}", WARNING, "${scheme}"},
+        {"service: s, auth: {forward: {service: s, path: /a$request_uri}}", WARNING,
+         "no variables"},
+        {"service: s, fallback: {respond: {headers: {a: $host}}}", WARNING, "fallback"},
+        {"respond: {}, match: {path: {regex: ^/(.*)}}, headers: {response: {set: {a: $1}}}",
+         WARNING, "${capture.1}"},
+        {"respond: {headers: {a: $5, b: $1.50}}, match: {path: {regex: ^/(.*)}}", SILENT},
+    };
+    static const struct reviewed health[] = {{"/$host", WARNING, "no variables"}};
+
+    (void)state;
+    ASSERT_ROWS("Policy", "headers: {request: {set: {a: '", "'}}}", values);
+    ASSERT_ROWS("Route", "service: s, headers: {response: {add: {a: '", "'}}}", values);
+    ASSERT_ROWS("Route", "respond: {headers: {a: '", "'}}", values);
+    ASSERT_ROWS("Route", "respond: {body: {inline: '", "'}}", values);
+    ASSERT_ROWS("Route", "", "", routes);
+    ASSERT_ROWS("Service", "dns: [{name: a.test, port: 1}], health: {path: ", "}", health);
+}
+
+static void an_escape_with_its_percent_sign_in_a_class_is_reported(void **state)
+{
+    static const struct reviewed rows[] = {
+        {"^/u/[%]40admin", WARNING, "write %40"},
+        {"^/u/[\\%]3a", WARNING, "':'"},
+        {"^/u/%40admin", SILENT},
+        {"^/u/[^%]40[a-z%]40", SILENT},
+        {"^/u/[%][0-9A-F]{2}[%]20", SILENT},
+    };
+
+    (void)state;
+    ASSERT_ROWS("Route", "service: s, match: {path: {regex: '", "'}}", rows);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -352,6 +433,9 @@ int main(void)
         cmocka_unit_test(rewrites_and_redirects_that_cannot_work_are_reported),
         cmocka_unit_test(unreachable_authorize_rules_are_reported),
         cmocka_unit_test(settings_that_do_nothing_are_reported),
+        cmocka_unit_test(deny_entries_beside_allow_are_reported),
+        cmocka_unit_test(nginx_variables_are_reported),
+        cmocka_unit_test(an_escape_with_its_percent_sign_in_a_class_is_reported),
         cmocka_unit_test(two_spellings_of_a_match_clash),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
