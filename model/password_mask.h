@@ -9,5 +9,7 @@
  * password, and returns the copy. Pass the uncut text: a password is recognised by the '@'
  * after it. `out` may be the memory of `text`. */
 struct slice password_mask(struct slice text, char *out, size_t capacity);
+/* Whether password_mask() finds a password in the first 4 KiB of `text`. */
+bool password_mask_is_needed(struct slice text);
 
 #endif

@@ -41,7 +41,11 @@ static void add(struct problems *problems, const struct problem *place, bool is_
         problem->file = arena_copy(&problems->arena, place->file);
         problem->object = arena_copy(&problems->arena, place->object);
         problem->path = arena_copy(&problems->arena, place->path);
-        problem->hint = arena_copy(&problems->arena, place->hint);
+        /* A hint may quote a part of the value, in which no password can be recognised. */
+        const bool may_show_password = slice_find_byte(place->hint, '\'') != SIZE_MAX &&
+                                       password_mask_is_needed(message);
+        problem->hint =
+            arena_copy(&problems->arena, may_show_password ? SLICE("") : place->hint);
     }
     problem->is_warning = is_warning;
     problem->code = arena_copy(&problems->arena, slice_from_string(code));
