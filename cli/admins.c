@@ -1,14 +1,15 @@
 /* admins: who may use the admin API. Kind Admin does it all; this makes the tokens. */
 #include "cli/context.h"
 #include "cli/credential.h"
+#include "cli/credential_file.h"
 #include "cli/output.h"
 
 #include "pki/identity.h"
+#include "pki/key.h"
 
 #include <stdio.h>
 
-#define TOKEN_PREFIX "gwa1."
-#define TTL_MS       (90ull * 24 * 3600 * 1000)
+#define TTL_MS (90ull * 24 * 3600 * 1000)
 
 /* ---- list ---- */
 
@@ -79,38 +80,47 @@ static int hand_over(struct invocation *invocation, const char *name,
     struct error err = ERROR_NONE;
     struct context context;
     struct arena arena;
+    struct buffer text;
 
     if (path == NULL) {
         credential_tell(invocation, name, "token", made);
         return EXIT_OK;
     }
     arena_init(&arena, 0, 0);
+    buffer_init(&text, 0);
     if (context_load(invocation->context, &arena, &context, &err) == GW_OK &&
-        context_write_token(&context, name, slice_from_string(made->text), path, &err) ==
+        context_format_token(&context, name, slice_from_string(made->text), &text, &err) ==
             GW_OK &&
-        !invocation->quiet)
+        credential_file_write(path, buffer_slice(&text), &err) == GW_OK &&
+        !invocation->quiet && !credential_file_is_stdout(path))
         printf("context of %s written to %s; next: gwctl context import %s\n", name, path,
                path);
+    key_buffer_wipe(&text);
     arena_deinit(&arena);
     return err.code == GW_OK ? EXIT_OK : fail_error(&err, "gwctl admins rotate NAME");
 }
 
-/* Before anything is made: it takes the endpoints of a context. */
-static bool can_hand_over(const struct invocation *invocation, int *ret_exit)
+/* Checks --out before the cluster is changed, because a token is issued only once. */
+static bool can_hand_over(const struct invocation *invocation, const char *name,
+                          int *ret_exit)
 {
+    const char *path = option_value(invocation, "--out");
     struct error err = ERROR_NONE;
     struct context context;
     struct arena arena;
 
-    if (option_value(invocation, "--out") == NULL)
+    if (path == NULL)
         return true;
     arena_init(&arena, 0, 0);
     *ret_exit = client_context(invocation, &arena, &context, &err);
-    arena_deinit(&arena);
-    if (*ret_exit == EXIT_OK && err.code != GW_OK) {
+    if (*ret_exit == EXIT_OK &&
+        (err.code != GW_OK || context_check_endpoints(&context, &err) != GW_OK)) {
         error_wrap(&err, "--out copies the endpoints and the CA of a context");
         *ret_exit = fail_error(&err, "gwctl context import D/admin.yaml");
     }
+    if (*ret_exit == EXIT_OK)
+        *ret_exit = credential_file_check(invocation, path, &context, name);
+    arena_deinit(&arena);
     return *ret_exit == EXIT_OK;
 }
 
@@ -127,9 +137,9 @@ int run_admins_create(struct invocation *invocation)
                          strcmp(role, "admin") != 0))
         return fail_help(invocation->command, "--role takes viewer, operator or admin");
     if (!credential_duration(invocation, "--ttl", TTL_MS, &ttl_ms, &exit_code) ||
-        !can_hand_over(invocation, &exit_code))
+        !can_hand_over(invocation, name, &exit_code))
         return exit_code;
-    credential_make(&made, TOKEN_PREFIX, ttl_ms);
+    credential_make(&made, ADMIN_TOKEN_PREFIX, ttl_ms);
     buffer_init(&spec, 0);
     emit_init(&emit, &spec, false);
     emit_object(&emit);
@@ -156,12 +166,12 @@ int run_admins_rotate(struct invocation *invocation)
     int exit_code = EXIT_OK;
 
     if (!credential_duration(invocation, "--ttl", TTL_MS, &ttl_ms, &exit_code) ||
-        !can_hand_over(invocation, &exit_code))
+        !can_hand_over(invocation, name, &exit_code))
         return exit_code;
     exit_code = credential_get(invocation, KIND_ADMIN, name, &before);
     if (exit_code != EXIT_OK)
         return exit_code;
-    credential_make(&made, TOKEN_PREFIX, ttl_ms);
+    credential_make(&made, ADMIN_TOKEN_PREFIX, ttl_ms);
     buffer_init(&spec, 0);
     emit_init(&emit, &spec, false);
     emit_object(&emit);

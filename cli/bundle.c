@@ -6,6 +6,7 @@
  * things are bad. */
 #include "base/instant.h"
 #include "cli/client.h"
+#include "cli/credential_file.h"
 #include "cli/progress.h"
 #include "pki/keyfile.h"
 
@@ -114,8 +115,11 @@ int run_debug_bundle(struct invocation *invocation)
     /* It is renamed into its place, which would be the end of a device or a link. */
     if (file == NULL || (lstat(file, &info) == 0 && !S_ISREG(info.st_mode)))
         return fail_help(invocation->command, "--out has to name a plain file");
+    int exit_code = credential_file_protect(file);
+    if (exit_code != EXIT_OK)
+        return exit_code;
     /* Where nobody answers, or not to us, that is said instead. */
-    int exit_code = client_get(invocation, SLICE("/v1/cluster/members"), &answer);
+    exit_code = client_get(invocation, SLICE("/v1/cluster/members"), &answer);
     if (exit_code != EXIT_OK)
         return exit_code;
     const bool tells = !invocation->quiet && !failure_is_document();

@@ -4,6 +4,7 @@
 #include "base/instant.h"
 #include "base/text.h"
 #include "cli/context.h"
+#include "cli/endpoints.h"
 #include "cli/local_node.h"
 #include "cli/output.h"
 #include "cli/pages.h"
@@ -15,7 +16,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define ENDPOINTS_MAX  64
 #define SHARE_LEAST_MS 3000 /* within it a node says that it has no quorum */
 /* A node lets a change of such a size take longer at its leader (CONTROL_LONG_WAIT_MS). */
 #define LARGE_BODY     (256u << 10)
@@ -127,6 +127,10 @@ int client_open(const struct invocation *invocation, struct client **ret_client)
                             ? slice_from_string(invocation->endpoints)
                         : has_context ? context.endpoints
                                       : SLICE("");
+    if (endpoints_check_no_password(rest, &err) != GW_OK) {
+        exit_code = fail_error(&err, NULL);
+        goto fail;
+    }
     if (rest.size == 0) {
         if (local_node_find(&client->arena, local_wait(invocation), &client->endpoints[0],
                             &err) != GW_OK) {

@@ -2,6 +2,8 @@
  * printed all the same, on stderr, where it does not mix with answers. */
 #include "cli/confirm.h"
 
+#include "cli/terminal.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -23,6 +25,7 @@ int confirm(const struct invocation *invocation, const char *format, ...)
         return fail(GW_USAGE, "the same with --yes",
                     "nothing was done: --yes is needed here");
     fputs("Go on? [y/N] ", stderr);
+    terminal_flush_stderr();
     if (fgets(answer, sizeof answer, stdin) != NULL &&
         (answer[0] == 'y' || answer[0] == 'Y'))
         return EXIT_OK;

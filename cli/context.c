@@ -3,6 +3,7 @@
 #include "base/buffer.h"
 #include "base/emit.h"
 #include "cli/command.h"
+#include "cli/endpoints.h"
 #include "model/problems.h"
 #include "model/value.h"
 #include "pki/certificate.h"
@@ -99,8 +100,8 @@ static enum result set_current(const char *name, struct error *err)
     return keyfile_write(path, slice_from_string(name), 0600, err);
 }
 
-static enum result parse(struct slice text, const char *path, struct arena *arena,
-                         struct context *ret_context, struct error *err)
+enum result context_parse(struct slice text, const char *path, struct arena *arena,
+                          struct context *ret_context, struct error *err)
 {
     struct problems problems;
     struct buffer endpoints;
@@ -165,8 +166,8 @@ enum result context_load(const char *name, struct arena *arena, struct context *
     buffer_init(&text, CONTEXT_FILE_MAX);
     enum result result = keyfile_read(path, CONTEXT_FILE_MAX, &text, err);
     if (result == GW_OK)
-        result =
-            parse(arena_copy(arena, buffer_slice(&text)), path, arena, ret_context, err);
+        result = context_parse(arena_copy(arena, buffer_slice(&text)), path, arena,
+                               ret_context, err);
     buffer_deinit(&text);
     ret_context->name = arena_copy(arena, slice_from_string(name));
     return result;
@@ -182,10 +183,10 @@ static void emit_given(struct emit *emit, const char *key, struct slice text)
 
 /* The same with other endpoints: of a cluster that is reached from here in another way than
  * its nodes know of, as by ports that a container publishes. */
-static enum result with_endpoints(const struct context *context, const char *endpoints,
+static enum result with_endpoints(const struct context *context, struct slice endpoints,
                                   struct buffer *out, struct error *err)
 {
-    struct slice rest = slice_from_string(endpoints), endpoint;
+    struct slice rest = endpoints, endpoint;
     struct emit emit;
 
     emit_init(&emit, out, true);
@@ -198,15 +199,8 @@ static enum result with_endpoints(const struct context *context, const char *end
     }
     emit_key(&emit, "endpoints");
     emit_array(&emit);
-    while (slice_next(&rest, ',', &endpoint)) {
-        endpoint = slice_trim(endpoint);
-        if (!slice_starts_with(endpoint, SLICE("https://")))
-            return error_set(err, GW_USAGE,
-                             "endpoint '%.*s' is not https://HOST:PORT, which a context is "
-                             "for",
-                             SLICE_ARG(endpoint));
-        emit_string(&emit, endpoint);
-    }
+    while (rest.size > 0 && slice_next(&rest, ',', &endpoint))
+        emit_string(&emit, slice_trim(endpoint));
     emit_array_end(&emit);
     emit_key(&emit, "ca");
     emit_string(&emit, context->ca);
@@ -219,29 +213,21 @@ static enum result with_endpoints(const struct context *context, const char *end
     return out->failed ? error_set(err, GW_NO_MEMORY, "out of memory") : GW_OK;
 }
 
-static enum result write_file(const struct context *context, const char *path,
-                              struct error *err)
+enum result context_check_endpoints(const struct context *context, struct error *err)
 {
-    struct buffer endpoints, out;
-
-    buffer_init(&endpoints, 8192);
-    buffer_init(&out, CONTEXT_FILE_MAX);
-    buffer_printf(&endpoints, "%.*s", SLICE_ARG(context->endpoints));
-    buffer_append_byte(&endpoints, '\0');
-    if (endpoints.failed)
-        error_set(err, GW_NO_MEMORY, "out of memory");
-    else if (with_endpoints(context, endpoints.data, &out, err) == GW_OK)
-        keyfile_write(path, buffer_slice(&out), 0600, err);
-    buffer_deinit(&endpoints);
-    key_buffer_wipe(&out);
+    if (endpoints_check(context->endpoints, true, err) == GW_OK)
+        return GW_OK;
+    err->code = GW_MALFORMED;
     return err->code;
 }
 
+/* The endpoints are not checked: a refusal would lose the new key. */
 enum result context_renew(const struct context *context, struct slice ca,
                           struct slice certificate, struct slice key, struct error *err)
 {
     struct context fresh = *context;
     char path[PATH_SIZE], name[128];
+    struct buffer out;
 
     fresh.ca = ca;
     fresh.certificate = certificate;
@@ -249,22 +235,25 @@ enum result context_renew(const struct context *context, struct slice ca,
     snprintf(name, sizeof name, "%.*s", SLICE_ARG(context->name));
     if (!path_of(name, path))
         return error_set(err, GW_USAGE, "'%s' is no name for a context", name);
-    return write_file(&fresh, path, err);
+    buffer_init(&out, CONTEXT_FILE_MAX);
+    if (with_endpoints(&fresh, fresh.endpoints, &out, err) == GW_OK)
+        keyfile_write(path, buffer_slice(&out), 0600, err);
+    key_buffer_wipe(&out);
+    return err->code;
 }
 
-enum result context_write_token(const struct context *context, const char *admin,
-                                struct slice token, const char *path, struct error *err)
+enum result context_format_token(const struct context *context, const char *admin,
+                                 struct slice token, struct buffer *out, struct error *err)
 {
     struct context fresh = *context;
 
     fresh.certificate = fresh.key = (struct slice){0};
     fresh.token = token;
     fresh.admin = slice_from_string(admin);
-    return write_file(&fresh, path, err);
+    return with_endpoints(&fresh, fresh.endpoints, out, err);
 }
 
-/* The Admin that the credentials belong to. Empty if the file does not tell. */
-static struct slice admin_of(const struct context *context, struct arena *arena)
+struct slice context_admin(const struct context *context, struct arena *arena)
 {
     struct error ignored = ERROR_NONE;
     struct identity identity;
@@ -289,7 +278,8 @@ enum occupant {
 static enum occupant compare_admins(const struct context *stored,
                                     const struct context *imported, struct arena *arena)
 {
-    const struct slice before = admin_of(stored, arena), after = admin_of(imported, arena);
+    const struct slice before = context_admin(stored, arena),
+                       after = context_admin(imported, arena);
 
     if (slice_equal(stored->certificate, imported->certificate) &&
         slice_equal(stored->token, imported->token))
@@ -314,7 +304,8 @@ static enum occupant find_occupant(const char *name, const struct context *impor
         return OCCUPANT_NONE;
     buffer_init(&text, CONTEXT_FILE_MAX);
     if (keyfile_read(path, CONTEXT_FILE_MAX, &text, &ignored) == GW_OK)
-        parse(arena_copy(arena, buffer_slice(&text)), path, arena, &stored, &ignored);
+        context_parse(arena_copy(arena, buffer_slice(&text)), path, arena, &stored,
+                      &ignored);
     key_buffer_wipe(&text);
     const bool is_same_cluster = imported->cluster_id.size > 0
                                      ? slice_equal(stored.cluster_id, imported->cluster_id)
@@ -326,7 +317,7 @@ static enum occupant find_occupant(const char *name, const struct context *impor
 /* Tells the contexts of one cluster apart: the Admin's name, or else a hash. */
 static struct slice admin_suffix(const struct context *context, struct arena *arena)
 {
-    const struct slice admin = admin_of(context, arena);
+    const struct slice admin = context_admin(context, arena);
     const struct slice credential =
         context->certificate.size > 0 ? context->certificate : context->token;
     uint8_t hash[SHA256_DIGEST_LENGTH];
@@ -359,6 +350,17 @@ static void default_name(const struct context *context, struct arena *arena, cha
     }
 }
 
+static enum result check_imported_endpoints(const struct invocation *invocation,
+                                            const struct context *context,
+                                            struct error *err)
+{
+    if (invocation->has_endpoints)
+        return endpoints_check(slice_from_string(invocation->endpoints), false, err);
+    if (context_check_endpoints(context, err) != GW_OK)
+        return error_wrap(err, "import '%s'", invocation->arguments[0]);
+    return GW_OK;
+}
+
 int run_context_import(struct invocation *invocation)
 {
     const char *file = invocation->arguments[0];
@@ -374,7 +376,8 @@ int run_context_import(struct invocation *invocation)
     buffer_init(&other, CONTEXT_FILE_MAX);
     current_name(previous, sizeof previous);
     if (keyfile_read_text(file, CONTEXT_FILE_MAX, &text, &err) == GW_OK &&
-        parse(buffer_slice(&text), file, &arena, &context, &err) == GW_OK) {
+        context_parse(buffer_slice(&text), file, &arena, &context, &err) == GW_OK &&
+        check_imported_endpoints(invocation, &context, &err) == GW_OK) {
         if (name == NULL) {
             default_name(&context, &arena, own, sizeof own);
             name = own;
@@ -388,7 +391,8 @@ int run_context_import(struct invocation *invocation)
                       "or run 'gwctl context rm %s' first",
                       name, occupant == OCCUPANT_OTHER_CLUSTER ? "cluster" : "Admin", name);
         } else if (!invocation->has_endpoints ||
-                   with_endpoints(&context, invocation->endpoints, &other, &err) == GW_OK) {
+                   with_endpoints(&context, slice_from_string(invocation->endpoints),
+                                  &other, &err) == GW_OK) {
             make_folder();
             if (keyfile_write(path, buffer_slice(other.size > 0 ? &other : &text), 0600,
                               &err) == GW_OK)

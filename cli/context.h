@@ -5,6 +5,7 @@
 #define GW_CLI_CONTEXT_H
 
 #include "base/arena.h"
+#include "base/buffer.h"
 #include "base/error.h"
 
 struct context {
@@ -23,8 +24,17 @@ enum result context_load(const char *name, struct arena *arena, struct context *
 enum result context_renew(const struct context *context, struct slice ca,
                           struct slice certificate, struct slice key, struct error *err);
 
-/* Writes a file for `context import`: the cluster of this context, and an Admin's token. */
-enum result context_write_token(const struct context *context, const char *admin,
-                                struct slice token, const char *path, struct error *err);
+/* Appends a file for `context import`: the cluster of this context, and an Admin's token.
+ */
+enum result context_format_token(const struct context *context, const char *admin,
+                                 struct slice token, struct buffer *out, struct error *err);
+
+/* GW_MALFORMED. If the text is YAML, the fields that it has are filled even then. */
+enum result context_parse(struct slice text, const char *path, struct arena *arena,
+                          struct context *ret_context, struct error *err);
+/* GW_MALFORMED if an endpoint can never work. */
+enum result context_check_endpoints(const struct context *context, struct error *err);
+/* The Admin that the credentials belong to. Empty if the file does not tell. */
+struct slice context_admin(const struct context *context, struct arena *arena);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "http/uri_path.h"
 #include "model/endpoint_address.h"
+#include "model/endpoint_url.h"
 #include "model/idn.h"
 #include "model/schema_url.h"
 #include "model/units.h"
@@ -135,10 +136,6 @@ static enum result strip_url(const char *argument, struct slice *text,
     const size_t authority_size = strcspn(text->data, "/?#");
     const struct slice path = slice_from(*text, authority_size);
     text->size = authority_size;
-    if (has_byte(*text, '@')) /* the password is not echoed */
-        return error_set(err, GW_USAGE,
-                         "invalid upstream: a URL with credentials is not supported; next: "
-                         "remove them, and set an Authorization header on the Route");
     if (path.size > 0 && !slice_equal(path, SLICE("/")))
         return error_set(
             err, GW_USAGE,
@@ -166,6 +163,10 @@ static enum result parse_address(struct arena *arena, const char *argument,
                          "; next: move the socket, or link to it",
                          argument);
     }
+    if (endpoint_url_has_credentials(text)) /* the password is not echoed */
+        return error_set(err, GW_USAGE,
+                         "invalid upstream: a URL with credentials is not supported; next: "
+                         "remove them, and set an Authorization header on the Route");
     if (strip_url(argument, &text, ret_scheme, err) != GW_OK)
         return err->code;
     if (!host_port_parse(text, false, &host, &port)) {

@@ -41,6 +41,7 @@ __attribute__((format(printf, 1, 0))) static void show(const char *format, va_li
     vsnprintf(line + used, sizeof line - used, format, args);
     terminal_control(STDERR_FILENO, ERASE);
     fprintf(stderr, "%.*s", window.ws_col - 1, line);
+    terminal_flush_stderr();
     shown_ms = now_ms;
 }
 

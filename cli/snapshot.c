@@ -4,6 +4,7 @@
 #include "base/fd.h"
 #include "base/instant.h"
 #include "cli/client.h"
+#include "cli/credential_file.h"
 #include "cli/node_options.h"
 #include "cli/output.h"
 #include "cli/passphrase.h"
@@ -167,7 +168,9 @@ int run_snapshot_save(struct invocation *invocation)
         return fail(GW_USAGE, "gwctl snapshot save F", "the path is too long");
     if (!invocation->has_timeout)
         invocation->timeout_ms = SAVE_TIMEOUT_MS;
-    int exit_code = client_open(invocation, &client);
+    int exit_code = credential_file_protect(file);
+    if (exit_code == EXIT_OK)
+        exit_code = client_open(invocation, &client);
     if (exit_code != EXIT_OK)
         return exit_code;
     snprintf(saving.part, sizeof saving.part, "%s.part.%d", file, (int)getpid());

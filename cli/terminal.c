@@ -3,6 +3,7 @@
 #include "base/escape.h"
 #include "base/fd.h"
 #include "cli/failure.h"
+#include "model/password_mask.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,7 +15,7 @@
 struct stream {
     int fd;
     int failure;           /* errno of the first write that failed; 0: none */
-    struct buffer pending; /* the start of a character that a write ended in */
+    struct buffer pending; /* an incomplete character; on stderr an incomplete line */
     struct buffer escaped;
 };
 
@@ -37,6 +38,38 @@ static size_t incomplete_size(struct slice text)
     return 0;
 }
 
+static size_t incomplete_line_size(struct slice text)
+{
+    size_t size = 0;
+
+    while (size < text.size && text.data[text.size - size - 1] != '\n')
+        size++;
+    return size;
+}
+
+/* Writes what is pending, except for the last `kept` bytes. */
+static bool write_pending(struct stream *stream, size_t kept)
+{
+    const struct slice text = buffer_slice(&stream->pending);
+    const struct slice ready = slice_sub(text, 0, text.size - kept);
+
+    if (ready.size == 0)
+        return true;
+    if (stream->fd == STDERR_FILENO)
+        password_mask(ready, stream->pending.data, ready.size);
+    buffer_reset(&stream->escaped);
+    escape_controls(&stream->escaped, ready, ESCAPE_KEEP_LINES);
+    memmove(stream->pending.data, text.data + ready.size, kept);
+    stream->pending.size = kept;
+    /* Output with a gap could pass for complete, so nothing follows a failed write. */
+    if (stream->failure != 0 && stream->fd == STDOUT_FILENO)
+        return false;
+    if (!stream->escaped.failed && fd_write_all(stream->fd, buffer_slice(&stream->escaped)))
+        return true;
+    stream->failure = errno;
+    return false;
+}
+
 /* Returns 0 on failure, as fopencookie(3) requires. */
 static ssize_t stream_write(void *cookie, const char *data, size_t size)
 {
@@ -44,20 +77,16 @@ static ssize_t stream_write(void *cookie, const char *data, size_t size)
 
     if (!buffer_append(&stream->pending, data, size))
         return 0;
+    /* stdio may split a URL over two writes, so passwords are masked in whole lines. */
     const struct slice text = buffer_slice(&stream->pending);
-    const size_t kept = incomplete_size(text);
-    buffer_reset(&stream->escaped);
-    escape_controls(&stream->escaped, slice_sub(text, 0, text.size - kept),
-                    ESCAPE_KEEP_LINES);
-    memmove(stream->pending.data, text.data + text.size - kept, kept);
-    stream->pending.size = kept;
-    /* Output with a gap could pass for complete, so nothing follows a failed write. */
-    if (stream->failure != 0 && stream->fd == STDOUT_FILENO)
-        return 0;
-    if (!stream->escaped.failed && fd_write_all(stream->fd, buffer_slice(&stream->escaped)))
-        return (ssize_t)size;
-    stream->failure = errno;
-    return 0;
+    const size_t kept =
+        stream->fd == STDERR_FILENO ? incomplete_line_size(text) : incomplete_size(text);
+    return write_pending(stream, kept) ? (ssize_t)size : 0;
+}
+
+void terminal_flush_stderr(void)
+{
+    write_pending(&standard_error, 0);
 }
 
 static void replace(FILE **file, struct stream *stream, int fd, int buffering)
@@ -89,6 +118,7 @@ int terminal_finish(void)
 {
     const bool is_flushed = fflush(stdout) == 0 && !ferror(stdout);
 
+    terminal_flush_stderr();
     /* NFS reports a full disk when the file is closed. */
     if (is_flushed && close(STDOUT_FILENO) == 0)
         return EXIT_OK;
@@ -100,7 +130,10 @@ int terminal_finish(void)
 
 void terminal_control(int fd, const char *sequence)
 {
-    fflush(fd == STDOUT_FILENO ? stdout : stderr);
+    if (fd == STDOUT_FILENO)
+        fflush(stdout);
+    else
+        terminal_flush_stderr();
     fd_write_all(fd, slice_from_string(sequence));
 }
 

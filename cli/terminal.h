@@ -9,8 +9,11 @@
 #include "model/value.h"
 
 /* Replaces stdout and stderr with streams that escape every control character except the
- * line feed and the tab. They have no fileno() and cannot be passed to freopen(). */
+ * line feed and the tab. They have no fileno() and cannot be passed to freopen(). stderr
+ * also masks the passwords of URLs, and holds a line back until it is complete. */
 void terminal_init(void);
+/* Writes an incomplete line of stderr, such as a prompt. */
+void terminal_flush_stderr(void);
 /* Flushes and closes standard output. If any write to it failed, prints the cause and
  * returns an exit code. */
 int terminal_finish(void);

@@ -43,6 +43,11 @@ static void check_of(struct slice text, char *out)
     slice_to_hex(slice_of(digest, 8), out);
 }
 
+bool passphrase_is_key_file(struct slice text)
+{
+    return slice_starts_with(text, SLICE(TITLE));
+}
+
 enum result passphrase_wrap(struct slice passphrase, const struct seal_key *key,
                             const char *cluster_id, uint64_t now_ms, struct buffer *out,
                             struct error *err)

@@ -25,5 +25,7 @@ enum result passphrase_wrap(struct slice passphrase, const struct seal_key *key,
 enum result passphrase_unwrap(struct slice text, struct slice passphrase,
                               struct seal_key *ret_key, struct passphrase_about *ret_about,
                               struct error *err);
+/* Whether `text` starts like the output of passphrase_wrap(). */
+bool passphrase_is_key_file(struct slice text);
 
 #endif

@@ -51,6 +51,70 @@ check "a rotated token replaces the old one" cmp "$dir/ann.yaml" "$contexts/defa
 expect 0 "a token file that names no Admin is imported" "$gwctl" context import <(grep -v '^admin:' "$dir/ann.yaml")
 check "and the first credentials are intact" cmp "$dir/before.yaml" "$contexts/default.yaml"
 "$gwctl" context use default
+
+# Files that hold credentials are not overwritten.
+grep -v '^ *"admin":' "$dir/ann.yaml" >"$dir/unnamed.yaml"
+jq -r .token "$dir/ann.yaml" >"$dir/ann.token"
+cp "${data[1]}/admin.yaml" "${data[1]}/node.key" "${data[1]}/cluster.key" "$dir/"
+cp "${data[2]}/admin.yaml" "$dir/foreign.yaml"
+echo 'a passphrase that is long enough' >"$dir/passphrase"
+gw 1 -q cluster keys export "$dir/exported.key" --passphrase-file "$dir/passphrase"
+gw 1 -q admins create cy --role viewer >/dev/null
+keeps() { # FILE COMMAND…: the command exits 5 and leaves the file as it was
+    cp "$1" "$dir/kept" || return
+    "${@:2}" "$1" >"$dir/out" 2>&1
+    [ $? = 5 ] && cmp "$1" "$dir/kept"
+}
+tokens=$(gw 1 get admin cy -o json | jq -c .spec)
+for file in ann.yaml unnamed.yaml ann.token admin.yaml foreign.yaml node.key cluster.key exported.key; do
+    check "admins create keeps $file" keeps "$dir/$file" gw 1 admins create dy --role viewer --out
+    check "admins rotate keeps $file" keeps "$dir/$file" gw 1 admins rotate cy --out
+    check "debug bundle keeps $file" keeps "$dir/$file" gw 1 debug bundle --out
+    check "snapshot save keeps $file" keeps "$dir/$file" gw 1 snapshot save
+done
+expect 1 "--out in a missing directory fails" gw 1 admins rotate cy --out "$dir/missing/cy.yaml"
+expect 1 "--out with a directory fails" gw 1 admins rotate cy --out "$dir"
+expect 4 "no Admin was created by these" gw 1 get admin dy
+check "and no token was replaced" test "$tokens" = "$(gw 1 get admin cy -o json | jq -c .spec)"
+expect 0 "a file that names no Admin is renewed for the token's Admin" gw 1 admins rotate ann --out "$dir/unnamed.yaml"
+expect 0 "a file with an ended token is renewed" gw 1 admins rotate ann --out "$dir/ann.yaml"
+expect 0 "--out fills an empty file" gw 1 admins rotate cy --out "$(mktemp -p "$dir")"
+check "--out writes to a pipe" is_true '.admin == "cy"' <(gw 1 admins rotate cy --out /dev/fd/1)
+gw 1 admins rotate cy --out /dev/fd/1 >"$dir/cy.yaml"
+check "--out writes only the context to redirected standard output" is_true '.admin == "cy"' "$dir/cy.yaml"
+
+# A context gets no endpoint that can never work.
+for endpoint in https://bob:S3CRET@127.0.0.1:1 https://127.0.0.1 https://127.0.0.1:0 https://127.0.0.1:1/v1 'https://a?b:1' https:// http://127.0.0.1:1; do
+    expect 2 "import rejects -e $endpoint" "$gwctl" context import "${data[1]}/admin.yaml" -e "$endpoint"
+    sed "s|^endpoints:.*|endpoints: ['$endpoint']|" "${data[1]}/admin.yaml" >"$dir/bad.yaml"
+    expect 8 "and the same endpoint in the file" "$gwctl" context import "$dir/bad.yaml"
+done
+check "the working context is intact" cmp "$dir/before.yaml" "$contexts/default.yaml"
+(umask 077 && cp "$dir/bad.yaml" "$contexts/bad.yaml")
+expect 8 "--out does not copy such an endpoint" gw 1 --context bad admins create dy --role viewer --out "$dir/dy.yaml"
+expect 4 "and creates no Admin" gw 1 get admin dy
+expect 0 "-e replaces an invalid endpoint of the file" "$gwctl" context import "$dir/bad.yaml" --name bad -e 'https://[::1]:1/, https://localhost:1'
+"$gwctl" context use default
+
+# Errors do not show passwords.
+hides() { # COMMAND…: fails without printing the password
+    ! "$@" >"$dir/out" 2>&1 && ! grep S3CRET "$dir/out"
+}
+long=$(printf 'S3CRET%.0s' {1..200})
+for password in S3CRET S3CRET/S3CRET 'S3CRET#S3CRET' 'S3CRET S3CRET' S3CRET,S3CRET 'S3CRET"S3CRET' "$long"; do
+    url=https://bob:$password@127.0.0.1:1
+    shown="the password '${password:0:13}'"
+    check "-e hides $shown" hides "$gwctl" --timeout 100ms -v -e "$url" get route
+    check "GWCTL_ENDPOINTS hides $shown" hides env GWCTL_ENDPOINTS="$url" "$gwctl" --timeout 100ms get route -o json
+    check "context import hides $shown" hides "$gwctl" context import "$dir/bad.yaml" --name bad -e "$url"
+    check "expose hides $shown" hides gw 1 expose a.test "$url" --dry-run
+    check "expose without a scheme hides $shown" hides gw 1 expose a.test "${url#*//}" --dry-run
+    check "an unknown command hides $shown" hides "$gwctl" "$url"
+done
+check "explain hides a password" hides gw 1 explain GET http://bob:S3CRET@127.0.0.1:1/
+check "also in JSON" hides gw 1 explain GET 'http://bob:S3CRET S3CRET@127.0.0.1:1/' -o json
+check "which stays valid" is_true '.detail | test("bob:[*]+@127")' "$dir/out"
+
 expect 0 "the other cluster's CA is rotated" gw 2 cluster certs rotate --ca --yes
 check "which leaves the current context alone" cmp "$dir/before.yaml" "$contexts/default.yaml"
 expect 2 "a named context and another cluster's socket are refused" env GWCTL_ENDPOINTS="$socket_two" "$gwctl" --context default apply -f \
