@@ -58,7 +58,9 @@ is_path() { round; [[ "$(breakers '.state == "open" and .region == "eu"')" == "_
 check "the way out is found broken" wait_until 40 is_path
 gw 1 breakers | sed 's/^/# /'
 expect 0 "it is explained" gw 1 explain breaker _path@eu
-says "with the reason" '^reason  *region-path'
+# While the breaker is half-open, its reason is the probe.
+shows_reason() { round; prints '^reason  *region-path' gw 1 explain breaker _path@eu; }
+check "with the reason" wait_until 40 shows_reason
 check "instead of each service" [ "$(breakers '.state != "closed"' | wc -w)" -le 4 ]
 # Each Service has one trial a second on the broken way, so on a slow machine no whole round is without one.
 is_relayed() { round; grep -q 200 "said.$1".*; }

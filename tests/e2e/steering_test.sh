@@ -62,7 +62,9 @@ cat >all.yaml <<'YAML'
 apiVersion: gw/v1
 kind: Cluster
 metadata: {name: story}
-spec: {dns: {zone: gw.test, ttl: 10s, answers: 4, contact: ops.test, rate: 1000000/1s}}
+spec:
+  dns: {zone: gw.test, ttl: 10s, answers: 4, contact: ops.test, rate: 1000000/1s}
+  failover: {evacuateAfter: 10m} # a slow run must not evacuate the region of a stopped node
 ---
 apiVersion: gw/v1
 kind: Region
