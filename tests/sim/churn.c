@@ -186,6 +186,8 @@ bool churn_wish(struct sim *sim, enum fault_kind kind, int slot)
 
     if (sim->operator.has_wish ||(node->id != 0) == is_join || node->is_leaving)
         return false;
+    if (node->is_joining) /* it has a record, so a second join is a conflict */
+        return false;
     if (kind == FAULT_REPLACE && !churn_may_lose(sim, node))
         return false;
     sim->operator.has_wish = true;
@@ -363,6 +365,7 @@ void churn_reply(struct sim_node *node, uint64_t sequence,
         return;
     if (!command_detail_unpack(reply->answer.detail, &detail) || detail.number == 0)
         sim_violation(sim, "n%d joined and was not told its id", about->slot);
+    about->is_joining = true;
     /* Its life begins outside of the replica's call. */
     sim_push(sim, (struct sim_event){.at_us = sim->now_us + 1000,
                                      .type = SIM_JOINED,

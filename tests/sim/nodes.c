@@ -522,6 +522,7 @@ void node_event(struct sim_node *node, struct sim_event *event)
         return;
     case SIM_JOINED:
         node->id = event->size;
+        node->is_joining = false;
         node_boot(node);
         return;
     default:

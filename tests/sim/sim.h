@@ -75,6 +75,7 @@ struct sim_node {
     int slot;
     uint64_t id; /* Raft's; 0: no member */
     bool is_alive, was_leader, is_stepping, is_woken, is_leaving;
+    bool is_joining; /* its join is committed, and it has not started yet */
     unsigned epoch;
     struct env *env; /* survives crashes */
     struct store *store;
