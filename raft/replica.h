@@ -141,7 +141,9 @@ enum result replica_barrier(struct replica *replica, uint64_t now_ms, void *tag)
  * that was heard lately lacks the last one (guard G), or nothing of this term is committed
  * yet (then a barrier is written, so that trying again soon works). GW_OK: begun; `changed`
  * tells the end. GW_NOT_FOUND, GW_CONFLICT (it is so already), GW_LIMIT
- * (CONF_SERVERS_LIMIT), GW_INVALID (the last voter). */
+ * (CONF_SERVERS_LIMIT), GW_INVALID (the last voter). A proposal that removes a node record
+ * cancels a promotion that is still catching up; until that removal is visible, a promotion
+ * gets GW_AGAIN. */
 enum result replica_add(struct replica *replica, uint64_t id);
 enum result replica_assign(struct replica *replica, uint64_t id, enum replica_role role);
 enum result replica_remove(struct replica *replica, uint64_t id);

@@ -137,6 +137,30 @@ static bool is_last_voter(const struct replica *replica, const struct raft_serve
     return server->role == RAFT_VOTER && conf_voters(&replica->raft.configuration) == 1;
 }
 
+/* libraft appends a promotion only when the standby has caught up, which can be seconds
+ * after raft_assign. If the standby's record is removed meanwhile, it becomes a voter that
+ * every peer refuses. With one more voter down, that can end the quorum for good.
+ *
+ * libraft cannot cancel a promotion, but without the request its catch-up ends with no
+ * change. The roster asks again if the promotion is still wanted. */
+void change_before_removal(struct replica *replica)
+{
+    struct raft *raft = &replica->raft;
+
+    replica->removal_index = raft_last_index(raft) + 1;
+    replica->removal_term = raft_current_term(raft);
+    if (raft->legacy.change != NULL && raft->legacy.change->catch_up_id != 0) {
+        raft->legacy.change = NULL;
+        replica->is_changing = false;
+    }
+}
+
+static bool is_removal_pending(const struct replica *replica)
+{
+    return replica->removal_term == raft_current_term(&replica->raft) &&
+           replica->removal_index > store_visible(replica->options.store);
+}
+
 enum result replica_assign(struct replica *replica, uint64_t id, enum replica_role role)
 {
     enum result result = may_change(replica);
@@ -152,6 +176,8 @@ enum result replica_assign(struct replica *replica, uint64_t id, enum replica_ro
         return GW_NOT_FOUND;
     if (server->role == roles[role])
         return GW_CONFLICT;
+    if (role == REPLICA_VOTER && is_removal_pending(replica))
+        return GW_AGAIN;
     if (is_last_voter(replica, server))
         return GW_INVALID;
     replica->change.data = replica;

@@ -128,6 +128,7 @@ struct proposal {
     bool is_held;      /* libraft has `request` and will call back, or be closed, first */
     bool is_replied;   /* only waits for libraft to let go */
     struct replica_reply reply;
+    bool is_removal; /* of a node record */
 };
 
 struct barrier {
@@ -201,6 +202,7 @@ struct replica {
 
     struct raft_change change;
     bool is_changing;
+    uint64_t removal_index, removal_term; /* the last node removal that was submitted */
     struct raft_transfer transfer;
     bool is_transferring;
     struct raft_barrier barrier;
@@ -250,6 +252,10 @@ void io_complete(struct replica *replica, struct io_job *job);
 void io_cancel_all(struct replica *replica);
 /* Queued; nothing is sent before it is durable. */
 void io_vote(struct replica *replica, uint64_t term, uint64_t vote);
+
+/* replica_change.c: call before a command that removes a node record is appended. Cancels a
+ * promotion that is still catching up, and delays new ones until the removal is visible. */
+void change_before_removal(struct replica *replica);
 
 /* replica_alone.c: guard M. Once term and vote are loaded, before libraft starts. */
 void alone_at_start(struct replica *replica, const struct store_boot *boot);

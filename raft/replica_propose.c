@@ -48,6 +48,8 @@ void proposals_submit(struct replica *replica, struct proposal *proposal)
         memcpy(buffer.base, proposal->command, proposal->size);
         command_stamp(buffer.base, buffer.len, stamp, proposal->wall_ms);
         proposal->request.data = proposal;
+        if (proposal->is_removal)
+            change_before_removal(replica);
         rv = raft_apply(&replica->raft, &proposal->request, &buffer, 1, proposal_done);
     }
     free(proposal->command);
@@ -101,6 +103,7 @@ enum result replica_propose(struct replica *replica, struct slice command,
     proposal->replica = replica;
     proposal->tag = tag;
     proposal->when = when;
+    proposal->is_removal = header.number == COMMAND_NODE_REMOVE;
     proposal->wall_ms = wall_ms;
     list_append(&replica->waiting, &proposal->link);
     replica->proposal_count++;

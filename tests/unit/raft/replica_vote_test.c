@@ -236,6 +236,49 @@ static void a_follower_ignores_a_late_pre_vote_response(void **state)
     assert_int_equal(terms_gained_by_late_pre_vote(GUARD_PRE_VOTE), 1);
 }
 
+static void a_node_removal_cancels_a_promotion_that_is_catching_up(void **state)
+{
+    const struct command_header header = {.number = COMMAND_NODE_REMOVE,
+                                          .actor = SLICE("test")};
+    struct buffer command;
+    struct cluster c;
+
+    (void)state;
+    cluster_init(&c, 3);
+    cluster_open(&c);
+    assert_int_equal(cluster_put(&c, "route/a", "1"), GW_OK);
+    cluster_run(&c, 100);
+    struct cluster_node *leader = &c.nodes[cluster_leader(&c)];
+    uint64_t id = leader->id % 3 + 1;
+    assert_int_equal(replica_assign(leader->replica, id, REPLICA_STANDBY), GW_OK);
+    cluster_run(&c, 200);
+    c.nodes[id].is_cut = true;
+    assert_int_equal(cluster_put(&c, "route/a", "2"), GW_OK);
+    assert_int_equal(replica_assign(leader->replica, id, REPLICA_VOTER), GW_OK);
+
+    buffer_init(&command, 0);
+    assert_true(node_remove_encode(&command, &header, id));
+    assert_int_equal(
+        replica_propose(leader->replica, buffer_slice(&command), c.when, c.now_ms, 1, NULL),
+        GW_OK);
+    c.nodes[id].is_cut = false;
+    cluster_run(&c, 1000);
+    assert_int_equal(view_of(leader).servers[id - 1].match, view_of(leader).last);
+    assert_int_equal(view_of(leader).servers[id - 1].role, REPLICA_STANDBY);
+
+    /* A new promotion waits only while a removal is in flight. */
+    assert_int_equal(
+        replica_propose(leader->replica, buffer_slice(&command), c.when, c.now_ms, 1, NULL),
+        GW_OK);
+    assert_int_equal(replica_assign(leader->replica, id, REPLICA_VOTER), GW_AGAIN);
+    cluster_run(&c, 1000);
+    assert_int_equal(replica_assign(leader->replica, id, REPLICA_VOTER), GW_OK);
+    cluster_run(&c, 200);
+    assert_int_equal(view_of(leader).servers[id - 1].role, REPLICA_VOTER);
+    buffer_deinit(&command);
+    cluster_deinit(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -245,6 +288,7 @@ int main(void)
         cmocka_unit_test(a_node_with_a_handicap_does_not_delay_the_election_of_another),
         cmocka_unit_test(a_node_with_a_handicap_keeps_a_leader_that_it_hears),
         cmocka_unit_test(a_follower_ignores_a_late_pre_vote_response),
+        cmocka_unit_test(a_node_removal_cancels_a_promotion_that_is_catching_up),
         cmocka_unit_test(log_time_never_runs_ahead_of_an_entry_that_left_it_alone),
     };
 
