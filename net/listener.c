@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -323,9 +324,30 @@ fail:
     return err->code;
 }
 
-static int open_spare(void)
+/* All listeners of the process share one spare descriptor, so that a listener costs no more
+ * than its socket. The limits on Listeners and connections rely on that. */
+static atomic_int spare_fd = -1;
+static atomic_uint open_listener_count;
+
+static void open_spare(void)
 {
-    return open("/dev/null", O_RDONLY | O_CLOEXEC);
+    int none = -1;
+
+    if (atomic_load(&spare_fd) >= 0)
+        return;
+    const int fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    if (fd >= 0 && !atomic_compare_exchange_strong(&spare_fd, &none, fd))
+        close(fd);
+}
+
+/* Returns false if there was no spare descriptor. */
+static bool close_spare(void)
+{
+    const int fd = atomic_exchange(&spare_fd, -1);
+
+    if (fd >= 0)
+        close(fd);
+    return fd >= 0;
 }
 
 static void on_readable(uv_poll_t *poll, int status, int events)
@@ -335,6 +357,7 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 
     if (status != 0)
         listener->failed_count++;
+    open_spare(); /* another thread may have taken its slot while it was closed */
     const unsigned most = listener->accepts;
     listener->accepts = most < ACCEPTS_MOST ? 2 * most : most;
     for (unsigned i = 0; i < most && listener->is_open && !listener->is_paused; i++) {
@@ -351,13 +374,12 @@ static void on_readable(uv_poll_t *poll, int status, int events)
         if (errno == EINTR || errno == ECONNABORTED)
             continue;
         listener->failed_count++;
-        if ((errno != EMFILE && errno != ENFILE) || listener->spare_fd < 0)
+        if ((errno != EMFILE && errno != ENFILE) || !close_spare())
             return;
-        close(listener->spare_fd);
         fd = accept4(listener->fd, NULL, NULL, SOCK_CLOEXEC);
         if (fd >= 0)
             close(fd);
-        listener->spare_fd = open_spare();
+        open_spare();
     }
 }
 
@@ -371,7 +393,8 @@ enum result listener_open(struct listener *listener, uv_loop_t *loop, int fd,
     }
     listener->poll.data = listener;
     listener->fd = fd;
-    listener->spare_fd = open_spare();
+    atomic_fetch_add(&open_listener_count, 1);
+    open_spare();
     listener->accepted = accepted;
     listener->closed = NULL;
     listener->owner = owner;
@@ -416,7 +439,7 @@ void listener_close(struct listener *listener, listener_close_cb closed)
     listener->closed = closed;
     uv_close((uv_handle_t *)&listener->poll, on_closed);
     close(listener->fd);
-    if (listener->spare_fd >= 0)
-        close(listener->spare_fd);
-    listener->fd = listener->spare_fd = -1;
+    listener->fd = -1;
+    if (atomic_fetch_sub(&open_listener_count, 1) == 1)
+        close_spare();
 }

@@ -40,8 +40,7 @@ typedef void (*listener_close_cb)(struct listener *listener, void *owner);
 /* The caller's memory, until its close callback ran. Loop's thread only. */
 struct listener {
     uv_poll_t poll;
-    int fd;       /* owned */
-    int spare_fd; /* given up to accept and drop a connection when out of descriptors */
+    int fd; /* owned */
     listener_fn accepted;
     listener_close_cb closed;
     void *owner;

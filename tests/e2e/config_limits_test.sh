@@ -22,6 +22,13 @@ object() { printf -- '---\napiVersion: gw/v1\nkind: %s\nmetadata: {name: %s}\nsp
 objects() { for ((i = 1; i <= $1; i++)); do object "$2" "n$i" "${3//\#/$i}"; done; }
 # shellcheck disable=SC2016 # $ in a jq program
 doctor_reports() { gw 1 doctor -o json | is_true --arg is "$1" --arg fact "$2" 'any(.findings[]; .condition == $is and (.fact | contains($fact)))'; }
+# or_log COMMAND...: if it fails, prints the node's number of open files and the tail of its log.
+or_log() {
+    "$@" && return
+    note "open files: $(find "/proc/${pid[1]}/fd" -mindepth 1 | wc -l)"
+    grep -av '^{"ts"' "${data[1]}.log" | tail -n 20 | sed 's/^/#   /'
+    return 1
+}
 
 # Added headers, through the paths that have a table of fields: an HTTP/2 client and an HTTP/2 upstream.
 value=$(printf '%0318d' 0)
@@ -55,10 +62,10 @@ objects 1100 Service "dns: [{name: n#.test, port: ${upstream_port[hello]}}], hea
     sed "/n601.test/,\$s/pool: {}/pool: {requests: 1}/" >services.yaml
 objects 1100 Route "match: {path: {exact: /n#}}, service: n#, anomaly: {}" >routes.yaml
 expect 0 "1,100 DNS names and watched routes are accepted" gw 1 apply -f services.yaml -f routes.yaml --wait all
-all_routes_serve() { [ "$(curl -s -o /dev/null -w '%{http_code}\n' "http://127.0.0.1:${proxy[1]}/n[1-1100]" | grep -cx 200)" = 1100 ]; }
+routes_serve() { [ "$(curl -s -o /dev/null -w '%{http_code}\n' "http://127.0.0.1:${proxy[1]}/n[1-$1]" | grep -cx 200)" = "$1" ]; }
 all_names_are_known() { [ "$(metric 1 gw_dns_endpoints)" = 1100 ]; }
 check "every name is resolved" wait_until 60 all_names_are_known
-check "every route is served" wait_until 20 all_routes_serve
+check "every route is served" wait_until 20 routes_serve 1100
 cat big-zone >>zone
 object Service big "dns: [{name: big.test, port: 80, minTtl: 100ms}], health: {type: none}" | apply 1 >/dev/null
 check "doctor names a DNS name with too many addresses" wait_until 20 doctor_reports dns_addresses_dropped "'big.test'"
@@ -80,14 +87,17 @@ says "with the limit" '65 Webhooks exceed the limit of 64'
 objects 252 Listener "bind: '127.1.0.#:$port'" >listeners.yaml
 expect 0 "256 Listeners are accepted" gw 1 apply -f listeners.yaml
 all_listen() { [ "$(curl -s --max-time 2 --fail-early -o /dev/null -w '%{http_code}\n' -H 'host: demo.example' -H 'connection: close' "http://127.1.0.[1-252]:$port/hello" | grep -cx 200)" = 252 ]; }
-check "and served" wait_until 20 all_listen
+check "and served" or_log wait_until 20 all_listen
 object Listener a-newest "bind: '127.1.1.1:$port'" | apply 1 --wait all >out 2>err
 says "apply names a Listener that the open files are not enough for" 'a-newest' 'limit of 1024 open files'
-check "a hot restart takes over" life_upgrade
-check "with every socket" all_listen
+check "a hot restart takes over" or_log life_upgrade
+check "with every socket" or_log all_listen
 check "the old process ends" wait_until 20 life_ended "${olds[@]}"
 node_kill 1
 node_start 1
-check "after a restart the older Listeners have their ports" wait_until 20 all_listen
+check "after a restart the older Listeners have their ports" or_log wait_until 20 all_listen
 check "and doctor reports the newest" wait_until 20 doctor_reports listener_failed 'open files'
+# 250 idle connections are within the node's limit, so it closes none. They must fit beside the Listeners.
+check "256 Listeners leave open files for 250 upstream connections" or_log wait_until 20 routes_serve 250
+check "and for a hot restart" or_log life_upgrade
 tap_end
