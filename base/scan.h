@@ -1,6 +1,6 @@
 /* Reading JSON where it stands, for what comes with requests: nothing is built, no memory
  * is asked for but to undo escapes. Strict (RFC 8259), UTF-8 alone, and nested 16 deep at
- * most. Configuration is read by model/json_parse.c instead.
+ * most. Configuration is read by model/value/json_parse.c instead.
  *
  *   for (struct slice rest = value.text; scan_member(&rest, &name, &part);) …
  *

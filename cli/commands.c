@@ -1,6 +1,6 @@
 /* The table itself, and nothing else. */
 #include "base/data_dir.h"
-#include "cli/command.h"
+#include "cli/core/command.h"
 
 const struct option global_options[] = {
     {"--context", 0, "NAME", "Use this context of the configuration file."},

@@ -1,6 +1,6 @@
 /* Completion scripts, made from the command table: words, options, kinds. */
-#include "cli/command.h"
-#include "model/kind.h"
+#include "cli/core/command.h"
+#include "model/schema/kind.h"
 
 #include <stdio.h>
 

@@ -1,9 +1,9 @@
 /* gwctl: runs a Quorumgate cluster from a terminal or a script. */
 #include "base/memory_failure.h"
-#include "cli/client.h"
-#include "cli/output.h"
-#include "cli/progress.h"
-#include "cli/terminal.h"
+#include "cli/core/client.h"
+#include "cli/core/output.h"
+#include "cli/core/progress.h"
+#include "cli/core/terminal.h"
 
 #include <signal.h>
 #include <stdio.h>

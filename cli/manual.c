@@ -2,7 +2,7 @@
  * lists all commands; those that begin with one word share a page, as gwctl-cluster(1). */
 #include "base/buffer.h"
 #include "base/data_dir.h"
-#include "cli/command.h"
+#include "cli/core/command.h"
 #include "pki/keyfile.h"
 
 #include <limits.h>

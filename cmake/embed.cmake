@@ -1,4 +1,4 @@
-# cmake -DFOLDER=… -DOUT=… -P embed.cmake: the files of a folder as a table in C, for node/control/dashboard.h.
+# cmake -DFOLDER=… -DOUT=… -P embed.cmake: the files of a folder as a table in C, for node/control/inspect/dashboard.h.
 set(type.html "text/html; charset=utf-8")
 set(type.css "text/css; charset=utf-8")
 set(type.js "text/javascript; charset=utf-8")
@@ -21,4 +21,4 @@ foreach(path ${files})
   string(APPEND table "    {\"${name}\", \"${type${extension}}\", \"\\\"${hash}\\\"\", {(const char *)file_${count}, sizeof file_${count}}},\n")
   math(EXPR count "${count} + 1")
 endforeach()
-file(WRITE ${OUT} "#include \"node/control/dashboard.h\"\n\n${arrays}\nconst struct dashboard_file dashboard_files[] = {\n${table}};\nconst size_t dashboard_file_count = ${count};\n")
+file(WRITE ${OUT} "#include \"node/control/inspect/dashboard.h\"\n\n${arrays}\nconst struct dashboard_file dashboard_files[] = {\n${table}};\nconst size_t dashboard_file_count = ${count};\n")

@@ -1,6 +1,6 @@
-# gw_library(NAME DEPENDS...): every .c of this folder, as the static library gw_NAME.
+# gw_library(NAME DEPENDS...): every .c of this folder and its subfolders, as the static library gw_NAME.
 function(gw_library name)
-  file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*.c")
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*.c")
   if(NOT sources)
     return()
   endif()

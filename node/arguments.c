@@ -1,9 +1,9 @@
 #include "node/arguments.h"
 
 #include "base/data_dir.h"
-#include "model/units.h"
-#include "net/address.h"
-#include "node/control/control.h"
+#include "model/formats/units.h"
+#include "net/socket/address.h"
+#include "node/control/core/control.h"
 
 #include <getopt.h>
 #include <stdarg.h>

@@ -1,13 +1,13 @@
 #include "node/bootstrap.h"
 
 #include "base/instant.h"
-#include "net/listener.h"
+#include "net/socket/listener.h"
 #include "node/overrides.h"
 #include "node/setup/defaults.h"
 #include "pki/ca_history.h"
 #include "pki/keyfile.h"
 #include "pki/token.h"
-#include "raft/node_record.h"
+#include "raft/fsm/node_record.h"
 #include "store/records.h"
 
 #include <errno.h>

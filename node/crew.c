@@ -8,7 +8,7 @@
 #include "node/observe/access_log.h"
 #include "node/observe/recall.h"
 #include "node/observe/spans.h"
-#include "node/policy/ledger.h"
+#include "node/policy/limits/ledger.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #ifndef GW_NODE_CREW_H
 #define GW_NODE_CREW_H
 
-#include "node/proxy/worker.h"
+#include "node/proxy/worker/worker.h"
 #include "node/settings.h"
 
 struct access_log;

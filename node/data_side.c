@@ -4,8 +4,8 @@
 #include "node/observe/access_log.h"
 #include "node/observe/recall.h"
 #include "node/observe/spans.h"
-#include "node/policy/ledger.h"
-#include "node/proxy/foresee.h"
+#include "node/policy/limits/ledger.h"
+#include "node/proxy/filters/foresee.h"
 
 #include <stdio.h>
 #include <stdlib.h>

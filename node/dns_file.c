@@ -1,8 +1,8 @@
-/* Connects net/dns_known.h to a state file. */
+/* Connects net/dns/dns_known.h to a state file. */
 #include "node/dns_file.h"
 
 #include "base/instant.h"
-#include "net/dns_known.h"
+#include "net/dns/dns_known.h"
 
 #define SAVE_INTERVAL_MS 1000
 

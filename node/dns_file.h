@@ -3,7 +3,7 @@
 #ifndef GW_NODE_DNS_FILE_H
 #define GW_NODE_DNS_FILE_H
 
-#include "node/control/state_file.h"
+#include "node/control/util/state_file.h"
 
 #define DNS_FILE_NAME "dns.cache"
 

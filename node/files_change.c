@@ -2,9 +2,9 @@
 
 #include "base/instant.h"
 #include "base/log.h"
-#include "model/source_files.h"
-#include "model/source_walk.h"
-#include "net/admin_call.h"
+#include "model/source/source_files.h"
+#include "model/source/source_walk.h"
+#include "net/http/admin_call.h"
 #include "pki/base64.h"
 #include "pki/key.h"
 #include "pki/random.h"

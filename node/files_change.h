@@ -4,7 +4,7 @@
 #ifndef GW_NODE_FILES_CHANGE_H
 #define GW_NODE_FILES_CHANGE_H
 
-#include "model/source.h"
+#include "model/source/source.h"
 #include "node/files_record.h"
 
 /* Strings are borrowed. */

@@ -1,6 +1,6 @@
 #include "node/files_record.h"
 
-#include "model/value.h"
+#include "model/value/value.h"
 #include "pki/keyfile.h"
 
 #include <stdio.h>

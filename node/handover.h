@@ -16,7 +16,7 @@
 #define GW_NODE_HANDOVER_H
 
 #include "base/error.h"
-#include "node/control/control.h"
+#include "node/control/core/control.h"
 
 #include <uv.h>
 

@@ -71,7 +71,7 @@ static enum result read_key(const char *data_dir, EVP_PKEY **ret_key, struct err
     return result;
 }
 
-/* A renewal (node/control/credentials.c) may have been cut off between the certificate
+/* A renewal (node/control/keys/credentials.c) may have been cut off between the certificate
  * and its key: then the key waits beside its place. Whatever is not so stays as it is,
  * for the checks to speak of; a key without a certificate is written over by the next
  * renewal. */

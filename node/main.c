@@ -6,7 +6,7 @@
  * ones that see both the control side and the data side. */
 #include "base/log.h"
 #include "base/log_queue.h"
-#include "net/tls_spares.h"
+#include "net/tls/tls_spares.h"
 #include "node/confine.h"
 #include "node/node.h"
 #include "node/ownership.h"

@@ -3,7 +3,7 @@
 #define GW_NODE_NODE_H
 
 #include "node/bootstrap.h"
-#include "node/control/control.h"
+#include "node/control/core/control.h"
 #include "node/crew.h"
 #include "node/dns_file.h"
 #include "node/files_applier.h"

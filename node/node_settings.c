@@ -3,13 +3,13 @@
 #include "base/log.h"
 #include "base/node_file.h"
 #include "base/off_limits.h"
-#include "model/kind_cluster.h"
-#include "model/units.h"
+#include "model/formats/units.h"
+#include "model/kinds/kind_cluster.h"
 #include "node/cpus.h"
 #include "node/keys.h"
 #include "node/node.h"
 #include "node/overrides.h"
-#include "raft/fsm.h"
+#include "raft/fsm/fsm.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,9 +6,9 @@
 #include "node/settings.h"
 
 #include "base/log.h"
-#include "model/kind_cluster.h"
-#include "model/rows.h"
-#include "model/units.h"
+#include "model/formats/units.h"
+#include "model/kinds/kind_cluster.h"
+#include "model/schema/rows.h"
 #include "node/cpus.h"
 #include "pki/certificate.h"
 #include "pki/keyfile.h"

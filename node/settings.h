@@ -7,9 +7,9 @@
 #ifndef GW_NODE_SETTINGS_H
 #define GW_NODE_SETTINGS_H
 
-#include "model/problems.h"
-#include "model/schema.h"
-#include "model/types.h"
+#include "model/formats/types.h"
+#include "model/schema/schema.h"
+#include "model/value/problems.h"
 #include "pki/identity.h"
 
 #define SETTINGS_WORKERS_MAX 256

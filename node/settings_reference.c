@@ -2,7 +2,7 @@
  *
  *   settings_reference man        gwd.yaml(5)
  *   settings_reference markdown   docs/getting-started/gwd-yaml.md */
-#include "model/units.h"
+#include "model/formats/units.h"
 #include "node/settings.h"
 
 #include <stdio.h>

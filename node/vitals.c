@@ -1,8 +1,8 @@
 /* Each hook is one call: what control hands over is what health takes. */
 #include "node/vitals.h"
 
-#include "node/control/discover_record.h"
-#include "node/control/discover_seen.h"
+#include "node/control/discovery/discover_record.h"
+#include "node/control/discovery/discover_seen.h"
 #include "node/health/health.h"
 
 static enum result on_open(void *owner, struct board *board, struct env *env,

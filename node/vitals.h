@@ -2,7 +2,7 @@
 #ifndef GW_NODE_VITALS_H
 #define GW_NODE_VITALS_H
 
-#include "node/control/control.h"
+#include "node/control/core/control.h"
 
 struct health;
 

@@ -57,10 +57,11 @@ struct store_position {
 /* What applying an entry answered. Deterministic: the same on every node. */
 struct store_answer {
     enum result result;
-    uint64_t revision;   /* after this entry */
-    bool configuration;  /* moved the revision */
-    uint64_t now_ms;     /* log time after this entry */
-    struct slice detail; /* owned by the job: encoded by the command, see raft/command.h */
+    uint64_t revision;  /* after this entry */
+    bool configuration; /* moved the revision */
+    uint64_t now_ms;    /* log time after this entry */
+    struct slice
+        detail; /* owned by the job: encoded by the command, see raft/fsm/command.h */
 };
 
 struct store_job {
@@ -145,7 +146,7 @@ enum result store_halt_cause(const struct store *store);
 struct store_boot {
     uint64_t term, vote;
     /* The last entry that this node acknowledged before its data directory was restored
-     * from an older copy, until it has caught up (raft/replica_restored.c). */
+     * from an older copy, until it has caught up (raft/replica/replica_restored.c). */
     struct store_position lost;
     struct store_label label; /* index 0: none */
     uint64_t first;           /* index of entries[0] */

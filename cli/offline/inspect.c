@@ -1,7 +1,7 @@
 /* The file is mapped, not read: it may be larger than what one wants to hold. */
 #include "cli/offline/snapshot.h"
 #include "cli/offline/snapshot_file.h"
-#include "raft/node_record.h"
+#include "raft/fsm/node_record.h"
 
 #include <errno.h>
 #include <fcntl.h>

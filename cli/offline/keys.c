@@ -3,7 +3,7 @@
 
 #include "pki/identity.h"
 #include "pki/key.h"
-#include "raft/node_record.h"
+#include "raft/fsm/node_record.h"
 #include "store/records.h"
 
 #include <stdio.h>

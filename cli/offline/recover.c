@@ -9,9 +9,9 @@
 
 #include "pki/identity.h"
 #include "pki/random.h"
-#include "raft/conf.h"
-#include "raft/fsm.h"
-#include "raft/node_record.h"
+#include "raft/fsm/fsm.h"
+#include "raft/fsm/node_record.h"
+#include "raft/replica/conf.h"
 #include "store/meta.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "cli/offline/restore_review.h"
 
-#include "model/review.h"
+#include "model/review/review.h"
 
 static bool take_resource(void *owner, struct slice key, const struct record *record)
 {

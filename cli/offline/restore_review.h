@@ -1,4 +1,4 @@
-/* The review (model/review.h) of the resources in a restored store. */
+/* The review (model/review/review.h) of the resources in a restored store. */
 #ifndef GW_CLI_OFFLINE_RESTORE_REVIEW_H
 #define GW_CLI_OFFLINE_RESTORE_REVIEW_H
 

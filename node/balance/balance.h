@@ -8,12 +8,12 @@
  * A tier is used while any of its members is eligible: up, not suspected, of weight above
  * 0, not yet tried by this request, and below its limit. Then the next tier is. When
  * nothing is eligible, the caller may ask again with fewer conditions. */
-#ifndef GW_NODE_BALANCE_H
-#define GW_NODE_BALANCE_H
+#ifndef GW_NODE_BALANCE_BALANCE_H
+#define GW_NODE_BALANCE_BALANCE_H
 
 #include "base/arena.h"
 #include "base/rng.h"
-#include "model/kind_service.h"
+#include "model/kinds/kind_service.h"
 #include "node/balance/endpoint_live.h"
 #include "node/balance/ring.h"
 #include "node/balance/spill.h"

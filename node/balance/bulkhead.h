@@ -5,8 +5,8 @@
  * deadlines. Each worker has a `struct bulkhead`, and all of them share one
  * `struct bulkhead_node`, so the limits hold for the node. A worker that frees a slot must
  * wake the workers with waiting requests: see has_news. */
-#ifndef GW_NODE_BULKHEAD_H
-#define GW_NODE_BULKHEAD_H
+#ifndef GW_NODE_BALANCE_BULKHEAD_H
+#define GW_NODE_BALANCE_BULKHEAD_H
 
 #include <stdatomic.h>
 #include <stdbool.h>

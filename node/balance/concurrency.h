@@ -4,8 +4,8 @@
  * What takes longer than it used to waits somewhere behind us: then fewer are let through,
  * until it takes as long as ever. The caller counts the requests
  * in flight. Pure: time is an argument. */
-#ifndef GW_NODE_CONCURRENCY_H
-#define GW_NODE_CONCURRENCY_H
+#ifndef GW_NODE_BALANCE_CONCURRENCY_H
+#define GW_NODE_BALANCE_CONCURRENCY_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -2,8 +2,8 @@
  *
  * Any thread. No worker waits: a sample that arrives while another worker is adding one is
  * dropped, which does not bias the mean. Zeroed memory is a valid initial state. */
-#ifndef GW_NODE_CONCURRENCY_NODE_H
-#define GW_NODE_CONCURRENCY_NODE_H
+#ifndef GW_NODE_BALANCE_CONCURRENCY_NODE_H
+#define GW_NODE_BALANCE_CONCURRENCY_NODE_H
 
 #include "node/balance/concurrency.h"
 

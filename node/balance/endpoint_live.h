@@ -5,8 +5,8 @@
  * Latency is a peak EWMA [Finagle]: it jumps to a worse sample at once and forgets it over
  * the decay time, so that a slow endpoint is avoided at once and tried again later.
  * Failures have an average of their own and never enter the latency. */
-#ifndef GW_NODE_ENDPOINT_LIVE_H
-#define GW_NODE_ENDPOINT_LIVE_H
+#ifndef GW_NODE_BALANCE_ENDPOINT_LIVE_H
+#define GW_NODE_BALANCE_ENDPOINT_LIVE_H
 
 #include "node/balance/suspicion.h"
 

@@ -1,8 +1,8 @@
 /* How many requests of a service may be asked twice: a share of all of them, saved up to
  * HEDGE_BUDGET_MOST, so that a quiet time does not pay for a storm. Per worker and
  * service. Pure. */
-#ifndef GW_NODE_HEDGE_BUDGET_H
-#define GW_NODE_HEDGE_BUDGET_H
+#ifndef GW_NODE_BALANCE_HEDGE_BUDGET_H
+#define GW_NODE_BALANCE_HEDGE_BUDGET_H
 
 #include <stdbool.h>
 #include <stdint.h>

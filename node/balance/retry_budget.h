@@ -4,8 +4,8 @@
  * At most a share of a service's active requests on the node may be retries, but never
  * fewer than a floor, so that a quiet service can retry at all. Each worker writes only its
  * own counts. They are summed, under a lock, only when a retry is wanted. */
-#ifndef GW_NODE_RETRY_BUDGET_H
-#define GW_NODE_RETRY_BUDGET_H
+#ifndef GW_NODE_BALANCE_RETRY_BUDGET_H
+#define GW_NODE_BALANCE_RETRY_BUDGET_H
 
 #include "base/rng.h"
 
@@ -17,7 +17,7 @@ struct retry_budget_node {
     struct retry_budget_state *first;
 };
 
-/* One worker's counts. model/kind_service.h has the setting, struct retry_budget. */
+/* One worker's counts. model/kinds/kind_service.h has the setting, struct retry_budget. */
 struct retry_budget_state {
     _Atomic uint32_t active;        /* requests in flight, retried ones included */
     _Atomic uint32_t retrying;      /* those of them that hold a retry */

@@ -4,8 +4,8 @@
  * The places of an owner's points depend on its id alone, so a change of the set
  * moves only the keys of those who came, went or changed weight, and every node
  * and worker has the same ring. Built once, in an arena; read-only after that. */
-#ifndef GW_NODE_RING_H
-#define GW_NODE_RING_H
+#ifndef GW_NODE_BALANCE_RING_H
+#define GW_NODE_BALANCE_RING_H
 
 #include "base/arena.h"
 

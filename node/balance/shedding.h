@@ -3,8 +3,8 @@
  * A level follows the load, so that it settles at what is fine; each tier has ten steps of
  * it, so that of a tier as many are shed as must be. Pure: time and chance are arguments.
  */
-#ifndef GW_NODE_SHEDDING_H
-#define GW_NODE_SHEDDING_H
+#ifndef GW_NODE_BALANCE_SHEDDING_H
+#define GW_NODE_BALANCE_SHEDDING_H
 
 #include "base/rng.h"
 

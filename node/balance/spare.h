@@ -1,7 +1,7 @@
 /* Whether a node takes one more call that another gateway relays to it: guests get a share
  * of the room that its own calls leave, and no more. Pure. */
-#ifndef GW_NODE_SPARE_H
-#define GW_NODE_SPARE_H
+#ifndef GW_NODE_BALANCE_SPARE_H
+#define GW_NODE_BALANCE_SPARE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -10,8 +10,8 @@
  * own. Nothing here waits: reading is a relaxed load, booking an addition to a cell with
  * one writer. Only making, finding and giving back slots, and health's look, take the
  * lock, which no worker does on a call. Times are of the monotonic clock, in ms. */
-#ifndef GW_NODE_BOARD_H
-#define GW_NODE_BOARD_H
+#ifndef GW_NODE_BOARD_BOARD_H
+#define GW_NODE_BOARD_BOARD_H
 
 #include "base/error.h"
 #include "base/rng.h"

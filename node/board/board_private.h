@@ -1,6 +1,6 @@
 /* Inside the board: a slot, and where it stands. */
-#ifndef GW_NODE_BOARD_PRIVATE_H
-#define GW_NODE_BOARD_PRIVATE_H
+#ifndef GW_NODE_BOARD_BOARD_PRIVATE_H
+#define GW_NODE_BOARD_BOARD_PRIVATE_H
 
 #include "node/board/board.h"
 

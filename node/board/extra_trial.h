@@ -3,7 +3,7 @@
  * Error statuses and timeouts say little about requests of another class or another client.
  * So while only requests fail and the breaker has its default settings, such requests are
  * let through, and so is a sample of the others. The first success ends the refusals
- * (verdict/series.h). Rates and concurrency are bounded for each breaker.
+ * (verdict/breaker/series.h). Rates and concurrency are bounded for each breaker.
  *
  * Any worker may call these functions. They do not lock, and a race costs one trial more or
  * less. Times are monotonic. */

@@ -5,8 +5,8 @@
  * on the board does not tell whether it works.
  *
  * The health thread writes them; any thread may read. Times are monotonic. */
-#ifndef GW_NODE_SYMPTOM_H
-#define GW_NODE_SYMPTOM_H
+#ifndef GW_NODE_BOARD_SYMPTOM_H
+#define GW_NODE_BOARD_SYMPTOM_H
 
 #include "node/board/board.h"
 

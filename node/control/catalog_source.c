@@ -7,8 +7,8 @@
 #include "node/control/catalog_source.h"
 
 #include "base/log.h"
-#include "node/control/request.h"
-#include "node/control/steering.h"
+#include "node/control/core/request.h"
+#include "node/control/traffic/steering.h"
 
 static void told(struct control *control)
 {

@@ -6,10 +6,10 @@
  * anomalies, 'U' a write for the audit, 'J' a joiner (join.c). Answers never go further: a
  * node that does not lead says so, and the asker looks for the leader again. */
 #include "base/instant.h"
-#include "model/wire.h"
-#include "node/control/admin.h"
-#include "node/control/events.h"
-#include "node/control/upkeep.h"
+#include "model/formats/wire.h"
+#include "node/control/api/admin.h"
+#include "node/control/events/events.h"
+#include "node/control/keys/upkeep.h"
 
 static void answer_index(struct control *control, struct member_forwarded *forwarded,
                          enum result result, uint64_t index)

@@ -1,11 +1,11 @@
 /* What the member tells: answers to calls, requests of other nodes, where it stands, and
  * what is visible; and what follows from that. */
 #include "base/log.h"
-#include "node/control/admin.h"
+#include "node/control/api/admin.h"
 #include "node/control/catalog_source.h"
-#include "node/control/events.h"
-#include "node/control/faults.h"
-#include "node/control/steering.h"
+#include "node/control/drill/faults.h"
+#include "node/control/events/events.h"
+#include "node/control/traffic/steering.h"
 
 #include <stdlib.h>
 #include <unistd.h>

@@ -3,7 +3,7 @@
 #include "node/control/ports.h"
 
 #include "base/hash.h"
-#include "net/listener.h"
+#include "net/socket/listener.h"
 
 #include <errno.h>
 #include <fcntl.h>

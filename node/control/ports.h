@@ -3,10 +3,10 @@
  * The process keeps a descriptor of each, and passes it on in a hot restart. Connections
  * and queries then wait in the kernel until the new process answers, instead of being
  * refused. Process-wide; main thread only. */
-#ifndef GW_NODE_PORTS_H
-#define GW_NODE_PORTS_H
+#ifndef GW_NODE_CONTROL_PORTS_H
+#define GW_NODE_CONTROL_PORTS_H
 
-#include "node/control/control.h"
+#include "node/control/core/control.h"
 
 enum port_kind {
     PORT_HEALTH,

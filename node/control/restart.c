@@ -3,9 +3,9 @@
 #include "node/control/restart.h"
 
 #include "base/instant.h"
-#include "model/wire.h"
-#include "node/control/admin.h"
-#include "node/control/steering_inner.h"
+#include "model/formats/wire.h"
+#include "node/control/api/admin.h"
+#include "node/control/traffic/steering_inner.h"
 
 #include <sys/mman.h>
 #include <unistd.h>

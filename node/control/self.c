@@ -5,17 +5,17 @@
  * record is proposed at start and only where it differs. */
 #include "base/instant.h"
 #include "base/log.h"
-#include "model/wire.h"
-#include "node/control/admin.h"
-#include "node/control/findings.h"
-#include "node/control/limit_status.h"
-#include "node/control/listener_status.h"
+#include "model/formats/wire.h"
+#include "node/control/api/admin.h"
+#include "node/control/core/room.h"
+#include "node/control/doctor/findings.h"
+#include "node/control/events/webhook.h"
+#include "node/control/publish/listener_status.h"
 #include "node/control/restart.h"
-#include "node/control/room.h"
-#include "node/control/steering.h"
-#include "node/control/webhook.h"
-#include "raft/command.h"
-#include "raft/hello.h"
+#include "node/control/traffic/limit_status.h"
+#include "node/control/traffic/steering.h"
+#include "raft/fsm/command.h"
+#include "raft/transport/hello.h"
 
 #include <stdio.h>
 

@@ -5,7 +5,7 @@
 #ifndef GW_NODE_HEALTH_CHECK_H
 #define GW_NODE_HEALTH_CHECK_H
 
-#include "net/loop.h"
+#include "net/socket/loop.h"
 #include "node/snapshot/snapshot.h"
 
 struct check;

@@ -2,7 +2,7 @@
 #ifndef GW_NODE_HEALTH_GRPC_HEALTH_H
 #define GW_NODE_HEALTH_GRPC_HEALTH_H
 
-#include "net/http_response.h"
+#include "net/http/http_response.h"
 
 /* Makes `request` a Check call for `service` (empty: the whole server); its scheme and host
  * stay as they are. The request borrows `body`, which is filled here. */

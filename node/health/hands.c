@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "node/board/symptom.h"
 
-#include "verdict/path.h"
+#include "verdict/breaker/path.h"
 
 #include <stdlib.h>
 

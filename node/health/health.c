@@ -9,7 +9,7 @@
 
 #include "base/instant.h"
 #include "base/log.h"
-#include "verdict/quota_message.h"
+#include "verdict/quota/quota_message.h"
 
 #include <stdlib.h>
 #include <sys/prctl.h>

@@ -14,11 +14,11 @@
  *   quotas.c   owners of strict rate limits
  *   usage.c    usage of rate limits and quotas across nodes
  *   figures.c  metrics */
-#ifndef GW_NODE_HEALTH_H
-#define GW_NODE_HEALTH_H
+#ifndef GW_NODE_HEALTH_HEALTH_H
+#define GW_NODE_HEALTH_HEALTH_H
 
 #include "node/snapshot/snapshot.h"
-#include "raft/member.h"
+#include "raft/member/member.h"
 
 struct health;
 
@@ -29,8 +29,9 @@ struct health_options {
     struct metrics *metrics; /* borrowed */
     const char *data_dir;    /* borrowed; NULL: usage is not saved at a stop */
     struct ledger *ledger;   /* of the workers, borrowed; NULL: nobody shares a rate */
-    /* What DNS told other regions, as node/control/discover_seen.h has it, and the key of
-     * the record that changes with any of that. NULL: they have what this node has. */
+    /* What DNS told other regions, as node/control/discovery/discover_seen.h has it, and
+     * the key of the record that changes with any of that. NULL: they have what this node
+     * has. */
     enum result (*seen)(struct env *env, const struct target_service *service,
                         const struct slice *regions, size_t region_count,
                         struct slice address, uint32_t *ret_count, bool *ret_has);

@@ -1,16 +1,16 @@
 /* What the rooms of the health thread share; all of it is that thread's but where it says
  * otherwise. */
-#ifndef GW_NODE_HEALTH_INNER_H
-#define GW_NODE_HEALTH_INNER_H
+#ifndef GW_NODE_HEALTH_HEALTH_INNER_H
+#define GW_NODE_HEALTH_HEALTH_INNER_H
 
 #include "base/table.h"
-#include "net/loop.h"
+#include "net/socket/loop.h"
 #include "node/health/check.h"
 #include "node/health/health.h"
 #include "node/observe/metrics.h"
-#include "raft/node_record.h"
-#include "verdict/judge.h"
-#include "verdict/observer.h"
+#include "raft/fsm/node_record.h"
+#include "verdict/breaker/judge.h"
+#include "verdict/breaker/observer.h"
 
 #include <pthread.h>
 

@@ -1,6 +1,6 @@
 /* When an endpoint is checked again, and what its checks add up to. Pure. */
-#ifndef GW_HEALTH_INTERVAL_H
-#define GW_HEALTH_INTERVAL_H
+#ifndef GW_NODE_HEALTH_INTERVAL_H
+#define GW_NODE_HEALTH_INTERVAL_H
 
 #include "base/rng.h"
 

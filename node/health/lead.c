@@ -3,8 +3,8 @@
 #include "node/health/health_inner.h"
 
 #include "base/instant.h"
-#include "raft/verdicts.h"
-#include "verdict/path.h"
+#include "raft/fsm/verdicts.h"
+#include "verdict/breaker/path.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 /* Owners of shared rate limits: confirms this node's ranges of keys, and assigns ranges
- * while the node leads (verdict/quota.h). Until the stored format is 7, it also asks for
- * and grants parts of limits, as the previous release does. Usage itself is counted by
+ * while the node leads (verdict/quota/quota.h). Until the stored format is 7, it also asks
+ * for and grants parts of limits, as the previous release does. Usage itself is counted by
  * usage_inner.h.
  *
  * Where no configured limit is shared, or the node is the only one, no owners are chosen.
@@ -9,12 +9,12 @@
 
 #include "base/hash.h"
 #include "base/instant.h"
-#include "node/policy/ledger.h"
-#include "node/policy/quota_asker.h"
-#include "raft/quotas.h"
-#include "raft/usage.h"
+#include "node/policy/limits/ledger.h"
+#include "node/policy/limits/quota_asker.h"
+#include "raft/fsm/quotas.h"
+#include "raft/fsm/usage.h"
 #include "store/format.h"
-#include "verdict/quota_message.h"
+#include "verdict/quota/quota_message.h"
 
 #include <stdlib.h>
 #include <unistd.h>

@@ -6,7 +6,7 @@
 
 #include "base/hash.h"
 #include "base/log.h"
-#include "raft/verdicts.h"
+#include "raft/fsm/verdicts.h"
 #include "store/format.h"
 
 #include <stdio.h>

@@ -6,7 +6,7 @@
 #include "node/health/health_inner.h"
 
 #include "base/instant.h"
-#include "model/wire.h"
+#include "model/formats/wire.h"
 
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
-/* Drives node/policy/usage_sync.h. Workers ring a bell when usage should be reported at
- * once or a request waits for tokens. That runs only this module, not the thread's whole
+/* Drives node/policy/limits/usage_sync.h. Workers ring a bell when usage should be reported
+ * at once or a request waits for tokens. That runs only this module, not the thread's whole
  * turn. */
 #include "node/health/usage_inner.h"
 

@@ -8,7 +8,7 @@
 #include "base/instant.h"
 #include "base/log.h"
 #include "pki/keyfile.h"
-#include "raft/usage.h"
+#include "raft/fsm/usage.h"
 
 #include <stdio.h>
 #include <unistd.h>

@@ -9,10 +9,10 @@
 #define GW_NODE_HEALTH_USAGE_INNER_H
 
 #include "node/health/health_inner.h"
-#include "node/policy/ledger.h"
-#include "node/policy/usage_sync.h"
-#include "verdict/quota_owner.h"
-#include "verdict/token_owner.h"
+#include "node/policy/limits/ledger.h"
+#include "node/policy/limits/usage_sync.h"
+#include "verdict/quota/quota_owner.h"
+#include "verdict/quota/token_owner.h"
 
 /* What quotas.c knows of the cluster. */
 struct usage_cluster {

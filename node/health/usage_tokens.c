@@ -1,13 +1,13 @@
 /* Strict limits: asks owners for the tokens that requests wait for, and grants those of the
- * keys that this node owns. What decides is in verdict/token_owner.h and
- * node/policy/token_stock.h.
+ * keys that this node owns. What decides is in verdict/quota/token_owner.h and
+ * node/policy/limits/token_stock.h.
  *
  * Requests wait only while an answer is likely. Once an owner has not answered for a
  * second, its keys are refused at once, until it answers an empty message again. */
 #include "node/health/usage_inner.h"
 
-#include "raft/quotas.h"
-#include "raft/usage.h"
+#include "raft/fsm/quotas.h"
+#include "raft/fsm/usage.h"
 
 #define CALLS_MAX 256u
 #define PROBE_NS  (100 * NS_IN_MS) /* between empty messages to an owner that is down */

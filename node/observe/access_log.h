@@ -4,8 +4,8 @@
  * costs the worker a copy, and a system call only where the ring was empty. A
  * ring that is full takes no more lines: they are lost and counted, the worker
  * waits for nobody. Lines are never torn, nor mixed with others of the process. */
-#ifndef GW_NODE_ACCESS_LOG_H
-#define GW_NODE_ACCESS_LOG_H
+#ifndef GW_NODE_OBSERVE_ACCESS_LOG_H
+#define GW_NODE_OBSERVE_ACCESS_LOG_H
 
 #include "base/error.h"
 

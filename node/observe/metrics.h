@@ -4,8 +4,8 @@
  * renders: no lock, no sharing of cache lines between workers. Series are bounded; above
  * the cap a family counts into one series labelled _other. Rendering is
  * Prometheus text 0.0.4, promtool-clean. */
-#ifndef GW_NODE_METRICS_H
-#define GW_NODE_METRICS_H
+#ifndef GW_NODE_OBSERVE_METRICS_H
+#define GW_NODE_OBSERVE_METRICS_H
 
 #include "base/buffer.h"
 

@@ -4,8 +4,8 @@
  * The newest RECALL_ANSWERS, or as many of them as fit into RECALL_BYTES; the oldest go
  * first. Only pages that were written to cost memory. Any thread: the lock is held for a
  * copy, and only by calls that failed. */
-#ifndef GW_NODE_RECALL_H
-#define GW_NODE_RECALL_H
+#ifndef GW_NODE_OBSERVE_RECALL_H
+#define GW_NODE_OBSERVE_RECALL_H
 
 #include "base/buffer.h"
 

@@ -1,10 +1,10 @@
 /* Spans of traces on their way from the workers to who exports them
- * (node/control/traces.c).
+ * (node/control/inspect/traces.c).
  *
  * Each worker has a ring that only it fills; one that is full takes no more, and the worker
  * waits for nobody. Without traces there are no rings. */
-#ifndef GW_NODE_SPANS_H
-#define GW_NODE_SPANS_H
+#ifndef GW_NODE_OBSERVE_SPANS_H
+#define GW_NODE_OBSERVE_SPANS_H
 
 #include "base/buffer.h"
 

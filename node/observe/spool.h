@@ -4,8 +4,8 @@
  * The order that keeps a line from being slept over: the writer stores its head, then looks
  * at the tail; the reader stores the tail, then looks at the head. One of the two sees the
  * other, so a reader may sleep once it found nothing, and is woken by SPOOL_WAKE. */
-#ifndef GW_NODE_SPOOL_H
-#define GW_NODE_SPOOL_H
+#ifndef GW_NODE_OBSERVE_SPOOL_H
+#define GW_NODE_OBSERVE_SPOOL_H
 
 #include "base/slice.h"
 

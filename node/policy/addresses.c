@@ -1,6 +1,6 @@
 /* From where calls may come: addresses sections, compiled. They stack, so each has a say.
  */
-#include "model/units.h"
+#include "model/formats/units.h"
 #include "node/policy/policy.h"
 
 #include <stdlib.h>

@@ -11,7 +11,7 @@
 
 #include "http/path_reading.h"
 #include "http/uri_path.h"
-#include "model/match_form.h"
+#include "model/formats/match_form.h"
 
 #define COPY(list) texts_copy(arena, rule->list.items, rule->list.count, &ret_plan->list)
 

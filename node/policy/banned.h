@@ -1,7 +1,7 @@
 /* Who is shut out just now, by the cluster or by this node: a set that never changes.
  * Control makes a new one with every change and hands it to the workers. */
-#ifndef GW_NODE_BANNED_H
-#define GW_NODE_BANNED_H
+#ifndef GW_NODE_POLICY_BANNED_H
+#define GW_NODE_POLICY_BANNED_H
 
 #include "node/policy/cidr_set.h"
 

@@ -2,11 +2,11 @@
  *
  * Lives in the arena it was built in; read-only, any thread. IPv4 addresses
  * mapped into IPv6 count as IPv4. */
-#ifndef GW_NODE_CIDR_SET_H
-#define GW_NODE_CIDR_SET_H
+#ifndef GW_NODE_POLICY_CIDR_SET_H
+#define GW_NODE_POLICY_CIDR_SET_H
 
 #include "base/arena.h"
-#include "model/types.h"
+#include "model/formats/types.h"
 
 struct sockaddr;
 

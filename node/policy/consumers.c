@@ -8,7 +8,7 @@
 
 #include "base/hash.h"
 #include "base/instant.h"
-#include "node/policy/calendar_quota.h"
+#include "node/policy/limits/calendar_quota.h"
 #include "node/policy/policy.h"
 
 #include <openssl/crypto.h>

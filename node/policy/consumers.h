@@ -2,11 +2,11 @@
  *
  * Compiled from the catalog, in the snapshot's arena; read-only, any thread. A credential
  * that two Consumers name is nobody's: whoever comes with it is refused. */
-#ifndef GW_NODE_CONSUMERS_H
-#define GW_NODE_CONSUMERS_H
+#ifndef GW_NODE_POLICY_CONSUMERS_H
+#define GW_NODE_POLICY_CONSUMERS_H
 
-#include "model/catalog.h"
-#include "node/policy/rate_table.h"
+#include "model/catalog/catalog.h"
+#include "node/policy/limits/rate_table.h"
 
 #define CONSUMERS_SHA256 32u
 

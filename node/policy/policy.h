@@ -1,24 +1,24 @@
 /* Policies: what happens to a call on its way, compiled from the sections that
- * hold for a route on a listener (model/effective.h).
+ * hold for a route on a listener (model/catalog/effective.h).
  *
  * Each policy is one file and one line in policies.c. So far every policy is
  * settled when the snapshot is compiled: it fills its part of a policy_set,
  * which the plan carries and the proxy acts on. Pool thread; errors name the
  * policy's section. */
-#ifndef GW_NODE_POLICY_H
-#define GW_NODE_POLICY_H
+#ifndef GW_NODE_POLICY_POLICY_H
+#define GW_NODE_POLICY_POLICY_H
 
 #include "base/table.h"
 #include "http/message.h"
-#include "model/effective.h"
-#include "model/units.h"
+#include "model/catalog/effective.h"
+#include "model/formats/units.h"
 #include "node/policy/cidr_set.h"
+#include "node/policy/limits/quota_table.h"
+#include "node/policy/limits/rate_table.h"
+#include "node/policy/limits/strikes.h"
+#include "node/policy/limits/usage_table.h"
 #include "node/policy/principal.h"
-#include "node/policy/quota_table.h"
-#include "node/policy/rate_table.h"
-#include "node/policy/strikes.h"
 #include "node/policy/template.h"
-#include "node/policy/usage_table.h"
 
 /* Of a header: remove (value NULL), add, or else set. In order. */
 struct header_change {
@@ -40,7 +40,7 @@ struct retry_plan {
     uint32_t per_try_ms; /* 0: the rest of timeout */
     bool connect_failure, reset, timeout;
     bool tries_all_endpoints; /* `max` is not set, and does not limit failed connects */
-    bool resends_hung;        /* see node/proxy/hang.h */
+    bool resends_hung;        /* see node/proxy/attempt/hang.h */
     bool is_backoff_set;
     bool grpc_unavailable;    /* not bound by methods: all calls of gRPC are POST */
     uint64_t status_bits[10]; /* every status to retry, by bit: retry_plan_has_status */
@@ -177,7 +177,7 @@ struct cert_plan {
     uint8_t names; /* enum cert_consumer: what of it names the Consumer */
 };
 
-/* The auth section: who calls. Asked by node/proxy/guard.c. */
+/* The auth section: who calls. Asked by node/proxy/filters/guard.c. */
 struct auth_plan {
     struct slice name; /* "Policy/partners" */
     const struct consumers *consumers;

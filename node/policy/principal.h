@@ -1,6 +1,6 @@
 /* Who calls, as his credentials say: what policies, the log and the upstream go by. */
-#ifndef GW_NODE_PRINCIPAL_H
-#define GW_NODE_PRINCIPAL_H
+#ifndef GW_NODE_POLICY_PRINCIPAL_H
+#define GW_NODE_POLICY_PRINCIPAL_H
 
 #include "node/policy/consumers.h"
 #include "pki/jwt.h"

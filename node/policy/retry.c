@@ -3,7 +3,7 @@
  * hangs. */
 #include "node/policy/policy.h"
 
-#include "model/units.h"
+#include "model/formats/units.h"
 
 #define IDEMPOTENT                                                                \
     (1u << HTTP_METHOD_GET | 1u << HTTP_METHOD_HEAD | 1u << HTTP_METHOD_OPTIONS | \

@@ -3,8 +3,8 @@
  * $${ is a literal ${.
  * Parsed when a snapshot is compiled, written per request with values that the
  * caller looks up. Plain data in the snapshot's arena. */
-#ifndef GW_NODE_TEMPLATE_H
-#define GW_NODE_TEMPLATE_H
+#ifndef GW_NODE_POLICY_TEMPLATE_H
+#define GW_NODE_POLICY_TEMPLATE_H
 
 #include "base/arena.h"
 #include "base/error.h"

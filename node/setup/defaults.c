@@ -1,6 +1,6 @@
 #include "node/setup/defaults.h"
 
-#include "net/address.h"
+#include "net/socket/address.h"
 
 #include <ctype.h>
 #include <stdio.h>

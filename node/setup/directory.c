@@ -2,7 +2,7 @@
  * written by hand rather than through the schema: it is a person's from then on. */
 #include "node/setup/directory.h"
 
-#include "model/units.h"
+#include "model/formats/units.h"
 #include "pki/ca_history.h"
 #include "pki/identity.h"
 #include "pki/keyfile.h"

@@ -2,7 +2,7 @@
  * store; keys are files of their owner alone. */
 #include "node/setup/founding.h"
 
-#include "model/units.h"
+#include "model/formats/units.h"
 #include "pki/keyfile.h"
 
 #include <stdio.h>

@@ -7,7 +7,7 @@
 #include "node/setup/directory.h"
 #include "pki/seal.h"
 #include "pki/token.h"
-#include "raft/node_record.h"
+#include "raft/fsm/node_record.h"
 
 #define FOUNDER_ID 1
 

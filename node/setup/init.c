@@ -2,9 +2,9 @@
  * entries of the log. */
 #include "base/instant.h"
 #include "node/setup/founding.h"
-#include "raft/command.h"
-#include "raft/conf.h"
-#include "raft/system.h"
+#include "raft/fsm/command.h"
+#include "raft/fsm/system.h"
+#include "raft/replica/conf.h"
 #include "store/meta.h"
 #include "store/store.h"
 

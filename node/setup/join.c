@@ -2,13 +2,13 @@
  * The same request is repeated, so a lost answer costs nothing: the cluster
  * gives the same id again. */
 #include "base/instant.h"
-#include "model/wire.h"
-#include "net/blocking.h"
+#include "model/formats/wire.h"
+#include "net/stream/blocking.h"
 #include "node/setup/join_request.h"
 #include "node/setup/replace.h"
 #include "pki/seal.h"
 #include "pki/token.h"
-#include "raft/hello.h"
+#include "raft/transport/hello.h"
 #include "store/env.h"
 #include "store/format.h"
 #include "store/meta.h"

@@ -3,7 +3,7 @@
 #include "node/setup/replace.h"
 
 #include "pki/identity.h"
-#include "raft/node_record.h"
+#include "raft/fsm/node_record.h"
 #include "store/records.h"
 
 #include <errno.h>

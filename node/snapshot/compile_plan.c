@@ -5,7 +5,7 @@
 
 #include "http/fields.h"
 #include "http/uri.h"
-#include "model/match_form.h"
+#include "model/formats/match_form.h"
 
 #include <stdio.h>
 

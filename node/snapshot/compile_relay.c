@@ -8,10 +8,10 @@
 
 #include "base/hash.h"
 #include "http/message.h"
-#include "model/kind_cluster.h"
-#include "model/kind_listener.h"
-#include "model/units.h"
-#include "verdict/path.h"
+#include "model/formats/units.h"
+#include "model/kinds/kind_cluster.h"
+#include "model/kinds/kind_listener.h"
+#include "verdict/breaker/path.h"
 
 #define RELAY_CONNECT_MS 1000
 #define RELAY_IDLE_MS    60000

@@ -1,13 +1,13 @@
 /* Compiles routes: what they match, for the router; and plans, what they do.
  *
- * Paths are put into the form that requests are put into (model/match_form.h), so a
+ * Paths are put into the form that requests are put into (model/formats/match_form.h), so a
  * route for /caf%c3%a9 meets its requests. A plan is made per class of
  * listeners; what does not depend on the listener is shared between them. */
 #include "node/snapshot/snapshot_private.h"
 
 #include "base/hash.h"
 #include "http/fields.h"
-#include "model/match_form.h"
+#include "model/formats/match_form.h"
 #include "node/snapshot/https_redirect.h"
 #include "node/snapshot/request_path.h"
 #include "node/snapshot/route_spelling.h"

@@ -2,7 +2,7 @@
  */
 #include "node/snapshot/snapshot_private.h"
 
-#include "model/secret_header.h"
+#include "model/kinds/secret_header.h"
 #include "pki/key.h"
 
 /* NULL: out of memory. */

@@ -4,7 +4,7 @@
 
 #include "base/hash.h"
 #include "http/proxy_header.h"
-#include "model/endpoint_address.h"
+#include "model/formats/endpoint_address.h"
 
 #include <assert.h>
 

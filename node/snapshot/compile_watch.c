@@ -6,7 +6,7 @@
 
 #define REQUEST_MS 15000 /* where the Cluster gives requests all the time they want */
 
-/* Field numbers in model/kind_service_health.c. */
+/* Field numbers in model/kinds/kind_service_health.c. */
 #define HEALTH_FIELD_INTERVAL 7
 #define HEALTH_FIELD_TIMEOUT  8
 

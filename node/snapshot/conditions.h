@@ -1,7 +1,7 @@
 /* What a route asks of a call beyond host, path and method: listeners, headers,
  * query. All must hold. Read-only, in the snapshot's arena. */
-#ifndef GW_NODE_CONDITIONS_H
-#define GW_NODE_CONDITIONS_H
+#ifndef GW_NODE_SNAPSHOT_CONDITIONS_H
+#define GW_NODE_SNAPSHOT_CONDITIONS_H
 
 #include "node/snapshot/pattern.h"
 #include "node/snapshot/snapshot.h"

@@ -2,8 +2,8 @@
  *
  * Made on control's loop, never changed once a compile may see it, shared by an atomic
  * count between the loop and the pool. */
-#ifndef GW_NODE_DISCOVERED_H
-#define GW_NODE_DISCOVERED_H
+#ifndef GW_NODE_SNAPSHOT_DISCOVERED_H
+#define GW_NODE_SNAPSHOT_DISCOVERED_H
 
 #include "base/arena.h"
 #include "base/table.h"

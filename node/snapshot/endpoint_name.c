@@ -1,7 +1,7 @@
 /* Derives the server's name from the endpoint's address or its `Service.dns` entry. */
 #include "node/snapshot/endpoint_name.h"
 
-#include "model/endpoint_address.h"
+#include "model/formats/endpoint_address.h"
 
 #include <stdio.h>
 

@@ -1,6 +1,6 @@
 /* The name by which an endpoint is known to its server. Any thread. */
-#ifndef GW_NODE_ENDPOINT_NAME_H
-#define GW_NODE_ENDPOINT_NAME_H
+#ifndef GW_NODE_SNAPSHOT_ENDPOINT_NAME_H
+#define GW_NODE_SNAPSHOT_ENDPOINT_NAME_H
 
 #include "node/snapshot/snapshot.h"
 

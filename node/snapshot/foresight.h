@@ -1,7 +1,7 @@
 /* Whether a call would be let in: what control asks for `explain`, and the proxy's own code
- * answers (node/proxy/foresee.h). All is borrowed; texts are made in `arena`. */
-#ifndef GW_NODE_FORESIGHT_H
-#define GW_NODE_FORESIGHT_H
+ * answers (node/proxy/filters/foresee.h). All is borrowed; texts are made in `arena`. */
+#ifndef GW_NODE_SNAPSHOT_FORESIGHT_H
+#define GW_NODE_SNAPSHOT_FORESIGHT_H
 
 #include "node/policy/banned.h"
 #include "node/snapshot/snapshot.h"

@@ -2,7 +2,7 @@
  * to no redirect. The router then picks the most specific host, as it does for Routes. */
 #include "node/snapshot/https_redirect.h"
 
-#include "model/units.h"
+#include "model/formats/units.h"
 
 #define HTTPS_PORT 443
 

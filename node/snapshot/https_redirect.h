@@ -1,7 +1,7 @@
 /* A Listener's httpsRedirects, compiled into a router of their own that is searched before
  * the Routes. Built by the compiling thread, then read-only. */
-#ifndef GW_NODE_HTTPS_REDIRECT_H
-#define GW_NODE_HTTPS_REDIRECT_H
+#ifndef GW_NODE_SNAPSHOT_HTTPS_REDIRECT_H
+#define GW_NODE_SNAPSHOT_HTTPS_REDIRECT_H
 
 #include "node/snapshot/snapshot_private.h"
 

@@ -1,7 +1,7 @@
 /* What routing learns about one request besides its route. It starts zeroed, lives as long
  * as the request, and borrows from the snapshot. */
-#ifndef GW_NODE_MATCH_STATE_H
-#define GW_NODE_MATCH_STATE_H
+#ifndef GW_NODE_SNAPSHOT_MATCH_STATE_H
+#define GW_NODE_SNAPSHOT_MATCH_STATE_H
 
 #include "base/arena.h"
 #include "node/snapshot/pattern.h"

@@ -5,7 +5,7 @@
 #include "base/buffer.h"
 #include "http/fields.h"
 #include "http/path_reading.h"
-#include "model/regex_token.h"
+#include "model/formats/regex_token.h"
 #include "node/snapshot/pattern.h"
 
 #include <stdio.h>

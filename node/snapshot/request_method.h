@@ -1,8 +1,8 @@
 /* Methods in lower or mixed case. Some upstreams read "delete" as DELETE and others as an
  * unknown method, so routes and rules match a method in any case. The proxy and `explain`
  * share this code. Any thread. */
-#ifndef GW_NODE_REQUEST_METHOD_H
-#define GW_NODE_REQUEST_METHOD_H
+#ifndef GW_NODE_SNAPSHOT_REQUEST_METHOD_H
+#define GW_NODE_SNAPSHOT_REQUEST_METHOD_H
 
 #include "node/snapshot/snapshot.h"
 

@@ -1,8 +1,8 @@
 /* Decides which path a request is matched on and which bytes the upstream gets, and rejects
  * a path that an upstream could read as that of a stricter route (docs/PATHS.md). The proxy
  * and `explain` share this code. Any thread. */
-#ifndef GW_NODE_REQUEST_PATH_H
-#define GW_NODE_REQUEST_PATH_H
+#ifndef GW_NODE_SNAPSHOT_REQUEST_PATH_H
+#define GW_NODE_SNAPSHOT_REQUEST_PATH_H
 
 #include "node/snapshot/snapshot.h"
 

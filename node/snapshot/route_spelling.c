@@ -1,6 +1,6 @@
 #include "node/snapshot/route_spelling.h"
 
-#include "model/match_form.h"
+#include "model/formats/match_form.h"
 
 /* Stored format 6 only added the brackets of an IPv6 address. */
 static bool is_host_respelled(struct slice written, struct slice normal)

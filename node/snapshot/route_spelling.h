@@ -1,7 +1,7 @@
 /* Compiles how a Route's match is spelled, by which the router decides a stored tie
  * (struct route_spelling in router.h). Runs on the thread that compiles the snapshot. */
-#ifndef GW_NODE_ROUTE_SPELLING_H
-#define GW_NODE_ROUTE_SPELLING_H
+#ifndef GW_NODE_SNAPSHOT_ROUTE_SPELLING_H
+#define GW_NODE_SNAPSHOT_ROUTE_SPELLING_H
 
 #include "node/snapshot/snapshot_private.h"
 

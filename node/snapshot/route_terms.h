@@ -1,8 +1,8 @@
 /* The settings that a Route applies to its requests, in a form that two Routes can be
  * compared by. An ambiguous path is served only if that skips none of them
  * (request_path.h). Read-only once compiled, in the snapshot's arena; any thread. */
-#ifndef GW_NODE_ROUTE_TERMS_H
-#define GW_NODE_ROUTE_TERMS_H
+#ifndef GW_NODE_SNAPSHOT_ROUTE_TERMS_H
+#define GW_NODE_SNAPSHOT_ROUTE_TERMS_H
 
 #include "node/snapshot/snapshot_private.h"
 

@@ -12,8 +12,8 @@
  * walk down one tree. At worst it walks one tree per class that covers the
  * host (labels + 2) and the prefixes of the path. Within one path, routes that
  * differ by method, headers and query are tried in order, and so are regexes. */
-#ifndef GW_NODE_ROUTER_H
-#define GW_NODE_ROUTER_H
+#ifndef GW_NODE_SNAPSHOT_ROUTER_H
+#define GW_NODE_SNAPSHOT_ROUTER_H
 
 #include "node/snapshot/conditions.h"
 

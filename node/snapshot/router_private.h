@@ -1,8 +1,8 @@
 /* How the router lies in memory: shared by what builds it (radix.c) and what
  * searches it (router.c). Nodes and entries fill one cache line each, so that a
  * lookup among thousands of routes touches few cold lines. */
-#ifndef GW_NODE_ROUTER_PRIVATE_H
-#define GW_NODE_ROUTER_PRIVATE_H
+#ifndef GW_NODE_SNAPSHOT_ROUTER_PRIVATE_H
+#define GW_NODE_SNAPSHOT_ROUTER_PRIVATE_H
 
 #include "node/snapshot/router.h"
 

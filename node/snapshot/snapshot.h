@@ -8,13 +8,13 @@
  * by radix tree (exact, longest prefix), regexes in order of precedence, then
  * method, header and query matches among the routes of that path.
  * Precedence: priority, host, path, method, number of matches. */
-#ifndef GW_NODE_SNAPSHOT_H
-#define GW_NODE_SNAPSHOT_H
+#ifndef GW_NODE_SNAPSHOT_SNAPSHOT_H
+#define GW_NODE_SNAPSHOT_SNAPSHOT_H
 
 #include "base/arena.h"
 #include "http/message.h"
-#include "model/catalog.h"
-#include "model/units.h"
+#include "model/catalog/catalog.h"
+#include "model/formats/units.h"
 #include "node/balance/balance.h"
 #include "node/balance/bulkhead.h"
 #include "node/balance/concurrency.h"
@@ -23,7 +23,7 @@
 #include "node/policy/policy.h"
 #include "node/snapshot/discovered.h"
 #include "node/snapshot/match_state.h"
-#include "verdict/breaker.h"
+#include "verdict/breaker/breaker.h"
 
 struct snapshot;
 /* Of net/, which this folder does not know: made and let go of by what compile_options
@@ -83,7 +83,7 @@ struct target_service {
     uint8_t panic;          /* enum panic_mode */
     bool is_panic_set;      /* the user has configured `panic` */
     bool is_strictly_local; /* `locality: strict` */
-    bool detects_hangs;     /* see node/proxy/hang.h */
+    bool detects_hangs;     /* see node/proxy/attempt/hang.h */
     uint32_t home_count;    /* endpoints with `is_home` */
     uint32_t connect_timeout_ms, idle_ms;
     uint32_t h2_stream_window;    /* the largest; 0: the initial one */
@@ -282,7 +282,7 @@ struct snapshot_listener {
     uint32_t number;           /* of this snapshot: its place */
 };
 
-/* How gateways relay calls to each other (node/proxy/detour.h, guest.h). */
+/* How gateways relay calls to each other (node/proxy/attempt/detour.h, guest.h). */
 #define SNAPSHOT_RELAY "_relay" /* no name of a resource */
 
 /* Another node, as compile_options give it. */
@@ -471,7 +471,7 @@ const struct target_service *snapshot_service_at(const struct snapshot *snapshot
 struct board *snapshot_board(const struct snapshot *snapshot);
 /* NULL: nothing is relayed, neither way. */
 const struct snapshot_relay *snapshot_relay(const struct snapshot *snapshot);
-/* How the way out of this node's region is watched (verdict/path.h). */
+/* How the way out of this node's region is watched (verdict/breaker/path.h). */
 const struct breaker_rules *snapshot_path_rules(const struct snapshot *snapshot);
 /* Some rateLimit is counted by all nodes together. */
 bool snapshot_shares_rates(const struct snapshot *snapshot);

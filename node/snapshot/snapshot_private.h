@@ -1,6 +1,6 @@
 /* Inside a snapshot: shared by what compiles it and what reads it. */
-#ifndef GW_NODE_SNAPSHOT_PRIVATE_H
-#define GW_NODE_SNAPSHOT_PRIVATE_H
+#ifndef GW_NODE_SNAPSHOT_SNAPSHOT_PRIVATE_H
+#define GW_NODE_SNAPSHOT_SNAPSHOT_PRIVATE_H
 
 #include "node/snapshot/router.h"
 #include "node/snapshot/snapshot.h"

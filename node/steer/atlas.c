@@ -1,7 +1,7 @@
 /* Copies what it needs, so that the catalog may go. */
 #include "node/steer/atlas.h"
 
-#include "model/catalog.h"
+#include "model/catalog/catalog.h"
 
 #include <stdlib.h>
 

@@ -8,7 +8,7 @@
 #ifndef GW_NODE_STEER_DAMPER_H
 #define GW_NODE_STEER_DAMPER_H
 
-#include "model/types.h"
+#include "model/formats/types.h"
 
 #define DAMPER_PLACES 32768u /* of one table: 256 KiB */
 

@@ -9,7 +9,7 @@
 #ifndef GW_NODE_STEER_HEADROOM_H
 #define GW_NODE_STEER_HEADROOM_H
 
-#include "model/types.h"
+#include "model/formats/types.h"
 
 #define HEADROOM_LEAST    10
 #define HEADROOM_START_MS 30000

@@ -7,7 +7,7 @@
 #define GW_NODE_STEER_NEAREST_H
 
 #include "base/arena.h"
-#include "model/types.h"
+#include "model/formats/types.h"
 
 struct nearest_item {
     struct cidr prefix;

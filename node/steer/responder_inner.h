@@ -4,9 +4,9 @@
 #define GW_NODE_STEER_RESPONDER_INNER_H
 
 #include "base/list.h"
-#include "net/listener.h"
-#include "net/mailbox.h"
-#include "net/stream.h"
+#include "net/socket/listener.h"
+#include "net/socket/mailbox.h"
+#include "net/stream/stream.h"
 #include "node/steer/damper.h"
 #include "node/steer/responder.h"
 

@@ -9,10 +9,10 @@
  * cluster of nodes is JSON, checks of the configuration, TLS and what other threads do. */
 #include "base/instant.h"
 #include "base/rng.h"
-#include "raft/command.h"
-#include "raft/conf.h"
-#include "raft/fsm.h"
-#include "raft/replica.h"
+#include "raft/fsm/command.h"
+#include "raft/fsm/fsm.h"
+#include "raft/replica/conf.h"
+#include "raft/replica/replica.h"
 #include "store/records.h"
 
 #include <poll.h>

@@ -5,10 +5,10 @@
  * Compiles the file, opens its Listeners and serves until SIGTERM or SIGINT;
  * SIGUSR1 prints the metrics. To measure the data path by itself. */
 #include "base/log.h"
-#include "model/source.h"
-#include "net/listener.h"
+#include "model/source/source.h"
+#include "net/socket/listener.h"
 #include "node/board/board.h"
-#include "node/proxy/worker.h"
+#include "node/proxy/worker/worker.h"
 
 #include <signal.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A configuration at its limits serves traffic, and `apply` rejects one more. Listeners are limited only by open files,
-# and a new one never costs an older one its port. unit/node/control/config_limits_test.c has the table of all limits.
+# and a new one never costs an older one its port. unit/node/control/doctor/config_limits_test.c has the table of all limits.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/life.sh"

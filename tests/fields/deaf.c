@@ -9,8 +9,8 @@
  * The linker puts this around the two ways into a spec (--wrap), so the product has no line
  * for it. A node is deaf only to what it reads from its store and from gwd.yaml: what it is
  * sent is checked and stored as it is. Any thread. */
-#include "model/catalog.h"
-#include "model/schema_private.h"
+#include "model/catalog/catalog.h"
+#include "model/schema/schema_private.h"
 #include "tests/fields/paths.h"
 
 #include <stdlib.h>

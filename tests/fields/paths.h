@@ -7,7 +7,7 @@
 #ifndef GW_TESTS_FIELDS_PATHS_H
 #define GW_TESTS_FIELDS_PATHS_H
 
-#include "model/schema.h"
+#include "model/schema/schema.h"
 
 #include <stdio.h>
 

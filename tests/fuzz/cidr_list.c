@@ -2,7 +2,7 @@
  * is, and the compiled set has just the addresses that one of them contains. */
 #include "node/policy/cidr_set.h"
 
-#include "model/units.h"
+#include "model/formats/units.h"
 #include "tests/fuzz/fuzz.h"
 
 #define LINES_MAX 64u

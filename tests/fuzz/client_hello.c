@@ -1,7 +1,7 @@
 /* Fuzzes the first message of TLS: any cut of the input reads the same, what follows the
  * message changes nothing, what is let through has a name that is one, and the same
  * message in other records is the same. The first byte says how it is cut. */
-#include "net/client_hello.h"
+#include "net/tls/client_hello.h"
 
 #include "tests/fuzz/fuzz.h"
 

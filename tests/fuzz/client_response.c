@@ -3,8 +3,8 @@
  * must stay within its limit, and a redirect must yield a URL that is safe to request. */
 #include "http/retry_after.h"
 #include "http/uri.h"
-#include "net/http_exchange.h"
-#include "net/http_redirect.h"
+#include "net/http/http_exchange.h"
+#include "net/http/http_redirect.h"
 #include "node/health/grpc_health.h"
 
 #include "tests/fuzz/fuzz.h"

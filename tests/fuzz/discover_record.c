@@ -1,6 +1,6 @@
 /* Fuzzes what is recorded of names, which other nodes send: what can be read is written as
  * it stood, so equal sets are equal bytes. */
-#include "node/control/discover_record.h"
+#include "node/control/discovery/discover_record.h"
 
 #include "tests/fuzz/fuzz.h"
 

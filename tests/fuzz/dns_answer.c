@@ -1,6 +1,6 @@
 /* Fuzzes answers of name servers: reading ends, goes forward only, and gives names that
  * may go into another question. */
-#include "net/dns_answer.h"
+#include "net/dns/dns_answer.h"
 
 #include "tests/fuzz/fuzz.h"
 

@@ -1,5 +1,5 @@
 /* Fuzzes the parsers of resolv.conf and hosts: they end, and every candidate name fits. */
-#include "net/dns_config.h"
+#include "net/dns/dns_config.h"
 
 #include "tests/fuzz/fuzz.h"
 

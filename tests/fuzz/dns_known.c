@@ -1,5 +1,5 @@
 /* Fuzzes the saved addresses: what is exported is imported unchanged. */
-#include "net/dns_known.h"
+#include "net/dns/dns_known.h"
 
 #include "tests/fuzz/fuzz.h"
 

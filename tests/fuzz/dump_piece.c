@@ -1,7 +1,7 @@
 /* Fuzzes dumps on their way between replicas: what decodes encodes to the same bytes, and
  * a first piece goes through what reads its header. Checksums keep most of a hunt
  * outside, so the bytes are also taken as a piece by themselves. */
-#include "raft/wire_dump.h"
+#include "raft/replica/wire_dump.h"
 #include "store/dump.h"
 
 #include "tests/fuzz/fuzz.h"

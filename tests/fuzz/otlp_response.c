@@ -1,5 +1,5 @@
 /* Fuzzes the body of a collector's response, read both as protobuf and as JSON. */
-#include "node/control/otlp_response.h"
+#include "node/control/util/otlp_response.h"
 
 #include "tests/fuzz/fuzz.h"
 

@@ -1,7 +1,7 @@
 /* Fuzzes commands and the records they carry. */
-#include "raft/command.h"
+#include "raft/fsm/command.h"
 
-#include "raft/node_record.h"
+#include "raft/fsm/node_record.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -1,9 +1,9 @@
 /* Fuzzes Raft messages between replicas: what decodes encodes to the same bytes,
  * and holds nothing that libraft would trip over. */
-#include "raft/wire.h"
+#include "raft/replica/wire.h"
 
-#include "raft/conf.h"
-#include "raft/wire_acked.h"
+#include "raft/replica/conf.h"
+#include "raft/replica/wire_acked.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

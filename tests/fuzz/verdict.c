@@ -1,7 +1,7 @@
 /* Fuzzes what nodes tell the leader's judge, the records of breakers, and the acts of an
  * entry: what unpacks packs again to the same, and no act breaks a record. */
-#include "verdict/breaker.h"
-#include "verdict/message.h"
+#include "verdict/breaker/breaker.h"
+#include "verdict/breaker/message.h"
 
 #include "fuzz.h"
 

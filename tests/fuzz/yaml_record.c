@@ -1,7 +1,7 @@
 /* Bytes of a record's value, as they come off a disk or a link: unpacked without a
  * read outside them; what unpacks packs again to what unpacks to the same. The
  * first byte chooses the kind. */
-#include "model/resource.h"
+#include "model/catalog/resource.h"
 
 #include "fuzz.h"
 

@@ -1,6 +1,6 @@
 /* A YAML text: read, decoded, packed, unpacked, printed, read again. What decodes
  * comes back the same by either way; what does not has at least one problem. */
-#include "model/review.h"
+#include "model/review/review.h"
 
 #include "fuzz.h"
 

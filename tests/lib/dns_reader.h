@@ -2,8 +2,8 @@
  * Written apart from the product's own code, so that both would have to be wrong alike.
  *
  *   sections   one record a line: "gw.test 20 A 10.0.0.1" */
-#ifndef GW_TESTS_DNS_READER_H
-#define GW_TESTS_DNS_READER_H
+#ifndef GW_TESTS_LIB_DNS_READER_H
+#define GW_TESTS_LIB_DNS_READER_H
 
 #include <arpa/inet.h>
 #include <stdbool.h>

@@ -11,8 +11,8 @@
  *   big.test TRUNCATE     by datagram it says only that there is more; its records by TCP
  *
  * A name that is not there does not exist; one without records of the type has no data. */
-#ifndef GW_TESTS_DNS_SERVER_H
-#define GW_TESTS_DNS_SERVER_H
+#ifndef GW_TESTS_LIB_DNS_SERVER_H
+#define GW_TESTS_LIB_DNS_SERVER_H
 
 #include <arpa/inet.h>
 #include <poll.h>

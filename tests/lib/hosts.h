@@ -1,8 +1,8 @@
 /* Gives the resolver a hosts file of the test's own, and no name server. */
-#ifndef GW_TESTS_HOSTS_H
-#define GW_TESTS_HOSTS_H
+#ifndef GW_TESTS_LIB_HOSTS_H
+#define GW_TESTS_LIB_HOSTS_H
 
-#include "net/dns_resolver.h"
+#include "net/dns/dns_resolver.h"
 
 #include <stdio.h>
 #include <stdlib.h>

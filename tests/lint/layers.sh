@@ -4,7 +4,8 @@
 #   layers.sh [DIRECTORY]      check a work tree (default: this one); one line per violation, exit 1 if there is any
 #   layers.sh --self-test      plant violations in a copy and see that each is found
 #
-# The table stands in the page that people read, in a fenced block, so that there is only one.
+# The table is a fenced block of that page, so there is only one copy of it. The check also fails if the table has a
+# cycle, if a folder has more than 55 source files, or if an entry of layer-exceptions.txt is no longer needed.
 set -eu
 export LC_ALL=C
 here=$(cd "$(dirname "$0")" && pwd)
@@ -14,10 +15,10 @@ check() { # DIRECTORY
     cd "$1"
     find base pki http model verdict net store raft node cli examples deploy -name '*.[ch]' 2>/dev/null | sort >"$list"
     # One awk over the table, then over all sources (named by the list).
-    awk -v list="$list" '
+    awk -v list="$list" -v exceptions=tests/lint/layer-exceptions.txt '
         function fail(text) { print text; bad = 1 }
 
-        # The folder of a path that the table knows: the longest prefix with a row.
+        # The folder of a path, or "" if the table has no row for it.
         function folder_of(path,    parts, n, i, prefix, found) {
             n = split(path, parts, "/")
             found = ""
@@ -26,9 +27,14 @@ check() { # DIRECTORY
                 prefix = prefix (i > 1 ? "/" : "") parts[i]
                 if (prefix in row) found = prefix
             }
-            # node/ itself is the main program; another folder below it must have a row of its own.
-            if (found == "node" && n > 2) return ""
-            return found
+            return found == prefix ? found : ""
+        }
+
+        # Whether a library is allowed in the folder or in one above it. "node" means the main program alone.
+        function may_use(library, folder,    at) {
+            for (at = folder; index(only[library], " " at " ") == 0; )
+                if (!sub(/\/[^\/]*$/, "", at) || at == "node") return 0
+            return 1
         }
 
         # Everything reachable from a folder, once.
@@ -61,12 +67,15 @@ check() { # DIRECTORY
             for (name in row) count++
             if (count == 0) { print "docs/ARCHITECTURE.md: no layers block found"; exit 1 }
             for (name in row) close_over(name, name)
+            for (name in row) if ((name, name) in may) fail("docs/ARCHITECTURE.md: layer " name " is part of a cycle")
+            while ((getline text < exceptions) > 0) if (text !~ /^#/) excepted[text] = 0
 
             while ((getline file < list) > 0) {
                 folder = folder_of(file)
                 # Programs beside the product (upstream, demo) stand on base alone.
                 beside = file ~ /^(examples|deploy)\//
                 if (folder == "" && !beside) { fail(file ": its folder has no row in docs/ARCHITECTURE.md"); continue }
+                if (!beside && ++size[folder] == 56) fail(folder ": more than 55 source files; split it by subject")
                 line = 0
                 while ((getline text < file) > 0) {
                     line++
@@ -77,7 +86,7 @@ check() { # DIRECTORY
                     sub(/[">].*$/, "", path)
                     files++
                     if (!quoted) {
-                        if (!beside && path in only && index(only[path], " " folder " ") == 0)
+                        if (!beside && path in only && !may_use(path, folder))
                             fail(file ":" line ": <" path "> is only for" only[path])
                         continue
                     }
@@ -91,10 +100,12 @@ check() { # DIRECTORY
                     target = folder_of(path)
                     if (target == "") { fail(file ":" line ": \"" path "\" must be a path from the root, in a folder of the table"); continue }
                     if (target == folder || everything[folder] || ((folder, target) in may)) continue
+                    if ((file " " path) in excepted) { excepted[file " " path]++; continue }
                     fail(file ":" line ": " folder " may not include " target " (\"" path "\")")
                 }
                 close(file)
             }
+            for (text in excepted) if (!excepted[text]) fail(exceptions ": remove \"" text "\", which is no longer needed")
             if (bad) exit 1
             print "layers: " files " includes agree with docs/ARCHITECTURE.md"
         }
@@ -118,19 +129,21 @@ self_test() {
         fi
     }
     plant yes base/slice.c '#include "store/store.h"'
-    plant yes node/proxy/worker.c '#include "raft/member.h"'
+    plant yes node/proxy/worker.c '#include "raft/member/member.h"'
     plant yes node/proxy/worker.c '#  include "store/store.h"'
     plant yes node/snapshot/build.c '#include <uv.h>'
-    plant yes node/control/admin.c '#include <raft.h>'
-    plant yes model/kind.c '#include "slice.h"'
-    plant yes model/kind.c '#include "tests/lib/fake.h"'
+    plant yes node/control/api/admin.c '#include <raft.h>'
+    plant yes model/kinds/kind.c '#include "slice.h"'
+    plant yes model/kinds/kind.c '#include "tests/lib/fake.h"'
     plant yes node/unheard/of.c '#include "base/slice.h"'
-    plant yes cli/get.c '#include "raft/member.h"'
-    plant no cli/get.c '#include "cli/offline/snapshot.h"'
+    plant yes cli/get.c '#include "raft/member/member.h"'
+    plant yes node/proxy/io/poller.c '#include "node/proxy/filters/cors.h"'
+    plant yes node/proxy/unheard/of.c '#include "base/slice.h"'
+    plant no cli/cluster/get.c '#include "cli/offline/snapshot.h"'
     plant no cli/offline/restore.c '#include "store/store.h"'
     plant no node/proxy/worker.c '#include "base/slice.h"'
-    plant no node/main.c '#include "raft/member.h"'
-    plant no raft/member.c '#include <raft.h>'
+    plant no node/main.c '#include "raft/member/member.h"'
+    plant no raft/member/member.c '#include <raft.h>'
     [ "$failed" = 0 ] && echo "layers: the self-test found all planted violations, and nothing else"
     return "$failed"
 }

@@ -4,8 +4,8 @@
  * once their record is gone. */
 #include "tests/sim/health.h"
 
-#include "raft/conf.h"
-#include "raft/node_record.h"
+#include "raft/fsm/node_record.h"
+#include "raft/replica/conf.h"
 
 #include <stdio.h>
 #include <stdlib.h>

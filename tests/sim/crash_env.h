@@ -6,8 +6,8 @@
  * previous commit's meta page; then its own meta page is written, and may or may not get
  * to the disk before power is lost. env_sync makes all durable. A write that was open is
  * always lost. What a torn page does to LMDB itself is below this model. */
-#ifndef GW_SIM_CRASH_ENV_H
-#define GW_SIM_CRASH_ENV_H
+#ifndef GW_TESTS_SIM_CRASH_ENV_H
+#define GW_TESTS_SIM_CRASH_ENV_H
 
 #include "store/env.h"
 

@@ -1,8 +1,8 @@
 /* A machine's part: what node/health does in the product, ten times a second. */
 #include "tests/sim/health.h"
 
-#include "raft/node_record.h"
-#include "raft/verdicts.h"
+#include "raft/fsm/node_record.h"
+#include "raft/fsm/verdicts.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -531,7 +531,7 @@ static void configure(struct health_node *health, int service)
     if (health->is_configuring || env_begin_read(health->node->env, &txn) != GW_OK)
         return;
     buffer_init(&value, 0);
-    pack_array(&value, 7); /* as model/resource.h has it: the last is the spec */
+    pack_array(&value, 7); /* as model/catalog/resource.h has it: the last is the spec */
     for (int i = 0; i < 6; i++)
         pack_u64(&value, 1);
     pack_u64(&value, version);

@@ -12,17 +12,17 @@
  *   routes.c         two routes of one Service
  *   served.c         a healthy upstream is served within a bound after faults end
  *   health_checks.c  what must hold of every change of a verdict */
-#ifndef GW_SIM_HEALTH_H
-#define GW_SIM_HEALTH_H
+#ifndef GW_TESTS_SIM_HEALTH_H
+#define GW_TESTS_SIM_HEALTH_H
 
 #include "tests/sim/sim.h"
-#include "verdict/judge.h"
-#include "verdict/observer.h"
-#include "verdict/presence.h"
+#include "verdict/breaker/judge.h"
+#include "verdict/breaker/observer.h"
+#include "verdict/traffic/presence.h"
 
 #define HEALTH_SERVICES  SCHEDULE_SERVICES
 #define HEALTH_ENDPOINTS 2 /* of each */
-/* The way out of a region, with HEALTH_SERVICES of them only (verdict/path.h). */
+/* The way out of a region, with HEALTH_SERVICES of them only (verdict/breaker/path.h). */
 #define HEALTH_WAY     (HEALTH_SERVICES * (1 + HEALTH_ENDPOINTS))
 #define HEALTH_NAMES   (HEALTH_WAY + 1)
 #define HEALTH_REGIONS 3

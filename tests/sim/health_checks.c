@@ -2,8 +2,8 @@
  */
 #include "tests/sim/health.h"
 
-#include "raft/node_record.h"
-#include "raft/verdicts.h"
+#include "raft/fsm/node_record.h"
+#include "raft/fsm/verdicts.h"
 
 #include <limits.h>
 

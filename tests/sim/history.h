@@ -5,8 +5,8 @@
  * reads are judged by the revisions they were told: replayed in that order, every read
  * saw exactly what was there, and no revision is older than what was known when it
  * was asked for. Values are unique: each is the number of the operation that wrote it. */
-#ifndef GW_SIM_HISTORY_H
-#define GW_SIM_HISTORY_H
+#ifndef GW_TESTS_SIM_HISTORY_H
+#define GW_TESTS_SIM_HISTORY_H
 
 #include <stdbool.h>
 #include <stddef.h>

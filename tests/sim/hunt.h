@@ -1,6 +1,6 @@
 /* Many runs, a process each: over seeds, over kept schedules, over planted bugs. */
-#ifndef GW_SIM_HUNT_H
-#define GW_SIM_HUNT_H
+#ifndef GW_TESTS_SIM_HUNT_H
+#define GW_TESTS_SIM_HUNT_H
 
 #include "tests/sim/sim.h"
 

@@ -2,8 +2,8 @@
  * whole; half of the runs keep that order, the others do not. */
 #include "tests/sim/sim.h"
 
-#include "raft/wire.h"
-#include "raft/wire_dump.h"
+#include "raft/replica/wire.h"
+#include "raft/replica/wire_dump.h"
 
 #include <stdlib.h>
 

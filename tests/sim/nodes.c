@@ -1,8 +1,8 @@
 /* Machines: a replica and a store over an env that can crash, their disk and clock. */
 #include "tests/sim/health.h"
 
-#include "raft/replica_inner.h"
-#include "raft/wire.h"
+#include "raft/replica/replica_inner.h"
+#include "raft/replica/wire.h"
 #include "store/dump_source.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@
  * node/control/region does in the product. */
 #include "tests/sim/health.h"
 
-#include "raft/regions.h"
+#include "raft/fsm/regions.h"
 
 #include <stdlib.h>
 

@@ -3,8 +3,8 @@
  * A version that somebody else holds too is never changed: a writer copies the list
  * of leaves, and then the one leaf it writes to. So a transaction costs what it
  * writes, not what the table holds. One thread. */
-#ifndef GW_SIM_ROWS_H
-#define GW_SIM_ROWS_H
+#ifndef GW_TESTS_SIM_ROWS_H
+#define GW_TESTS_SIM_ROWS_H
 
 #include "store/env.h"
 

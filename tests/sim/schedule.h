@@ -4,8 +4,8 @@
  * a number that each kind reads in its own way, so that any number will do. Faults
  * know nothing of each other: one can be taken out and the rest stays as it was,
  * which is what shrinking needs. */
-#ifndef GW_SIM_SCHEDULE_H
-#define GW_SIM_SCHEDULE_H
+#ifndef GW_TESTS_SIM_SCHEDULE_H
+#define GW_TESTS_SIM_SCHEDULE_H
 
 #include "base/error.h"
 

@@ -3,7 +3,7 @@
  * Service has checks, no node keeps one of its endpoints out either. */
 #include "tests/sim/health.h"
 
-#include "verdict/observer_inner.h"
+#include "verdict/breaker/observer_inner.h"
 
 #define CONNECTION_BOUND_MS 1500
 /* A hung trial and the pause after it, then the trials that have to pass. */

@@ -13,14 +13,14 @@
  *   churn.c    members come, go and change roles    schedule.c faults drawn, read, printed
  *   hunt.c     many runs, shrinking, planted bugs   main.c     the command line
  *   health.h   upstreams, and what the cluster makes of them */
-#ifndef GW_SIM_SIM_H
-#define GW_SIM_SIM_H
+#ifndef GW_TESTS_SIM_SIM_H
+#define GW_TESTS_SIM_SIM_H
 
 #include "base/rng.h"
-#include "raft/command.h"
-#include "raft/fsm.h"
-#include "raft/replica.h"
-#include "raft/roster.h"
+#include "raft/fsm/command.h"
+#include "raft/fsm/fsm.h"
+#include "raft/replica/replica.h"
+#include "raft/rules/roster.h"
 #include "tests/sim/crash_env.h"
 #include "tests/sim/history.h"
 #include "tests/sim/schedule.h"

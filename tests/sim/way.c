@@ -3,8 +3,8 @@
  * and a Service that is kept from a machine that reaches it, are found. */
 #include "tests/sim/health.h"
 
-#include "model/kind_cluster.h"
-#include "verdict/path.h"
+#include "model/kinds/kind_cluster.h"
+#include "verdict/breaker/path.h"
 
 #define AGREED_MS 500 /* until all, and the judge, go by the verdict on the way */
 /* A vote is for 10 s, on failures of the 10 s before, or of a check of a second before. */

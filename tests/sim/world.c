@@ -2,8 +2,8 @@
 #include "tests/sim/health.h"
 
 #include "base/hash.h"
-#include "raft/conf.h"
-#include "raft/system.h"
+#include "raft/fsm/system.h"
+#include "raft/replica/conf.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,15 +1,15 @@
-# One program per folder, unit_FOLDER, made of the folder's *_test.c files: see runner.c.
+# One program per folder, unit_FOLDER, made of the *_test.c files in the folder and its subfolders: see runner.c.
 
 # A file that replaces a function of libc or of the product would replace it for the whole program, and two files cannot
 # include the same .c file. Each of these is a program of its own, unit_FOLDER_NAME_test.
 set(separate
   model/work_test
-  node/control/cpus_test node/control/issuers_test node/control/traces_test node/control/webhook_send_test
+  node/control/cpus_test node/control/discovery/issuers_test node/control/inspect/traces_test node/control/events/webhook_send_test
   node/health/check_test
-  node/proxy/malloc_test node/proxy/publish_test node/proxy/retry_test node/proxy/revocation_test
-  node/proxy/shortage_test
+  node/proxy/worker/malloc_test node/proxy/worker/publish_test node/proxy/attempt/retry_test node/proxy/filters/revocation_test
+  node/proxy/upstream/shortage_test
   node/snapshot/accepted_rules_test
-  raft/calls_test
+  raft/member/calls_test
   store/env_room_test)
 
 add_library(gw_unit_runner OBJECT runner.c)
@@ -18,11 +18,12 @@ add_custom_target(units)
 
 # gw_unit_tests(FOLDER LIBRARIES...): also adds a line "FOLDER/NAME_test PROGRAM" to `manifest` for each file.
 function(gw_unit_tests folder)
-  file(GLOB sources CONFIGURE_DEPENDS "${folder}/*_test.c")
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} "${folder}/*_test.c")
   foreach(source ${sources})
     get_filename_component(stem ${source} NAME_WE)
+    string(REGEX REPLACE "\\.c$" "" test ${source})
     string(REPLACE "/" "_" target unit_${folder})
-    if("${folder}/${stem}" IN_LIST separate)
+    if(test IN_LIST separate)
       string(APPEND target _${stem})
     endif()
     if(NOT TARGET ${target})
@@ -35,8 +36,8 @@ function(gw_unit_tests folder)
       add_dependencies(units ${target})
     endif()
     target_sources(${target} PRIVATE ${source})
-    add_test(NAME ${folder}/${stem} COMMAND ${target} ${stem})
-    string(APPEND manifest "${folder}/${stem} ${target}\n")
+    add_test(NAME ${test} COMMAND ${target} ${stem})
+    string(APPEND manifest "${test} ${target}\n")
   endforeach()
   set(manifest "${manifest}" PARENT_SCOPE)
 endfunction()
@@ -66,7 +67,7 @@ target_link_options(unit_node_proxy_revocation_test PRIVATE LINKER:--wrap=uv_now
 target_link_options(unit_node_proxy_shortage_test PRIVATE LINKER:--wrap=socket,--wrap=connect)
 
 # model/work_test.c counts the steps of its own copy of what it tests.
-file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/base/*.c ${PROJECT_SOURCE_DIR}/model/*.c)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/base/*.c ${PROJECT_SOURCE_DIR}/model/*.c)
 add_library(gw_counted OBJECT EXCLUDE_FROM_ALL ${sources})
 target_compile_options(gw_counted PRIVATE -fsanitize-coverage=trace-pc)
 set_target_properties(gw_counted PROPERTIES EXPORT_COMPILE_COMMANDS OFF) # lint has seen them
@@ -75,8 +76,8 @@ target_link_libraries(unit_model_work_test PRIVATE gw_counted)
 
 # Files that tests read are found from here: __FILE__ need not be a whole path (ccache with base_dir).
 set_source_files_properties(
-  http/llhttp_test.c model/reference_test.c model/source_test.c node/proxy/bad_input_test.c node/proxy/bad_input_h2_test.c
-  node/control/config_limits_test.c
+  http/llhttp_test.c model/schema/reference_test.c model/source/source_test.c node/proxy/downstream/bad_input_test.c node/proxy/downstream/bad_input_h2_test.c
+  node/control/doctor/config_limits_test.c
   PROPERTIES COMPILE_DEFINITIONS GW_SOURCE="${PROJECT_SOURCE_DIR}/")
 
 # llhttp, which http/llhttp_test.c compares our parser with: a library on Debian 13, sources of it on 12.

@@ -1,8 +1,8 @@
 /* A blocking connect that a signal, or the io_uring of a libuv loop that this thread has
  * run, cannot cut short: interrupted, it goes on by itself, and only its end is waited
  * for (connect(2), EINTR). */
-#ifndef GW_TESTS_CONNECT_H
-#define GW_TESTS_CONNECT_H
+#ifndef GW_TESTS_UNIT_CONNECT_H
+#define GW_TESTS_UNIT_CONNECT_H
 
 #include <errno.h>
 #include <poll.h>

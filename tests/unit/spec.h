@@ -2,10 +2,10 @@
  *
  *   const struct cluster_spec *cluster = spec_from(&cluster_schema, "fence: minority");
  */
-#ifndef GW_TESTS_SPEC_H
-#define GW_TESTS_SPEC_H
+#ifndef GW_TESTS_UNIT_SPEC_H
+#define GW_TESTS_UNIT_SPEC_H
 
-#include "model/schema.h"
+#include "model/schema/schema.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* One run: a cluster, a limit, traffic and troubles. */
-#ifndef GW_SIM_QUOTA_CAST_H
-#define GW_SIM_QUOTA_CAST_H
+#ifndef GW_TESTS_SIM_QUOTA_CAST_H
+#define GW_TESTS_SIM_QUOTA_CAST_H
 
 #include <stdbool.h>
 #include <stdint.h>

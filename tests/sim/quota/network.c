@@ -2,7 +2,7 @@
  */
 #include "tests/sim/quota/network.h"
 
-#include "node/policy/usage_table.h"
+#include "node/policy/limits/usage_table.h"
 
 #include <stdarg.h>
 #include <stdio.h>

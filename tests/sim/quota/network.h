@@ -2,12 +2,12 @@
  *
  * Faults happen in the first two thirds of a run. Raft is an oracle: a node can write and
  * read the log while it reaches a majority. */
-#ifndef GW_SIM_QUOTA_NETWORK_H
-#define GW_SIM_QUOTA_NETWORK_H
+#ifndef GW_TESTS_SIM_QUOTA_NETWORK_H
+#define GW_TESTS_SIM_QUOTA_NETWORK_H
 
 #include "base/rng.h"
 #include "tests/sim/quota/cast.h"
-#include "verdict/usage_page.h"
+#include "verdict/quota/usage_page.h"
 
 #define NETWORK_NODES   6u
 #define NETWORK_STEP_MS 5u

@@ -1,8 +1,8 @@
 /* The nodes, what goes between them, and what goes wrong. A step is 5 ms of true time. */
 #include "base/rng.h"
-#include "node/policy/quota_asker.h"
+#include "node/policy/limits/quota_asker.h"
 #include "tests/sim/quota/cast.h"
-#include "verdict/quota_owner.h"
+#include "verdict/quota/quota_owner.h"
 
 #include <stdio.h>
 #include <stdlib.h>

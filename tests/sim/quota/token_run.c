@@ -4,10 +4,10 @@
  *   polite   uses up to 80 % of its limit, and is not refused while nothing fails
  *
  * The choice of the owner is an oracle here; run.c simulates it. */
-#include "node/policy/token_stock.h"
+#include "node/policy/limits/token_stock.h"
 #include "tests/sim/quota/network.h"
-#include "verdict/token_owner.h"
-#include "verdict/usage_backlog.h"
+#include "verdict/quota/token_owner.h"
+#include "verdict/quota/usage_backlog.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,9 +6,9 @@
  *            faults all together admit rate x window + burst, within 2 % and a round trip
  *   metered  has a calendar quota. No node ever counts more than it used, and in the end
  * all count what it used, less the last seconds of nodes that were killed */
-#include "node/policy/usage_sync.h"
+#include "node/policy/limits/usage_sync.h"
 #include "tests/sim/quota/network.h"
-#include "verdict/quota.h"
+#include "verdict/quota/quota.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* What a parser says of bytes, in one form for ours and for llhttp. */
-#ifndef GW_TESTS_HTTP_LLHTTP_ACCOUNT_H
-#define GW_TESTS_HTTP_LLHTTP_ACCOUNT_H
+#ifndef GW_TESTS_UNIT_HTTP_LLHTTP_ACCOUNT_H
+#define GW_TESTS_UNIT_HTTP_LLHTTP_ACCOUNT_H
 
 #include "http/chunked.h"
 #include "http/h1_parse.h"

@@ -1,6 +1,6 @@
 /* In what our parser and llhttp may differ, each with the paragraph that says so. */
-#ifndef GW_TESTS_HTTP_LLHTTP_ROWS_H
-#define GW_TESTS_HTTP_LLHTTP_ROWS_H
+#ifndef GW_TESTS_UNIT_HTTP_LLHTTP_ROWS_H
+#define GW_TESTS_UNIT_HTTP_LLHTTP_ROWS_H
 
 #include "http/fields.h"
 #include "http/uri.h"

@@ -1,6 +1,6 @@
 /* For the tests of model/: short ways to read, decode and pack. */
-#ifndef GW_TESTS_MODEL_FIXTURE_H
-#define GW_TESTS_MODEL_FIXTURE_H
+#ifndef GW_TESTS_UNIT_MODEL_FIXTURE_H
+#define GW_TESTS_UNIT_MODEL_FIXTURE_H
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -11,8 +11,8 @@
 
 #include <cmocka.h>
 
-#include "model/change.h"
-#include "model/source.h"
+#include "model/catalog/change.h"
+#include "model/source/source.h"
 
 #define GW "apiVersion: gw/v1\n"
 

@@ -1,8 +1,8 @@
 /* Tables of specs and of what the decoder and the review say about each. */
-#ifndef GW_TESTS_MODEL_REVIEWED_H
-#define GW_TESTS_MODEL_REVIEWED_H
+#ifndef GW_TESTS_UNIT_MODEL_REVIEWED_H
+#define GW_TESTS_UNIT_MODEL_REVIEWED_H
 
-#include "model/review.h"
+#include "model/review/review.h"
 #include "tests/unit/model/fixture.h"
 
 enum outcome { SILENT, WARNING, ERROR };

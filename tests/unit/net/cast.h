@@ -4,8 +4,8 @@
 #define GW_TESTS_UNIT_NET_CAST_H
 
 #include "base/instant.h"
-#include "net/listener.h"
-#include "net/tls.h"
+#include "net/socket/listener.h"
+#include "net/tls/tls.h"
 
 #include <signal.h>
 #include <stdlib.h>

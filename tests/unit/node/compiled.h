@@ -1,6 +1,6 @@
 /* A snapshot from YAML, for tests of what goes by one without a worker around it. */
-#ifndef GW_TESTS_COMPILED_H
-#define GW_TESTS_COMPILED_H
+#ifndef GW_TESTS_UNIT_NODE_COMPILED_H
+#define GW_TESTS_UNIT_NODE_COMPILED_H
 
 #include "node/snapshot/snapshot.h"
 

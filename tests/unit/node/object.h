@@ -1,8 +1,8 @@
 /* Objects of YAML for a catalog, without what checks them against each other. */
-#ifndef GW_TESTS_NODE_OBJECT_H
-#define GW_TESTS_NODE_OBJECT_H
+#ifndef GW_TESTS_UNIT_NODE_OBJECT_H
+#define GW_TESTS_UNIT_NODE_OBJECT_H
 
-#include "model/catalog.h"
+#include "model/catalog/catalog.h"
 #include "tests/unit/model/fixture.h"
 
 /* The one resource of a text, as the API takes it: secrets may stand in it. The test fails

@@ -1,7 +1,7 @@
 /* An issuer of tokens, good or bad: keys of each kind, their JWKS, and tokens that say
  * whatever a test wants. */
-#ifndef GW_TESTS_PKI_ISSUER_H
-#define GW_TESTS_PKI_ISSUER_H
+#ifndef GW_TESTS_UNIT_PKI_ISSUER_H
+#define GW_TESTS_UNIT_PKI_ISSUER_H
 
 #include "pki/base64.h"
 #include "pki/jwt.h"

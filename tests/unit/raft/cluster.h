@@ -4,11 +4,11 @@
 #ifndef GW_TESTS_UNIT_RAFT_CLUSTER_H
 #define GW_TESTS_UNIT_RAFT_CLUSTER_H
 
-#include "raft/command.h"
-#include "raft/conf.h"
-#include "raft/fsm.h"
-#include "raft/replica.h"
-#include "raft/wire.h"
+#include "raft/fsm/command.h"
+#include "raft/fsm/fsm.h"
+#include "raft/replica/conf.h"
+#include "raft/replica/replica.h"
+#include "raft/replica/wire.h"
 #include "store/dump.h"
 #include "store/meta.h"
 

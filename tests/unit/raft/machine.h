@@ -4,7 +4,7 @@
 
 #include "tests/unit/store/scratch.h"
 
-#include "raft/fsm.h"
+#include "raft/fsm/fsm.h"
 
 struct machine {
     struct scratch s;

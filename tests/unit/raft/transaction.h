@@ -2,7 +2,7 @@
 #ifndef GW_TESTS_UNIT_RAFT_TRANSACTION_H
 #define GW_TESTS_UNIT_RAFT_TRANSACTION_H
 
-#include "raft/fsm.h"
+#include "raft/fsm/fsm.h"
 #include "store/records.h"
 
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* Backups: every byte counts, and what is wrong is said. */
-#include "scratch.h"
+#include "tests/unit/store/scratch.h"
 
 #include "base/hash.h"
 #include "store/backup.h"

@@ -1,9 +1,9 @@
 /* One node's observer with a stage around it: two Services, one clock, hands that note what
  * they are told. */
-#ifndef GW_TESTS_OBSERVER_CAST_H
-#define GW_TESTS_OBSERVER_CAST_H
+#ifndef GW_TESTS_UNIT_VERDICT_OBSERVER_CAST_H
+#define GW_TESTS_UNIT_VERDICT_OBSERVER_CAST_H
 
-#include "verdict/observer.h"
+#include "verdict/breaker/observer.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,9 +1,9 @@
 /* Observer hooks for simulated nodes. A tag stands in for a slot of the board: it records
  * what the observer decides about one key. */
-#ifndef GW_TESTS_VERDICT_TAG_HOOKS_H
-#define GW_TESTS_VERDICT_TAG_HOOKS_H
+#ifndef GW_TESTS_UNIT_VERDICT_TAG_HOOKS_H
+#define GW_TESTS_UNIT_VERDICT_TAG_HOOKS_H
 
-#include "verdict/observer.h"
+#include "verdict/breaker/observer.h"
 
 struct tag {
     struct key *key; /* the test's own record of the key; may be NULL */

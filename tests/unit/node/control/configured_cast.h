@@ -1,9 +1,9 @@
 /* A node's control that sees a configuration and nothing else: no loop, store or member. */
-#ifndef GW_TESTS_CONFIGURED_CAST_H
-#define GW_TESTS_CONFIGURED_CAST_H
+#ifndef GW_TESTS_UNIT_NODE_CONTROL_CONFIGURED_CAST_H
+#define GW_TESTS_UNIT_NODE_CONTROL_CONFIGURED_CAST_H
 
-#include "model/source.h"
-#include "node/control/room.h"
+#include "model/source/source.h"
+#include "node/control/core/room.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

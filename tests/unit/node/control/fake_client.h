@@ -1,10 +1,10 @@
 /* Simulated time, and a stand-in for net/http_client that records the last request. The
  * linker substitutes these functions (--wrap). */
-#ifndef GW_TESTS_CONTROL_FAKE_CLIENT_H
-#define GW_TESTS_CONTROL_FAKE_CLIENT_H
+#ifndef GW_TESTS_UNIT_NODE_CONTROL_FAKE_CLIENT_H
+#define GW_TESTS_UNIT_NODE_CONTROL_FAKE_CLIENT_H
 
 #include "http/http_url.h"
-#include "net/http_client.h"
+#include "net/http/http_client.h"
 #include "tests/unit/node/object.h"
 
 static uint64_t now_ms;

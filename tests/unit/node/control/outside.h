@@ -1,11 +1,11 @@
 /* A leading node that sends requests through fake_client.h, in simulated time. */
-#ifndef GW_TESTS_CONTROL_OUTSIDE_H
-#define GW_TESTS_CONTROL_OUTSIDE_H
+#ifndef GW_TESTS_UNIT_NODE_CONTROL_OUTSIDE_H
+#define GW_TESTS_UNIT_NODE_CONTROL_OUTSIDE_H
 
 /* First: its inline functions have parameters named like fake_client.h's `now_ms`. */
-#include "node/control/room.h"
+#include "node/control/core/room.h"
 
-#include "fake_client.h"
+#include "tests/unit/node/control/fake_client.h"
 #include "tests/unit/node/object.h"
 
 static struct control control;

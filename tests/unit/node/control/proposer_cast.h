@@ -1,9 +1,9 @@
 /* The cast of the proposer's tests: a line of writes, with a member and a store that are
  * this file. */
-#ifndef GW_TESTS_PROPOSER_CAST_H
-#define GW_TESTS_PROPOSER_CAST_H
+#ifndef GW_TESTS_UNIT_NODE_CONTROL_PROPOSER_CAST_H
+#define GW_TESTS_UNIT_NODE_CONTROL_PROPOSER_CAST_H
 
-#include "node/control/proposer.h"
+#include "node/control/config/proposer.h"
 #include "store/format.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* One check against servers that are well, slow, silent, gone, or behind TLS. */
 #include "node/health/check.h"
 
-#include "net/tls_dial.h"
+#include "net/tls/tls_dial.h"
 #include "pki/certificate.h"
 #include "pki/key.h"
 #include "tests/lib/hosts.h"

@@ -1,7 +1,7 @@
 /* gRPC and HTTP/2 health checks, from raw frames fed in three bytes at a time. */
 #include "node/health/grpc_health.h"
 
-#include "net/http_exchange.h"
+#include "net/http/http_exchange.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

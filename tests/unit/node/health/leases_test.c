@@ -1,7 +1,7 @@
 /* The leases of cluster rate limits, from the Cluster to who grants, in simulated time. */
 #include "node/snapshot/snapshot.h"
 #include "tests/unit/node/object.h"
-#include "verdict/quota_owner.h"
+#include "verdict/quota/quota_owner.h"
 
 static const struct quota_node nodes[] = {{1, 7, QUOTA_BY_DEMAND}, {2, 7, QUOTA_BY_DEMAND}};
 static struct quota_leases leases;

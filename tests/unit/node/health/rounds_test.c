@@ -2,7 +2,7 @@
  * The rooms of the health thread run on the test's own loop, and so does the upstream. */
 #include "node/health/health_inner.h"
 
-#include "net/tls_dial.h"
+#include "net/tls/tls_dial.h"
 #include "tests/unit/node/compiled.h"
 #include "tests/unit/node/proxy/talk.h"
 

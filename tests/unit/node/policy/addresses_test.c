@@ -1,5 +1,5 @@
 /* From where calls may come. */
-#include "model/units.h"
+#include "model/formats/units.h"
 #include "node/policy/policy.h"
 
 #include <setjmp.h>

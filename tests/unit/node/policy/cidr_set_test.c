@@ -2,7 +2,7 @@
 #include "node/policy/cidr_set.h"
 
 #include "base/rng.h"
-#include "model/units.h"
+#include "model/formats/units.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

@@ -1,12 +1,12 @@
 /* The cast of the proxy's tests: an origin (origin.h), a client (visitor.h), and between
  * them a worker serving what a YAML text says. */
-#ifndef GW_TESTS_PROXY_CAST_H
-#define GW_TESTS_PROXY_CAST_H
+#ifndef GW_TESTS_UNIT_NODE_PROXY_CAST_H
+#define GW_TESTS_UNIT_NODE_PROXY_CAST_H
 
 #include "base/list.h"
-#include "model/source.h"
+#include "model/source/source.h"
 #include "node/board/board.h"
-#include "node/proxy/worker.h"
+#include "node/proxy/worker/worker.h"
 #include "tests/unit/node/proxy/origin.h"
 #include "tests/unit/node/proxy/visitor.h"
 

@@ -1,6 +1,6 @@
 /* A client that speaks HTTP/2, by nghttp2: calls are streams, their answers are kept. */
-#ifndef GW_TESTS_PROXY_H2_GUEST_H
-#define GW_TESTS_PROXY_H2_GUEST_H
+#ifndef GW_TESTS_UNIT_NODE_PROXY_H2_GUEST_H
+#define GW_TESTS_UNIT_NODE_PROXY_H2_GUEST_H
 
 #include "tests/unit/node/proxy/visitor.h"
 

@@ -1,7 +1,7 @@
 /* An origin that speaks HTTP/2 without TLS, by nghttp2: what it answers, the path says.
  * Threads of the test process: one that accepts, one per connection. */
-#ifndef GW_TESTS_PROXY_H2_ORIGIN_H
-#define GW_TESTS_PROXY_H2_ORIGIN_H
+#ifndef GW_TESTS_UNIT_NODE_PROXY_H2_ORIGIN_H
+#define GW_TESTS_UNIT_NODE_PROXY_H2_ORIGIN_H
 
 #include "tests/unit/node/proxy/talk.h"
 

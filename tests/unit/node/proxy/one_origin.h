@@ -1,6 +1,6 @@
 /* A group fixture: one upstream, named "one", that all tests of a file share. */
-#ifndef GW_TESTS_PROXY_ONE_ORIGIN_H
-#define GW_TESTS_PROXY_ONE_ORIGIN_H
+#ifndef GW_TESTS_UNIT_NODE_PROXY_ONE_ORIGIN_H
+#define GW_TESTS_UNIT_NODE_PROXY_ONE_ORIGIN_H
 
 #include "tests/unit/node/proxy/origin.h"
 

@@ -1,7 +1,7 @@
 /* An origin with manners and bad manners: what it answers, the path says. Threads of the
  * test process. */
-#ifndef GW_TESTS_PROXY_ORIGIN_H
-#define GW_TESTS_PROXY_ORIGIN_H
+#ifndef GW_TESTS_UNIT_NODE_PROXY_ORIGIN_H
+#define GW_TESTS_UNIT_NODE_PROXY_ORIGIN_H
 
 #include "tests/unit/node/proxy/talk.h"
 

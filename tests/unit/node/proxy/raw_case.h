@@ -1,7 +1,7 @@
 /* The corpus of raw requests, bad_input.txt, which tells its form: read one case at a
  * time. For whoever has a parser to try on them. */
-#ifndef GW_TESTS_PROXY_RAW_CASE_H
-#define GW_TESTS_PROXY_RAW_CASE_H
+#ifndef GW_TESTS_UNIT_NODE_PROXY_RAW_CASE_H
+#define GW_TESTS_UNIT_NODE_PROXY_RAW_CASE_H
 
 #include <ctype.h>
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* An upstream that notes what it sees: one thread that reads all there is on every
  * connection before it answers anything. */
-#ifndef GW_TESTS_PROXY_SPY_H
-#define GW_TESTS_PROXY_SPY_H
+#ifndef GW_TESTS_UNIT_NODE_PROXY_SPY_H
+#define GW_TESTS_UNIT_NODE_PROXY_SPY_H
 
 #include "tests/unit/node/proxy/talk.h"
 

@@ -1,6 +1,6 @@
 /* A client that reads answers byte by byte. */
-#ifndef GW_TESTS_PROXY_VISITOR_H
-#define GW_TESTS_PROXY_VISITOR_H
+#ifndef GW_TESTS_UNIT_NODE_PROXY_VISITOR_H
+#define GW_TESTS_UNIT_NODE_PROXY_VISITOR_H
 
 #include "tests/unit/connect.h"
 #include "tests/unit/node/proxy/talk.h"

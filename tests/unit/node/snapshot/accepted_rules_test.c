@@ -13,11 +13,11 @@ static const char *planted = "";
 #undef GW_PLANTED
 #define GW_PLANTED(name) (strcmp(planted, name) == 0)
 
-#include "http/uri_path.c"    // NOLINT(bugprone-suspicious-include)
-#include "model/match_form.c" // NOLINT(bugprone-suspicious-include)
+#include "http/uri_path.c"            // NOLINT(bugprone-suspicious-include)
+#include "model/formats/match_form.c" // NOLINT(bugprone-suspicious-include)
 
 #include "base/rng.h"
-#include "model/review.h"
+#include "model/review/review.h"
 #include "node/snapshot/request_path.h"
 #include "tests/unit/node/compiled.h"
 

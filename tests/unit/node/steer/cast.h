@@ -1,10 +1,10 @@
 /* Who plays in the tests of entry steering: nodes eu-1, eu-2, us-1, … with one address
  * each, 10.REGION.0.NODE, all well. */
-#ifndef GW_TESTS_STEER_CAST_H
-#define GW_TESTS_STEER_CAST_H
+#ifndef GW_TESTS_UNIT_NODE_STEER_CAST_H
+#define GW_TESTS_UNIT_NODE_STEER_CAST_H
 
-#include "model/catalog.h"
-#include "model/source.h"
+#include "model/catalog/catalog.h"
+#include "model/source/source.h"
 #include "node/steer/pick.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* Whose clients are whose. */
-#include "cast.h"
+#include "tests/unit/node/steer/cast.h"
 
-#include "model/units.h"
+#include "model/formats/units.h"
 
 #include <arpa/inet.h>
 

@@ -1,5 +1,5 @@
 /* Who is answered to whom. */
-#include "cast.h"
+#include "tests/unit/node/steer/cast.h"
 
 static struct chart chart;
 static struct rng rng;

@@ -1,8 +1,8 @@
 /* The thread, asked over the loopback. */
 #include "node/steer/responder.h"
 
-#include "cast.h"
 #include "tests/lib/dns_reader.h"
+#include "tests/unit/node/steer/cast.h"
 
 #include <fcntl.h>
 #include <poll.h>

@@ -1,5 +1,5 @@
 /* What a resolver is told, message by message. */
-#include "cast.h"
+#include "tests/unit/node/steer/cast.h"
 
 #include "node/steer/zone.h"
 #include "tests/lib/dns_reader.h"

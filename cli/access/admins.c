@@ -1,0 +1,212 @@
+/* admins: who may use the admin API. Kind Admin does it all; this makes the tokens. */
+#include "cli/core/context.h"
+#include "cli/core/credential.h"
+#include "cli/core/credential_file.h"
+#include "cli/core/output.h"
+
+#include "pki/identity.h"
+#include "pki/key.h"
+
+#include <stdio.h>
+
+#define TTL_MS (90ull * 24 * 3600 * 1000)
+
+/* ---- list ---- */
+
+/* Until when he can come: that of his last token. */
+static struct slice last_expiry(const struct value *tokens)
+{
+    struct slice last = SLICE("-");
+
+    for (const struct value *item = tokens != NULL ? tokens->first : NULL; item != NULL;
+         item = item->next) {
+        struct slice expires = value_text(item, "expires");
+        if (expires.size == 0)
+            return SLICE("never");
+        if (last.size < 2 || slice_compare(expires, last) > 0)
+            last = expires;
+    }
+    return last;
+}
+
+int run_admins_list(struct invocation *invocation)
+{
+    static const char *const headings[] = {"NAME",         "ROLE",    "TOKENS", "EXPIRES",
+                                           "CERTIFICATES", "SOURCES", "KINDS"};
+    struct output_table table;
+    struct answer answer;
+    int exit_code = client_list(invocation, KIND_ADMIN, &answer);
+
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    const struct value *items = value_get(answer.root, "items");
+    if (invocation->output == OUTPUT_NAME) {
+        output_objects(KIND_ADMIN, items);
+    } else if (!output_tree(invocation, answer.root)) {
+        output_table_init(&table, headings, 7);
+        for (const struct value *item = items != NULL ? items->first : NULL; item != NULL;
+             item = item->next) {
+            const struct value *spec = value_get(item, "spec");
+            struct slice role = value_text(spec, "role");
+            output_cell(&table, value_text(value_get(item, "metadata"), "name"));
+            output_cell(&table, role.size == 0 ? SLICE("viewer") : role);
+            output_cell_list(&table, value_get(spec, "tokens"), "id");
+            output_cell(&table, last_expiry(value_get(spec, "tokens")));
+            output_cell_list(&table, value_get(spec, "certificates"), NULL);
+            output_cell_list(&table, value_get(spec, "sources"), NULL);
+            output_cell_list(&table, value_get(spec, "kinds"), NULL);
+        }
+        output_table_print(&table);
+    }
+    answer_free(&answer);
+    return EXIT_OK;
+}
+
+/* ---- create, rotate, revoke ---- */
+
+static void write_tokens(struct emit *emit, const struct credential_made *made)
+{
+    emit_key(emit, "tokens");
+    emit_array(emit);
+    credential_emit(emit, made);
+    emit_array_end(emit);
+}
+
+/* The token, or with --out a file that `context import` takes. */
+static int hand_over(struct invocation *invocation, const char *name,
+                     const struct credential_made *made)
+{
+    const char *path = option_value(invocation, "--out");
+    struct error err = ERROR_NONE;
+    struct context context;
+    struct arena arena;
+    struct buffer text;
+
+    if (path == NULL) {
+        credential_tell(invocation, name, "token", made);
+        return EXIT_OK;
+    }
+    arena_init(&arena, 0, 0);
+    buffer_init(&text, 0);
+    if (context_load(invocation->context, &arena, &context, &err) == GW_OK &&
+        context_format_token(&context, name, slice_from_string(made->text), &text, &err) ==
+            GW_OK &&
+        credential_file_write(path, buffer_slice(&text), &err) == GW_OK &&
+        !invocation->quiet && !credential_file_is_stdout(path))
+        printf("context of %s written to %s; next: gwctl context import %s\n", name, path,
+               path);
+    key_buffer_wipe(&text);
+    arena_deinit(&arena);
+    return err.code == GW_OK ? EXIT_OK : fail_error(&err, "gwctl admins rotate NAME");
+}
+
+/* Checks --out before the cluster is changed, because a token is issued only once. */
+static bool can_hand_over(const struct invocation *invocation, const char *name,
+                          int *ret_exit)
+{
+    const char *path = option_value(invocation, "--out");
+    struct error err = ERROR_NONE;
+    struct context context;
+    struct arena arena;
+
+    if (path == NULL)
+        return true;
+    arena_init(&arena, 0, 0);
+    *ret_exit = client_context(invocation, &arena, &context, &err);
+    if (*ret_exit == EXIT_OK &&
+        (err.code != GW_OK || context_check_endpoints(&context, &err) != GW_OK)) {
+        error_wrap(&err, "--out copies the endpoints and the CA of a context");
+        *ret_exit = fail_error(&err, "gwctl context import D/admin.yaml");
+    }
+    if (*ret_exit == EXIT_OK)
+        *ret_exit = credential_file_check(invocation, path, &context, name);
+    arena_deinit(&arena);
+    return *ret_exit == EXIT_OK;
+}
+
+int run_admins_create(struct invocation *invocation)
+{
+    const char *name = invocation->arguments[0], *role = option_value(invocation, "--role");
+    struct credential_made made;
+    struct buffer spec;
+    struct emit emit;
+    uint64_t ttl_ms;
+    int exit_code = EXIT_OK;
+
+    if (role == NULL || (strcmp(role, "viewer") != 0 && strcmp(role, "operator") != 0 &&
+                         strcmp(role, "admin") != 0))
+        return fail_help(invocation->command, "--role takes viewer, operator or admin");
+    if (!credential_duration(invocation, "--ttl", TTL_MS, &ttl_ms, &exit_code) ||
+        !can_hand_over(invocation, name, &exit_code))
+        return exit_code;
+    credential_make(&made, ADMIN_TOKEN_PREFIX, ttl_ms);
+    buffer_init(&spec, 0);
+    emit_init(&emit, &spec, false);
+    emit_object(&emit);
+    emit_key(&emit, "role");
+    emit_cstring(&emit, role);
+    write_tokens(&emit, &made);
+    emit_object_end(&emit);
+    exit_code = credential_create(invocation, KIND_ADMIN, name, buffer_slice(&spec), true);
+    if (exit_code == EXIT_OK)
+        exit_code = hand_over(invocation, name, &made);
+    buffer_deinit(&spec);
+    credential_wipe(&made);
+    return exit_code;
+}
+
+int run_admins_rotate(struct invocation *invocation)
+{
+    const char *name = invocation->arguments[0];
+    struct credential_made made;
+    struct answer before;
+    struct buffer spec;
+    struct emit emit;
+    uint64_t ttl_ms;
+    int exit_code = EXIT_OK;
+
+    if (!credential_duration(invocation, "--ttl", TTL_MS, &ttl_ms, &exit_code) ||
+        !can_hand_over(invocation, name, &exit_code))
+        return exit_code;
+    exit_code = credential_get(invocation, KIND_ADMIN, name, &before);
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    credential_make(&made, ADMIN_TOKEN_PREFIX, ttl_ms);
+    buffer_init(&spec, 0);
+    emit_init(&emit, &spec, false);
+    emit_object(&emit);
+    write_tokens(&emit, &made);
+    emit_object_end(&emit);
+    exit_code =
+        credential_patch(invocation, KIND_ADMIN, name, &before, buffer_slice(&spec));
+    if (exit_code == EXIT_OK)
+        exit_code = hand_over(invocation, name, &made);
+    buffer_deinit(&spec);
+    answer_free(&before);
+    credential_wipe(&made);
+    return exit_code;
+}
+
+/* He stays, without anything to come by: so nobody else takes his name, and the cluster's
+ * first certificate, which no Admin made, can be ended too. */
+int run_admins_revoke(struct invocation *invocation)
+{
+    const char *name = invocation->arguments[0];
+    struct answer before;
+    int exit_code;
+
+    if (strcmp(name, IDENTITY_FOUNDER) == 0) {
+        exit_code = credential_create(invocation, KIND_ADMIN, name,
+                                      SLICE("{\"role\":\"admin\"}"), false);
+    } else {
+        exit_code = credential_get(invocation, KIND_ADMIN, name, &before);
+        if (exit_code != EXIT_OK)
+            return exit_code;
+        exit_code = credential_patch(invocation, KIND_ADMIN, name, &before,
+                                     SLICE("{\"tokens\":null,\"certificates\":null}"));
+        answer_free(&before);
+    }
+    if (exit_code == EXIT_OK && !invocation->quiet)
+        printf("admin/%s has no valid credentials any more\n", name);
+    return exit_code;
+}

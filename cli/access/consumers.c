@@ -1,0 +1,224 @@
+/* consumers: who calls, and his API keys. A key that is replaced stays good for a while, so
+ * that the caller can change over. */
+#include "cli/core/credential.h"
+#include "cli/core/output.h"
+
+#include <stdio.h>
+
+#define KEY_PREFIX "gwk1."
+#define OVERLAP_MS (24ull * 3600 * 1000)
+
+/* ---- list ---- */
+
+/* "k1, k2 until 2027-01-01T00:00:00Z" */
+static void write_keys(struct buffer *out, const struct value *keys)
+{
+    buffer_reset(out);
+    for (const struct value *key = keys != NULL ? keys->first : NULL; key != NULL;
+         key = key->next) {
+        struct slice expires = value_text(key, "expires");
+        buffer_printf(out, "%s%.*s%s%.*s", out->size > 0 ? ", " : "",
+                      SLICE_ARG(value_text(key, "id")), expires.size > 0 ? " until " : "",
+                      SLICE_ARG(expires));
+    }
+}
+
+int run_consumers_list(struct invocation *invocation)
+{
+    static const char *const headings[] = {"NAME", "STATE", "GROUPS", "KEYS"};
+    struct output_table table;
+    struct answer answer;
+    struct buffer text;
+    int exit_code = client_list(invocation, KIND_CONSUMER, &answer);
+
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    const struct value *items = value_get(answer.root, "items");
+    if (invocation->output == OUTPUT_NAME) {
+        output_objects(KIND_CONSUMER, items);
+    } else if (!output_tree(invocation, answer.root)) {
+        buffer_init(&text, 0);
+        output_table_init(&table, headings, 4);
+        for (const struct value *item = items != NULL ? items->first : NULL; item != NULL;
+             item = item->next) {
+            const struct value *spec = value_get(item, "spec");
+            output_cell(&table, value_text(value_get(item, "metadata"), "name"));
+            output_cell(&table, slice_equal(value_text(spec, "disabled"), SLICE("true"))
+                                    ? SLICE("disabled")
+                                    : SLICE("enabled"));
+            output_cell_list(&table, value_get(spec, "groups"), NULL);
+            write_keys(&text, value_get(spec, "apiKeys"));
+            output_cell(&table, buffer_slice(&text));
+        }
+        output_table_print(&table);
+        buffer_deinit(&text);
+    }
+    answer_free(&answer);
+    return EXIT_OK;
+}
+
+/* ---- keys ---- */
+
+int run_consumers_create(struct invocation *invocation)
+{
+    const char *name = invocation->arguments[0];
+    struct credential_made made;
+    struct buffer spec;
+    struct emit emit;
+
+    credential_make(&made, KEY_PREFIX, 0);
+    buffer_init(&spec, 0);
+    emit_init(&emit, &spec, false);
+    emit_object(&emit);
+    emit_key(&emit, "apiKeys");
+    emit_array(&emit);
+    credential_emit(&emit, &made);
+    emit_array_end(&emit);
+    emit_object_end(&emit);
+    int exit_code =
+        credential_create(invocation, KIND_CONSUMER, name, buffer_slice(&spec), true);
+    if (exit_code == EXIT_OK)
+        credential_tell(invocation, name, "key", &made);
+    buffer_deinit(&spec);
+    credential_wipe(&made);
+    return exit_code;
+}
+
+/* The key as it is, but good until then at most. */
+static void emit_until(struct emit *emit, const struct value *key, const char *until)
+{
+    struct slice expires = value_text(key, "expires");
+    uint64_t own_ms, until_ms;
+    bool is_sooner = expires.size > 0 && instant_parse(expires, &own_ms) &&
+                     instant_parse(slice_from_string(until), &until_ms) &&
+                     own_ms < until_ms;
+
+    emit_object(emit);
+    for (const struct value *field = key->first; field != NULL; field = field->next) {
+        if (slice_equal(field->key, SLICE("expires")))
+            continue;
+        emit_key_slice(emit, field->key);
+        emit_string(emit, field->text);
+    }
+    emit_key(emit, "expires");
+    emit_string(emit, is_sooner ? expires : slice_from_string(until));
+    emit_object_end(emit);
+}
+
+static bool is_over(const struct value *key)
+{
+    uint64_t until_ms;
+
+    return instant_parse(value_text(key, "expires"), &until_ms) &&
+           until_ms <= instant_wall_ms();
+}
+
+int run_consumers_rotate(struct invocation *invocation)
+{
+    const char *name = invocation->arguments[0];
+    char until[INSTANT_TEXT_SIZE];
+    struct credential_made made;
+    struct answer before;
+    struct buffer spec;
+    struct emit emit;
+    uint64_t overlap_ms;
+    int exit_code = EXIT_OK;
+
+    if (!credential_duration(invocation, "--overlap", OVERLAP_MS, &overlap_ms, &exit_code))
+        return exit_code;
+    exit_code = credential_get(invocation, KIND_CONSUMER, name, &before);
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    instant_format(instant_wall_ms() + overlap_ms, until);
+    credential_make(&made, KEY_PREFIX, 0);
+    buffer_init(&spec, 0);
+    emit_init(&emit, &spec, false);
+    emit_object(&emit);
+    emit_key(&emit, "apiKeys");
+    emit_array(&emit);
+    credential_emit(&emit, &made);
+    const struct value *keys = value_get(value_get(before.root, "spec"), "apiKeys");
+    for (const struct value *key = keys != NULL ? keys->first : NULL; key != NULL;
+         key = key->next)
+        if (overlap_ms > 0 && !is_over(key))
+            emit_until(&emit, key, until);
+    emit_array_end(&emit);
+    emit_object_end(&emit);
+    exit_code =
+        credential_patch(invocation, KIND_CONSUMER, name, &before, buffer_slice(&spec));
+    if (exit_code == EXIT_OK)
+        credential_tell(invocation, name, "key", &made);
+    if (exit_code == EXIT_OK && !invocation->quiet && keys != NULL && keys->count > 0)
+        fprintf(stderr, "the other keys are valid until %s\n", until);
+    buffer_deinit(&spec);
+    answer_free(&before);
+    credential_wipe(&made);
+    return exit_code;
+}
+
+int run_consumers_revoke(struct invocation *invocation)
+{
+    const char *name = invocation->arguments[0];
+    const struct slice id = slice_from_string(invocation->arguments[1]);
+    struct answer before;
+    struct buffer spec;
+    struct emit emit;
+    bool is_there = false;
+    int exit_code = credential_get(invocation, KIND_CONSUMER, name, &before);
+
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    buffer_init(&spec, 0);
+    emit_init(&emit, &spec, false);
+    emit_object(&emit);
+    emit_key(&emit, "apiKeys");
+    emit_array(&emit);
+    const struct value *keys = value_get(value_get(before.root, "spec"), "apiKeys");
+    for (const struct value *key = keys != NULL ? keys->first : NULL; key != NULL;
+         key = key->next) {
+        if (slice_equal(value_text(key, "id"), id))
+            is_there = true;
+        else
+            value_emit(&emit, key);
+    }
+    emit_array_end(&emit);
+    emit_object_end(&emit);
+    exit_code = is_there ? credential_patch(invocation, KIND_CONSUMER, name, &before,
+                                            buffer_slice(&spec))
+                         : fail(GW_NOT_FOUND, "gwctl consumers list",
+                                "Consumer/%s has no key '%.*s'", name, SLICE_ARG(id));
+    if (exit_code == EXIT_OK && !invocation->quiet)
+        printf("key %.*s of %s revoked\n", SLICE_ARG(id), name);
+    buffer_deinit(&spec);
+    answer_free(&before);
+    return exit_code;
+}
+
+/* ---- disable, enable ---- */
+
+static int set_disabled(struct invocation *invocation, bool is_disabled)
+{
+    const char *name = invocation->arguments[0];
+    struct answer before;
+    int exit_code = credential_get(invocation, KIND_CONSUMER, name, &before);
+
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    exit_code = credential_patch(invocation, KIND_CONSUMER, name, &before,
+                                 is_disabled ? SLICE("{\"disabled\":true}")
+                                             : SLICE("{\"disabled\":null}"));
+    if (exit_code == EXIT_OK && !invocation->quiet)
+        printf("consumer/%s %s\n", name, is_disabled ? "disabled" : "enabled");
+    answer_free(&before);
+    return exit_code;
+}
+
+int run_consumers_disable(struct invocation *invocation)
+{
+    return set_disabled(invocation, true);
+}
+
+int run_consumers_enable(struct invocation *invocation)
+{
+    return set_disabled(invocation, false);
+}

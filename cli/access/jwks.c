@@ -1,0 +1,69 @@
+/* jwks: who signs tokens, and which of his keys the node has that is asked. */
+#include "cli/core/client.h"
+#include "cli/core/output.h"
+
+#include <stdio.h>
+
+static void write_ids(struct buffer *out, const struct value *keys)
+{
+    buffer_reset(out);
+    for (const struct value *key = keys != NULL ? keys->first : NULL; key != NULL;
+         key = key->next)
+        buffer_printf(out, "%s%.*s", out->size > 0 ? "," : "",
+                      SLICE_ARG(key->text.size > 0 ? key->text : SLICE("(unnamed)")));
+}
+
+int run_jwks_list(struct invocation *invocation)
+{
+    static const char *const headings[] = {"NAME", "STATE", "FETCHED", "KEYS", "ISSUER"};
+    struct output_table table;
+    struct answer answer;
+    struct buffer ids;
+    int exit_code = client_get(invocation, SLICE("/v1/jwks"), &answer);
+
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    const struct value *items = value_get(answer.root, "items");
+    if (invocation->output == OUTPUT_NAME) {
+        output_names(items, "name");
+    } else if (!output_tree(invocation, answer.root)) {
+        buffer_init(&ids, 0);
+        output_table_init(&table, headings, 5);
+        for (const struct value *item = items != NULL ? items->first : NULL; item != NULL;
+             item = item->next) {
+            struct slice ago = value_text(item, "fetchedMs");
+            char age[24] = "-";
+            if (ago.size > 0)
+                output_age(ago, age);
+            output_cell(&table, value_text(item, "name"));
+            output_cell(&table, value_text(item, "state"));
+            output_cell(&table, slice_from_string(age));
+            write_ids(&ids, value_get(item, "keys"));
+            output_cell(&table, buffer_slice(&ids));
+            output_cell(&table, value_text(item, "issuer"));
+        }
+        output_table_print(&table);
+        buffer_deinit(&ids);
+    }
+    answer_free(&answer);
+    return EXIT_OK;
+}
+
+int run_jwks_refresh(struct invocation *invocation)
+{
+    struct buffer target;
+    struct answer answer;
+
+    buffer_init(&target, 1024);
+    buffer_append_slice(&target, SLICE("/v1/jwks/"));
+    target_encode(&target, slice_from_string(invocation->arguments[0]));
+    buffer_append_slice(&target, SLICE("/refresh"));
+    int exit_code = client_post(invocation, buffer_slice(&target), SLICE("{}"), &answer);
+    buffer_deinit(&target);
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    if (!invocation->quiet)
+        printf("the keys of %s are being fetched\n", invocation->arguments[0]);
+    answer_free(&answer);
+    return EXIT_OK;
+}

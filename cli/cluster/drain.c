@@ -1,0 +1,103 @@
+/* drain, undrain: a node is taken out of traffic while it runs, and put back. */
+#include "base/instant.h"
+#include "cli/core/client.h"
+#include "cli/core/output.h"
+#include "cli/core/progress.h"
+
+#define WAIT_MS  120000
+#define PAUSE_US 200000
+
+static bool is_done(const struct value *root, bool is_drain)
+{
+    return is_drain ? slice_equal(value_text(root, "state"), SLICE("drained"))
+                    : slice_equal(value_text(root, "ready"), SLICE("true"));
+}
+
+/* Takes the answer; with EXIT_OK there is one again. */
+static int await(const struct invocation *invocation, bool is_drain, struct answer *answer)
+{
+    const uint64_t deadline_ms =
+        instant_monotonic_ms() +
+        (invocation->has_timeout ? invocation->timeout_ms : WAIT_MS);
+    int exit_code = EXIT_OK;
+    struct buffer target;
+    char node[64], why[160];
+
+    snprintf(node, sizeof node, "%.*s", SLICE_ARG(value_text(answer->root, "node")));
+    buffer_init(&target, 0);
+    target_at_node(&target, "/v1/drain", node);
+    while (exit_code == EXIT_OK && !is_done(answer->root, is_drain)) {
+        if (is_drain)
+            snprintf(why, sizeof why,
+                     "clients may still come to %s, %.*s calls are under way", node,
+                     SLICE_ARG(value_text(answer->root, "inFlight")));
+        else
+            snprintf(why, sizeof why, "%s is not ready", node);
+        bool is_reversed =
+            slice_equal(value_text(answer->root, "state"), SLICE("active")) == is_drain;
+        answer_free(answer);
+        if (is_reversed) {
+            exit_code = fail(GW_CONFLICT, "gwctl events",
+                             "somebody has taken the order for %s back", node);
+        } else if (instant_monotonic_ms() >= deadline_ms) {
+            exit_code = fail(GW_TIMEOUT, is_drain ? "gwctl top" : "gwctl doctor",
+                             "%s; the order stands", why);
+        } else {
+            progress_pause(PAUSE_US, "%s", why);
+            exit_code = client_get(invocation, buffer_slice(&target), answer);
+        }
+    }
+    buffer_deinit(&target);
+    return exit_code;
+}
+
+/* Of several endpoints any may be the one that answers. */
+static int check_one_endpoint(const struct invocation *invocation)
+{
+    struct client *client;
+    int exit_code = client_open(invocation, &client);
+
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    if (client_only(client, 1))
+        exit_code =
+            fail_help(invocation->command, "there are several endpoints: name the node");
+    client_close(client);
+    return exit_code;
+}
+
+static int order(struct invocation *invocation, bool is_drain)
+{
+    const char *node = invocation->argument_count > 0 ? invocation->arguments[0] : NULL;
+    int exit_code = node == NULL ? check_one_endpoint(invocation) : EXIT_OK;
+    struct buffer target;
+    struct answer answer;
+
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    buffer_init(&target, 0);
+    target_at_node(&target, is_drain ? "/v1/drain" : "/v1/undrain", node);
+    exit_code = client_post(invocation, buffer_slice(&target), SLICE("{}"), &answer);
+    buffer_deinit(&target);
+    if (exit_code == EXIT_OK && option_value(invocation, "--wait") != NULL)
+        exit_code = await(invocation, is_drain, &answer);
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    if (!output_tree(invocation, answer.root) && !invocation->quiet) {
+        answer_tell_age(&answer, stdout);
+        printf("%.*s %.*s\n", SLICE_ARG(value_text(answer.root, "node")),
+               SLICE_ARG(value_text(answer.root, "state")));
+    }
+    answer_free(&answer);
+    return EXIT_OK;
+}
+
+int run_drain(struct invocation *invocation)
+{
+    return order(invocation, true);
+}
+
+int run_undrain(struct invocation *invocation)
+{
+    return order(invocation, false);
+}

@@ -1,0 +1,111 @@
+/* validate, apply: what is in files against what is in the cluster. */
+#include "cli/config/apply_parts.h"
+#include "cli/config/prune.h"
+#include "cli/core/pages.h"
+#include "cli/core/progress.h"
+#include "cli/core/send.h"
+
+#include <stdio.h>
+
+#define LARGE_BODY_BYTES       (1u << 20)
+#define HTTP_CONTENT_TOO_LARGE 413
+
+int run_validate(struct invocation *invocation)
+{
+    struct files files;
+    struct catalog known = {0};
+    bool has_server = option_value(invocation, "--server") != NULL;
+    int exit_code = files_open(&files, invocation);
+
+    if (exit_code == EXIT_OK && has_server)
+        exit_code = pages_catalog(invocation, NULL, &known);
+    if (exit_code == EXIT_OK) {
+        files_check(&files, has_server ? &known : NULL);
+        if (option_value(invocation, "--strict") != NULL)
+            problems_promote_warnings(&files.problems);
+        if (files_complain(&files, invocation))
+            exit_code = EXIT_INVALID;
+        else if (!invocation->quiet)
+            printf("%zu objects valid\n", files.change.count);
+    }
+    catalog_deinit(&known);
+    return files_finish(&files, exit_code);
+}
+
+static void write_body(struct buffer *body, const struct files *files, const char *message)
+{
+    struct emit emit;
+
+    emit_init(&emit, body, false);
+    source_emit_objects(&emit, &files->source);
+    if (message != NULL) {
+        emit_key(&emit, "message");
+        emit_cstring(&emit, message);
+    }
+    emit_object_end(&emit);
+}
+
+/* Sends the input as one transaction. False: it is too large, and nothing was applied. */
+static bool apply_whole(const struct invocation *invocation, struct files *files,
+                        const char *selector, int *ret_exit)
+{
+    struct invocation patient = *invocation;
+    struct answer answer;
+    struct buffer body;
+    struct send send;
+    bool fits = true;
+
+    if (files->source.object_count > CHANGE_ITEMS_MAX)
+        return false;
+    buffer_init(&body, VALUE_DOCUMENT_MAX);
+    write_body(&body, files, option_value(invocation, "--message"));
+    if (body.failed) {
+        buffer_deinit(&body);
+        return false;
+    }
+    if (body.size > LARGE_BODY_BYTES)
+        apply_allow_large(&patient);
+    send_init(&send, &patient, "POST", SLICE("/v1/apply"));
+    if (selector != NULL)
+        send_query(&send, "prune", slice_from_string(selector));
+    send.body = body;
+    send.files = files;
+    progress_show("applying %zu objects", files->source.object_count);
+    if (send_ask(&send, &answer, ret_exit) == GW_OK) {
+        fits = answer.status != HTTP_CONTENT_TOO_LARGE;
+        if (fits) {
+            /* What the files warn of, the server says too. */
+            files->problems.count = files->problems.warnings = 0;
+            *ret_exit = send_tell(&send, &answer);
+        } else {
+            answer_free(&answer);
+        }
+    }
+    send_deinit(&send);
+    return fits;
+}
+
+int run_apply(struct invocation *invocation)
+{
+    struct files files;
+    const char *selector;
+    int exit_code = prune_selector(invocation, &selector);
+
+    if (exit_code == EXIT_OK)
+        exit_code = send_check(invocation);
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    exit_code = files_open_sealing(&files, invocation);
+    if (exit_code == EXIT_OK && problems_failed(&files.problems)) {
+        files_check_alone(&files);
+        files_complain(&files, invocation);
+        exit_code = EXIT_INVALID;
+    }
+    if (exit_code == EXIT_OK && selector != NULL)
+        exit_code = prune_check_skipped(invocation, &files, selector);
+    if (exit_code == EXIT_OK && selector != NULL)
+        exit_code = prune_check_empty(invocation, &files, selector);
+    if (exit_code == EXIT_OK && !apply_whole(invocation, &files, selector, &exit_code))
+        exit_code = apply_parts(invocation, &files, selector);
+    return files_finish(&files, exit_code);
+}

@@ -1,0 +1,552 @@
+/* Only what differs from the cluster is sent, so the same command continues after a
+ * failure. An allocation that fails ends gwctl (main.c), so none is checked here. */
+#include "cli/config/apply_parts.h"
+
+#include "base/instant.h"
+#include "cli/config/apply_check.h"
+#include "cli/core/pages.h"
+#include "cli/core/progress.h"
+#include "cli/core/send.h"
+#include "model/source/rollout.h"
+
+#include <openssl/sha.h>
+#include <stdlib.h>
+
+#define LARGE_TIMEOUT_MS 60000
+
+/* Upper bounds of what is added to each object. */
+#define REQUEST_OVERHEAD 256 /* its precondition or its delete */
+#define STORED_OVERHEAD  112 /* its times and author */
+#define SEALED_OVERHEAD  128
+
+/* Small enough for a node to check, commit and compile within about a second. */
+static const struct rollout_size usual_part = {
+    .objects = 20000, .stored_bytes = 6u << 20, .request_bytes = 12u << 20};
+/* The leader's limits, less room for the message and for the JSON around the objects. */
+static const struct rollout_size largest_part = {.objects = CHANGE_ITEMS_MAX,
+                                                 .stored_bytes = (8u << 20) - 4096,
+                                                 .request_bytes =
+                                                     VALUE_DOCUMENT_MAX - 16384};
+
+struct parts {
+    const struct invocation *invocation;
+    /* For requests: without the options that this file implements itself. */
+    struct invocation plain;
+    struct files *files;
+    struct rollout rollout;
+    struct rollout_size *sizes; /* of each item of the change */
+    uint64_t *item_revisions;   /* of each item as read or applied; 0: it does not exist */
+    uint64_t revision;          /* that was read, then that of the last part applied */
+    uint32_t *sent;             /* the items under "objects" of the last request */
+    size_t sent_count;
+    struct buffer extra; /* JSON: the results for objects that the leader added */
+    char request_id[2 * SHA256_DIGEST_LENGTH + 1];
+};
+
+static const struct value *document_of(const struct parts *parts, uint32_t index)
+{
+    return parts->files->source.objects[parts->files->change.items[index].place - 1].root;
+}
+
+/* The leader seals an inline secret, and stores it in base64. */
+static void add_sealing(void *context, const char *path, const struct field *field,
+                        struct blob *blob)
+{
+    struct rollout_size *size = context;
+
+    (void)path;
+    if (field->type == FIELD_SECRET && blob->form == BLOB_INLINE)
+        size->stored_bytes += blob->value.size / 3 + SEALED_OVERHEAD;
+}
+
+/* Allocates the arrays of `parts`, and fills in the size and revision of each item. */
+static void measure(struct parts *parts)
+{
+    struct change *change = &parts->files->change;
+    struct buffer bytes;
+    struct emit emit;
+
+    parts->sizes = arena_alloc(&change->arena, change->count * sizeof *parts->sizes);
+    parts->item_revisions = arena_alloc(&change->arena, change->count * sizeof(uint64_t));
+    parts->sent = arena_alloc(&change->arena, change->count * sizeof *parts->sent);
+    buffer_init(&bytes, 0);
+    for (uint32_t i = 0; i < change->count; i++) {
+        const struct change_item *item = &change->items[i];
+        struct rollout_size *size = &parts->sizes[i];
+        *size = (struct rollout_size){1, RESOURCE_KEY_MAX, REQUEST_OVERHEAD};
+        parts->item_revisions[i] = item->stored == NULL ? 0 : item->stored->mod_revision;
+        if (item->resource == NULL ||
+            (item->action == CHANGE_UNCHANGED && item->kind != KIND_LISTENER))
+            continue;
+        buffer_reset(&bytes);
+        resource_pack(&bytes, item->resource);
+        size->stored_bytes = item->resource->key.size + bytes.size + STORED_OVERHEAD;
+        schema_blobs(kind_schema(item->kind), (void *)(uintptr_t)item->resource->spec,
+                     "spec", add_sealing, size);
+        buffer_reset(&bytes);
+        emit_init(&emit, &bytes, false);
+        value_emit(&emit, document_of(parts, i));
+        size->request_bytes += bytes.size;
+    }
+    buffer_deinit(&bytes);
+}
+
+/* ---- requests ---- */
+
+static void emit_name(struct emit *emit, const struct change_item *item)
+{
+    emit_text(emit, "kind", slice_from_string(kind_name(item->kind)));
+    emit_text(emit, "name", item->name);
+}
+
+static void emit_put(struct parts *parts, struct emit *emit, uint32_t index)
+{
+    value_emit(emit, document_of(parts, index));
+    parts->sent[parts->sent_count++] = index;
+}
+
+/* A response reports only on the Listeners of its request. The last part, which waits for
+ * the nodes, therefore repeats the others where there is room. */
+static void repeat_listeners(struct parts *parts, struct emit *emit,
+                             const struct change *last_part)
+{
+    const struct change *change = &parts->files->change;
+    size_t bytes = emit->buffer->size + last_part->count * REQUEST_OVERHEAD;
+    size_t count = last_part->count;
+
+    for (uint32_t i = 0; i < change->count; i++) {
+        const struct change_item *item = &change->items[i];
+        if (item->kind != KIND_LISTENER || item->resource == NULL ||
+            change_find(last_part, item->kind, item->name) != NULL)
+            continue;
+        bytes += parts->sizes[i].request_bytes;
+        if (bytes > largest_part.request_bytes || ++count > largest_part.objects)
+            return;
+        emit_put(parts, emit, i);
+    }
+}
+
+static void emit_precondition(const struct parts *parts, struct emit *emit, uint32_t index)
+{
+    emit_object(emit);
+    emit_name(emit, &parts->files->change.items[index]);
+    emit_key(emit, "revision");
+    emit_u64_string(emit, parts->item_revisions[index]);
+    emit_object_end(emit);
+}
+
+/* An object is pruned only as it was read: its labels may have changed since. --if-revision
+ * also covers every object that is sent, including the repeated Listeners. */
+static void emit_preconditions(const struct parts *parts, struct emit *emit, size_t part)
+{
+    const struct rollout *rollout = &parts->rollout;
+
+    emit_key(emit, "preconditions");
+    emit_array(emit);
+    for (size_t i = rollout_part_start(rollout, part); i < rollout->ends[part]; i++)
+        if (parts->files->change.items[rollout->items[i]].resource == NULL)
+            emit_precondition(parts, emit, rollout->items[i]);
+    if (option_value(parts->invocation, "--if-revision") != NULL)
+        for (size_t i = 0; i < parts->sent_count; i++)
+            emit_precondition(parts, emit, parts->sent[i]);
+    emit_array_end(emit);
+}
+
+static void write_body(struct parts *parts, size_t part, bool is_final, struct buffer *body)
+{
+    const struct rollout *rollout = &parts->rollout;
+    const struct change *change = &parts->files->change;
+    const char *message = option_value(parts->invocation, "--message");
+    struct change own;
+    struct emit emit;
+
+    change_init(&own);
+    rollout_part_change(rollout, change, part, &own);
+    parts->sent_count = 0;
+    emit_init(&emit, body, false);
+    emit_object(&emit);
+    emit_key(&emit, "objects");
+    emit_array(&emit);
+    for (size_t i = rollout_part_start(rollout, part); i < rollout->ends[part]; i++)
+        if (change->items[rollout->items[i]].resource != NULL)
+            emit_put(parts, &emit, rollout->items[i]);
+    if (is_final)
+        repeat_listeners(parts, &emit, &own);
+    emit_array_end(&emit);
+    emit_key(&emit, "delete");
+    emit_array(&emit);
+    for (size_t i = 0; i < own.count; i++) {
+        if (own.items[i].resource != NULL)
+            continue;
+        emit_object(&emit);
+        emit_name(&emit, &own.items[i]);
+        emit_object_end(&emit);
+    }
+    emit_array_end(&emit);
+    emit_preconditions(parts, &emit, part);
+    if (message != NULL)
+        emit_text(&emit, "message", slice_from_string(message));
+    emit_object_end(&emit);
+    change_deinit(&own);
+}
+
+/* With --request-id, each part has an id that depends on its content. NULL without. */
+static const char *derive_request_id(struct parts *parts, struct slice body)
+{
+    const char *given = option_value(parts->invocation, "--request-id");
+    uint8_t hash[SHA256_DIGEST_LENGTH];
+    struct buffer both;
+
+    if (given == NULL)
+        return NULL;
+    buffer_init(&both, 0);
+    buffer_printf(&both, "%s\n%.*s", given, SLICE_ARG(body));
+    SHA256((const unsigned char *)both.data, both.size, hash);
+    buffer_deinit(&both);
+    slice_to_hex(slice_of(hash, sizeof hash), parts->request_id);
+    return parts->request_id;
+}
+
+/* GW_OK: there is a response, of any status. */
+static enum result send_part(struct parts *parts, struct client *client, size_t part,
+                             bool is_dry, struct answer *ret_answer, struct error *err)
+{
+    const bool is_final = !is_dry && part + 1 == parts->rollout.part_count;
+    struct send send;
+
+    if (is_final)
+        send_init(&send, &parts->plain, "POST", SLICE("/v1/apply"));
+    else
+        send_init_waiting(&send, &parts->plain, "POST", SLICE("/v1/apply"), NULL);
+    if (is_dry)
+        send_query(&send, "dryRun", SLICE("true"));
+    write_body(parts, part, is_final, &send.body);
+    const struct slice body = buffer_slice(&send.body);
+    const struct call call = {.method = "POST",
+                              .target = buffer_slice(&send.target),
+                              .body = body,
+                              .request_id = is_dry ? NULL : derive_request_id(parts, body),
+                              .hold_ms = send.wait_ms};
+    progress_show("%s part %zu of %zu; %zu of %zu objects done",
+                  is_dry ? "checking" : "applying", part + 1, parts->rollout.part_count,
+                  rollout_part_start(&parts->rollout, part), parts->rollout.item_count);
+    const enum result result = client_call_json(client, &call, ret_answer, err);
+    send_deinit(&send);
+    return result;
+}
+
+/* ---- responses ---- */
+
+/* Only the leader can find these, and no earlier part cures them. */
+static bool is_lasting(struct slice code)
+{
+    static const char *const codes[] = {"format",        "bad_content",     "other_cluster",
+                                        "member_region", "no_witness",      "unknown_field",
+                                        "bad_value",     "unsafe_node_file"};
+
+    for (size_t i = 0; i < sizeof codes / sizeof codes[0]; i++)
+        if (slice_equal(code, slice_from_string(codes[i])))
+            return true;
+    return false;
+}
+
+static bool is_known(const struct problems *problems, const struct problem *problem)
+{
+    for (size_t i = 0; i < problems->count; i++)
+        if (problems->items[i].is_warning == problem->is_warning &&
+            slice_equal(problems->items[i].message, problem->message))
+            return true;
+    return false;
+}
+
+/* Adds the response's problems to those of the files, at the places of their objects.
+ * Without `takes_all`, only those that do not depend on the other parts. */
+static void take_problems(struct parts *parts, const struct answer *answer, bool takes_all)
+{
+    struct problems *into = &parts->files->problems, found;
+    char code[64];
+
+    problems_init(&found);
+    problems_read(&found, value_get(answer->root, "errors"), false);
+    problems_read(&found, value_get(answer->root, "warnings"), true);
+    for (size_t i = 0; i < found.count; i++) {
+        struct problem problem = found.items[i];
+        if ((!takes_all && !is_lasting(problem.code)) || is_known(into, &problem))
+            continue;
+        if (problem.item > 0 && (size_t)problem.item <= parts->sent_count)
+            problem.item = parts->files->change.items[parts->sent[problem.item - 1]].place;
+        snprintf(code, sizeof code, "%.*s", SLICE_ARG(problem.code));
+        problems_add(into, &problem, code, "%.*s", SLICE_ARG(problem.message));
+    }
+    problems_deinit(&found);
+}
+
+/* Only the leader can tell that a sealed secret is unchanged. */
+static void take_actions(struct parts *parts, const struct answer *answer,
+                         bool repeats_listeners)
+{
+    const struct value *objects = value_get(answer->root, "objects");
+    struct emit emit;
+
+    for (const struct value *object = objects == NULL ? NULL : objects->first;
+         object != NULL; object = object->next) {
+        struct change_item *item = files_find_item(parts->files, object);
+        if (item == NULL) {
+            emit_init(&emit, &parts->extra, false);
+            value_emit(&emit, object);
+            buffer_append_byte(&parts->extra, '\n');
+        } else if (item->action == CHANGE_CHANGED &&
+                   !(repeats_listeners && item->kind == KIND_LISTENER) &&
+                   slice_equal(value_text(object, "action"), SLICE("unchanged"))) {
+            item->action = CHANGE_UNCHANGED;
+        }
+    }
+}
+
+/* A rejection while nothing has been applied. EXIT_OK: other parts will cure it. */
+static int report_rejection(struct parts *parts, const struct answer *answer, size_t part)
+{
+    const struct value *errors = value_get(answer->root, "errors");
+
+    if (answer->status != 422 || errors == NULL || errors->count == 0)
+        return answer_fail(parts->invocation, answer);
+    take_problems(parts, answer, part == 0);
+    if (part > 0 && !problems_failed(&parts->files->problems))
+        return EXIT_OK;
+    files_complain(parts->files, parts->invocation);
+    return EXIT_INVALID;
+}
+
+static int report_interruption(const struct parts *parts, size_t part, enum result result,
+                               struct slice cause)
+{
+    return fail(
+        result, "run the same command again: it continues with what is left",
+        "part %zu of %zu failed, and the %zu before it stay applied (revision %llu): "
+        "%.*s",
+        part + 1, parts->rollout.part_count, part, (unsigned long long)parts->revision,
+        SLICE_ARG(cause));
+}
+
+/* Has the leader check each part against the present state. On EXIT_OK, *ret_answer is the
+ * response for the first. */
+static int check_parts(struct parts *parts, struct client *client,
+                       struct answer *ret_answer)
+{
+    int exit_code = EXIT_OK;
+
+    for (size_t part = 0; part < parts->rollout.part_count && exit_code == EXIT_OK;
+         part++) {
+        struct error err = ERROR_NONE;
+        struct answer answer;
+        if (send_part(parts, client, part, true, &answer, &err) != GW_OK) {
+            error_wrap(&err, "nothing was applied; check part %zu", part + 1);
+            return fail_error(&err, "gwctl cluster status");
+        }
+        if (answer.status >= 300)
+            exit_code = report_rejection(parts, &answer, part);
+        else
+            take_problems(parts, &answer, parts->rollout.part_count == 1);
+        if (answer.status < 300 && option_value(parts->invocation, "--dry-run") != NULL)
+            take_actions(parts, &answer, false);
+        answer_free(part == 0 ? ret_answer : &answer);
+        if (part == 0)
+            *ret_answer = answer;
+    }
+    return exit_code;
+}
+
+static int take_response(struct parts *parts, const struct answer *answer, size_t part)
+{
+    uint64_t revision = 0;
+
+    if (answer->status >= 300 && part == 0)
+        return report_rejection(parts, answer, part);
+    if (answer->status >= 300) {
+        report_interruption(parts, part, result_from_word(value_text(answer->root, "code")),
+                            value_text(answer->root, "detail"));
+        return answer_exit_code(answer);
+    }
+    slice_parse_u64(value_text(answer->root, "revision"), &revision);
+    /* The later parts must not build on a part that the leader only remembers. */
+    if (revision <= parts->revision &&
+        slice_equal(value_text(answer->root, "changed"), SLICE("true")))
+        return fail(GW_CONFLICT, "run the command with a new --request-id",
+                    "part %zu of %zu was applied under this --request-id at revision %llu, "
+                    "and its objects have changed since",
+                    part + 1, parts->rollout.part_count, (unsigned long long)revision);
+    parts->revision = revision;
+    take_problems(parts, answer, parts->rollout.part_count == 1);
+    take_actions(parts, answer, part > 0 && part + 1 == parts->rollout.part_count);
+    for (size_t i = 0; i < parts->sent_count; i++)
+        if (parts->files->change.items[parts->sent[i]].action != CHANGE_UNCHANGED)
+            parts->item_revisions[parts->sent[i]] = revision;
+    return EXIT_OK;
+}
+
+/* On EXIT_OK, *ret_answer is the response for the last part. */
+static int commit_parts(struct parts *parts, struct client *client,
+                        struct answer *ret_answer)
+{
+    int exit_code = EXIT_OK;
+
+    for (size_t part = 0; part < parts->rollout.part_count && exit_code == EXIT_OK;
+         part++) {
+        struct error err = ERROR_NONE;
+        answer_free(ret_answer);
+        if (send_part(parts, client, part, false, ret_answer, &err) != GW_OK)
+            return report_interruption(parts, part, err.code, slice_from_string(err.text));
+        exit_code = take_response(parts, ret_answer, part);
+    }
+    return exit_code;
+}
+
+/* Turns one part's response into that for the whole input. */
+static void summarise(struct parts *parts, struct answer *answer)
+{
+    const struct change *change = &parts->files->change;
+    struct slice extra = buffer_slice(&parts->extra), object;
+    struct error ignored = ERROR_NONE;
+    bool has_changed = false;
+    struct buffer text;
+    struct emit emit;
+
+    buffer_init(&text, 0);
+    emit_init(&emit, &text, false);
+    emit_object(&emit);
+    emit_key(&emit, "objects");
+    emit_array(&emit);
+    for (size_t i = 0; i < change->count; i++) {
+        emit_object(&emit);
+        emit_name(&emit, &change->items[i]);
+        emit_text(&emit, "action",
+                  slice_from_string(change_action_word(change->items[i].action)));
+        emit_object_end(&emit);
+        has_changed |= change->items[i].action != CHANGE_UNCHANGED;
+    }
+    while (slice_next(&extra, '\n', &object))
+        emit_raw(&emit, object);
+    emit_array_end(&emit);
+    emit_key(&emit, "changed");
+    emit_bool(&emit, has_changed);
+    emit_key(&emit, "warnings");
+    problems_emit(&parts->files->problems, &emit, true);
+    emit_key(&emit, "parts");
+    emit_u64(&emit, parts->rollout.part_count);
+    emit_object_end(&emit);
+    const struct value *summary = json_read(&answer->arena, buffer_slice(&text), &ignored);
+    buffer_deinit(&text);
+    if (summary == NULL)
+        exit(fail(GW_NO_MEMORY, NULL, "out of memory"));
+    for (struct value *member = summary->first, *next; member != NULL; member = next) {
+        next = member->next;
+        value_set(answer->root, member->key, member);
+    }
+}
+
+/* ---- the command ---- */
+
+void apply_allow_large(struct invocation *invocation)
+{
+    if (!invocation->has_timeout)
+        invocation->timeout_ms = LARGE_TIMEOUT_MS;
+    invocation->retries_no_quorum = true;
+}
+
+static void make_plain(struct invocation *plain, const struct invocation *invocation)
+{
+    *plain = *invocation;
+    plain->option_count = 0;
+    for (int i = 0; i < invocation->option_count; i++)
+        if (strcmp(invocation->options[i].option->name, "--wait") == 0)
+            plain->options[plain->option_count++] = invocation->options[i];
+    apply_allow_large(plain);
+    plain->stale = false; /* what is compared and pruned must be current */
+}
+
+static int plan(struct parts *parts, const char *selector)
+{
+    struct error err = ERROR_NONE;
+    struct catalog stored;
+
+    int exit_code = pages_catalog(&parts->plain, NULL, &stored);
+    if (exit_code == EXIT_OK)
+        exit_code = apply_check(parts->invocation, parts->files, &stored, selector);
+    if (exit_code == EXIT_OK) {
+        progress_show("ordering %zu objects", parts->files->change.count);
+        measure(parts);
+        const struct rollout_input input = {.before = &stored,
+                                            .change = &parts->files->change,
+                                            .sizes = parts->sizes,
+                                            .usual = usual_part,
+                                            .most = largest_part};
+        rollout_plan(&input, &parts->rollout, &err);
+        progress_clear();
+    }
+    if (err.code != GW_OK) {
+        error_wrap(&err, "nothing was applied");
+        exit_code = fail_error(&err, NULL);
+    }
+    parts->revision = stored.revision;
+    catalog_deinit(&stored);
+    return exit_code;
+}
+
+static int execute(struct parts *parts, struct client *client, struct answer *ret_answer)
+{
+    const struct invocation *invocation = parts->invocation;
+    const bool is_dry = option_value(invocation, "--dry-run") != NULL;
+    const size_t count = parts->rollout.part_count;
+    const bool is_strict = option_value(invocation, "--strict") != NULL;
+    const int exit_code =
+        is_dry || is_strict || count > 1 ? check_parts(parts, client, ret_answer) : EXIT_OK;
+
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    /* The parts are sent without ?strict, because a later part may resolve a warning. */
+    if (is_strict && parts->files->problems.warnings > 0) {
+        problems_promote_warnings(&parts->files->problems);
+        files_complain(parts->files, invocation);
+        return EXIT_INVALID;
+    }
+    if (count > 1 && !invocation->quiet && !failure_is_document())
+        fprintf(stderr,
+                "%zu changes exceed one transaction: %s in %zu parts, not atomically\n",
+                parts->rollout.item_count,
+                is_dry ? "they would be applied" : "applying them", count);
+    return is_dry ? EXIT_OK : commit_parts(parts, client, ret_answer);
+}
+
+int apply_parts(const struct invocation *invocation, struct files *files,
+                const char *selector)
+{
+    const uint64_t started_ms = instant_monotonic_ms();
+    struct parts parts = {.invocation = invocation, .files = files};
+    struct client *client = NULL;
+    struct answer answer;
+    struct send send;
+
+    make_plain(&parts.plain, invocation);
+    buffer_init(&parts.extra, 0);
+    answer_init(&answer);
+    int exit_code = plan(&parts, selector);
+    if (exit_code == EXIT_OK)
+        exit_code = client_open(&parts.plain, &client);
+    if (exit_code == EXIT_OK)
+        exit_code = execute(&parts, client, &answer);
+    if (exit_code == EXIT_OK) {
+        summarise(&parts, &answer);
+        answer.elapsed_ms = instant_monotonic_ms() - started_ms;
+        files->problems.count = files->problems.warnings = 0; /* the summary has them */
+        send_init(&send, &parts.plain, "POST", SLICE("/v1/apply"));
+        send.files = files;
+        exit_code = send_tell(&send, &answer);
+        send_deinit(&send);
+    } else {
+        answer_free(&answer);
+    }
+    client_close(client);
+    rollout_deinit(&parts.rollout);
+    buffer_deinit(&parts.extra);
+    return exit_code;
+}

@@ -1,0 +1,338 @@
+/* get, describe, delete: objects one by one and all together. */
+#include "cli/config/describe.h"
+#include "cli/core/output.h"
+#include "cli/core/pages.h"
+#include "cli/core/send.h"
+#include "model/catalog/resource.h"
+
+#include <stdio.h>
+
+#define SUMMARY_MAX 256
+
+/* `revision` NULL: the current one. */
+static int fetch(const struct invocation *invocation, enum kind kind, const char *name,
+                 const char *revision, struct answer *ret_answer)
+{
+    struct buffer target;
+    char separator = '?';
+
+    buffer_init(&target, 0);
+    target_object(&target, kind, name);
+    if (invocation->stale) {
+        buffer_printf(&target, "%cconsistency=stale", separator);
+        separator = '&';
+    }
+    if (revision != NULL) {
+        buffer_printf(&target, "%crevision=", separator);
+        target_encode(&target, slice_from_string(revision));
+        separator = '&';
+    }
+    if (option_value(invocation, "--effective") != NULL)
+        buffer_printf(&target, "%ceffective=true", separator);
+    const int exit_code = client_get(invocation, buffer_slice(&target), ret_answer);
+    buffer_deinit(&target);
+    return exit_code;
+}
+
+/* The arguments are KIND NAME…, or KIND/NAME… as -o name prints them. Returns the index of
+ * the first name. */
+static int first_name(const struct invocation *invocation)
+{
+    return strchr(invocation->arguments[0], '/') != NULL ? 0 : 1;
+}
+
+/* Reads the argument at `index`. */
+static int read_name(const struct invocation *invocation, int index, enum kind *ret_kind,
+                     const char **ret_name)
+{
+    const char *argument = invocation->arguments[index], *slash = strchr(argument, '/');
+    const char *first = invocation->arguments[0];
+    char word[RESOURCE_KEY_MAX];
+
+    snprintf(word, sizeof word, "%.*s", (int)strcspn(slash != NULL ? argument : first, "/"),
+             slash != NULL ? argument : first);
+    *ret_kind = kind_by_name(slice_from_string(word));
+    *ret_name = slash != NULL ? slash + 1 : argument;
+    if (*ret_kind == KIND_NONE)
+        return fail_kind(word);
+    if (**ret_name == '\0' ||
+        (first_name(invocation) == 0 ? slash == NULL
+                                     : *ret_kind != kind_by_name(slice_from_string(first))))
+        return fail_help(invocation->command,
+                         "invalid name '%s': expected KIND NAME… or KIND/NAME…", argument);
+    return EXIT_OK;
+}
+
+/* A stale answer says of when it is. */
+static void say_stale(const struct invocation *invocation, const struct answer *answer)
+{
+    char age[24];
+
+    output_lag(answer->lag, age);
+    if (invocation->stale && !invocation->quiet && answer->revision[0] != '\0')
+        fprintf(stderr, "stale: revision %s, age %s\n", answer->revision, age);
+}
+
+/* What stands in the last column: enough to tell objects apart. */
+static void summarise(enum kind kind, const struct value *spec, struct buffer *out)
+{
+    const struct value *list;
+
+    switch (kind) {
+    case KIND_LISTENER:
+        buffer_append_slice(out, value_text(spec, "bind"));
+        break;
+    case KIND_WEBHOOK:
+        buffer_append_slice(out, value_text(spec, "url"));
+        break;
+    case KIND_CONSUMER:
+        output_join(out, value_get(spec, "groups"), NULL);
+        break;
+    case KIND_CERTIFICATE:
+        output_join(out, value_get(spec, "hosts"), NULL);
+        if (out->size == 0)
+            buffer_append_slice(out, SLICE("(its own names)"));
+        break;
+    case KIND_SERVICE:
+        list = value_get(spec, "endpoints");
+        buffer_printf(out, "%zu endpoints", list != NULL ? list->count : 0);
+        break;
+    case KIND_REGION:
+        list = value_get(spec, "failover");
+        for (const struct value *item = list != NULL ? list->first : NULL; item != NULL;
+             item = item->next)
+            buffer_printf(out, "%s%.*s", out->size > 0 ? " > " : "", SLICE_ARG(item->text));
+        break;
+    case KIND_ROUTE: {
+        const struct value *match = value_get(spec, "match");
+        output_join(out, value_get(match, "hosts"), NULL);
+        const struct value *path = value_get(match, "path");
+        for (const struct value *item = path != NULL ? path->first : NULL; item != NULL;
+             item = item->next)
+            buffer_printf(out, "%s%.*s %.*s", out->size > 0 ? " " : "",
+                          SLICE_ARG(item->key), SLICE_ARG(item->text));
+        break;
+    }
+    default:
+        for (const struct value *item = spec != NULL ? spec->first : NULL; item != NULL;
+             item = item->next)
+            buffer_printf(out, "%s%.*s", out->size > 0 ? "," : "", SLICE_ARG(item->key));
+        break;
+    }
+}
+
+static void add_row(struct output_table *table, const struct invocation *invocation,
+                    const struct value *item)
+{
+    const enum kind kind = kind_by_name(value_text(item, "kind"));
+    const struct value *metadata = value_get(item, "metadata");
+    struct buffer summary;
+
+    buffer_init(&summary, 0);
+    summarise(kind, value_get(item, "spec"), &summary);
+    if (summary.size > SUMMARY_MAX) {
+        summary.size = SUMMARY_MAX;
+        while (summary.size > 0 &&
+               ((unsigned char)summary.data[summary.size] & 0xc0) == 0x80)
+            summary.size--; /* to the start of a UTF-8 character */
+        buffer_append_slice(&summary, SLICE("..."));
+    }
+    output_cell(table, value_text(item, "kind"));
+    output_cell(table, value_text(metadata, "name"));
+    output_cell(table, value_text(metadata, "revision"));
+    if (invocation->output == OUTPUT_WIDE) {
+        output_cell(table, value_text(metadata, "updatedAt"));
+        output_cell(table, value_text(metadata, "updatedBy"));
+    }
+    output_cell(table, buffer_slice(&summary));
+    buffer_deinit(&summary);
+}
+
+static void open_table(struct output_table *table, const struct invocation *invocation)
+{
+    static const char *const narrow[] = {"KIND", "NAME", "REVISION", "SUMMARY"};
+    static const char *const wide[] = {"KIND",    "NAME", "REVISION",
+                                       "UPDATED", "BY",   "SUMMARY"};
+
+    if (invocation->output == OUTPUT_WIDE)
+        output_table_init(table, wide, 6);
+    else
+        output_table_init(table, narrow, 4);
+}
+
+/* Prints `first` and the objects that follow it, as names or as a table. */
+static int print_objects(const struct invocation *invocation, const struct value *first)
+{
+    struct output_table table;
+
+    for (const struct value *item = first; item != NULL; item = item->next)
+        if (kind_by_name(value_text(item, "kind")) == KIND_NONE)
+            return fail(GW_FAILED, "use a gwctl that is as new as the nodes, or -o json",
+                        "the response has an object of the unknown kind '%.*s'",
+                        SLICE_ARG(value_text(item, "kind")));
+    if (invocation->output == OUTPUT_NAME) {
+        for (const struct value *item = first; item != NULL; item = item->next)
+            printf("%s/%.*s\n", kind_word(kind_by_name(value_text(item, "kind"))),
+                   SLICE_ARG(value_text(value_get(item, "metadata"), "name")));
+        return EXIT_OK;
+    }
+    open_table(&table, invocation);
+    for (const struct value *item = first; item != NULL; item = item->next)
+        add_row(&table, invocation, item);
+    output_table_print(&table);
+    return EXIT_OK;
+}
+
+static int fetch_list(const struct invocation *invocation, struct answer *ret_answer)
+{
+    const char *word = invocation->arguments[0];
+    const struct pages_query query = {
+        .kind = kind_by_name(slice_from_string(word)),
+        .selector = option_value(invocation, "--selector"),
+        .revision = option_value(invocation, "--revision"),
+        .view = option_value(invocation, "--effective") != NULL ? "effective" : NULL};
+
+    if (query.kind == KIND_NONE && strcmp(word, "all") != 0)
+        return fail_kind(word);
+    return pages_collect(invocation, &query, ret_answer);
+}
+
+/* The objects of the arguments, all as of one revision, in the shape of a list. */
+static int fetch_named(const struct invocation *invocation, struct answer *ret_answer)
+{
+    const char *revision = option_value(invocation, "--revision"), *name;
+    struct arena *arena = &ret_answer->arena;
+    int exit_code = EXIT_OK;
+    struct answer one;
+    enum kind kind;
+
+    answer_init(ret_answer);
+    struct value *items = value_new(arena, VALUE_LIST);
+    for (int i = first_name(invocation); i < invocation->argument_count; i++) {
+        exit_code = read_name(invocation, i, &kind, &name);
+        if (exit_code == EXIT_OK)
+            exit_code = fetch(invocation, kind, name, revision, &one);
+        if (exit_code != EXIT_OK) {
+            answer_free(ret_answer);
+            return exit_code;
+        }
+        value_append(items, pages_copy(arena, one.root));
+        memcpy(ret_answer->revision, one.revision, sizeof one.revision);
+        memcpy(ret_answer->lag, one.lag, sizeof one.lag);
+        if (revision == NULL && one.revision[0] != '\0')
+            revision = ret_answer->revision;
+        answer_free(&one);
+    }
+    struct value *stale =
+        value_scalar(arena, invocation->stale ? SLICE("true") : SLICE("false"), false);
+    stale->is_number = true; /* printed bare */
+    ret_answer->root = value_new(arena, VALUE_MAP);
+    value_set(ret_answer->root, SLICE("revision"),
+              value_scalar(arena, slice_from_string(ret_answer->revision), true));
+    value_set(ret_answer->root, SLICE("stale"), stale);
+    value_set(ret_answer->root, SLICE("items"), items);
+    return EXIT_OK;
+}
+
+int run_get(struct invocation *invocation)
+{
+    const int name_count = invocation->argument_count - first_name(invocation);
+    struct answer answer;
+
+    if (name_count > 0 && option_value(invocation, "--selector") != NULL)
+        failure_warn("--selector has no effect beside a name");
+    int exit_code = name_count == 0 ? fetch_list(invocation, &answer)
+                                    : fetch_named(invocation, &answer);
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    say_stale(invocation, &answer);
+    const struct value *first = value_get(answer.root, "items")->first;
+    if (!output_tree(invocation, name_count == 1 ? first : answer.root)) {
+        if (name_count == 1 && option_value(invocation, "--effective") != NULL)
+            output_yaml(first);
+        else
+            exit_code = print_objects(invocation, first);
+    }
+    answer_free(&answer);
+    return exit_code;
+}
+
+int run_describe(struct invocation *invocation)
+{
+    enum kind kind = kind_by_name(slice_from_string(invocation->arguments[0]));
+    struct answer answer;
+
+    if (kind == KIND_NONE)
+        return fail_kind(invocation->arguments[0]);
+    int exit_code = describe_choose_consistency(invocation);
+    if (exit_code == EXIT_OK)
+        exit_code = fetch(invocation, kind, invocation->arguments[1], NULL, &answer);
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    say_stale(invocation, &answer);
+    exit_code = describe_add_status(invocation, kind, &answer);
+    if (exit_code == EXIT_OK && !output_tree(invocation, answer.root)) {
+        const struct value *metadata = value_get(answer.root, "metadata");
+        printf("%s %.*s\n", kind_name(kind), SLICE_ARG(value_text(metadata, "name")));
+        printf("revision %.*s, changed %.*s by %.*s\n\n",
+               SLICE_ARG(value_text(metadata, "revision")),
+               SLICE_ARG(value_text(metadata, "updatedAt")),
+               SLICE_ARG(value_text(metadata, "updatedBy")));
+        const struct value *spec = value_get(answer.root, "spec");
+        if (spec != NULL)
+            output_yaml(spec);
+        describe_print_status(value_get(answer.root, "status"));
+    }
+    answer_free(&answer);
+    return exit_code;
+}
+
+/* One transaction, so that deleting several is all or nothing. */
+static int write_deletes(struct buffer *body, const struct invocation *invocation)
+{
+    const char *message = option_value(invocation, "--message");
+    struct emit emit;
+
+    emit_init(&emit, body, false);
+    emit_object(&emit);
+    emit_key(&emit, "delete");
+    emit_array(&emit);
+    for (int i = first_name(invocation); i < invocation->argument_count; i++) {
+        const char *name;
+        enum kind kind;
+        const int exit_code = read_name(invocation, i, &kind, &name);
+        if (exit_code != EXIT_OK)
+            return exit_code;
+        emit_object(&emit);
+        emit_key(&emit, "kind");
+        emit_cstring(&emit, kind_name(kind));
+        emit_key(&emit, "name");
+        emit_cstring(&emit, name);
+        emit_object_end(&emit);
+    }
+    emit_array_end(&emit);
+    if (message != NULL) {
+        emit_key(&emit, "message");
+        emit_cstring(&emit, message);
+    }
+    emit_object_end(&emit);
+    return EXIT_OK;
+}
+
+int run_delete(struct invocation *invocation)
+{
+    struct send send;
+
+    if (first_name(invocation) == invocation->argument_count)
+        return fail_help(invocation->command, "usage: gwctl delete %s",
+                         invocation->command->arguments);
+    int exit_code = send_check(invocation);
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    send_init(&send, invocation, "POST", SLICE("/v1/apply"));
+    exit_code = write_deletes(&send.body, invocation);
+    if (exit_code == EXIT_OK)
+        exit_code = send_run(&send);
+    send_deinit(&send);
+    return exit_code;
+}

@@ -1,0 +1,171 @@
+/* 256 bits each, so that a plain hash is enough: there is nothing to guess. */
+#include "cli/core/credential.h"
+
+#include "cli/core/output.h"
+#include "cli/core/send.h"
+#include "model/formats/units.h"
+#include "pki/base64.h"
+#include "pki/random.h"
+
+#include <openssl/sha.h>
+#include <stdio.h>
+
+void credential_make(struct credential_made *made, const char *prefix, uint64_t ttl_ms)
+{
+    uint8_t bytes[32], hash[SHA256_DIGEST_LENGTH];
+    struct buffer text;
+
+    *made = (struct credential_made){.expires = ""};
+    random_bytes(bytes, sizeof bytes);
+    buffer_init(&text, sizeof made->text);
+    base64url_encode(&text, slice_of(bytes, sizeof bytes));
+    int size = snprintf(made->text, sizeof made->text, "%s%.*s", prefix,
+                        SLICE_ARG(buffer_slice(&text)));
+    SHA256((const unsigned char *)made->text, (size_t)size, hash);
+    slice_to_hex(slice_of(hash, sizeof hash), made->sha256);
+    random_hex(made->id, (sizeof made->id - 1) / 2);
+    if (ttl_ms > 0)
+        instant_format(instant_wall_ms() + ttl_ms, made->expires);
+    random_wipe(bytes, sizeof bytes);
+    random_wipe(text.data, text.size);
+    buffer_deinit(&text);
+}
+
+void credential_wipe(struct credential_made *made)
+{
+    random_wipe(made, sizeof *made);
+}
+
+void credential_emit(struct emit *emit, const struct credential_made *made)
+{
+    emit_object(emit);
+    emit_key(emit, "id");
+    emit_cstring(emit, made->id);
+    emit_key(emit, "sha256");
+    emit_cstring(emit, made->sha256);
+    if (made->expires[0] != '\0') {
+        emit_key(emit, "expires");
+        emit_cstring(emit, made->expires);
+    }
+    emit_object_end(emit);
+}
+
+bool credential_duration(const struct invocation *invocation, const char *option,
+                         uint64_t otherwise_ms, uint64_t *ret_ms, int *ret_exit)
+{
+    const char *text = option_value(invocation, option);
+
+    *ret_ms = otherwise_ms;
+    if (text == NULL || duration_parse(slice_from_string(text), ret_ms))
+        return true;
+    *ret_exit = fail_help(invocation->command, "%s takes a duration as 24h, not '%s'",
+                          option, text);
+    return false;
+}
+
+int credential_get(const struct invocation *invocation, enum kind kind, const char *name,
+                   struct answer *ret_answer)
+{
+    struct buffer target;
+
+    buffer_init(&target, 1024);
+    target_object(&target, kind, name);
+    int exit_code = client_get(invocation, buffer_slice(&target), ret_answer);
+    buffer_deinit(&target);
+    return exit_code;
+}
+
+/* Says nothing where it went well: what was made is told by who made it. */
+static int run(struct send *send, enum kind kind, const char *name, bool is_new)
+{
+    struct answer answer;
+    int exit_code;
+
+    if (send_ask(send, &answer, &exit_code) != GW_OK)
+        return exit_code;
+    if (answer.status == 412)
+        exit_code = is_new
+                        ? fail(GW_CONFLICT, "gwctl get KIND; or choose another name",
+                               "%s/%s exists already", kind_name(kind), name)
+                        : fail(GW_CONFLICT, "the same again",
+                               "%s/%s was changed at this moment", kind_name(kind), name);
+    else if (answer.status >= 300)
+        exit_code = answer_fail(send->invocation, &answer);
+    answer_free(&answer);
+    return exit_code;
+}
+
+int credential_create(const struct invocation *invocation, enum kind kind, const char *name,
+                      struct slice spec, bool is_new)
+{
+    struct send send;
+    struct emit emit;
+
+    send_init(&send, invocation, "POST", SLICE("/v1/apply"));
+    emit_init(&emit, &send.body, false);
+    emit_object(&emit);
+    emit_key(&emit, "objects");
+    emit_array(&emit);
+    send_object(&emit, kind, name);
+    emit_key(&emit, "spec");
+    emit_raw(&emit, spec);
+    emit_object_end(&emit);
+    emit_array_end(&emit);
+    if (is_new)
+        send_condition(&emit, kind, name, SLICE("0"));
+    emit_object_end(&emit);
+    int exit_code = run(&send, kind, name, is_new);
+    send_deinit(&send);
+    return exit_code;
+}
+
+int credential_patch(const struct invocation *invocation, enum kind kind, const char *name,
+                     const struct answer *before, struct slice spec)
+{
+    struct buffer path;
+    struct send send;
+
+    buffer_init(&path, 1024);
+    target_object(&path, kind, name);
+    send_init(&send, invocation, "PATCH", buffer_slice(&path));
+    send.if_match = before->etag;
+    buffer_printf(&send.body, "{\"spec\":%.*s}", SLICE_ARG(spec));
+    int exit_code = run(&send, kind, name, false);
+    send_deinit(&send);
+    buffer_deinit(&path);
+    return exit_code;
+}
+
+void credential_tell(const struct invocation *invocation, const char *name,
+                     const char *word, const struct credential_made *made)
+{
+    struct error ignored = ERROR_NONE;
+    struct buffer out;
+    struct arena arena;
+    struct emit emit;
+
+    if (invocation->output != OUTPUT_JSON && invocation->output != OUTPUT_YAML) {
+        printf("%s\n", made->text);
+        if (!invocation->quiet)
+            fprintf(stderr, "%s %s of %s, %s%s; it is shown this once\n", word, made->id,
+                    name, made->expires[0] == '\0' ? "without an end" : "good until ",
+                    made->expires);
+        return;
+    }
+    arena_init(&arena, 0, 0);
+    buffer_init(&out, 0);
+    emit_init(&emit, &out, false);
+    emit_object(&emit);
+    emit_key(&emit, "name");
+    emit_cstring(&emit, name);
+    emit_key(&emit, "id");
+    emit_cstring(&emit, made->id);
+    emit_key(&emit, word);
+    emit_cstring(&emit, made->text);
+    emit_text(&emit, "expires", slice_from_string(made->expires));
+    emit_object_end(&emit);
+    output_tree(invocation, json_read(&arena, buffer_slice(&out), &ignored));
+    random_wipe(out.data, out.size);
+    buffer_deinit(&out);
+    arena_deinit(&arena);
+}

@@ -1,0 +1,331 @@
+#include "cli/core/files.h"
+
+#include "cli/core/client.h"
+#include "cli/core/progress.h"
+#include "model/source/source_files.h"
+#include "model/value/problem_document.h"
+#include "pki/base64.h"
+#include "pki/secret.h"
+
+#include <stdio.h>
+
+/* "-" is standard input. */
+static int add_path(struct files *files, const char *path)
+{
+    const size_t before = files->source.object_count;
+    struct error err = ERROR_NONE;
+
+    if (strcmp(path, "-") == 0) {
+        source_files_add_stream(&files->source, stdin, path, &files->problems, &err);
+        if (files->source.object_count == before)
+            source_walk_note_empty(&files->walk, path);
+    } else {
+        source_walk_add(&files->walk, path, &files->source, &files->problems, &err);
+    }
+    return err.code == GW_OK ? EXIT_OK : fail_error(&err, "gwctl … -f FILE");
+}
+
+/* The names of --env as a list that ends with NULL. */
+static const char **allowed_names(struct arena *arena, const char *names)
+{
+    struct slice rest = slice_from_string(names), name;
+    const char **list = arena_zalloc(arena, (rest.size + 2) * sizeof *list);
+    size_t count = 0;
+
+    while (list != NULL && slice_next(&rest, ',', &name))
+        list[count++] = arena_string(arena, slice_trim(name));
+    return list;
+}
+
+static bool is_told_on_line(const struct problems *problems, size_t count,
+                            const struct problem *problem)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (problems->items[i].line == problem->line &&
+            slice_equal(problems->items[i].file, problem->file))
+            return true;
+    }
+    return false;
+}
+
+/* A value whose variable is not set is of no type either: once is enough to say so. */
+static void decode(struct files *files)
+{
+    struct problems found;
+    size_t told = files->problems.count;
+    char code[64];
+
+    if (told == 0) {
+        source_decode(&files->source, &files->change, &files->problems);
+        return;
+    }
+    problems_init(&found);
+    source_decode(&files->source, &files->change, &found);
+    for (size_t i = 0; i < found.count; i++) {
+        const struct problem *problem = &found.items[i];
+        if (is_told_on_line(&files->problems, told, problem))
+            continue;
+        snprintf(code, sizeof code, "%.*s", SLICE_ARG(problem->code));
+        problems_add(&files->problems, problem, code, "%.*s", SLICE_ARG(problem->message));
+    }
+    problems_deinit(&found);
+}
+
+/* --- secrets -------------------------------------------------------------- */
+
+struct sealing {
+    const struct invocation *invocation;
+    bool has_key;
+    struct seal_target target;
+    int exit_code; /* why the key could not be had; it was told */
+};
+
+bool files_seal_key(const struct invocation *invocation, struct seal_target *ret_target,
+                    int *ret_exit)
+{
+    struct answer answer;
+    struct buffer bytes;
+
+    *ret_exit = client_get(invocation, SLICE("/v1/cluster/status"), &answer);
+    if (*ret_exit != EXIT_OK)
+        return false;
+    buffer_init(&bytes, 1024);
+    bool is_there = base64_decode(&bytes, value_text(answer.root, "sealKey")) &&
+                    bytes.size == SEAL_PUBLIC_SIZE;
+    snprintf(ret_target->owner, sizeof ret_target->owner, "%.*s",
+             SLICE_ARG(value_text(answer.root, "sealFor")));
+    if (is_there)
+        memcpy(ret_target->key, bytes.data, SEAL_PUBLIC_SIZE);
+    else
+        *ret_exit = fail(GW_FAILED, "gwctl cluster status",
+                         "the cluster's status shows no key to seal to");
+    buffer_deinit(&bytes);
+    answer_free(&answer);
+    return is_there;
+}
+
+static bool seal(void *context, struct arena *arena, struct slice plain,
+                 struct slice *ret_sealed, struct error *err)
+{
+    struct sealing *sealing = context;
+    struct buffer text;
+
+    if (!sealing->has_key && sealing->exit_code == EXIT_OK)
+        sealing->has_key =
+            files_seal_key(sealing->invocation, &sealing->target, &sealing->exit_code);
+    if (!sealing->has_key) {
+        error_set(err, GW_FAILED, "it cannot be sealed without the cluster");
+        return false;
+    }
+    buffer_init(&text, 0);
+    bool is_sealed =
+        secret_give_to(sealing->target.key, slice_from_string(sealing->target.owner), plain,
+                       &text, err) == GW_OK;
+    if (is_sealed)
+        *ret_sealed = arena_copy(arena, buffer_slice(&text));
+    buffer_deinit(&text);
+    return is_sealed;
+}
+
+static void init(struct files *files, bool is_recursive)
+{
+    memset(files, 0, sizeof *files);
+    source_init(&files->source);
+    change_init(&files->change);
+    problems_init(&files->problems);
+    source_walk_init(&files->walk, is_recursive);
+    source_init(&files->skipped);
+    problems_init(&files->skipped_problems);
+}
+
+static int open_files(struct files *files, const struct invocation *invocation,
+                      bool is_sealing)
+{
+    const char *path;
+    int exit_code = EXIT_OK, position = 0;
+
+    init(files, option_value(invocation, "--recursive") != NULL);
+    while (exit_code == EXIT_OK &&
+           (path = option_next(invocation, "--file", &position)) != NULL)
+        exit_code = add_path(files, path);
+    if (position == 0 || option_value(invocation, "--file") == NULL)
+        exit_code =
+            fail(GW_USAGE, "gwctl … -f FILE", "-f is needed: a file, a directory or -");
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    source_walk_inspect(
+        &files->walk, option_value(invocation, "--prune") != NULL ? &files->skipped : NULL,
+        &files->skipped_problems);
+    const bool rejects_skipped =
+        files->walk.skipped_count > 0 && option_value(invocation, "--strict") != NULL;
+    if (rejects_skipped && source_walk_is_broken_link(files->walk.skipped[0]))
+        return fail(GW_INVALID, "correct or remove the link",
+                    "--strict: the symbolic link '%s' is broken", files->walk.skipped[0]);
+    if (rejects_skipped)
+        return fail(GW_INVALID, "add -R, or name the files with -f",
+                    "--strict: the skipped directory '%s' holds resource files",
+                    files->walk.skipped[0]);
+
+    const char *names = option_value(invocation, "--env");
+    struct environment environment = {
+        .get = source_files_getenv,
+        .allowed = names != NULL ? allowed_names(&files->source.arena, names) : NULL,
+    };
+    bool is_read = !problems_failed(&files->problems);
+    progress_show("checking %zu objects", files->source.object_count);
+    if (is_read && option_value(invocation, "--no-env") == NULL) {
+        struct problems ignored; /* only the names of skipped objects matter */
+        source_substitute(&files->source, &environment, &files->problems);
+        problems_init(&ignored);
+        source_substitute(&files->skipped, &environment, &ignored);
+        problems_deinit(&ignored);
+    }
+    if (is_read)
+        source_load_content(&files->source, source_files_read, NULL, &environment,
+                            &files->problems);
+    struct sealing sealing = {.invocation = invocation};
+    if (is_read)
+        source_seal_secrets(&files->source, source_files_read, is_sealing ? seal : NULL,
+                            &sealing, &environment, &files->problems);
+    if (is_read && sealing.exit_code == EXIT_OK)
+        decode(files);
+    progress_clear();
+    files->is_decoded = is_read;
+    return sealing.exit_code;
+}
+
+int files_open(struct files *files, const struct invocation *invocation)
+{
+    return open_files(files, invocation, false);
+}
+
+int files_open_sealing(struct files *files, const struct invocation *invocation)
+{
+    return open_files(files, invocation, true);
+}
+
+int files_open_one(struct files *files, const char *path)
+{
+    init(files, false);
+    struct error err = ERROR_NONE;
+    int exit_code =
+        source_files_add_file(&files->source, path, &files->problems, &err) == GW_OK
+            ? EXIT_OK
+            : fail_error(&err, "gwctl … -f FILE");
+    files->is_decoded = exit_code == EXIT_OK && !problems_failed(&files->problems);
+    if (files->is_decoded)
+        decode(files);
+    return exit_code;
+}
+
+void files_close(struct files *files)
+{
+    change_deinit(&files->change);
+    problems_deinit(&files->problems);
+    source_deinit(&files->source);
+    source_walk_deinit(&files->walk);
+    source_deinit(&files->skipped);
+    problems_deinit(&files->skipped_problems);
+}
+
+int files_finish(struct files *files, int exit_code)
+{
+    /* Under -o json, a failure is one document with nothing beside it. */
+    const bool warns =
+        files->is_decoded && (exit_code == EXIT_OK || !failure_is_document());
+
+    for (size_t i = 0; warns && i < files->walk.skipped_count; i++)
+        if (source_walk_is_broken_link(files->walk.skipped[i]))
+            fprintf(stderr, "warning: skipped the broken symbolic link '%s'\n",
+                    files->walk.skipped[i]);
+        else
+            fprintf(stderr,
+                    "warning: skipped the directory '%s', which %s resource files; -R "
+                    "reads it\n",
+                    files->walk.skipped[i],
+                    problems_failed(&files->skipped_problems) ? "may hold" : "holds");
+    files_close(files);
+    return exit_code;
+}
+
+struct change_item *files_find_item(struct files *files, const struct value *entry)
+{
+    struct change *change = &files->change;
+    const enum kind kind = kind_by_name(value_text(entry, "kind"));
+    const struct change_item *item =
+        kind == KIND_NONE ? NULL : change_find(change, kind, value_text(entry, "name"));
+
+    return item == NULL ? NULL : &change->items[item - change->items];
+}
+
+/* References to names that nobody defines may be to what the cluster holds, or to what
+ * stands in a text that could not be read, so only near misses are told of them. */
+static void keep_sure(struct problems *into, const struct problems *from)
+{
+    char code[64];
+
+    for (size_t i = 0; i < from->count; i++) {
+        const struct problem *problem = &from->items[i];
+        if (slice_equal(problem->code, SLICE("not_defined")) && problem->hint.size == 0)
+            continue;
+        snprintf(code, sizeof code, "%.*s", SLICE_ARG(problem->code));
+        problems_add(into, problem, code, "%.*s", SLICE_ARG(problem->message));
+    }
+}
+
+static void check(struct files *files, const struct catalog *known, bool is_all)
+{
+    struct catalog catalog;
+    struct problems found;
+
+    if (known != NULL)
+        catalog_clone(known, &catalog);
+    else
+        catalog_init(&catalog);
+    catalog_apply(&catalog, &files->change, NULL, NULL);
+    if (known != NULL) { /* so that the review knows which objects are unchanged */
+        size_t changed;
+        problems_init(&found);
+        change_compare(&files->change, known, 0, SLICE(""), &changed, &found);
+        problems_deinit(&found);
+    }
+    problems_init(&found);
+    catalog_check(&catalog, &files->change, NULL, 0, is_all ? &files->problems : &found);
+    if (!is_all)
+        keep_sure(&files->problems, &found);
+    problems_deinit(&found);
+    catalog_deinit(&catalog);
+}
+
+void files_check(struct files *files, const struct catalog *known)
+{
+    check(files, known, files->is_decoded);
+}
+
+void files_check_alone(struct files *files)
+{
+    check(files, NULL, false);
+}
+
+bool files_complain(struct files *files, const struct invocation *invocation)
+{
+    bool has_errors = problems_failed(&files->problems);
+    struct buffer text;
+
+    if (files->problems.count == 0 || (invocation->quiet && !has_errors))
+        return has_errors;
+    buffer_init(&text, 0);
+    source_locate(&files->source, &files->problems);
+    if (invocation->output == OUTPUT_JSON && has_errors) {
+        struct error err;
+        error_set(&err, GW_INVALID, "%.*s", SLICE_ARG(problems_first(&files->problems)));
+        problem_write(&text, &err, &(struct problem_extra){.problems = &files->problems});
+        buffer_append_byte(&text, '\n');
+    } else {
+        source_print(&files->source, &files->problems, &text);
+    }
+    if (text.size > 0)
+        fwrite(text.data, 1, text.size, stderr);
+    buffer_deinit(&text);
+    return has_errors;
+}

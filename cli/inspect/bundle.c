@@ -1,0 +1,144 @@
+/* debug bundle: what one node knows, as one JSON file for somebody who is to help.
+ *
+ * It is made of what a viewer may read, so no key can be in it. Of the configuration more
+ * is hidden than what is declared secret: people put tokens into headers, URLs and matches
+ * too. A part that cannot be had says why in its place, since a bundle is wanted when
+ * things are bad. */
+#include "base/instant.h"
+#include "cli/core/client.h"
+#include "cli/core/credential_file.h"
+#include "cli/core/progress.h"
+#include "pki/keyfile.h"
+
+#include <sys/stat.h>
+
+static const struct {
+    const char *name, *target;
+} parts[] = {
+    {"version", "/v1/version"},       {"node", "/v1/drain"},
+    {"ready", "/v1/ready"},           {"doctor", "/v1/doctor"},
+    {"status", "/v1/cluster/status"}, {"upgrade", "/v1/cluster/upgrade"},
+    {"certs", "/v1/cluster/certs"},   {"faults", "/v1/cluster/faults"},
+    {"regions", "/v1/regions"},       {"breakers", "/v1/breakers"},
+    {"health", "/v1/health"},         {"bans", "/v1/bans"},
+    {"drills", "/v1/drills"},         {"events", "/v1/events"},
+    {"history", "/v1/history"},       {"log", "/v1/log"},
+    {"metrics", "/v1/metrics"},
+};
+
+/* Fields of a resource below which no value is told. */
+static const char *const delicate[] = {"sealed", "inline", "sha256",   "scrypt",
+                                       "bcrypt", "tokens", "headers",  "query",
+                                       "claims", "url",    "endpoint", "annotations"};
+
+static bool is_delicate(const struct value *value)
+{
+    for (size_t i = 0; i < sizeof delicate / sizeof delicate[0]; i++)
+        if (slice_equal(value->key, slice_from_string(delicate[i])))
+            return true;
+    /* The `when` of a split, and any path with a query. */
+    return (value->type == VALUE_MAP && slice_equal(value->key, SLICE("when"))) ||
+           (value->type == VALUE_SCALAR && slice_equal(value->key, SLICE("path")) &&
+            slice_find_byte(value->text, '?') != SIZE_MAX);
+}
+
+static void hide(struct value *value, bool is_hidden)
+{
+    is_hidden |= is_delicate(value);
+    if (is_hidden && value->type == VALUE_SCALAR) {
+        value->text = SLICE("(hidden)");
+        value->quoted = true;
+        value->is_number = false;
+    }
+    for (struct value *child = value->first; child != NULL; child = child->next)
+        hide(child, is_hidden);
+}
+
+static void emit_part(struct emit *emit, struct client *client, const char *name,
+                      const char *path, bool is_configuration)
+{
+    struct error err = ERROR_NONE;
+    struct answer answer;
+    char target[128];
+
+    snprintf(target, sizeof target, "%s?consistency=stale", path);
+    const struct call call = {.method = "GET", .target = slice_from_string(target)};
+    progress_show("asking for %s", name);
+    emit_key(emit, name);
+    if (client_call(client, &call, &answer, &err) != GW_OK) {
+        emit_cstring(emit, err.text);
+        return;
+    }
+    if (answer.root != NULL) {
+        if (is_configuration)
+            hide(answer.root, false);
+        value_emit(emit, answer.root);
+    } else {
+        emit_string(emit, is_configuration ? SLICE("the answer cannot be read")
+                                           : buffer_slice(&answer.body));
+    }
+    answer_free(&answer);
+}
+
+static void emit_bundle(struct buffer *out, struct client *client)
+{
+    char now[INSTANT_TEXT_SIZE], path[64];
+    struct emit emit;
+
+    instant_format(instant_wall_ms(), now);
+    emit_init(&emit, out, true);
+    emit_object(&emit);
+    emit_text(&emit, "at", slice_from_string(now));
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
+        emit_part(&emit, client, parts[i].name, parts[i].target, false);
+    emit_key(&emit, "resources");
+    emit_object(&emit);
+    for (enum kind kind = 0; kind < KIND_COUNT; kind++) {
+        snprintf(path, sizeof path, "/v1/resources/%s", kind_word(kind));
+        emit_part(&emit, client, kind_word(kind), path, true);
+    }
+    emit_object_end(&emit);
+    emit_object_end(&emit);
+    buffer_append_byte(out, '\n');
+    progress_clear();
+}
+
+int run_debug_bundle(struct invocation *invocation)
+{
+    const char *file = option_value(invocation, "--out");
+    struct error err = ERROR_NONE;
+    struct client *client;
+    struct answer answer;
+    struct buffer out;
+    struct stat info;
+
+    /* It is renamed into its place, which would be the end of a device or a link. */
+    if (file == NULL || (lstat(file, &info) == 0 && !S_ISREG(info.st_mode)))
+        return fail_help(invocation->command, "--out has to name a plain file");
+    int exit_code = credential_file_protect(file);
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    /* Where nobody answers, or not to us, that is said instead. */
+    exit_code = client_get(invocation, SLICE("/v1/cluster/members"), &answer);
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    const bool tells = !invocation->quiet && !failure_is_document();
+    if (tells)
+        answer_tell_age(&answer, stdout);
+    answer_free(&answer);
+    exit_code = client_open(invocation, &client);
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    buffer_init(&out, ANSWER_MAX);
+    emit_bundle(&out, client);
+    if (out.failed)
+        exit_code = fail(GW_TOO_LARGE, "gwctl doctor", "the bundle is too large");
+    else if (keyfile_write(file, buffer_slice(&out), 0600, &err) != GW_OK)
+        exit_code = fail_error(&err, "choose another file");
+    else if (tells)
+        printf("%s: %zu bytes; names and addresses are in it, secrets are not\n", file,
+               out.size);
+    buffer_deinit(&out);
+    client_close(client);
+    return exit_code;
+}

@@ -1,0 +1,26 @@
+/* dashboard: an address for a browser, which cannot show a certificate or a token by
+ * itself. */
+#include "cli/core/client.h"
+#include "cli/core/output.h"
+
+#include <stdio.h>
+
+int run_dashboard(struct invocation *invocation)
+{
+    struct answer answer;
+    int exit_code = client_post(invocation, SLICE("/v1/dashboard"), SLICE("{}"), &answer);
+
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    if (!output_tree(invocation, answer.root)) {
+        printf("%.*s\n", SLICE_ARG(value_text(answer.root, "url")));
+        if (!invocation->quiet && invocation->output != OUTPUT_NAME)
+            fprintf(
+                stderr,
+                "It logs in once, until %.*s. The certificate is the cluster's own: the "
+                "browser will ask about it.\n",
+                SLICE_ARG(value_text(answer.root, "expires")));
+    }
+    answer_free(&answer);
+    return EXIT_OK;
+}

@@ -1,0 +1,28 @@
+/* doctor: what somebody should look at, worst first, each with what to do. */
+#include "cli/core/client.h"
+#include "cli/core/findings.h"
+#include "cli/core/output.h"
+
+#include <stdio.h>
+
+int run_doctor(struct invocation *invocation)
+{
+    struct answer answer;
+    int exit_code = client_get(invocation, SLICE("/v1/doctor"), &answer);
+
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    const struct value *findings = value_get(answer.root, "findings");
+    const bool ails = findings_need_attention(findings);
+    if (!output_tree(invocation, answer.root)) {
+        answer_tell_age(&answer, stdout);
+        findings_print(stdout, findings, true);
+        if (findings == NULL || findings->first == NULL)
+            printf("nothing found\n");
+        struct slice more = value_text(answer.root, "more");
+        if (more.size > 0 && !slice_equal(more, SLICE("0")))
+            printf("and %.*s more, none of them worse\n", SLICE_ARG(more));
+    }
+    answer_free(&answer);
+    return ails ? EXIT_DEGRADED : EXIT_OK;
+}

@@ -1,0 +1,111 @@
+/* gwctl sends it and not the node: else whoever may look could call upstreams from within,
+ * past every list of addresses. Nothing of the administrator's own credentials goes along.
+ */
+#include "cli/inspect/explain_send.h"
+
+#include "base/instant.h"
+#include "http/http_url.h"
+#include "http/uri.h"
+#include "model/formats/units.h"
+#include "net/socket/address.h"
+#include "net/stream/blocking.h"
+
+#include <stdio.h>
+
+/* Only the headers that were explained are sent, so there is no default User-Agent. */
+static enum result write_headers(struct buffer *headers,
+                                 const struct invocation *invocation, struct error *err)
+{
+    const char *header;
+
+    for (int at = 0; (header = option_next(invocation, "--header", &at)) != NULL;) {
+        if (!header_value_is_valid(slice_from_string(header)))
+            return error_set(err, GW_USAGE, "a header is one line of text");
+        buffer_printf(headers, "%s\r\n", header);
+    }
+    return GW_OK;
+}
+
+static enum result dial(const struct http_url *url, uint64_t timeout_ms,
+                        struct blocking **ret_connection, struct error *err)
+{
+    const struct tls_config config = {.allow_1_2 = true,
+                                      .protocols = {{.name = TLS_HTTP1}}};
+    char name[ADDRESS_HOST_SIZE], target[ADDRESS_HOST_SIZE + 16];
+    struct tls_context *tls = NULL;
+
+    address_join(url->host, url->port, target, sizeof target);
+    snprintf(name, sizeof name, "%.*s", SLICE_ARG(http_url_server_name(url)));
+    if (url->is_https && tls_context_client(&config, &tls, err) != GW_OK)
+        return err->code;
+    enum result result = blocking_connect(slice_from_string(target), tls,
+                                          &(struct tls_expect){.hostname = name},
+                                          timeout_ms, ret_connection, err);
+    tls_context_unref(tls);
+    return result;
+}
+
+static enum result add_sent(struct answer *explained, const struct answer *answer,
+                            uint64_t duration_ms, struct error *err)
+{
+    struct buffer text;
+    struct emit emit;
+
+    buffer_init(&text, 0);
+    emit_init(&emit, &text, false);
+    emit_object(&emit);
+    emit_key(&emit, "status");
+    emit_i64(&emit, answer->status);
+    emit_text(&emit, "reason", slice_from_string(answer->reason));
+    emit_text(&emit, "requestId", slice_from_string(answer->request_id));
+    emit_key(&emit, "durationMs");
+    emit_u64(&emit, duration_ms);
+    emit_object_end(&emit);
+    struct value *sent = json_read(&explained->arena, buffer_slice(&text), err);
+    buffer_deinit(&text);
+    if (sent == NULL)
+        return err->code;
+    value_set(explained->root, SLICE("sent"), sent);
+    return GW_OK;
+}
+
+enum result explain_send(const struct invocation *invocation, struct answer *explained,
+                         struct error *err)
+{
+    const uint64_t begun_ms = instant_monotonic_ms();
+    const uint64_t deadline_ms = begun_ms + invocation->timeout_ms;
+    struct blocking *connection = NULL;
+    struct answer answer;
+    struct buffer headers;
+    struct http_url url;
+    struct uri uri;
+
+    if (value_get(explained->root, "result") == NULL ||
+        !uri_split(slice_from_string(invocation->arguments[1]), &uri))
+        return error_set(err, GW_FAILED, "what was not explained is not sent");
+    /* The origin alone is parsed, so that the path and query go out exactly as given. */
+    const char *text = invocation->arguments[1];
+    if (uri.authority.size == 0 ||
+        http_url_parse(
+            slice_of(text, (size_t)(uri.authority.data - text) + uri.authority.size), &url,
+            err) != GW_OK)
+        return error_set(err, GW_USAGE,
+                         "send the request: the URL names no host to send it to");
+    answer_init(&answer);
+    buffer_init(&headers, 0);
+    bool is_done = write_headers(&headers, invocation, err) == GW_OK;
+    const struct http_request request = {.method =
+                                             slice_from_string(invocation->arguments[0]),
+                                         .host = uri.authority,
+                                         .path = uri.path,
+                                         .query = uri.query,
+                                         .headers = buffer_slice(&headers)};
+    is_done =
+        is_done && dial(&url, invocation->timeout_ms, &connection, err) == GW_OK &&
+        answer_request_head(&answer, connection, &request, deadline_ms, err) == GW_OK &&
+        add_sent(explained, &answer, instant_monotonic_ms() - begun_ms, err) == GW_OK;
+    blocking_close(connection);
+    buffer_deinit(&headers);
+    answer_free(&answer);
+    return is_done ? GW_OK : error_wrap(err, "send the request");
+}

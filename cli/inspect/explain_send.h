@@ -1,0 +1,15 @@
+/* explain --send: the request that was explained is made, from here, as any client would.
+ */
+#ifndef GW_CLI_INSPECT_EXPLAIN_SEND_H
+#define GW_CLI_INSPECT_EXPLAIN_SEND_H
+
+#include "cli/core/command.h"
+#include "model/value/value.h"
+#include "net/http/admin_call.h"
+
+/* Adds "sent": {"status", "reason", "requestId", "durationMs"} to the tree of `explained`.
+ */
+enum result explain_send(const struct invocation *invocation, struct answer *explained,
+                         struct error *err);
+
+#endif

@@ -1,0 +1,128 @@
+/* explain request, breaker, endpoint, region, node: why something is in the state it is in,
+ * by which evidence, and what would change it. */
+#include "cli/core/client.h"
+#include "cli/core/output.h"
+
+#include <stdio.h>
+
+/* Scalars as "key  value"; what is nested a line for each part. */
+static void print_tree(const struct value *value, int indent)
+{
+    for (const struct value *item = value == NULL ? NULL : value->first; item != NULL;
+         item = item->next) {
+        bool is_nested = item->type == VALUE_MAP || item->type == VALUE_LIST;
+        if (item->key.size > 0)
+            printf("%*s%-*.*s", indent, "", 14 - indent / 2, SLICE_ARG(item->key));
+        else
+            printf("%*s-", indent, "");
+        if (is_nested && item->first == NULL)
+            printf(" none\n");
+        else if (is_nested)
+            printf("\n");
+        else
+            printf(" %.*s\n",
+                   SLICE_ARG(item->type == VALUE_NULL ? SLICE("-") : item->text));
+        if (is_nested)
+            print_tree(item, indent + 2);
+    }
+}
+
+static int explain_key(struct invocation *invocation, struct slice path)
+{
+    struct buffer target;
+    struct answer answer;
+
+    buffer_init(&target, 2048);
+    buffer_append_slice(&target, path);
+    target_encode(&target, slice_from_string(invocation->arguments[0]));
+    int exit_code = client_get(invocation, buffer_slice(&target), &answer);
+    buffer_deinit(&target);
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    if (!output_tree(invocation, answer.root))
+        print_tree(answer.root, 0);
+    answer_free(&answer);
+    return EXIT_OK;
+}
+
+int run_explain_breaker(struct invocation *invocation)
+{
+    return explain_key(invocation, SLICE("/v1/breakers/"));
+}
+
+int run_explain_endpoint(struct invocation *invocation)
+{
+    if (slice_find_byte(slice_from_string(invocation->arguments[0]), '/') == SIZE_MAX)
+        return fail_help(invocation->command, "'%s' is no SERVICE/NAME",
+                         invocation->arguments[0]);
+    return explain_key(invocation, SLICE("/v1/breakers/"));
+}
+
+int run_explain_node(struct invocation *invocation)
+{
+    struct slice name = slice_from_string(invocation->arguments[0]);
+    struct answer answer;
+    int exit_code = client_get(invocation, SLICE("/v1/cluster/members"), &answer);
+
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    const struct value *items = value_get(answer.root, "members"), *item;
+    for (item = items == NULL ? NULL : items->first; item != NULL; item = item->next) {
+        if (slice_equal(value_text(item, "name"), name))
+            break;
+    }
+    if (item == NULL)
+        exit_code = fail(GW_NOT_FOUND, "gwctl cluster members", "there is no node '%.*s'",
+                         SLICE_ARG(name));
+    else if (!output_tree(invocation, item))
+        print_tree(item, 0);
+    answer_free(&answer);
+    return exit_code;
+}
+
+int run_explain_region(struct invocation *invocation)
+{
+    return explain_key(invocation, SLICE("/v1/regions/"));
+}
+
+/* Where to look on: what stood in the request's way may have a reason of its own. */
+static void print_next(const struct value *root)
+{
+    struct slice reason = value_text(root, "reason"), service = value_text(root, "service"),
+                 region = value_text(root, "region"), route = value_text(root, "route");
+
+    if (slice_equal(reason, SLICE("breaker_open")) ||
+        slice_equal(reason, SLICE("panic_none")) ||
+        slice_equal(reason, SLICE("region_path")) ||
+        slice_equal(reason, SLICE("no_endpoint")))
+        printf("next: gwctl explain breaker %.*s@%.*s\n", SLICE_ARG(service),
+               SLICE_ARG(region));
+    else if (service.size > 0)
+        printf("next: gwctl health list\n");
+    else if (route.size > 0)
+        printf("next: gwctl get route %.*s\n", SLICE_ARG(route));
+    else
+        printf("next: gwctl explain %.*s 'http://%.*s%.*s'\n",
+               SLICE_ARG(value_text(root, "method")), SLICE_ARG(value_text(root, "host")),
+               SLICE_ARG(value_text(root, "path")));
+}
+
+int run_explain_request(struct invocation *invocation)
+{
+    struct buffer target;
+    struct answer answer;
+
+    buffer_init(&target, 2048);
+    buffer_append_slice(&target, SLICE("/v1/explain/requests/"));
+    target_encode(&target, slice_from_string(invocation->arguments[0]));
+    int exit_code = client_get(invocation, buffer_slice(&target), &answer);
+    buffer_deinit(&target);
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    if (!output_tree(invocation, answer.root)) {
+        print_tree(answer.root, 0);
+        print_next(answer.root);
+    }
+    answer_free(&answer);
+    return EXIT_OK;
+}

@@ -1,0 +1,117 @@
+/* log level: how much the modules of a node write, or of all nodes, each asked in turn. One
+ * that does not answer is named and decides the exit code; the others are done all the
+ * same. */
+#include "cli/core/client.h"
+#include "cli/core/output.h"
+
+/* "peers=debug"; a level alone is that of all modules. */
+static void write_body(struct buffer *body, const struct invocation *invocation)
+{
+    const char *wish = invocation->arguments[0], *mark = strchr(wish, '=');
+    struct emit emit;
+
+    emit_init(&emit, body, false);
+    emit_object(&emit);
+    emit_text(&emit, "module",
+              mark == NULL ? SLICE("all") : slice_of(wish, (size_t)(mark - wish)));
+    emit_text(&emit, "level", slice_from_string(mark == NULL ? wish : mark + 1));
+    emit_key(&emit, "for");
+    emit_cstring(&emit, option_value(invocation, "--for"));
+    emit_object_end(&emit);
+}
+
+static int ask(struct invocation *invocation, const char *node, struct answer *ret_answer)
+{
+    struct buffer target, body;
+
+    buffer_init(&target, 0);
+    buffer_init(&body, 0);
+    target_at_node(&target, "/v1/log", node);
+    if (invocation->argument_count > 0)
+        write_body(&body, invocation);
+    int exit_code = body.size > 0
+                        ? client_post(invocation, buffer_slice(&target),
+                                      buffer_slice(&body), ret_answer)
+                        : client_get(invocation, buffer_slice(&target), ret_answer);
+    buffer_deinit(&target);
+    buffer_deinit(&body);
+    return exit_code;
+}
+
+/* Puts the items of all members in the place of the list of them. */
+static int ask_all(struct invocation *invocation, struct answer *all)
+{
+    struct value *list = value_get(all->root, "members");
+    int exit_code = EXIT_OK;
+
+    if (list == NULL)
+        return fail(GW_FAILED, "check the endpoint", "the answer names no members");
+    const struct value *member = list->first;
+    *list = (struct value){.type = VALUE_LIST, .key = SLICE("items"), .next = list->next};
+    for (; member != NULL && (exit_code == EXIT_OK || exit_code == EXIT_UNREACHABLE);
+         member = member->next) {
+        struct error err = ERROR_NONE;
+        struct answer answer;
+        char node[64];
+        snprintf(node, sizeof node, "%.*s", SLICE_ARG(value_text(member, "name")));
+        int its_code = ask(invocation, node, &answer);
+        if (its_code != EXIT_OK) {
+            exit_code = its_code;
+            continue;
+        }
+        const struct value *items =
+            value_get(json_read(&all->arena, buffer_slice(&answer.body), &err), "items");
+        for (struct value *item = items == NULL ? NULL : items->first, *next; item != NULL;
+             item = next) {
+            next = item->next;
+            item->next = NULL;
+            value_append(list, item);
+        }
+        answer_free(&answer);
+    }
+    return exit_code;
+}
+
+/* After a change, only what differs from gwd.yaml. */
+static void print(const struct invocation *invocation, const struct answer *answer)
+{
+    static const char *const headings[] = {"NODE", "MODULE", "LEVEL", "FOR"};
+    const struct value *items = value_get(answer->root, "items");
+    const bool is_change = invocation->argument_count > 0;
+    struct output_table table;
+
+    if (items == NULL || items->count == 0 || output_tree(invocation, answer->root) ||
+        (is_change && invocation->quiet))
+        return;
+    answer_tell_age(answer, stdout);
+    output_table_init(&table, headings, 4);
+    for (const struct value *item = items->first; item != NULL; item = item->next) {
+        char left[24] = "-";
+        if (value_text(item, "leftMs").size > 0)
+            output_age(value_text(item, "leftMs"), left);
+        else if (is_change)
+            continue;
+        output_cell(&table, value_text(item, "node"));
+        output_cell(&table, value_text(item, "module"));
+        output_cell(&table, value_text(item, "level"));
+        output_cell(&table, slice_from_string(left));
+    }
+    output_table_print(&table);
+}
+
+int run_log_level(struct invocation *invocation)
+{
+    const char *node = option_value(invocation, "--node");
+    const bool is_all = node != NULL && strcmp(node, "all") == 0;
+    struct answer answer;
+    int exit_code = is_all ? client_get(invocation, SLICE("/v1/cluster/members"), &answer)
+                           : ask(invocation, node, &answer);
+
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    if (is_all)
+        exit_code = ask_all(invocation, &answer);
+    print(invocation, &answer);
+    answer_free(&answer);
+    return exit_code;
+}

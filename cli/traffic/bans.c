@@ -1,0 +1,106 @@
+/* bans: which addresses are shut out, and by whom; one more, or one less. */
+#include "cli/core/client.h"
+#include "cli/core/output.h"
+
+#include <stdio.h>
+
+/* "n1: 5, n2: 7": what was seen where. */
+static struct slice sum_up(const struct value *ban, char *out, size_t size)
+{
+    const struct value *evidence = value_get(ban, "evidence");
+    size_t used = 0;
+
+    out[0] = '\0';
+    for (const struct value *item = evidence == NULL ? NULL : evidence->first; item != NULL;
+         item = item->next) {
+        int written = snprintf(out + used, size - used, "%s%.*s: %.*s",
+                               used == 0 ? "" : ", ", SLICE_ARG(value_text(item, "node")),
+                               SLICE_ARG(value_text(item, "failures")));
+        if (written < 0 || (size_t)written >= size - used)
+            break;
+        used += (size_t)written;
+    }
+    return used == 0 ? SLICE("-") : slice_of(out, used);
+}
+
+static void print_list(const struct answer *answer)
+{
+    static const char *const heads[] = {"CIDR",  "BY",    "EVIDENCE", "REASON",
+                                        "SINCE", "UNTIL", "ACTION"};
+    const struct value *bans = value_get(answer->root, "bans");
+    struct output_table table;
+    char text[256];
+
+    answer_tell_age(answer, stdout);
+    output_table_init(&table, heads, 7);
+    for (const struct value *ban = bans == NULL ? NULL : bans->first; ban != NULL;
+         ban = ban->next) {
+        output_cell(&table, value_text(ban, "cidr"));
+        output_cell(&table, value_text(ban, "by"));
+        output_cell(&table, sum_up(ban, text, sizeof text));
+        output_cell(&table, value_text(ban, "reason"));
+        output_cell(&table, value_text(ban, "since"));
+        output_cell(&table, value_text(ban, "until"));
+        output_cell(&table, value_text(ban, "action"));
+    }
+    output_table_print(&table);
+}
+
+int run_bans_list(struct invocation *invocation)
+{
+    struct answer answer;
+    int exit_code = client_get(invocation, SLICE("/v1/bans"), &answer);
+
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    if (invocation->output == OUTPUT_NAME) {
+        output_names(value_get(answer.root, "bans"), "cidr");
+    } else if (!output_tree(invocation, answer.root)) {
+        print_list(&answer);
+    }
+    answer_free(&answer);
+    return EXIT_OK;
+}
+
+int run_bans_add(struct invocation *invocation)
+{
+    const char *reason = option_value(invocation, "--reason"),
+               *time = option_value(invocation, "--for");
+    struct answer answer;
+    struct buffer body;
+    struct emit emit;
+
+    if (reason == NULL || time == NULL)
+        return fail_help(
+            invocation->command,
+            "--reason and --for are needed: others will ask why, and nobody is "
+            "banned for ever");
+    buffer_init(&body, 4096);
+    emit_init(&emit, &body, false);
+    emit_object(&emit);
+    emit_key(&emit, "cidr");
+    emit_cstring(&emit, invocation->arguments[0]);
+    emit_key(&emit, "for");
+    emit_cstring(&emit, time);
+    emit_key(&emit, "reason");
+    emit_cstring(&emit, reason);
+    emit_object_end(&emit);
+    int exit_code =
+        client_post(invocation, SLICE("/v1/bans"), buffer_slice(&body), &answer);
+    buffer_deinit(&body);
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    if (!output_tree(invocation, answer.root) && !invocation->quiet)
+        printf("%s is banned\n", invocation->arguments[0]);
+    answer_free(&answer);
+    return EXIT_OK;
+}
+
+int run_bans_remove(struct invocation *invocation)
+{
+    int exit_code = client_delete(invocation, "/v1/bans/", invocation->arguments[0]);
+
+    if (exit_code == EXIT_OK && !invocation->quiet)
+        printf("%s is banned no more\n", invocation->arguments[0]);
+    return exit_code;
+}

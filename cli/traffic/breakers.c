@@ -1,0 +1,248 @@
+/* breakers and health: what the cluster has decided of services and endpoints, why, and
+ * what an operator wants instead. */
+#include "cli/core/client.h"
+#include "cli/core/output.h"
+
+#include <stdio.h>
+
+#define NAME_SIZE 128 /* two names and a colon */
+
+static const struct value *first_of(const struct answer *answer, const char *list)
+{
+    const struct value *items = value_get(answer->root, list);
+
+    return items == NULL ? NULL : items->first;
+}
+
+static struct slice or_dash(const struct value *item, const char *key)
+{
+    struct slice text = value_text(item, key);
+
+    return text.size == 0 ? SLICE("-") : text;
+}
+
+/* "bad 2, well 1": the votes that it rests on. */
+static struct slice sum_up(const struct value *item, char out[64])
+{
+    const struct value *evidence = value_get(item, "evidence");
+    unsigned bad = 0, well = 0;
+
+    for (const struct value *vote = evidence == NULL ? NULL : evidence->first; vote != NULL;
+         vote = vote->next) {
+        bad += slice_equal(value_text(vote, "vote"), SLICE("bad"));
+        well += slice_equal(value_text(vote, "vote"), SLICE("well"));
+    }
+    if (bad + well == 0)
+        return SLICE("-");
+    int size = snprintf(out, 64, "bad %u, well %u", bad, well);
+    return slice_of(out, (size_t)size);
+}
+
+/* "SERVICE", or "SERVICE:ROUTE" for the breaker of a route. */
+static struct slice breaker_name(const struct value *item, char out[NAME_SIZE])
+{
+    const struct slice route = value_text(item, "route");
+
+    snprintf(out, NAME_SIZE, "%.*s%s%.*s", SLICE_ARG(value_text(item, "service")),
+             route.size > 0 ? ":" : "", SLICE_ARG(route));
+    return slice_from_string(out);
+}
+
+static void print_name(const struct value *item, bool is_health)
+{
+    char name[NAME_SIZE];
+
+    if (is_health)
+        printf("%.*s/%.*s\n", SLICE_ARG(value_text(item, "service")),
+               SLICE_ARG(value_text(item, "endpoint")));
+    else
+        printf("%s@%.*s\n", breaker_name(item, name).data,
+               SLICE_ARG(value_text(item, "region")));
+}
+
+static void add_breaker(struct output_table *table, const struct value *item)
+{
+    char text[64], name[NAME_SIZE];
+
+    output_cell(table, breaker_name(item, name));
+    output_cell(table, value_text(item, "region"));
+    output_cell(table, value_text(item, "state"));
+    output_cell(table, sum_up(item, text));
+    output_cell(table, value_text(item, "reason"));
+    output_cell(table, or_dash(item, "since"));
+    output_cell(table, or_dash(item, "nextAt"));
+}
+
+static void add_health(struct output_table *table, const struct value *item)
+{
+    output_cell(table, value_text(item, "service"));
+    output_cell(table, value_text(item, "endpoint"));
+    output_cell(table, value_text(item, "address"));
+    output_cell(table, or_dash(item, "region"));
+    output_cell(table, value_text(item, "health"));
+    output_cell(table, or_dash(item, "seenFrom"));
+    output_cell(table, value_text(item, "reason"));
+    output_cell(table, or_dash(item, "since"));
+}
+
+static void print_list(const struct answer *answer, bool is_health)
+{
+    static const char *const of_breakers[] = {"SERVICE", "REGION", "STATE", "EVIDENCE",
+                                              "REASON",  "SINCE",  "NEXT"};
+    static const char *const of_health[] = {"SERVICE", "ENDPOINT",  "ADDRESS", "REGION",
+                                            "HEALTH",  "SEEN-FROM", "REASON",  "SINCE"};
+    struct output_table table;
+
+    answer_tell_age(answer, stdout);
+    output_table_init(&table, is_health ? of_health : of_breakers, is_health ? 8 : 7);
+    for (const struct value *item = first_of(answer, is_health ? "items" : "breakers");
+         item != NULL; item = item->next)
+        (is_health ? add_health : add_breaker)(&table, item);
+    for (const struct value *item = first_of(answer, "routeBreakers"); item != NULL;
+         item = item->next)
+        add_breaker(&table, item);
+    output_table_print(&table);
+}
+
+static int list(struct invocation *invocation, bool is_health)
+{
+    const char *selector = is_health ? option_value(invocation, "--selector") : NULL;
+    struct answer answer;
+    struct buffer target;
+
+    buffer_init(&target, 0);
+    buffer_append_slice(&target, is_health ? SLICE("/v1/health") : SLICE("/v1/breakers"));
+    if (selector != NULL) {
+        buffer_append_slice(&target, SLICE("?selector="));
+        target_encode(&target, slice_from_string(selector));
+    }
+    int exit_code = client_get(invocation, buffer_slice(&target), &answer);
+    buffer_deinit(&target);
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    if (invocation->output == OUTPUT_NAME) {
+        for (const struct value *item = first_of(&answer, is_health ? "items" : "breakers");
+             item != NULL; item = item->next)
+            print_name(item, is_health);
+        for (const struct value *item = first_of(&answer, "routeBreakers"); item != NULL;
+             item = item->next)
+            print_name(item, false);
+    } else if (!output_tree(invocation, answer.root)) {
+        print_list(&answer, is_health);
+    }
+    answer_free(&answer);
+    return EXIT_OK;
+}
+
+int run_breakers_list(struct invocation *invocation)
+{
+    return list(invocation, false);
+}
+
+int run_health_list(struct invocation *invocation)
+{
+    return list(invocation, true);
+}
+
+/* ---- orders ---- */
+
+static void emit_option(struct emit *emit, const struct invocation *invocation,
+                        const char *option, const char *key)
+{
+    const char *value = option_value(invocation, option);
+
+    if (value == NULL)
+        return;
+    emit_key(emit, key);
+    emit_cstring(emit, value);
+}
+
+static int send_order(struct invocation *invocation, struct buffer *target,
+                      struct buffer *body, const char *done)
+{
+    struct answer answer;
+    int exit_code =
+        client_post(invocation, buffer_slice(target), buffer_slice(body), &answer);
+
+    buffer_deinit(target);
+    buffer_deinit(body);
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    if (!output_tree(invocation, answer.root) && !invocation->quiet)
+        printf("%s %s\n", invocation->arguments[0], done);
+    answer_free(&answer);
+    return EXIT_OK;
+}
+
+static int order(struct invocation *invocation, const char *verb, const char *done)
+{
+    bool needs_reason = option_value(invocation, "--reason") == NULL ||
+                        option_value(invocation, "--for") == NULL;
+    struct buffer target, body;
+    struct emit emit;
+
+    if (needs_reason && invocation->command->options != NULL)
+        return fail_help(invocation->command,
+                         "--reason and --for are needed: others will ask why, and nothing "
+                         "is held for ever");
+    buffer_init(&target, 2048);
+    buffer_append_slice(&target, SLICE("/v1/breakers/"));
+    target_encode(&target, slice_from_string(invocation->arguments[0]));
+    buffer_printf(&target, "/%s", verb);
+    buffer_init(&body, 4096);
+    emit_init(&emit, &body, false);
+    emit_object(&emit);
+    emit_option(&emit, invocation, "--reason", "reason");
+    emit_option(&emit, invocation, "--for", "for");
+    emit_object_end(&emit);
+    return send_order(invocation, &target, &body, done);
+}
+
+int run_breakers_trip(struct invocation *invocation)
+{
+    return order(invocation, "trip", "is held open");
+}
+
+int run_breakers_close(struct invocation *invocation)
+{
+    return order(invocation, "close", "is held closed");
+}
+
+int run_breakers_reset(struct invocation *invocation)
+{
+    return order(invocation, "reset",
+                 "is left to itself; the next probe may be sent at once");
+}
+
+int run_health_set(struct invocation *invocation)
+{
+    struct slice service, name = slice_from_string(invocation->arguments[0]);
+    bool is_auto = slice_equal(slice_from_string(invocation->arguments[1]), SLICE("auto"));
+    struct buffer target, body;
+    struct emit emit;
+    char done[64];
+
+    slice_next(&name, '/', &service);
+    if (name.size == 0)
+        return fail_help(invocation->command, "'%s' is no SERVICE/NAME",
+                         invocation->arguments[0]);
+    if (!is_auto && option_value(invocation, "--reason") == NULL)
+        return fail_help(invocation->command, "--reason is needed: others will ask why");
+    buffer_init(&target, 64);
+    buffer_append_slice(&target, SLICE("/v1/health"));
+    buffer_init(&body, 4096);
+    emit_init(&emit, &body, false);
+    emit_object(&emit);
+    emit_key(&emit, "service");
+    emit_string(&emit, service);
+    emit_key(&emit, "endpoint");
+    emit_string(&emit, name);
+    emit_key(&emit, "state");
+    emit_cstring(&emit, invocation->arguments[1]);
+    emit_option(&emit, invocation, "--reason", "reason");
+    emit_option(&emit, invocation, "--for", "for");
+    emit_object_end(&emit);
+    snprintf(done, sizeof done, is_auto ? "is left to its checks" : "is held %.20s",
+             invocation->arguments[1]);
+    return send_order(invocation, &target, &body, done);
+}

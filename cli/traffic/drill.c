@@ -1,0 +1,279 @@
+/* drill list, run, abort, report. Who runs one waits for it, and the node that runs it
+ * notices when they are gone: then everything is taken back. --detach lets it be. */
+#include "base/instant.h"
+#include "cli/core/client.h"
+#include "cli/core/output.h"
+#include "cli/core/progress.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#define PAUSE_US 500000
+#define LOST_MS  30000 /* a node that does not answer for so long will not */
+
+static struct slice known(const struct value *item, const char *key)
+{
+    const struct value *value = value_get(item, key);
+
+    return value == NULL || value->type == VALUE_NULL ? SLICE("-") : value->text;
+}
+
+static bool is_true(const struct value *item, const char *key)
+{
+    return slice_equal(value_text(item, key), SLICE("true"));
+}
+
+static const struct value *report_of(const struct value *drill)
+{
+    const struct value *report = value_get(drill, "report");
+
+    return report == NULL || report->type == VALUE_NULL ? NULL : report;
+}
+
+int run_drill_list(struct invocation *invocation)
+{
+    static const char *const headings[] = {"ID",  "TARGET", "AT",   "STATE", "END",
+                                           "RTO", "RPO",    "LOST", "RESULT"};
+    struct output_table table;
+    struct answer answer;
+    int exit_code = client_get(invocation, SLICE("/v1/drills"), &answer);
+
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    if (output_tree(invocation, answer.root)) {
+        answer_free(&answer);
+        return EXIT_OK;
+    }
+    const struct value *drills = value_get(answer.root, "drills");
+    answer_tell_age(&answer, stdout);
+    if (invocation->output == OUTPUT_NAME) {
+        output_names(drills, "id");
+        answer_free(&answer);
+        return EXIT_OK;
+    }
+    output_table_init(&table, headings, 9);
+    for (const struct value *drill = drills != NULL ? drills->first : NULL; drill != NULL;
+         drill = drill->next) {
+        const struct value *report = report_of(drill);
+        char text[40];
+        output_cell(&table, value_text(drill, "id"));
+        output_cell(&table, value_text(drill, "target"));
+        output_cell(&table, value_text(drill, "at"));
+        output_cell(&table, value_text(drill, "state"));
+        output_cell(&table, known(drill, "end"));
+        snprintf(text, sizeof text, "%.*sms", SLICE_ARG(known(report, "rtoMs")));
+        output_cell(&table, slice_from_string(text[0] == '-' ? "-" : text));
+        output_cell(&table, known(report, "rpo"));
+        output_cell(&table, known(report, "lost"));
+        output_cell(&table, report == NULL           ? SLICE("-")
+                            : is_true(report, "met") ? SLICE("met")
+                                                     : SLICE("missed"));
+    }
+    output_table_print(&table);
+    answer_free(&answer);
+    return EXIT_OK;
+}
+
+static void print_line(const char *what, struct slice value, const char *rest)
+{
+    if (value.size > 0 && !slice_equal(value, SLICE("-")))
+        printf("%-12s %.*s%s\n", what, SLICE_ARG(value), rest);
+    else
+        printf("%-12s unknown\n", what);
+}
+
+/* Prints what there is to say of a drill that is over, and how it exits. */
+static int tell(struct invocation *invocation, const struct value *drill)
+{
+    const struct value *report = report_of(drill);
+    bool is_met = is_true(report, "met");
+
+    if (output_tree(invocation, drill))
+        return is_met ? EXIT_OK : EXIT_DEGRADED;
+    printf("%-12s %.*s, %.*s of %.*s ms\n", "drill", SLICE_ARG(value_text(drill, "id")),
+           SLICE_ARG(known(drill, "lastedMs")), SLICE_ARG(value_text(drill, "forMs")));
+    print_line("target", value_text(drill, "target"), "");
+    print_line("end", known(drill, "end"), "");
+    if (report == NULL) {
+        printf("%-12s none: whoever ran it is lost, or it is not over\n", "report");
+        return EXIT_DEGRADED;
+    }
+    if (slice_equal(value_text(drill, "kind"), SLICE("restore"))) {
+        print_line("restored in", known(report, "restoreMs"), " ms");
+    } else {
+        print_line("RTO", known(report, "rtoMs"),
+                   " ms until 99 % of requests succeeded, and went on to for 10 s");
+        print_line("agreement", known(report, "agreementMs"),
+                   " ms until the cluster decided something about it");
+        printf("%-12s %.*s requests of %.*s\n", "lost", SLICE_ARG(known(report, "lost")),
+               SLICE_ARG(known(report, "requests")));
+        print_line("probes", known(report, "probes"), "");
+    }
+    printf("%-12s %.*s of %.*s acknowledged writes are missing\n", "RPO",
+           SLICE_ARG(known(report, "rpo")), SLICE_ARG(known(report, "acknowledged")));
+    print_line("silence", known(report, "silenceMs"),
+               " ms at most without an acknowledged write");
+    if (is_met)
+        printf("%-12s met: every objective\n", "result");
+    else
+        printf("%-12s missed: %.*s\n", "result", SLICE_ARG(value_text(report, "missed")));
+    return is_met ? EXIT_OK : EXIT_DEGRADED;
+}
+
+static int get(struct invocation *invocation, const char *id, bool waits,
+               struct answer *ret_answer)
+{
+    struct buffer target;
+
+    buffer_init(&target, 1024);
+    buffer_append_slice(&target, SLICE("/v1/drills/"));
+    target_encode(&target, slice_from_string(id));
+    if (waits)
+        buffer_append_slice(&target, SLICE("?wait"));
+    int exit_code = client_get(invocation, buffer_slice(&target), ret_answer);
+    buffer_deinit(&target);
+    return exit_code;
+}
+
+int run_drill_report(struct invocation *invocation)
+{
+    struct answer answer;
+    int exit_code = get(invocation, invocation->arguments[0], false, &answer);
+
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    exit_code = tell(invocation, answer.root);
+    answer_free(&answer);
+    return exit_code;
+}
+
+static int wait_for(struct invocation *invocation, const char *id)
+{
+    uint64_t heard_ms = instant_monotonic_ms();
+
+    for (;;) {
+        struct answer answer;
+        int exit_code = get(invocation, id, true, &answer);
+        uint64_t now_ms = instant_monotonic_ms();
+        if (exit_code == EXIT_OK) {
+            heard_ms = now_ms;
+            struct slice state = value_text(answer.root, "state");
+            if (slice_equal(state, SLICE("done")) || slice_equal(state, SLICE("lost")))
+                exit_code = tell(invocation, answer.root);
+            else
+                exit_code = -1;
+            answer_free(&answer);
+            if (exit_code >= 0)
+                return exit_code;
+        } else if (now_ms - heard_ms > LOST_MS) {
+            return exit_code;
+        }
+        progress_pause(PAUSE_US, "drill %s runs", id);
+    }
+}
+
+static int ask(struct invocation *invocation, bool is_trial, struct answer *ret_answer)
+{
+    const char *region = option_value(invocation, "--region");
+    const char *duration = option_value(invocation, "--for");
+    struct buffer body;
+    struct emit emit;
+
+    buffer_init(&body, 4096);
+    emit_init(&emit, &body, false);
+    emit_object(&emit);
+    emit_key(&emit, "kind");
+    emit_cstring(&emit, invocation->arguments[0]);
+    if (region != NULL) {
+        emit_key(&emit, "region");
+        emit_cstring(&emit, region);
+    }
+    if (duration != NULL) {
+        emit_key(&emit, "for");
+        emit_cstring(&emit, duration);
+    }
+    emit_key(&emit, "dryRun");
+    emit_bool(&emit, is_trial);
+    emit_key(&emit, "detach");
+    emit_bool(&emit, option_value(invocation, "--detach") != NULL);
+    emit_object_end(&emit);
+    int exit_code =
+        client_post(invocation, SLICE("/v1/drills"), buffer_slice(&body), ret_answer);
+    buffer_deinit(&body);
+    return exit_code;
+}
+
+/* Who runs a drill must not be the one that it hits. */
+static int hand_over(const struct invocation *invocation)
+{
+    struct invocation transfer = *invocation;
+
+    if (!invocation->quiet)
+        fprintf(stderr,
+                "this node leads: it hands that over, and the drill hits the next\n");
+    transfer.argument_count = transfer.option_count = 0;
+    transfer.output = OUTPUT_TABLE;
+    transfer.quiet = true;
+    return run_cluster_transfer(&transfer);
+}
+
+int run_drill_run(struct invocation *invocation)
+{
+    struct answer answer;
+    char id[64], target[128];
+    int exit_code = ask(invocation, true, &answer);
+
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    bool must_hand_over = is_true(answer.root, "handOver");
+    snprintf(target, sizeof target, "%.*s",
+             SLICE_ARG(must_hand_over ? SLICE("the next leader")
+                                      : value_text(answer.root, "target")));
+    if (option_value(invocation, "--dry-run") != NULL) {
+        if (!output_tree(invocation, answer.root))
+            printf("%s would concern %s for %.*s ms: it is safe now. This was a trial "
+                   "run\n",
+                   invocation->arguments[0], target,
+                   SLICE_ARG(value_text(answer.root, "forMs")));
+        answer_free(&answer);
+        return EXIT_OK;
+    }
+    answer_free(&answer);
+    if (must_hand_over && (exit_code = hand_over(invocation)) != EXIT_OK)
+        return exit_code;
+    exit_code = ask(invocation, false, &answer);
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    snprintf(id, sizeof id, "%.*s", SLICE_ARG(value_text(answer.root, "id")));
+    if (option_value(invocation, "--detach") != NULL) {
+        if (!output_tree(invocation, answer.root))
+            printf("%s\n", id);
+        answer_free(&answer);
+        return EXIT_OK;
+    }
+    answer_free(&answer);
+    if (!invocation->quiet)
+        fprintf(stderr,
+                "drill %s runs on %s; whatever it breaks comes back when this ends\n", id,
+                target);
+    return wait_for(invocation, id);
+}
+
+int run_drill_abort(struct invocation *invocation)
+{
+    struct buffer target;
+    struct answer answer;
+
+    buffer_init(&target, 1024);
+    buffer_append_slice(&target, SLICE("/v1/drills/"));
+    target_encode(&target, slice_from_string(invocation->arguments[0]));
+    buffer_append_slice(&target, SLICE("/abort"));
+    int exit_code = client_post(invocation, buffer_slice(&target), SLICE(""), &answer);
+    buffer_deinit(&target);
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    if (!output_tree(invocation, answer.root) && !invocation->quiet)
+        printf("%s aborted\n", invocation->arguments[0]);
+    answer_free(&answer);
+    return EXIT_OK;
+}

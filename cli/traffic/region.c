@@ -1,0 +1,197 @@
+/* region list, drain, evacuate, restore. Before a verb does anything it says what the
+ * regions that receive the traffic bear and could bear. */
+#include "base/instant.h"
+#include "cli/core/client.h"
+#include "cli/core/output.h"
+#include "cli/core/progress.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#define PAUSE_US 200000
+#define WAIT_MS  3600000 /* a drain, or a way back, takes as long as it was told to */
+
+static struct slice known(const struct value *item, const char *key)
+{
+    const struct value *value = value_get(item, key);
+
+    return value == NULL || value->type == VALUE_NULL ? SLICE("?") : value->text;
+}
+
+static void print_regions(const struct value *regions)
+{
+    static const char *const headings[] = {"REGION",   "STATE", "SHARE", "NODES",
+                                           "WANTED",   "BUSY",  "WELL",  "LOAD",
+                                           "CAPACITY", "REASON"};
+    struct output_table table;
+
+    output_table_init(&table, headings, 10);
+    for (const struct value *item = regions != NULL ? regions->first : NULL; item != NULL;
+         item = item->next) {
+        char text[64];
+        output_cell(&table, value_text(item, "name"));
+        output_cell(&table, value_text(item, "state"));
+        snprintf(text, sizeof text, "%.*s%%", SLICE_ARG(value_text(item, "share")));
+        output_cell(&table, slice_from_string(text));
+        snprintf(text, sizeof text, "%.*s/%.*s", SLICE_ARG(value_text(item, "live")),
+                 SLICE_ARG(value_text(item, "nodes")));
+        output_cell(&table, slice_from_string(text));
+        output_cell(&table, known(item, "desiredNodes"));
+        snprintf(text, sizeof text, "%.*s%s", SLICE_ARG(known(item, "busy")),
+                 slice_equal(known(item, "busy"), SLICE("?")) ? "" : "%");
+        output_cell(&table, slice_from_string(text));
+        output_cell(&table, known(item, "well"));
+        output_cell(&table, known(item, "load"));
+        output_cell(&table, known(item, "capacity"));
+        const bool is_suspended =
+            slice_equal(value_text(item, "orderSuspended"), SLICE("true"));
+        snprintf(text, sizeof text, "%.*s%s", SLICE_ARG(value_text(item, "reason")),
+                 is_suspended ? " (overrides the operator's evacuation)" : "");
+        output_cell(&table, slice_from_string(text));
+    }
+    output_table_print(&table);
+}
+
+int run_region_list(struct invocation *invocation)
+{
+    struct answer answer;
+    int exit_code = client_get(invocation, SLICE("/v1/regions"), &answer);
+
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    if (!output_tree(invocation, answer.root)) {
+        answer_tell_age(&answer, stdout);
+        const struct value *regions = value_get(answer.root, "regions");
+        if (invocation->output == OUTPUT_NAME)
+            output_names(regions, "name");
+        else
+            print_regions(regions);
+    }
+    answer_free(&answer);
+    return EXIT_OK;
+}
+
+static const struct value *region_in(const struct answer *answer, const char *name)
+{
+    const struct value *regions = value_get(answer->root, "regions");
+
+    for (const struct value *item = regions != NULL ? regions->first : NULL; item != NULL;
+         item = item->next) {
+        if (slice_equal(value_text(item, "name"), slice_from_string(name)))
+            return item;
+    }
+    return NULL;
+}
+
+static int order(struct invocation *invocation, const char *verb, bool is_trial,
+                 struct answer *ret_answer)
+{
+    const char *over = option_value(invocation, "--over");
+    struct buffer target, body;
+    struct emit emit;
+
+    buffer_init(&target, 1024);
+    buffer_append_slice(&target, SLICE("/v1/regions/"));
+    target_encode(&target, slice_from_string(invocation->arguments[0]));
+    buffer_printf(&target, "/%s", verb);
+    buffer_init(&body, 1024);
+    emit_init(&emit, &body, false);
+    emit_object(&emit);
+    if (over != NULL) {
+        emit_key(&emit, "over");
+        emit_cstring(&emit, over);
+    }
+    emit_key(&emit, "force");
+    emit_bool(&emit, option_value(invocation, "--force") != NULL);
+    emit_key(&emit, "dryRun");
+    emit_bool(&emit, is_trial);
+    emit_object_end(&emit);
+    int exit_code =
+        client_post(invocation, buffer_slice(&target), buffer_slice(&body), ret_answer);
+    buffer_deinit(&target);
+    buffer_deinit(&body);
+    return exit_code;
+}
+
+/* Those that take the traffic: all ACTIVE ones but the region itself. */
+static void print_receivers(const struct answer *answer, const char *name)
+{
+    const struct value *regions = value_get(answer->root, "regions");
+
+    for (const struct value *item = regions != NULL ? regions->first : NULL; item != NULL;
+         item = item->next) {
+        if (slice_equal(value_text(item, "name"), slice_from_string(name)) ||
+            !slice_equal(value_text(item, "state"), SLICE("active")))
+            continue;
+        printf("%.*s takes %.*s requests a second now, and could take %.*s\n",
+               SLICE_ARG(value_text(item, "name")), SLICE_ARG(known(item, "load")),
+               SLICE_ARG(known(item, "capacity")));
+    }
+}
+
+static int wait_for(struct invocation *invocation, const char *name, const char *state,
+                    struct answer *answer)
+{
+    const uint64_t deadline_ms =
+        instant_monotonic_ms() +
+        (invocation->has_timeout ? invocation->timeout_ms : (uint64_t)WAIT_MS);
+
+    while (!slice_equal(value_text(region_in(answer, name), "state"),
+                        slice_from_string(state))) {
+        if (instant_monotonic_ms() >= deadline_ms)
+            return fail(GW_TIMEOUT, "gwctl region list",
+                        "region '%s' is still %.*s; the order stands", name,
+                        SLICE_ARG(value_text(region_in(answer, name), "state")));
+        answer_free(answer);
+        progress_pause(PAUSE_US, "waiting for %s to be %s", name, state);
+        int exit_code = client_get(invocation, SLICE("/v1/regions"), answer);
+        if (exit_code != EXIT_OK) {
+            answer_init(answer);
+            return exit_code;
+        }
+    }
+    return EXIT_OK;
+}
+
+static int run_verb(struct invocation *invocation, const char *verb, const char *state)
+{
+    const char *name = invocation->arguments[0];
+    bool is_trial = option_value(invocation, "--dry-run") != NULL;
+    bool is_plain = invocation->output == OUTPUT_TABLE || invocation->output == OUTPUT_WIDE;
+    struct answer answer;
+    int exit_code = order(invocation, verb, true, &answer);
+
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    if (is_plain && !invocation->quiet)
+        print_receivers(&answer, name);
+    if (!is_trial) {
+        answer_free(&answer);
+        exit_code = order(invocation, verb, false, &answer);
+        if (exit_code != EXIT_OK)
+            return exit_code;
+        if (option_value(invocation, "--wait") != NULL)
+            exit_code = wait_for(invocation, name, state, &answer);
+    }
+    if (exit_code == EXIT_OK && !output_tree(invocation, answer.root) && !invocation->quiet)
+        printf("%s %.*s%s\n", name,
+               SLICE_ARG(value_text(region_in(&answer, name), "state")),
+               is_trial ? ", as it was: this was a trial run" : "");
+    answer_free(&answer);
+    return exit_code;
+}
+
+int run_region_drain(struct invocation *invocation)
+{
+    return run_verb(invocation, "drain", "evacuated");
+}
+
+int run_region_evacuate(struct invocation *invocation)
+{
+    return run_verb(invocation, "evacuate", "evacuated");
+}
+
+int run_region_restore(struct invocation *invocation)
+{
+    return run_verb(invocation, "restore", "active");
+}

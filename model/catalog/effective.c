@@ -1,0 +1,275 @@
+/* Combining policies: one pass over the sources in order, each laid over what
+ * came before. */
+#include "model/catalog/effective.h"
+
+#include "model/formats/name_list.h"
+#include "model/kinds/auth_strength.h"
+
+static bool push(struct arena *arena, struct effective_stack *stack, const void *section,
+                 struct effective_origin origin)
+{
+    struct effective_section *item = arena_grow(
+        arena, (void **)&stack->items, &stack->count, &stack->capacity, sizeof *item);
+    if (item == NULL)
+        return false;
+    *item = (struct effective_section){section, origin};
+    return true;
+}
+
+static bool lay(struct arena *arena, struct effective *effective,
+                const struct policy_spec *policy, struct effective_origin origin)
+{
+    if (policy->timeout_ms != GW_ABSENT) {
+        effective->timeout_ms = policy->timeout_ms;
+        effective->timeout_origin = origin;
+    }
+    if (policy->idle_ms != GW_ABSENT) {
+        effective->idle_ms = effective->tunnel_idle_ms = policy->idle_ms;
+        effective->idle_origin = origin;
+    }
+    if (policy->response_header_timeout_ms != GW_ABSENT) {
+        effective->response_header_timeout_ms = policy->response_header_timeout_ms;
+        effective->response_header_timeout_origin = origin;
+    }
+    if (policy->tcp_keep_alive_ms != GW_ABSENT) {
+        effective->tcp_keep_alive_ms = policy->tcp_keep_alive_ms;
+        effective->tcp_keep_alive_origin = origin;
+    }
+    if (policy->importance >= 0) {
+        effective->importance = policy->importance;
+        effective->importance_origin = origin;
+    }
+    if (policy->body_bytes != GW_ABSENT) {
+        effective->body_bytes = policy->body_bytes;
+        effective->body_bytes_origin = origin;
+    }
+#define X(member, type)                      \
+    if (policy->member != NULL) {            \
+        effective->member = policy->member;  \
+        effective->member##_origin = origin; \
+    }
+    EFFECTIVE_SECTIONS(X)
+#undef X
+#define X(member, type)                                           \
+    if (policy->member != NULL &&                                 \
+        !push(arena, &effective->member, policy->member, origin)) \
+        return false;
+    EFFECTIVE_STACKS(X)
+#undef X
+    return true;
+}
+
+static bool is_mandatory(const struct resource *listener, struct slice name)
+{
+    return listener != NULL && NAME_LIST_HAS(listener->listener->mandatory_policies, name);
+}
+
+/* Skips the mandatory Policies of `listener`, so that they apply only once. */
+static bool lay_list(struct arena *arena, struct effective *effective,
+                     const struct catalog *catalog, const struct slice *names, size_t count,
+                     const struct resource *through, const struct resource *listener)
+{
+    for (size_t i = 0; i < count; i++) {
+        const struct resource *policy = catalog_get(catalog, KIND_POLICY, names[i]);
+        if (policy != NULL && !is_mandatory(listener, names[i]) &&
+            !lay(arena, effective, policy->policy,
+                 (struct effective_origin){.resource = policy, .through = through}))
+            return false;
+    }
+    return true;
+}
+
+static bool lay_mandatory(struct arena *arena, struct effective *effective,
+                          const struct catalog *catalog, const struct resource *listener)
+{
+    static const struct authorize_policy deny_all = {.initial = DEFAULT_DENY};
+    const struct listener_spec *spec = listener->listener;
+    const struct auth_policy *own = effective->auth;
+    const struct effective_origin own_origin = effective->auth_origin;
+
+    for (size_t i = 0; i < spec->mandatory_policies.count; i++) {
+        const struct resource *policy =
+            catalog_get(catalog, KIND_POLICY, spec->mandatory_policies.items[i]);
+        if (policy != NULL && !lay(arena, effective, policy->policy,
+                                   (struct effective_origin){policy, listener, true}))
+            return false;
+    }
+    if (!effective->auth_origin.is_mandatory || !effective_is_from_route(own_origin))
+        return true;
+    if (auth_strength_weakening(effective->auth, own) == NULL) {
+        effective->auth = own;
+        effective->auth_origin = own_origin;
+        return true;
+    }
+    /* Only one `auth` can run. Rather than skip a check, deny every request. */
+    return !auth_strength_conflicts(effective->auth, own) ||
+           push(arena, &effective->authorize, &deny_all,
+                (struct effective_origin){.resource = listener, .is_mandatory = true});
+}
+
+/* A `timeout` or `retry.perTry` says how long a response may take, so it replaces the
+ * default wait for response headers. */
+static void settle_header_timeout(struct effective *effective)
+{
+    if (effective->response_header_timeout_origin.resource != NULL)
+        return;
+    if (effective->timeout_origin.resource != NULL)
+        effective->response_header_timeout_origin = effective->timeout_origin;
+    else if (effective->retry != NULL && effective->retry->per_try_ms != GW_ABSENT)
+        effective->response_header_timeout_origin = effective->retry_origin;
+    else
+        return;
+    effective->response_header_timeout_ms = 0;
+}
+
+bool effective_policy(struct arena *arena, const struct catalog *catalog,
+                      const struct resource *listener, const struct resource *route,
+                      struct effective *ret_effective)
+{
+    struct effective effective = {
+        .response_header_timeout_ms = EFFECTIVE_RESPONSE_HEADER_TIMEOUT_MS,
+        .idle_ms = 60000,
+        .tunnel_idle_ms = 3600000,
+        .tcp_keep_alive_ms = 60000,
+        .importance = IMPORTANCE_NORMAL,
+        .body_bytes = 10u << 20,
+    };
+    const struct resource *cluster = catalog_any(catalog, KIND_CLUSTER);
+    if (cluster != NULL) {
+        const struct cluster_defaults *defaults = &cluster->cluster->defaults;
+        if (defaults->timeout_ms != GW_ABSENT) {
+            effective.timeout_ms = defaults->timeout_ms;
+            effective.timeout_origin.resource = cluster;
+        }
+        if (!lay_list(arena, &effective, catalog, defaults->policies.items,
+                      defaults->policies.count, cluster, listener))
+            return false;
+    }
+    if (listener != NULL) {
+        const struct listener_spec *spec = listener->listener;
+        if (effective.body_bytes_origin.resource == NULL) {
+            effective.body_bytes = spec->limits.body_bytes;
+            effective.body_bytes_origin.resource = listener;
+        }
+        if (!lay_list(arena, &effective, catalog, spec->policies.items,
+                      spec->policies.count, listener, listener))
+            return false;
+    }
+    if (route != NULL) {
+        const struct route_spec *spec = route->route;
+        if (!lay_list(arena, &effective, catalog, spec->policies.items,
+                      spec->policies.count, route, listener) ||
+            !lay(arena, &effective, &spec->policy,
+                 (struct effective_origin){.resource = route}))
+            return false;
+    }
+    if (listener != NULL && !lay_mandatory(arena, &effective, catalog, listener))
+        return false;
+    settle_header_timeout(&effective);
+    *ret_effective = effective;
+    return true;
+}
+
+static void emit_origin(struct emit *emit, const char *key, struct effective_origin origin)
+{
+    char text[200] = "default";
+    struct buffer buffer;
+    buffer_init(&buffer, sizeof text - 1);
+    if (origin.resource != NULL)
+        buffer_printf(&buffer, "%s/%.*s", kind_name(origin.resource->kind),
+                      SLICE_ARG(origin.resource->name));
+    if (origin.through != NULL)
+        buffer_printf(&buffer, " of %s/%.*s", kind_name(origin.through->kind),
+                      SLICE_ARG(origin.through->name));
+    emit_key(emit, key);
+    if (buffer.size > 0)
+        emit_string(emit, buffer_slice(&buffer));
+    else
+        emit_cstring(emit, text);
+    buffer_deinit(&buffer);
+}
+
+/* A row of policy_schema by name, and a struct to hold its value for printing. */
+static void emit_row(struct emit *emit, const char *name, const struct policy_spec *holder)
+{
+    const void *object = holder;
+    const struct field *field =
+        schema_field(&policy_schema, slice_from_string(name), &object);
+    emit_key(emit, "value");
+    schema_emit_field(emit, field, object, true);
+}
+
+static void emit_section(struct emit *emit, const char *name,
+                         const struct policy_spec *holder, struct effective_origin origin)
+{
+    emit_object(emit);
+    emit_row(emit, name, holder);
+    emit_origin(emit, "origin", origin);
+    if (origin.is_mandatory) {
+        emit_key(emit, "mandatory");
+        emit_bool(emit, true);
+    }
+    emit_object_end(emit);
+}
+
+void effective_emit(struct emit *emit, const struct effective *effective)
+{
+    static const struct {
+        const char *member, *name;
+    } names[] = {{"rate_limit", "rateLimit"},
+                 {"in_flight", "inFlight"},
+                 {"access_log", "accessLog"}};
+    struct policy_spec holder = {
+        .timeout_ms = effective->timeout_ms,
+        .idle_ms = effective->idle_ms,
+        .response_header_timeout_ms = effective->response_header_timeout_ms,
+        .tcp_keep_alive_ms = effective->tcp_keep_alive_ms,
+        .importance = effective->importance,
+        .body_bytes = effective->body_bytes,
+    };
+    emit_object(emit);
+    emit_key(emit, "timeout");
+    emit_section(emit, "timeout", &holder, effective->timeout_origin);
+    emit_key(emit, "idle");
+    emit_section(emit, "idle", &holder, effective->idle_origin);
+    holder.idle_ms = effective->tunnel_idle_ms;
+    emit_key(emit, "tunnelIdle");
+    emit_section(emit, "idle", &holder, effective->idle_origin);
+    emit_key(emit, "responseHeaderTimeout");
+    emit_section(emit, "responseHeaderTimeout", &holder,
+                 effective->response_header_timeout_origin);
+    emit_key(emit, "tcpKeepAlive");
+    emit_section(emit, "tcpKeepAlive", &holder, effective->tcp_keep_alive_origin);
+    emit_key(emit, "importance");
+    emit_section(emit, "importance", &holder, effective->importance_origin);
+    emit_key(emit, "bodyBytes");
+    emit_section(emit, "bodyBytes", &holder, effective->body_bytes_origin);
+#define NAME_OF(member_)                                      \
+    const char *name = #member_;                              \
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) \
+        if (strcmp(name, names[i].member) == 0)               \
+            name = names[i].name;
+#define X(member, type)                                                \
+    if (effective->member != NULL) {                                   \
+        NAME_OF(member)                                                \
+        holder.member = effective->member;                             \
+        emit_key(emit, name);                                          \
+        emit_section(emit, name, &holder, effective->member##_origin); \
+    }
+    EFFECTIVE_SECTIONS(X)
+#undef X
+#define X(member, type)                                                           \
+    if (effective->member.count > 0) {                                            \
+        NAME_OF(member)                                                           \
+        emit_key(emit, name);                                                     \
+        emit_array(emit);                                                         \
+        for (size_t i = 0; i < effective->member.count; i++) {                    \
+            holder.member = effective->member.items[i].section;                   \
+            emit_section(emit, name, &holder, effective->member.items[i].origin); \
+        }                                                                         \
+        emit_array_end(emit);                                                     \
+    }
+    EFFECTIVE_STACKS(X)
+#undef X
+    emit_object_end(emit);
+}

@@ -1,0 +1,88 @@
+/* The policy that holds for a route on a listener: Cluster defaults, then the
+ * Listener's list, then the Route's list, then the Route's own sections, then the
+ * Listener's mandatory list.
+ *
+ * headers, rateLimit, inFlight, ban, addresses and authorize stack: all apply,
+ * in that order. Any other section is replaced whole by the later one.
+ * One exception: a Route's `auth` that is stricter than a mandatory one stays.
+ * Everything is borrowed from the catalog's resources. */
+#ifndef GW_MODEL_CATALOG_EFFECTIVE_H
+#define GW_MODEL_CATALOG_EFFECTIVE_H
+
+#include "model/catalog/catalog.h"
+
+/* Where a section came from, for `get route --effective` and explain. */
+struct effective_origin {
+    const struct resource *resource; /* Policy or Route or Cluster; NULL: built in */
+    const struct resource *through;  /* whose list named the Policy; NULL: own section */
+    bool is_mandatory;               /* that list is a Listener's mandatoryPolicies */
+};
+
+struct effective_section { /* of a stack */
+    const void *section;   /* struct headers_policy etc. */
+    struct effective_origin origin;
+};
+struct effective_stack {
+    struct effective_section *items;
+    size_t count, capacity;
+};
+
+/* A replaced section: pointer and origin; the pointer is NULL when nobody gave it. */
+#define EFFECTIVE_SECTIONS(X)           \
+    X(retry, struct retry_policy)       \
+    X(hedge, struct hedge_policy)       \
+    X(cors, struct cors_policy)         \
+    X(compress, struct compress_policy) \
+    X(auth, struct auth_policy)         \
+    X(trace, struct sample_policy)      \
+    X(access_log, struct sample_policy) \
+    X(anomaly, struct anomaly_policy)
+#define EFFECTIVE_STACKS(X)                 \
+    X(headers, struct headers_policy)       \
+    X(rate_limit, struct rate_limit_policy) \
+    X(in_flight, struct in_flight_policy)   \
+    X(ban, struct ban_policy)               \
+    X(addresses, struct addresses_policy)   \
+    X(authorize, struct authorize_policy)
+
+#define EFFECTIVE_RESPONSE_HEADER_TIMEOUT_MS 60000
+
+struct effective {
+    /* In all of these, 0 means none. */
+    uint64_t timeout_ms;
+    uint64_t response_header_timeout_ms;
+    uint64_t idle_ms, tunnel_idle_ms; /* `idle` sets both; their defaults differ */
+    uint64_t tcp_keep_alive_ms;
+    int importance;
+    uint64_t body_bytes; /* 0: unlimited; the Listener's unless a Policy says */
+    struct effective_origin timeout_origin, idle_origin, importance_origin,
+        body_bytes_origin, response_header_timeout_origin, tcp_keep_alive_origin;
+#define X(member, type) \
+    const type *member; \
+    struct effective_origin member##_origin;
+    EFFECTIVE_SECTIONS(X)
+#undef X
+#define X(member, type) struct effective_stack member;
+    EFFECTIVE_STACKS(X)
+#undef X
+};
+
+/* Whether the section is the Route's own, or of a Policy that the Route names. */
+static inline bool effective_is_from_route(struct effective_origin origin)
+{
+    const struct resource *owner =
+        origin.through != NULL ? origin.through : origin.resource;
+
+    return owner != NULL && owner->kind == KIND_ROUTE;
+}
+
+/* `listener` may be NULL (any), and `route` where a listener has none. Lists go into
+ * `arena`. False: out of memory. Policies that do not exist are passed over: catalog_check
+ * refuses them. */
+bool effective_policy(struct arena *arena, const struct catalog *catalog,
+                      const struct resource *listener, const struct resource *route,
+                      struct effective *ret_effective);
+/* As JSON: {"timeout": {"value": "2s", "origin": "Policy/careful"}, ...}. */
+void effective_emit(struct emit *emit, const struct effective *effective);
+
+#endif

@@ -1,0 +1,76 @@
+/* The fields of Admin. As with Consumers only hashes are stored: who reads the log or a
+ * backup cannot come as him. */
+#include "model/kinds/kind_admin.h"
+
+#include "base/instant.h"
+#include "model/schema/rows.h"
+
+static const char *const roles[] = {"viewer", "operator", "admin", NULL};
+
+static bool is_sha256(struct slice text)
+{
+    char bytes[32];
+
+    return slice_from_hex(text, bytes, sizeof bytes);
+}
+
+static bool is_kind(struct slice text)
+{
+    return kind_by_name(text) != KIND_NONE;
+}
+
+static const struct field token_fields[] = {
+    STRING(1, struct admin_token, id, "id", .required = true, HONOURED,
+           .help = "Identifies this token among the Admin's tokens, and in the log."),
+    STRING(2, struct admin_token, sha256, "sha256", .required = true, .check = is_sha256,
+           .expected = "64 hex digits: printf %s TOKEN | sha256sum", HONOURED,
+           .help = "SHA-256 of the token, in hex."),
+    TIME(3, struct admin_token, expires, "expires", HONOURED, .empty = EMPTY_NOT_NULL,
+         .help = "Until when it is good."),
+    END,
+};
+SCHEMA(token_schema, struct admin_token, "token", .noun = "token", .fields = token_fields);
+
+static const struct field fields[] = {
+    CHOICE(1, struct admin_spec, role, "role", .initial = "viewer", .values = roles,
+           HONOURED,
+           .help = "viewer reads; operator also writes resources, breakers, health, bans, "
+                   "regions and drills; admin also members, Admins, keys and snapshots."),
+    STRUCT_LIST(2, struct admin_spec, tokens, "tokens", token_schema, HONOURED,
+                .help = "Sent as `authorization: Bearer TOKEN`; gwctl admins makes them."),
+    LIST(STRING, 3, struct admin_spec, certificates, "certificates", HONOURED,
+         .empty = EMPTY_NOT_NULL,
+         .help = "Subject of a client certificate that the cluster's authority signed."),
+    LIST(CIDR, 4, struct admin_spec, sources, "sources", HONOURED, .empty = EMPTY_REJECTED,
+         .help = "Client addresses that may use this Admin; default: any."),
+    LIST(STRING, 5, struct admin_spec, kinds, "kinds", .check = is_kind, HONOURED,
+         .empty = EMPTY_REJECTED, .expected = "a kind of resource, as Route",
+         .help = "Kinds that this Admin may write; default: all that its role allows."),
+    END,
+};
+
+PUBLIC_SCHEMA(admin_schema, struct admin_spec, "Admin", .fields = fields,
+              .help = "A user of the admin API, with a role. Its name appears in the "
+                      "history and in events.");
+
+const char *admin_role_word(enum admin_role role)
+{
+    return roles[role];
+}
+
+bool admin_token_is_good(const struct admin_token *token, uint64_t wall_ms)
+{
+    uint64_t until_ms;
+
+    return token->expires.size == 0 ||
+           (instant_parse(token->expires, &until_ms) && wall_ms < until_ms);
+}
+
+bool admin_is_usable(const struct admin_spec *spec, uint64_t wall_ms)
+{
+    bool has_any = spec->certificates.count > 0;
+
+    for (size_t i = 0; i < spec->tokens.count; i++)
+        has_any |= admin_token_is_good(&spec->tokens.items[i], wall_ms);
+    return has_any && spec->role == ADMIN_ADMIN;
+}

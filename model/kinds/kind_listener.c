@@ -1,0 +1,250 @@
+/* The fields of Listener. */
+#include "model/kinds/kind_listener.h"
+#include "model/kinds/ca_bundle.h"
+
+#include "base/table.h"
+#include "model/schema/rows.h"
+#include "pki/certificate.h"
+
+static const char *const modes[] = {"http", "tcp", "tls-passthrough", NULL};
+static const char *const protocols[] = {"h2", "http/1.1", NULL};
+static const char *const unknown_names[] = {"first", "reject", NULL};
+static const char *const tls_versions[] = {"1.2", "1.3", NULL};
+static const char *const ciphers[] = {"modern", "compatible", NULL};
+static const char *const client_auths[] = {"none", "optional", "required", NULL};
+static const char *const proxy_protocols[] = {"none", "v1", "v2", "any", NULL};
+static const char *const path_modes[] = {"preserve", "normalize", NULL};
+static const char *const forwardeds[] = {"x-forwarded", "rfc7239", "both", "none", NULL};
+
+static const struct field tls_fields[] = {
+    REF_LIST(1, struct listener_tls, certificates, "certificates", KIND_CERTIFICATE,
+             .required = true, HONOURED,
+             .help = "Chosen by SNI, then key type; the first one answers unknown names."),
+    CHOICE(2, struct listener_tls, unknown_name, "unknownName", .values = unknown_names,
+           .initial = "first", HONOURED, .empty = EMPTY_NOT_NULL,
+           .help = "What a name without certificate gets."),
+    CHOICE(3, struct listener_tls, min_version, "minVersion", .values = tls_versions,
+           .initial = "1.2", HONOURED, .empty = EMPTY_NOT_NULL,
+           .help = "Oldest TLS version."),
+    CHOICE(4, struct listener_tls, ciphers, "ciphers", .values = ciphers,
+           .initial = "modern", HONOURED,
+           .help =
+               "modern: AEAD with ECDHE; compatible: nothing weaker than AES-CBC-SHA2."),
+    CHOICE(5, struct listener_tls, client_auth, "clientAuth", .values = client_auths,
+           .initial = "none", HONOURED, .empty = EMPTY_NOT_NULL,
+           .help = "Client certificates."),
+    BLOB(6, struct listener_tls, client_ca, "clientCa", HONOURED, .empty = EMPTY_NOT_NULL,
+         .check = certificate_is_pem, .value_format = ca_bundle_format,
+         .expected = "certificates in PEM", .help = "CAs of client certificates."),
+    BOOL(7, struct listener_tls, tickets, "tickets", .initial = "true", HONOURED,
+         .help = "Session tickets; keys shared by all nodes, rotated every 12h."),
+    END,
+};
+
+static void check_tls(struct decode *decode, const void *object, const struct value *value)
+{
+    const struct listener_tls *tls = object;
+    if (tls->client_auth != CLIENT_AUTH_NONE && tls->client_ca.form == BLOB_NONE)
+        decode_error(decode, value, "clientAuth", "required",
+                     "clientAuth needs clientCa: who signs the clients' certificates");
+}
+SCHEMA(tls_schema, struct listener_tls, "tls", .fields = tls_fields, .check = check_tls);
+
+/* With what the gateway adds, a head must fit where it is written anew (CORE_HEAD_BYTES),
+ * and its lines where they are read (HTTP_HEADERS_MAX). */
+#define HEAD_MAX  (112 << 10)
+#define LINES_MAX 240
+
+static const struct field limits_fields[] = {
+    SIZE(1, struct listener_limits, header_bytes, "headerBytes", .initial = "32KiB",
+         .min = 1024, .max = HEAD_MAX, HONOURED, .help = "All header fields of a request."),
+    NUMBER(2, struct listener_limits, header_count, "headerCount", .initial = "200",
+           .min = 1, .max = LINES_MAX, HONOURED,
+           .help = "Header fields of a request; HTTP/2 cookie fields count as one."),
+    SIZE(3, struct listener_limits, target_bytes, "targetBytes", .initial = "8KiB",
+         .min = 64, .max = HEAD_MAX, HONOURED, .help = "Request target."),
+    SIZE(4, struct listener_limits, body_bytes, "bodyBytes", .initial = "10MiB", HONOURED,
+         .help = "Request body; 0B unlimited."),
+    DURATION(5, struct listener_limits, header_timeout_ms, "headerTimeout",
+             .initial = "60s", .min = 1, .max = 3600000, HONOURED,
+             .help = "Until the header is complete."),
+    DURATION(6, struct listener_limits, idle_ms, "idle", .initial = "60s", .min = 1,
+             .max = 86400000, HONOURED, .help = "Silence between requests."),
+    SIZE(7, struct listener_limits, body_rate, "bodyRate", .initial = "16B", HONOURED,
+         .help = "Lowest average rate of a request body, per second; 0B none."),
+    DURATION(8, struct listener_limits, write_stall_ms, "writeStall", .initial = "60s",
+             .min = 1, .max = 3600000, HONOURED,
+             .help = "Longest time in which a client accepts no byte of a response."),
+    NUMBER(9, struct listener_limits, connections, "connections", .initial = "0", .min = 0,
+           .max = 10000000, HONOURED, .help = "Connections per node; 0 unlimited."),
+    NUMBER(10, struct listener_limits, address_connections, "addressConnections",
+           .initial = "10000", .min = 0, .max = 10000000, HONOURED,
+           .help = "Connections per client (/64 for IPv6); trusted proxies exempt."),
+    RATE(11, struct listener_limits, address_handshakes, "addressHandshakes",
+         .initial = "10000/10s", HONOURED,
+         .help = "TLS handshakes per client; trusted proxies exempt."),
+    DURATION(12, struct listener_limits, body_grace_ms, "bodyGrace", .min = 100,
+             .max = 3600000, .format = 7, HONOURED,
+             .help = "Time before bodyRate applies to a body (default: 50s, or 5s if "
+                     "bodyRate is set)."),
+    DURATION(13, struct listener_limits, half_close_ms, "halfClose", .initial = "1500ms",
+             .min = 0, .max = 86400000, .format = 7, HONOURED,
+             .help = "Wait for a response after an HTTP/1 client's FIN, then cancel the "
+                     "request; 0s never cancels."),
+    DURATION(
+        14, struct listener_limits, linger_ms, "linger", .initial = "30s", .min = 100,
+        .max = 3600000, .format = 7, HONOURED,
+        .help =
+            "Longest time to discard the rest of a request body after an early response."),
+    END,
+};
+SCHEMA(limits_schema, struct listener_limits, "limits", .fields = limits_fields);
+
+uint64_t listener_body_grace_ms(const struct listener_limits *limits)
+{
+    if (limits->body_grace_ms != GW_ABSENT)
+        return limits->body_grace_ms;
+    return field_is_set(limits, 7) ? 5000 : 50000; /* 7: bodyRate */
+}
+
+static const struct field http2_fields[] = {
+    NUMBER(1, struct listener_http2, streams, "streams", .initial = "100", .min = 1,
+           .max = 100000, HONOURED, .help = "Concurrent streams of a connection."),
+    SIZE(2, struct listener_http2, stream_window, "streamWindow", .initial = "64KiB",
+         .min = 65535, .max = 0x7fffffff, HONOURED,
+         .help = "Upload window of a stream. If unset, it grows for fast uploads."),
+    SIZE(3, struct listener_http2, connection_window, "connectionWindow",
+         .initial = "64MiB", .min = 65535, .max = 0x7fffffff, HONOURED,
+         .help = "Upload window of a connection."),
+    RATE(4, struct listener_http2, resets, "resets", .initial = "1000/10s", HONOURED,
+         .help = "Streams a client may reset before the response is complete. If unset, "
+                 "only rapid resets count."),
+    RATE(5, struct listener_http2, control_frames, "controlFrames", .initial = "100/10s",
+         HONOURED, .help = "Control frames a client may send."),
+    END,
+};
+SCHEMA(http2_schema, struct listener_http2, "http2", .fields = http2_fields);
+
+static const struct field https_redirect_fields[] = {
+    LIST(PATTERN, 1, struct https_redirect, hosts, "hosts", HONOURED, .empty = EMPTY_WARNS,
+         .help = "Hosts to redirect, exact or *.suffix (default: all)."),
+    LIST(PATTERN, 2, struct https_redirect, except, "except", HONOURED,
+         .help = "Hosts that stay on plain HTTP. The most specific name wins."),
+    REF(3, struct https_redirect, listener, "listener", KIND_LISTENER, HONOURED,
+        .help = "Redirect to the port that this TLS Listener binds on the node."),
+    PORT(4, struct https_redirect, port, "port", HONOURED,
+         .help = "Redirect to this port instead, as behind NAT (default: 443)."),
+    END,
+};
+
+static void check_https_redirect(struct decode *decode, const void *object,
+                                 const struct value *value)
+{
+    const struct https_redirect *redirect = object;
+    if (redirect->listener.size > 0 && redirect->port != 0)
+        decode_error(decode, value, "port", "not_allowed",
+                     "set either listener or port, not both");
+}
+SCHEMA(https_redirect_schema, struct https_redirect, "httpsRedirect",
+       .fields = https_redirect_fields, .check = check_https_redirect);
+
+static const struct field fields[] = {
+    BIND(1, struct listener_spec, bind, "bind", .required = true, HONOURED,
+         .help = "Address and port, such as ':8443'; gwd.yaml may override it per node."),
+    CHOICE(2, struct listener_spec, mode, "mode", .values = modes, .initial = "http",
+           HONOURED, .help = "tls-passthrough: Routes match by hosts (SNI) alone."),
+    LIST(CHOICE, 3, struct listener_spec, protocols, "protocols", .values = protocols,
+         .initial = "[h2, http/1.1]", HONOURED, .reserved = "h3",
+         .help = "ALPN order; without tls h2 means prior knowledge."),
+    REF_LIST(4, struct listener_spec, regions, "regions", KIND_REGION, HONOURED,
+             .empty = EMPTY_NOT_NULL, .help = "Where it listens; default: everywhere."),
+    REF(5, struct listener_spec, service, "service", KIND_SERVICE, HONOURED,
+        .help = "tcp only."),
+    REF_LIST(6, struct listener_spec, policies, "policies", KIND_POLICY, HONOURED,
+             .empty = EMPTY_NOT_NULL, .help = "After the Cluster's, before the Route's."),
+    SECTION(7, struct listener_spec, tls, "tls", tls_schema, HONOURED,
+            .empty = EMPTY_NOT_NULL, .help = "Absent: plain text."),
+    CHOICE(8, struct listener_spec, proxy_protocol, "proxyProtocol",
+           .values = proxy_protocols, .initial = "none", HONOURED,
+           .help = "The PROXY protocol's header, taken from trustedProxies only."),
+    LIST(CIDR, 9, struct listener_spec, trusted_proxies, "trustedProxies", HONOURED,
+         .help =
+             "Whose X-Forwarded-* and Forwarded are believed; all others' are replaced."),
+    CHOICE(10, struct listener_spec, forwarded, "forwarded", .values = forwardeds,
+           .initial = "x-forwarded", HONOURED, .help = "What is sent upstream."),
+    DURATION(11, struct listener_spec, drain_ms, "drain", .initial = "30s", .min = 0,
+             .max = 86400000, HONOURED, .help = "Calls in flight may finish."),
+    STRUCT(12, struct listener_spec, limits, "limits", limits_schema, HONOURED,
+           .help = "Bounds of what clients may send and hold."),
+    STRUCT(13, struct listener_spec, http2, "http2", http2_schema, HONOURED,
+           .help = "Bounds of HTTP/2 connections."),
+    STRUCT_LIST(14, struct listener_spec, https_redirects, "httpsRedirects",
+                https_redirect_schema, HONOURED, .empty = EMPTY_NOT_NULL, .format = 7,
+                .help = "Redirect plain HTTP to HTTPS (308), before any Route is matched."),
+    CHOICE(15, struct listener_spec, paths, "paths", .values = path_modes,
+           .initial = "preserve", HONOURED, .format = 7,
+           .help = "Forward the path as the client sent it, or in normal form."),
+    REF_LIST(16, struct listener_spec, mandatory_policies, "mandatoryPolicies", KIND_POLICY,
+             HONOURED, .empty = EMPTY_NOT_NULL, .format = 7,
+             .help = "Policies that no Route can weaken or replace. They apply after the "
+                     "Route's own."),
+    END,
+};
+
+/* A host that two entries claim would leave one of them without effect. */
+static void check_redirected_hosts(struct decode *decode,
+                                   const struct listener_spec *listener,
+                                   const struct value *value)
+{
+    struct table redirected;
+    size_t catch_alls = 0;
+
+    table_init(&redirected);
+    for (size_t i = 0; i < listener->https_redirects.count; i++) {
+        const struct https_redirect *redirect = &listener->https_redirects.items[i];
+        catch_alls += redirect->hosts.count == 0;
+        for (size_t k = 0; k < redirect->hosts.count; k++) {
+            struct slice *host = &redirect->hosts.items[k];
+            if (table_get(&redirected, *host) != NULL)
+                decode_error(decode, value, "httpsRedirects", "duplicate_name",
+                             "host '%.*s' is listed twice", SLICE_ARG(*host));
+            table_put(&redirected, *host, host);
+        }
+    }
+    for (size_t i = 0; i < listener->https_redirects.count; i++) {
+        const struct https_redirect *redirect = &listener->https_redirects.items[i];
+        for (size_t k = 0; k < redirect->except.count; k++)
+            if (table_get(&redirected, redirect->except.items[k]) != NULL)
+                decode_error(decode, value, "httpsRedirects", "duplicate_name",
+                             "host '%.*s' is in both hosts and except",
+                             SLICE_ARG(redirect->except.items[k]));
+    }
+    if (catch_alls > 1)
+        decode_error(decode, value, "httpsRedirects", "duplicate_name",
+                     "only one entry may omit hosts");
+    table_deinit(&redirected);
+}
+
+static void check(struct decode *decode, const void *object, const struct value *value)
+{
+    const struct listener_spec *listener = object;
+    if (listener->service.size > 0 && listener->mode != LISTENER_TCP)
+        decode_error(decode, value, "service", "not_allowed", "only with mode tcp");
+    if (listener->proxy_protocol != PROXY_NONE && listener->trusted_proxies.count == 0)
+        decode_error(decode, value, "proxyProtocol", "required",
+                     "is taken from trustedProxies only: name who sends it");
+    if (listener->mode == LISTENER_TLS_PASSTHROUGH && listener->tls != NULL)
+        decode_error(decode, value, "tls", "not_allowed",
+                     "the certificate is that of who the connection is passed through to");
+    if (listener->mode == LISTENER_TCP && listener->service.size == 0)
+        decode_error(decode, value, NULL, "required", "mode tcp needs a service");
+    if (listener->https_redirects.count > 0 &&
+        (listener->mode != LISTENER_HTTP || listener->tls != NULL))
+        decode_error(
+            decode, value, "httpsRedirects", "not_allowed",
+            "only a Listener with mode http and without tls can redirect to HTTPS");
+    check_redirected_hosts(decode, listener, value);
+}
+
+PUBLIC_SCHEMA(listener_schema, struct listener_spec, "Listener", .fields = fields,
+              .check = check, .help = "An address that takes calls.");

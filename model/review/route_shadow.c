@@ -1,0 +1,365 @@
+/* The index lists each Route by host and path, so the Routes that could cover another one
+ * are found by one lookup per wildcard and path prefix.
+ *
+ * A new Route can also hide stored ones. At equal priority that happens only to a regex, so
+ * regex Routes and those with a negative priority have a list of their own. Only a Route
+ * with a positive priority is compared with all others. */
+#include "model/review/route_shadow.h"
+
+#include "base/hash.h"
+#include "model/formats/match_form.h"
+#include "model/formats/regex_token.h"
+#include "model/review/review.h"
+#include "model/review/route_clash.h"
+
+#define ORDER_OUTRANKABLE 0x5ad0 /* arbitrary, as the other orders are hashes */
+/* Above this product of changed objects and stored Routes, only `doctor` finds the stored
+ * Routes that a change hides. */
+#define COMPARISONS_MAX 500000
+
+enum path_type { PATH_PREFIX, PATH_EXACT, PATH_REGEX };
+
+struct path {
+    enum path_type type;
+    struct slice text; /* in normal form */
+};
+
+static struct path path_of(struct arena *arena, const struct route_match *match)
+{
+    const struct path_match *path = match->path;
+
+    if (path != NULL && path->exact.size > 0)
+        return (struct path){PATH_EXACT, match_form_path(arena, path->exact)};
+    if (path != NULL && path->regex.size > 0)
+        return (struct path){PATH_REGEX, match_form_regex(arena, path->regex)};
+    if (path != NULL && path->prefix.size > 0)
+        return (struct path){PATH_PREFIX, match_form_path(arena, path->prefix)};
+    return (struct path){PATH_PREFIX, SLICE("/")};
+}
+
+/* "a.example", ".example" for a wildcard, or "" for any host. */
+static struct slice host_of(struct arena *arena, const struct route_match *match, size_t i)
+{
+    const struct slice host =
+        match->hosts.count == 0 ? SLICE("") : match_form_host(arena, match->hosts.items[i]);
+
+    return slice_starts_with(host, SLICE("*.")) ? slice_from(host, 1) : host;
+}
+
+static uint64_t order_of(struct slice host, struct path path)
+{
+    return hash_stable_seeded(path.text,
+                              hash_stable_seeded(host, ORDER_OUTRANKABLE + path.type));
+}
+
+bool route_shadow_orders(const struct resource *route, route_shadow_order_fn visit,
+                         void *context)
+{
+    const struct route_match *match = &route->route->match;
+    struct arena arena;
+
+    arena_init(&arena, 0, 0);
+    const struct path path = path_of(&arena, match);
+    bool is_ok = path.text.data != NULL;
+    for (size_t i = 0; is_ok && i < route_clash_hosts(match); i++) {
+        const struct slice host = host_of(&arena, match, i);
+        is_ok = host.data != NULL;
+        if (is_ok)
+            visit(context, order_of(host, path));
+    }
+    if (path.type == PATH_REGEX || route->route->priority < 0)
+        visit(context, ORDER_OUTRANKABLE);
+    arena_deinit(&arena);
+    return is_ok;
+}
+
+/* --- whether one match includes another ------------------------------------ */
+
+/* The whole segments that every matching path starts with: "/api/" for "^/api/v[12]". */
+static struct slice fixed_segments(struct arena *arena, struct path path)
+{
+    if (path.type != PATH_REGEX)
+        return path.text;
+    char *text = arena_alloc(arena, path.text.size + 1);
+    size_t size = 0, whole = 0;
+    if (text == NULL || !slice_starts_with(path.text, SLICE("^")) ||
+        regex_token_has_alternatives(path.text))
+        return SLICE("/");
+    struct regex_scanner scanner = {.rest = slice_from(path.text, 1)};
+    struct regex_token token;
+    while ((token = regex_token_next(&scanner)).type == REGEX_LITERAL &&
+           token.byte_count == 1 && !regex_token_is_optional(scanner)) {
+        if (token.bytes[0] == '/')
+            whole = size + 1;
+        text[size++] = token.bytes[0];
+    }
+    if (whole == 0)
+        return SLICE("/");
+    return slice_of(text, slice_equal(token.text, SLICE("$")) ? size : whole);
+}
+
+/* Of methods or Listeners. An empty list means "all", and GET includes HEAD. */
+static bool includes(const struct slice *all, size_t all_count, const struct slice *some,
+                     size_t some_count)
+{
+    size_t found = 0;
+
+    for (size_t i = 0; i < some_count; i++)
+        for (size_t j = 0; j < all_count; j++)
+            if (slice_equal(some[i], all[j]) || (slice_equal(some[i], SLICE("HEAD")) &&
+                                                 slice_equal(all[j], SLICE("GET")))) {
+                found++;
+                break;
+            }
+    return all_count == 0 || (some_count > 0 && found == some_count);
+}
+
+/* Whether each value that meets `narrow` meets `wide`. Query conditions have no prefix. */
+static bool implies(const struct header_match *narrow, const struct header_match *wide)
+{
+    const bool is_exact = field_is_set(narrow, MATCH_EXACT);
+
+    if (!slice_equal(narrow->name, wide->name) || narrow->present != wide->present)
+        return false;
+    if (field_is_set(wide, MATCH_EXACT))
+        return is_exact && slice_equal(narrow->exact, wide->exact);
+    if (field_is_set(wide, MATCH_REGEX))
+        return field_is_set(narrow, MATCH_REGEX) && slice_equal(narrow->regex, wide->regex);
+    return wide->prefix.size == 0 ||
+           slice_starts_with(is_exact ? narrow->exact : narrow->prefix, wide->prefix);
+}
+
+/* Header conditions come first, then those of the query. */
+static struct header_match condition_at(const struct route_match *match, size_t i)
+{
+    if (i < match->headers.count)
+        return match->headers.items[i];
+    const struct query_match *query = &match->query.items[i - match->headers.count];
+    return (struct header_match){.set = query->set,
+                                 .name = query->name,
+                                 .exact = query->exact,
+                                 .regex = query->regex,
+                                 .present = query->present};
+}
+
+static bool includes_conditions(const struct route_match *wide,
+                                const struct route_match *narrow)
+{
+    for (size_t i = 0; i < wide->headers.count + wide->query.count; i++) {
+        const struct header_match wanted = condition_at(wide, i);
+        const bool is_header = i < wide->headers.count;
+        const size_t end = narrow->headers.count + (is_header ? 0 : narrow->query.count);
+        bool is_implied = false;
+        for (size_t j = is_header ? 0 : narrow->headers.count; j < end && !is_implied;
+             j++) {
+            const struct header_match given = condition_at(narrow, j);
+            is_implied = implies(&given, &wanted);
+        }
+        if (!is_implied)
+            return false;
+    }
+    return true;
+}
+
+/* Everything but the host and the path. */
+static bool includes_rest(const struct route_match *wide, const struct route_match *narrow)
+{
+    return includes(wide->methods.items, wide->methods.count, narrow->methods.items,
+                    narrow->methods.count) &&
+           includes(wide->listeners.items, wide->listeners.count, narrow->listeners.items,
+                    narrow->listeners.count) &&
+           includes_conditions(wide, narrow);
+}
+
+/* --- searching -------------------------------------------------------------- */
+
+struct search {
+    struct review *review;
+    const struct route_spec *route; /* that may be hidden */
+    struct path path;
+    struct slice segments, host;
+};
+
+/* A Route without `listeners` is not served by a Listener that passes TLS through. */
+static bool passes_through(const struct search *search)
+{
+    const struct route_match *match = &search->route->match;
+
+    for (size_t i = 0; i < match->listeners.count; i++) {
+        const struct resource *listener =
+            catalog_get(search->review->catalog, KIND_LISTENER, match->listeners.items[i]);
+        if (listener != NULL && listener->listener->mode != LISTENER_HTTP)
+            return true;
+    }
+    return false;
+}
+
+/* A Route with this host and path that takes all requests of the searched one. */
+static const struct resource *find_at(const struct search *search, struct slice host,
+                                      struct path path)
+{
+    const bool wins_tie = search->path.type == PATH_REGEX && path.type == PATH_PREFIX &&
+                          slice_equal(host, search->host);
+    const uint64_t order = order_of(host, path);
+    struct shelf_cursor cursor = shelf_seek(&search->review->catalog->matches, order);
+
+    for (const struct resource *other; (other = shelf_next_of(&cursor, order)) != NULL;) {
+        const struct route_spec *wide = other->route;
+        if (wide->priority + wins_tie > search->route->priority && !other->has_holes &&
+            includes_rest(&wide->match, &search->route->match) &&
+            (wide->match.listeners.count > 0 || !passes_through(search)))
+            return other;
+    }
+    return NULL;
+}
+
+static const struct resource *find_for_host(const struct search *search, struct slice host)
+{
+    const struct resource *found =
+        search->path.type == PATH_PREFIX ? NULL : find_at(search, host, search->path);
+    const struct slice segments = search->segments;
+
+    for (size_t end = segments.size; found == NULL && end > 0; end--) {
+        const struct slice prefix = slice_sub(segments, 0, end);
+        if (match_form_covers(prefix, segments))
+            found = find_at(search, host, (struct path){PATH_PREFIX, prefix});
+    }
+    return found;
+}
+
+/* Whether the rest of `host` from `at` is the host itself, a wildcard above it, or "" for
+ * any host. */
+static bool starts_pattern(struct slice host, size_t at)
+{
+    return at == 0 || at == host.size || host.data[at] == '.';
+}
+
+static const struct resource *find_cover(const struct search *search)
+{
+    const struct slice host = search->host;
+    const struct resource *found = NULL;
+
+    for (size_t at = 0; found == NULL && at <= host.size; at++)
+        if (starts_pattern(host, at))
+            found = find_for_host(search, slice_from(host, at));
+    return found;
+}
+
+/* Returns a Route that hides `route` if all its hosts are hidden; `wanted` if that is one.
+ */
+static const struct resource *find_shadow(struct review *review,
+                                          const struct resource *route,
+                                          const struct resource *wanted)
+{
+    const struct route_match *match = &route->route->match;
+    struct search search = {review, route->route, path_of(review->scratch, match)};
+    const struct resource *result = NULL;
+
+    search.segments = fixed_segments(review->scratch, search.path);
+    for (size_t i = 0; i < route_clash_hosts(match); i++) {
+        search.host = host_of(review->scratch, match, i);
+        const struct resource *found =
+            search.host.data == NULL || search.path.text.data == NULL ? NULL
+                                                                      : find_cover(&search);
+        if (found == NULL)
+            return NULL;
+        if (result == NULL || found == wanted)
+            result = found;
+    }
+    return result;
+}
+
+const struct resource *route_shadow_find_for_path(struct review *review, size_t host,
+                                                  struct slice path)
+{
+    struct route_spec lowest = *review->resource->route;
+    const struct search search = {review,
+                                  &lowest,
+                                  {PATH_EXACT, path},
+                                  path,
+                                  host_of(review->scratch, &lowest.match, host)};
+
+    lowest.priority = INT64_MIN;
+    return search.host.data == NULL ? NULL : find_cover(&search);
+}
+
+static const char *hint_for(struct review *review, const struct resource *hidden,
+                            const struct resource *shadow)
+{
+    return review_text(review, "give Route/%.*s a priority above %lld, or delete it",
+                       SLICE_ARG(hidden->name), (long long)shadow->route->priority);
+}
+
+/* A cheap test that rules out most pairs: whether `hosts` has one that includes a host of
+ * `narrow`. */
+static bool shares_host(struct arena *arena, const struct table *hosts,
+                        const struct route_match *narrow)
+{
+    for (size_t i = 0; i < route_clash_hosts(narrow); i++) {
+        const struct slice host = host_of(arena, narrow, i);
+        for (size_t at = 0; at <= host.size; at++)
+            if (starts_pattern(host, at) && table_get(hosts, slice_from(host, at)) != NULL)
+                return true;
+    }
+    return false;
+}
+
+/* `hosts` has those of the reviewed Route. */
+static void report_if_hidden(struct review *review, const struct table *hosts,
+                             const struct resource *other)
+{
+    const struct resource *route = review->resource;
+
+    if (other->route->priority <= route->route->priority &&
+        includes_rest(&route->route->match, &other->route->match) &&
+        shares_host(review->scratch, hosts, &other->route->match) &&
+        find_shadow(review, other, route) == route)
+        review_warning(
+            review, "spec.match", "shadowed_route", hint_for(review, other, route),
+            "shadows Route/%.*s, which then gets no requests", SLICE_ARG(other->name));
+}
+
+/* Routes in the change are reviewed themselves. */
+static void review_stored_routes(struct review *review)
+{
+    const struct catalog *catalog = review->catalog;
+    const struct route_match *match = &review->resource->route->match;
+    const bool is_raised = review->resource->route->priority > 0;
+    struct shelf_cursor cursor = is_raised
+                                     ? shelf_first(&catalog->shelves[KIND_ROUTE])
+                                     : shelf_seek(&catalog->matches, ORDER_OUTRANKABLE);
+    struct table hosts;
+
+    table_init(&hosts);
+    for (size_t i = 0; i < route_clash_hosts(match); i++)
+        if (!table_put(&hosts, host_of(review->scratch, match, i), review))
+            review_error(review, "spec.match.hosts", "no_memory", NULL, "out of memory");
+    for (size_t left = COMPARISONS_MAX / review->change->count; left > 0; left--) {
+        const struct resource *other =
+            is_raised ? shelf_next(&cursor) : shelf_next_of(&cursor, ORDER_OUTRANKABLE);
+        if (other == NULL)
+            break;
+        if (!other->has_holes &&
+            change_find(review->change, KIND_ROUTE, other->name) == NULL)
+            report_if_hidden(review, &hosts, other);
+    }
+    table_deinit(&hosts);
+}
+
+void review_shadowed_routes(struct review *review)
+{
+    const struct resource *route = review->resource;
+
+    if (route->kind != KIND_ROUTE)
+        return;
+    const struct resource *shadow = find_shadow(review, route, NULL);
+    if (shadow != NULL)
+        review_warning(
+            review, "spec.match", "shadowed_route", hint_for(review, route, shadow),
+            "gets no requests, because Route/%.*s shadows it%s", SLICE_ARG(shadow->name),
+            shadow->route->priority == route->route->priority
+                ? ": at equal priority, a prefix or no path outranks a regex"
+                : " with a higher priority");
+    if (review->change != NULL)
+        review_stored_routes(review);
+}

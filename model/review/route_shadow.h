@@ -1,0 +1,23 @@
+/* Routes that never get a request, because other Routes take precedence for everything that
+ * they match (docs/PATHS.md). The check is review_shadowed_routes() and uses the catalog's
+ * index. It reports only what is certain: it does not compare two different regexes. */
+#ifndef GW_MODEL_REVIEW_ROUTE_SHADOW_H
+#define GW_MODEL_REVIEW_ROUTE_SHADOW_H
+
+#include "model/catalog/resource.h"
+
+typedef void (*route_shadow_order_fn)(void *context, uint64_t order);
+
+/* Calls `visit` with each order under which the index must list `route`. False: out of
+ * memory. */
+bool route_shadow_orders(const struct resource *route, route_shadow_order_fn visit,
+                         void *context);
+
+struct review;
+/* Returns the most specific Route that would match all requests of the reviewed Route for
+ * its host number `host`, if their path were `path` (in normal form). NULL: there is none.
+ * Regexes and priorities are not considered. */
+const struct resource *route_shadow_find_for_path(struct review *review, size_t host,
+                                                  struct slice path);
+
+#endif

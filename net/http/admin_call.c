@@ -1,0 +1,164 @@
+/* One connection per call: a command makes one or two, and a fresh connection
+ * has no state to go wrong. The price is a TLS handshake each, about a
+ * millisecond. */
+#include "net/http/admin_call.h"
+
+#include "base/instant.h"
+#include "net/http/http_blocking.h"
+#include "pki/key.h"
+
+#include <stdio.h>
+
+void answer_init(struct answer *answer)
+{
+    memset(answer, 0, sizeof *answer);
+    buffer_init(&answer->body, ANSWER_MAX);
+    arena_init(&answer->arena, 0, 0);
+}
+
+void answer_free(struct answer *answer)
+{
+    buffer_deinit(&answer->body);
+    arena_deinit(&answer->arena);
+}
+
+static void copy_header(const struct http_message *head, const char *name, char *out,
+                        size_t size)
+{
+    const struct http_header *header = message_find(head, slice_from_string(name), NULL);
+
+    out[0] = '\0';
+    if (header != NULL)
+        snprintf(out, size, "%.*s", SLICE_ARG(header->value));
+}
+
+static void copy_head(struct answer *answer, const struct http_message *head)
+{
+    answer->status = (int)head->status;
+    copy_header(head, "gw-reason", answer->reason, sizeof answer->reason);
+    copy_header(head, "x-request-id", answer->request_id, sizeof answer->request_id);
+    copy_header(head, "etag", answer->etag, sizeof answer->etag);
+    copy_header(head, "gw-revision", answer->revision, sizeof answer->revision);
+    copy_header(head, "gw-lag", answer->lag, sizeof answer->lag);
+    copy_header(head, "gw-quarantined", answer->quarantined, sizeof answer->quarantined);
+    copy_header(head, "gw-laggards", answer->laggards, sizeof answer->laggards);
+}
+
+/* Passes the body so far to the answer's taker. Returns false if the taker refuses it. */
+static bool deliver(struct answer *answer, struct buffer *body, struct error *err)
+{
+    if (body->size == 0)
+        return true;
+    answer->is_refused =
+        !answer->taker->take(answer->taker->owner, buffer_slice(body), err);
+    buffer_reset(body);
+    return !answer->is_refused;
+}
+
+/* `idle_ms` is as in struct call. */
+static enum result exchange(struct blocking *connection, const struct http_request *request,
+                            const struct call_deadlines *by, uint64_t idle_ms,
+                            struct answer *answer, struct error *err)
+{
+    uint64_t deadline_ms = by->begun_ms;
+    enum result result = GW_AGAIN;
+    struct http_blocking http;
+    struct http_response *response = &http.response;
+
+    http_blocking_init(&http, connection, request);
+    while (result == GW_AGAIN) {
+        const bool had_head = response->has_head;
+        result = http_blocking_step(&http, deadline_ms, err);
+        if (!response->has_head)
+            continue;
+        const bool is_ok = response->status == 200,
+                   is_streamed = is_ok && answer->taker != NULL;
+        if (!had_head)
+            copy_head(answer, &response->head);
+        if (!had_head && is_streamed)
+            answer->taker->begin(answer->taker->owner);
+        if (is_streamed && !deliver(answer, &response->body, err)) {
+            result = err->code;
+            break;
+        }
+        deadline_ms =
+            is_ok && idle_ms != 0 ? instant_monotonic_ms() + idle_ms : by->whole_ms;
+    }
+    buffer_deinit(&answer->body);
+    answer->body = response->body;
+    buffer_init(&response->body, 0);
+    http_blocking_deinit(&http);
+    return result;
+}
+
+enum result answer_request_head(struct answer *answer, struct blocking *connection,
+                                const struct http_request *request, uint64_t deadline_ms,
+                                struct error *err)
+{
+    const struct call_deadlines by = {deadline_ms, deadline_ms, deadline_ms};
+
+    return exchange(connection, request, &by, 0, answer, err);
+}
+
+static enum result send_call(struct blocking *connection, const struct call *call,
+                             const char *request_id, const struct call_deadlines *by,
+                             struct answer *answer, struct error *err)
+{
+    struct http_request request = {.method = slice_from_string(call->method),
+                                   .host = SLICE("gwd"),
+                                   .path = call->target,
+                                   .read_body = HTTP_READ_ANY_BODY,
+                                   .body_max_bytes = ANSWER_MAX};
+    struct buffer headers;
+
+    buffer_init(&headers, 0);
+    buffer_append_slice(
+        &headers, SLICE("user-agent: " HTTP_USER_AGENT "\r\naccept: application/json\r\n"));
+    if (request_id != NULL)
+        buffer_printf(&headers, "idempotency-key: %s\r\n", request_id);
+    if (call->after != NULL && call->after[0] != '\0')
+        buffer_printf(&headers, "last-event-id: %s\r\n", call->after);
+    if (call->token.size > 0)
+        buffer_printf(&headers, "authorization: Bearer %.*s\r\n", SLICE_ARG(call->token));
+    if (call->if_match != NULL)
+        buffer_printf(&headers, "if-match: %s\r\n", call->if_match);
+    if (call->body.size > 0 || request_id != NULL) {
+        buffer_printf(&headers, "content-type: %s\r\n",
+                      call->content_type != NULL ? call->content_type : "application/json");
+        request.body = call->body.size > 0 ? call->body : SLICE("");
+    }
+    request.headers = buffer_slice(&headers);
+    const enum result result =
+        headers.failed ? error_set(err, GW_NO_MEMORY, "out of memory")
+                       : exchange(connection, &request, by, call->idle_ms, answer, err);
+    key_buffer_wipe(&headers);
+    return result;
+}
+
+enum result call_run(const struct call *call, struct slice endpoint,
+                     struct tls_context *tls, const char *request_id,
+                     const struct call_deadlines *by, struct answer *answer,
+                     bool *ret_was_sent, struct error *err)
+{
+    bool is_tls = slice_starts_with(endpoint, SLICE("https://"));
+    struct slice target = is_tls ? slice_from(endpoint, 8) : endpoint;
+    struct tls_expect expect = {.kind = IDENTITY_NODE};
+    uint64_t now_ms = instant_monotonic_ms();
+    struct blocking *connection;
+
+    *ret_was_sent = false;
+    if (slice_ends_with(target, SLICE("/")))
+        target.size--;
+    if (blocking_connect(target, is_tls ? tls : NULL, is_tls ? &expect : NULL,
+                         by->connected_ms > now_ms ? by->connected_ms - now_ms : 1,
+                         &connection, err) != GW_OK) {
+        /* A server that fails the TLS handshake is not the node that was meant. */
+        if (err->code != GW_UNAUTHORISED && err->code != GW_FORBIDDEN)
+            err->code = GW_UNREACHABLE;
+        return err->code;
+    }
+    *ret_was_sent = true;
+    const enum result result = send_call(connection, call, request_id, by, answer, err);
+    blocking_close(connection);
+    return result;
+}

@@ -1,0 +1,262 @@
+/* The admin API: who may ask, and which room answers. The UNIX socket's file mode is one
+ * gate, tokens and certificates are the other (rights.h); nothing is answered to anybody
+ * else, and what each address takes stands beside it.
+ *
+ * Bodies in work are counted in bytes over all requests, so that many large ones
+ * cannot take the node's memory: above the limit a request is refused, 429. */
+#include "node/control/api/admin.h"
+
+#include "base/instant.h"
+#include "base/log.h"
+#include "net/socket/listener.h"
+#include "node/control/api/admin_routes.h"
+#include "node/control/cluster/quarantine.h"
+#include "node/control/inspect/dashboard.h"
+#include "node/control/keys/credentials.h"
+#include "node/control/ports.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define REQUESTS_MAX      512
+#define SUBJECT_MAX       4096
+#define STRANGER_BODY_MAX (16u << 10)
+
+static bool path_matches(const struct request *request, const char *path)
+{
+    struct slice rest = slice_from_string(path);
+    struct slice part;
+    size_t i = 0;
+
+    while (slice_next(&rest, '/', &part)) {
+        if (i == request->part_count)
+            return false;
+        if (!slice_equal(part, SLICE("*")) && !slice_equal(part, request->parts[i]))
+            return false;
+        i++;
+    }
+    return i == request->part_count;
+}
+
+/* False: answered already. */
+static bool is_allowed(struct request *request, enum least least)
+{
+    const enum least has = (enum least)(request->rights.role + LEAST_VIEWER);
+
+    if (least != LEAST_NOBODY && has >= least)
+        return true;
+    request->control->requests_refused++;
+    request_fail(request, GW_FORBIDDEN, "%.*s %.*s takes the role %s, and yours is %s",
+                 SLICE_ARG(request->method), SLICE_ARG(request->path),
+                 least == LEAST_NOBODY ? "of nobody"
+                                       : admin_role_word((enum admin_role)(least - 1)),
+                 admin_role_word(request->rights.role));
+    return false;
+}
+
+/* Returns false after it has rejected the request. */
+static bool is_query_valid(struct request *request)
+{
+    const struct query_rules rules = admin_route_query_rules(request->route);
+    struct error err = ERROR_NONE;
+    struct problems warnings;
+    struct emit emit;
+
+    if (request->query.size == 0)
+        return true;
+    problems_init(&warnings);
+    const enum result result = query_check(&rules, request->query, &warnings, &err);
+    /* The node that the client called adds the warnings, whatever the leader's version. */
+    if (warnings.count != 0 && request->forwarded == NULL) {
+        emit_init(&emit, &request->out, false);
+        problems_emit(&warnings, &emit, true);
+        if (!request->out.failed)
+            request->query_warnings =
+                arena_copy(&request->arena, buffer_slice(&request->out));
+        buffer_reset(&request->out);
+    }
+    problems_deinit(&warnings);
+    if (result != GW_OK)
+        request_fail_error(request, &err);
+    return result == GW_OK;
+}
+
+void admin_route(struct request *request)
+{
+    size_t used = 0;
+
+    for (size_t i = 0; i < admin_route_count; i++) {
+        if (!path_matches(request, admin_routes[i].path))
+            continue;
+        if (!slice_equal(request->method, slice_from_string(admin_routes[i].method))) {
+            used += (size_t)snprintf(request->allow + used, sizeof request->allow - used,
+                                     "%s%s", used == 0 ? "" : ", ", admin_routes[i].method);
+            continue;
+        }
+        request->allow[0] = '\0';
+        request->route = &admin_routes[i];
+        if (!is_allowed(request, admin_routes[i].least) || !is_query_valid(request))
+            return;
+        if (admin_routes[i].is_safe || slice_equal(request->method, SLICE("GET")) ||
+            quarantine_admits(request))
+            admin_routes[i].run(request);
+        return;
+    }
+    if (used != 0)
+        request_fail(request, GW_METHOD_NOT_ALLOWED, "'%.*s' takes %s, not %.*s",
+                     SLICE_ARG(request->path), request->allow, SLICE_ARG(request->method));
+    else
+        request_fail(request, GW_NOT_FOUND, "the admin API has nothing at '%.*s'",
+                     SLICE_ARG(request->path));
+}
+
+static void refuse(struct http_call *call, enum result code, const char *sentence)
+{
+    struct buffer body;
+    struct error err;
+    struct http_field fields[2] = {
+        {SLICE("content-type"), SLICE("application/problem+json")}};
+    size_t count = 1;
+
+    if (code == GW_UNAUTHORISED)
+        fields[count++] = (struct http_field){SLICE("www-authenticate"), SLICE("Bearer")};
+    if (code == GW_LIMIT)
+        fields[count++] = (struct http_field){SLICE("retry-after"), SLICE("1")};
+    error_set(&err, code, "%s", sentence);
+    buffer_init(&body, 4096);
+    unsigned status = problem_write(&body, &err, NULL);
+    http_server_reply(call, status, fields, count, buffer_slice(&body));
+    buffer_deinit(&body);
+}
+
+/* Who it is, and what he may. With `guesses`, somebody who tries tokens is told nothing
+ * more after the first ones, whatever he sends. */
+static enum result let_in(const struct control *control, const struct http_call *call,
+                          struct guesses *guesses, struct rights *ret_rights,
+                          struct error *err)
+{
+    struct visitor visitor = {.is_local = call->transport == STREAM_UNIX,
+                              .identity = call->identity,
+                              .address = call->peer.size == 0 ? NULL : &call->peer};
+    struct slice header = http_call_field(call, SLICE("authorization"));
+    const struct catalog *catalog =
+        control->visible == NULL ? NULL : &control->visible->catalog;
+    const uint64_t now_ms = control_now_ms(control);
+    struct buffer subject;
+
+    if (!visitor.is_local && header.data != NULL &&
+        !rights_read_bearer(header, &visitor.token))
+        return error_set(err, GW_UNAUTHORISED, "authorization takes Bearer and a token");
+    if (guesses != NULL && visitor.token.data != NULL &&
+        !guesses_may_try(guesses, visitor.address, now_ms))
+        return error_set(err, GW_LIMIT,
+                         "too many wrong tokens came from this address: wait a little");
+    buffer_init(&subject, SUBJECT_MAX);
+    if (http_call_subject(call, &subject))
+        visitor.subject = buffer_slice(&subject);
+    enum result result = rights_find(catalog, &visitor, instant_wall_ms(), ret_rights, err);
+    if (guesses != NULL && result == GW_UNAUTHORISED && visitor.token.data != NULL)
+        guesses_note(guesses, visitor.address, now_ms);
+    buffer_deinit(&subject);
+    return result;
+}
+
+bool admin_still_admits(const struct control *control, const struct http_call *call)
+{
+    struct error err = ERROR_NONE;
+    struct rights rights;
+
+    return !call->is_gone && (let_in(control, call, NULL, &rights, &err) == GW_OK ||
+                              dashboard_rights(control, call, &rights));
+}
+
+/* Who is unknown sends a login at most: STRANGER_BODY_MAX, for which nobody is asked.
+ * The limit tells whether a token is good, so this is a guess like any. */
+static size_t body_limit_of(const struct http_call *call, void *owner)
+{
+    struct control *control = owner;
+    struct error err = ERROR_NONE;
+    struct rights rights;
+
+    return let_in(control, call, &control->guesses, &rights, &err) == GW_OK
+               ? CONTROL_BODY_MAX
+               : STRANGER_BODY_MAX;
+}
+
+static void handle(struct http_call *call, void *owner)
+{
+    struct control *control = owner;
+    struct error err = ERROR_NONE;
+    struct rights rights;
+
+    enum result result = let_in(control, call, &control->guesses, &rights, &err);
+    if (dashboard_serve(control, call, result == GW_OK))
+        return;
+    if (result == GW_UNAUTHORISED && dashboard_rights(control, call, &rights))
+        result = GW_OK;
+    if (result != GW_OK) {
+        control->requests_refused++;
+        refuse(call, err.code, err.text);
+        return;
+    }
+    if (dashboard_forbids(call)) {
+        control->requests_refused++;
+        refuse(call, GW_FORBIDDEN,
+               "a browser may only look, at what the dashboard shows: gwctl does the rest");
+        return;
+    }
+    if (control->request_count >= REQUESTS_MAX ||
+        control->body_bytes + call->body.size > CONTROL_BODIES_MAX) {
+        control->requests_refused++;
+        refuse(call, GW_LIMIT, "too many requests are in work: try again in a moment");
+        return;
+    }
+    struct request *request = request_from_call(control, call, &rights);
+    if (request == NULL)
+        refuse(call, GW_NO_MEMORY, "take the request");
+    else
+        admin_route(request);
+}
+
+/* A socket that another user's gwd left behind cannot be probed by connecting. In the data
+ * directory it is known to be stale, because this process holds the store's lock. */
+static void remove_stale_socket(const struct control_options *options)
+{
+    char path[PATH_MAX];
+    struct stat info;
+
+    snprintf(path, sizeof path, "%s/admin.sock", options->data_dir);
+    if (strcmp(path, options->admin_socket) == 0 && lstat(path, &info) == 0 &&
+        S_ISSOCK(info.st_mode) && info.st_uid != geteuid())
+        unlink(path);
+}
+
+enum result admin_open(struct control *control, struct error *err)
+{
+    const struct http_server_config config = {.handler = handle,
+                                              .owner = control,
+                                              .body_limit = STRANGER_BODY_MAX,
+                                              .body_limit_of = body_limit_of,
+                                              .server_name = "quorumgate"};
+    struct tls_context *tls = NULL;
+    int fd;
+
+    if (http_server_open(control->loop, &config, &control->admin, err) != GW_OK)
+        return error_wrap(err, "open the admin API");
+    remove_stale_socket(&control->options);
+    if (ports_open(&control->options, PORT_ADMIN_SOCKET, &fd, err) != GW_OK ||
+        http_server_listen(control->admin, fd, NULL, err) != GW_OK)
+        return error_wrap(err, "open the admin socket '%s'", control->options.admin_socket);
+    if (control->options.admin_listen[0] == '\0')
+        return GW_OK;
+    if (credentials_admin_tls(control->credentials, &tls, err) != GW_OK)
+        return error_wrap(err, "open the admin port");
+    if (ports_open(&control->options, PORT_ADMIN, &fd, err) == GW_OK)
+        http_server_listen(control->admin, fd, tls, err);
+    tls_context_unref(tls);
+    if (err->code != GW_OK)
+        return error_wrap(err, "open the admin port '%s'", control->options.admin_listen);
+    return GW_OK;
+}

@@ -1,0 +1,55 @@
+/* The routes of the admin API. One table drives dispatch, the role check, the check of
+ * query parameters and /openapi.json. Read-only; any thread. */
+#ifndef GW_NODE_CONTROL_API_ADMIN_ROUTES_H
+#define GW_NODE_CONTROL_API_ADMIN_ROUTES_H
+
+#include "node/control/api/api_types.h"
+#include "node/control/core/admin_query.h"
+#include "node/control/core/request.h"
+
+#define ADMIN_RESPONSES_MAX 2
+
+/* The lowest role that may call a route. A route without one rejects every client. */
+enum least { LEAST_NOBODY, LEAST_VIEWER, LEAST_OPERATOR, LEAST_ADMIN };
+
+struct admin_response {
+    unsigned status;
+    const struct api_type *type;
+};
+
+struct admin_route {
+    const char *method;
+    const char *path; /* without the leading slash; "*" matches one segment */
+    enum least least;
+    request_fn run;
+    const char *id; /* the operationId, which generated clients use as a method name */
+    const char *summary;
+    /* Every parameter that the handler reads. Ends with NULL; may be NULL. */
+    const struct query_parameter *const *query;
+    const struct query_parameter *const *headers;         /* the same, of request headers */
+    const struct api_type *body;                          /* NULL: none */
+    struct admin_response responses[ADMIN_RESPONSES_MAX]; /* other than problem documents */
+    bool is_safe; /* changes nothing that is replicated: also served in quarantine */
+    bool is_read; /* changes nothing, although its method is not GET */
+    bool has_dry_run_in_body;
+};
+
+extern const struct admin_route admin_routes[];
+extern const size_t admin_route_count;
+
+/* The name of the route's lowest role, or "" for LEAST_NOBODY. */
+const char *admin_route_role(const struct admin_route *route);
+
+static inline bool admin_route_is_write(const struct admin_route *route)
+{
+    return !route->is_read && strcmp(route->method, "GET") != 0;
+}
+
+static inline struct query_rules admin_route_query_rules(const struct admin_route *route)
+{
+    return (struct query_rules){.parameters = route->query,
+                                .is_write = admin_route_is_write(route),
+                                .has_dry_run_in_body = route->has_dry_run_in_body};
+}
+
+#endif

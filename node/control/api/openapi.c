@@ -1,0 +1,225 @@
+/* /openapi.json (OpenAPI 3.0), generated from the routes table. */
+#include "node/control/api/admin.h"
+#include "node/control/api/admin_routes.h"
+#include "node/control/api/openapi_schemas.h"
+
+#include <ctype.h>
+#include <stdio.h>
+
+static const char info[] =
+    "{\"title\":\"Quorumgate admin API\",\"version\":\"" CONTROL_VERSION "\","
+    "\"description\":\"Every node serves every operation, and forwards writes to the "
+    "leader. On the admin port, a client authenticates with a token or a TLS client "
+    "certificate. The UNIX socket needs neither. x-least-role is the lowest role that may "
+    "call an operation.\"}";
+
+static const char security_schemes[] =
+    "{\"token\":{\"type\":\"http\",\"scheme\":\"bearer\","
+    "\"description\":\"A token of an Admin resource.\"}}";
+
+static const char problem_response[] =
+    "{\"problem\":{\"description\":\"An error. 400 or 422: an invalid request. 401: "
+    "missing or wrong credentials. 403: the role is too low. 404: no such object. 409 or "
+    "412: a conflict or a failed precondition. 410: the revision is no longer kept. 429: "
+    "too many requests. 503: no quorum, or the node cannot take the request.\","
+    "\"content\":{\"application/problem+json\":"
+    "{\"schema\":{\"$ref\":\"#/components/schemas/Problem\"}}}}}";
+
+/* The path parameter that a "*" stands for, by the segment before it. */
+static const struct query_parameter *path_parameter(struct slice before)
+{
+    static const struct {
+        const char *before;
+        struct query_parameter parameter;
+    } known[] = {
+        {"resources", {"kind", .help = "A kind, such as route. A list also accepts all."}},
+        {"state", {"kind", .help = "A kind, such as route."}},
+        {"bans", {"cidr", .help = "An IP address or a prefix."}},
+        {"breakers", {"name", .help = "SERVICE[:ROUTE][/ENDPOINT][@REGION]"}},
+        {"requests", {"id", .help = "The x-request-id of a failed request."}},
+        {"tokens", {"id"}},
+        {"faults", {"id"}},
+        {"drills", {"id"}}};
+    static const struct query_parameter name = {"name"};
+
+    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
+        if (slice_equal(before, slice_from_string(known[i].before)))
+            return &known[i].parameter;
+    return &name;
+}
+
+static void emit_parameter(struct emit *emit, const struct query_parameter *parameter,
+                           const char *location)
+{
+    static const char *const types[] = {
+        [QUERY_TEXT] = "string", [QUERY_NUMBER] = "integer", [QUERY_FLAG] = "boolean"};
+
+    emit_object(emit);
+    openapi_emit_string(emit, "name", parameter->name);
+    openapi_emit_string(emit, "in", location);
+    openapi_emit_flag(emit, "required", strcmp(location, "path") == 0);
+    openapi_emit_string(emit, "description", parameter->help);
+    emit_key(emit, "schema");
+    emit_object(emit);
+    openapi_emit_string(emit, "type", types[parameter->type]);
+    openapi_emit_enum(emit, parameter->values);
+    emit_object_end(emit);
+    emit_object_end(emit);
+}
+
+static void emit_content(struct emit *emit, const struct api_type *type)
+{
+    emit_key(emit, "content");
+    emit_object(emit);
+    emit_key(emit, type->media_type != NULL ? type->media_type : "application/json");
+    emit_object(emit);
+    emit_key(emit, "schema");
+    openapi_emit_body_schema(emit, type);
+    emit_object_end(emit);
+    emit_object_end(emit);
+}
+
+static void emit_header(struct emit *emit, const char *name, const char *help)
+{
+    emit_key(emit, name);
+    emit_object(emit);
+    openapi_emit_string(emit, "description", help);
+    emit_key(emit, "schema");
+    emit_raw(emit, SLICE("{\"type\":\"string\"}"));
+    emit_object_end(emit);
+}
+
+static void emit_response(struct emit *emit, const struct admin_route *route,
+                          const struct admin_response *response)
+{
+    char status[12];
+
+    snprintf(status, sizeof status, "%u", response->status);
+    emit_key(emit, status);
+    emit_object(emit);
+    openapi_emit_string(emit, "description", response->type->help);
+    emit_key(emit, "headers");
+    emit_object(emit);
+    if (response->type != &api_event_stream)
+        emit_header(emit, "gw-revision", "The revision of the configuration.");
+    if (response->type == &api_resource || route->body == &api_resource ||
+        route->body == &api_merge_patch)
+        emit_header(emit, "ETag", "The object's revision, for If-Match.");
+    if (response->type == &api_apply_result)
+        emit_header(emit, "gw-laggards",
+                    "The nodes that did not serve the change in time.");
+    emit_object_end(emit);
+    emit_content(emit, response->type);
+    emit_object_end(emit);
+}
+
+static void emit_operation(struct emit *emit, const struct admin_route *route)
+{
+    char method[8] = "";
+
+    for (size_t i = 0; route->method[i] != '\0' && i < sizeof method - 1; i++)
+        method[i] = (char)tolower((unsigned char)route->method[i]);
+    emit_key(emit, method);
+    emit_object(emit);
+    openapi_emit_string(emit, "operationId", route->id);
+    openapi_emit_string(emit, "summary", route->summary);
+    openapi_emit_string(emit, "x-least-role", admin_route_role(route));
+    emit_key(emit, "parameters");
+    emit_array(emit);
+    for (size_t i = 0; route->query != NULL && route->query[i] != NULL; i++)
+        emit_parameter(emit, route->query[i], "query");
+    for (size_t i = 0; route->headers != NULL && route->headers[i] != NULL; i++)
+        emit_parameter(emit, route->headers[i], "header");
+    emit_array_end(emit);
+    if (route->body != NULL) {
+        emit_key(emit, "requestBody");
+        emit_object(emit);
+        openapi_emit_flag(emit, "required",
+                          route->body->form == NULL || !route->body->form->may_be_missing);
+        emit_content(emit, route->body);
+        emit_object_end(emit);
+    }
+    emit_key(emit, "responses");
+    emit_object(emit);
+    for (size_t i = 0; i < ADMIN_RESPONSES_MAX && route->responses[i].type != NULL; i++)
+        emit_response(emit, route, &route->responses[i]);
+    emit_key(emit, "default");
+    emit_raw(emit, SLICE("{\"$ref\":\"#/components/responses/problem\"}"));
+    emit_object_end(emit);
+    emit_object_end(emit);
+}
+
+/* Opens the path's object, and writes its parameters. */
+static void begin_path(struct emit *emit, const char *path)
+{
+    const struct query_parameter *parameters[REQUEST_PATH_PARTS];
+    struct slice rest = slice_from_string(path), before = SLICE(""), part;
+    struct buffer key;
+    size_t count = 0;
+
+    buffer_init(&key, 0);
+    for (; slice_next(&rest, '/', &part); before = part) {
+        if (slice_equal(part, SLICE("*")) && count < REQUEST_PATH_PARTS) {
+            parameters[count] = path_parameter(before);
+            buffer_printf(&key, "/{%s}", parameters[count++]->name);
+        } else {
+            buffer_printf(&key, "/%.*s", SLICE_ARG(part));
+        }
+    }
+    emit_key_slice(emit, buffer_slice(&key));
+    emit->buffer->failed |= key.failed;
+    buffer_deinit(&key);
+    emit_object(emit);
+    emit_key(emit, "parameters");
+    emit_array(emit);
+    for (size_t i = 0; i < count; i++)
+        emit_parameter(emit, parameters[i], "path");
+    emit_array_end(emit);
+}
+
+/* Writes the path with all its methods, if `first` is its first row in the table. */
+static void emit_path(struct emit *emit, size_t first)
+{
+    for (size_t i = 0; i < admin_route_count; i++) {
+        if (strcmp(admin_routes[i].path, admin_routes[first].path) != 0)
+            continue;
+        if (i < first)
+            return;
+        if (i == first)
+            begin_path(emit, admin_routes[i].path);
+        emit_operation(emit, &admin_routes[i]);
+    }
+    emit_object_end(emit);
+}
+
+void openapi_get(struct request *request)
+{
+    struct emit emit;
+
+    emit_init(&emit, &request->out, false);
+    emit_object(&emit);
+    openapi_emit_string(&emit, "openapi", "3.0.3");
+    emit_key(&emit, "info");
+    emit_raw(&emit, slice_from_string(info));
+    emit_key(&emit, "security");
+    emit_raw(&emit, SLICE("[{\"token\":[]}]"));
+    emit_key(&emit, "paths");
+    emit_object(&emit);
+    for (size_t i = 0; i < admin_route_count; i++)
+        emit_path(&emit, i);
+    emit_object_end(&emit);
+    emit_key(&emit, "components");
+    emit_object(&emit);
+    emit_key(&emit, "securitySchemes");
+    emit_raw(&emit, slice_from_string(security_schemes));
+    emit_key(&emit, "responses");
+    emit_raw(&emit, slice_from_string(problem_response));
+    emit_key(&emit, "schemas");
+    openapi_emit_schemas(&emit);
+    emit_object_end(&emit);
+    emit_object_end(&emit);
+    if (request->out.failed)
+        request_fail(request, GW_NO_MEMORY, "write the OpenAPI document");
+    else
+        request_reply(request, 200, buffer_slice(&request->out));
+}

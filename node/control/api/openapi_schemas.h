@@ -1,0 +1,19 @@
+/* The schemas in /openapi.json. Any thread. */
+#ifndef GW_NODE_CONTROL_API_OPENAPI_SCHEMAS_H
+#define GW_NODE_CONTROL_API_OPENAPI_SCHEMAS_H
+
+#include "node/control/api/api_types.h"
+
+/* Writes the value of `components.schemas`: every type that a route refers to. */
+void openapi_emit_schemas(struct emit *emit);
+/* Writes the schema of a body: a reference to its component, or a string if it is not JSON.
+ */
+void openapi_emit_body_schema(struct emit *emit, const struct api_type *type);
+/* Writes the keyword "enum" for words separated by spaces. Writes nothing for NULL. */
+void openapi_emit_enum(struct emit *emit, const char *words);
+/* Writes the key and the string. Writes nothing for NULL. */
+void openapi_emit_string(struct emit *emit, const char *key, const char *text);
+/* Writes the key with the value true if `is_true`. */
+void openapi_emit_flag(struct emit *emit, const char *key, bool is_true);
+
+#endif

@@ -1,0 +1,295 @@
+/* Reads of resources. One object is written on the loop; a list may be ten
+ * thousand of them and is written on the pool, from an edition that stays. */
+#include "model/catalog/effective.h"
+#include "model/catalog/resource_emit.h"
+#include "model/catalog/selector.h"
+#include "node/control/api/admin.h"
+#include "node/control/config/rewind.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define LIST_LIMIT_MAX 100000
+
+static bool kind_of(struct request *request)
+{
+    request->kind = kind_by_name(request->parts[2]);
+    if (request->kind != KIND_NONE)
+        return true;
+    const char *nearest = kind_suggest(request->parts[2]);
+    request_fail(request, GW_NOT_FOUND, "there is no kind '%.*s'%s%s%s",
+                 SLICE_ARG(request->parts[2]), nearest == NULL ? "" : " (did you mean '",
+                 nearest == NULL ? "" : nearest, nearest == NULL ? "" : "'?)");
+    return false;
+}
+
+static enum resource_view view_of(struct request *request)
+{
+    if (request_flag(request, "export"))
+        return RESOURCE_EXPORT;
+    return request_flag(request, "effective") ? RESOURCE_EFFECTIVE : RESOURCE_GET;
+}
+
+static bool is_on_listener(const struct route_spec *route, const struct resource *listener)
+{
+    for (size_t i = 0; i < route->match.listeners.count; i++)
+        if (slice_equal(route->match.listeners.items[i], listener->name))
+            return true;
+    return route->match.listeners.count == 0 && listener->listener->mode != LISTENER_TCP;
+}
+
+/* The policy in force depends on the Listener. It goes under `status`, which `apply`
+ * ignores: as part of the spec, the defaults would become settings. */
+static void emit_route_status(struct emit *emit, struct buffer *out,
+                              const struct catalog *catalog, const struct resource *route)
+{
+    const struct resource *listener;
+    struct effective effective;
+    struct arena arena;
+
+    arena_init(&arena, 0, 0);
+    emit_key(emit, "status");
+    emit_object(emit);
+    emit_key(emit, "policyByListener");
+    emit_object(emit);
+    catalog_each(catalog, KIND_LISTENER, listener)
+    {
+        if (!is_on_listener(route->route, listener))
+            continue;
+        if (!effective_policy(&arena, catalog, listener, route, &effective)) {
+            out->failed = true;
+            break;
+        }
+        emit_key_slice(emit, listener->name);
+        effective_emit(emit, &effective);
+    }
+    emit_object_end(emit);
+    emit_object_end(emit);
+    arena_deinit(&arena);
+}
+
+/* Writes the response to a request for one object. */
+static void write_resource(struct request *request, const struct catalog *catalog,
+                           const struct resource *resource, enum resource_view view)
+{
+    struct emit emit;
+
+    emit_init(&emit, &request->out, false);
+    emit_object(&emit);
+    resource_emit_members(&emit, resource, view);
+    if (view == RESOURCE_EFFECTIVE && resource->kind == KIND_ROUTE)
+        emit_route_status(&emit, &request->out, catalog, resource);
+    emit_object_end(&emit);
+    snprintf(request->etag, sizeof request->etag, "%llu",
+             (unsigned long long)resource->mod_revision);
+}
+
+/* ---- lists ---- */
+
+struct listing {
+    struct job job;
+    struct request *request;
+    struct edition *edition;
+    enum resource_view view;
+    enum kind after_kind; /* continue behind this object */
+    struct slice after;
+    uint64_t limit;
+    bool has_limit;
+    uint64_t max_bytes; /* the page ends with the object that reaches it; 0: none */
+    bool has_revision;  /* not the present, but as of then */
+    uint64_t revision;
+    bool is_one; /* not a list */
+    struct error err;
+};
+
+/* The first object of `kind` that may follow the previous page. */
+static struct shelf_cursor page_start(const struct listing *listing, enum kind kind)
+{
+    const struct shelf *shelf = &listing->edition->catalog.shelves[kind];
+
+    if (listing->after.size != 0 && kind == listing->after_kind)
+        return shelf_seek(shelf, shelf_name_order(listing->after));
+    return shelf_first(shelf);
+}
+
+static bool is_page_full(const struct listing *listing, uint64_t count)
+{
+    return (listing->has_limit && count == listing->limit) ||
+           (listing->max_bytes != 0 && count > 0 &&
+            listing->request->out.size >= listing->max_bytes);
+}
+
+/* Pool. "all" lists every kind. */
+static void write_list(struct listing *listing)
+{
+    struct request *request = listing->request;
+    struct slice last = {0};
+    uint64_t count = 0;
+    bool more = false;
+    struct emit emit;
+
+    request_begin(request, &emit, listing->edition->catalog.revision);
+    emit_key(&emit, "items");
+    emit_array(&emit);
+    for (enum kind kind = listing->after_kind; kind < KIND_COUNT && !more; kind++) {
+        struct shelf_cursor cursor = page_start(listing, kind);
+        const struct resource *resource;
+        if (request->kind != KIND_NONE && request->kind != kind)
+            continue;
+        while ((resource = shelf_next(&cursor)) != NULL) {
+            if (kind == listing->after_kind &&
+                slice_compare(resource->name, listing->after) <= 0)
+                continue;
+            if (request->selector.size != 0 &&
+                !selector_matches(request->selector, resource))
+                continue;
+            more = is_page_full(listing, count);
+            if (more)
+                break;
+            count++;
+            last = resource->key;
+            resource_emit(&emit, resource, listing->view);
+        }
+    }
+    emit_array_end(&emit);
+    if (listing->has_limit || listing->max_bytes != 0) {
+        emit_key(&emit, "continue");
+        if (more)
+            emit_string(&emit, last);
+        else
+            emit_null(&emit);
+    }
+    emit_object_end(&emit);
+}
+
+static void write_one(struct listing *listing)
+{
+    struct request *request = listing->request;
+    const struct resource *resource =
+        catalog_get(&listing->edition->catalog, request->kind, request->parts[3]);
+
+    if (resource == NULL) {
+        error_set(&listing->err, GW_NOT_FOUND, "%s/%.*s did not exist at revision %llu",
+                  kind_name(request->kind), SLICE_ARG(request->parts[3]),
+                  (unsigned long long)listing->revision);
+        return;
+    }
+    write_resource(request, &listing->edition->catalog, resource, listing->view);
+}
+
+static void list_run(struct job *job)
+{
+    struct listing *listing = job->owner;
+
+    if (listing->has_revision) {
+        struct edition *earlier =
+            rewind_edition(listing->request->control->env, listing->edition,
+                           listing->revision, &listing->err);
+        if (earlier == NULL)
+            return;
+        edition_unref(listing->edition);
+        listing->edition = earlier;
+    }
+    if (listing->is_one)
+        write_one(listing);
+    else
+        write_list(listing);
+}
+
+static void list_done(struct job *job)
+{
+    struct listing *listing = job->owner;
+    struct request *request = listing->request;
+    struct error err = listing->err;
+
+    request->revision = listing->edition->catalog.revision;
+    edition_unref(listing->edition);
+    free(listing);
+    if (err.code != GW_OK)
+        request_fail_error(request, &err);
+    else if (request->out.failed)
+        request_fail(request, GW_NO_MEMORY, "write the list");
+    else
+        request_reply(request, 200, buffer_slice(&request->out));
+}
+
+static void list(struct request *request)
+{
+    struct listing *listing = calloc(1, sizeof *listing);
+    struct slice text;
+
+    if (listing == NULL) {
+        request_fail(request, GW_NO_MEMORY, "write the list");
+        return;
+    }
+    listing->request = request;
+    listing->view = view_of(request);
+    listing->is_one = request->part_count > 3;
+    if (!listing->is_one && request_query(request, "continue", &text) &&
+        !resource_key_parse(text, &listing->after_kind, &listing->after)) {
+        free(listing);
+        request_fail(request, GW_MALFORMED,
+                     "continue is '%.*s': take it from the list before", SLICE_ARG(text));
+        return;
+    }
+    if (!listing->is_one && request_query(request, "limit", &text))
+        listing->has_limit = slice_parse_u64(text, &listing->limit) && listing->limit > 0 &&
+                             listing->limit <= LIST_LIMIT_MAX;
+    if (!listing->is_one && request_query(request, "maxBytes", &text) &&
+        !slice_parse_u64(text, &listing->max_bytes)) {
+        free(listing);
+        request_fail(request, GW_MALFORMED, "invalid maxBytes '%.*s': expected a number",
+                     SLICE_ARG(text));
+        return;
+    }
+    listing->has_revision = request_query(request, "revision", &text);
+    if (listing->has_revision && !slice_parse_u64(text, &listing->revision)) {
+        free(listing);
+        request_fail(request, GW_MALFORMED, "revision is '%.*s': a number is needed",
+                     SLICE_ARG(text));
+        return;
+    }
+    listing->edition = edition_ref(request->control->visible);
+    job_start(&listing->job, request->control->loop, list_run, list_done, listing);
+}
+
+void resources_list(struct request *request)
+{
+    if (slice_equal(request->parts[2], SLICE("all")))
+        request->kind = KIND_NONE;
+    else if (!kind_of(request))
+        return;
+    if (request_selector(request))
+        request_linearize(request, list);
+}
+
+/* ---- one object ---- */
+
+static void get(struct request *request)
+{
+    const struct resource *resource =
+        catalog_get(&request->control->visible->catalog, request->kind, request->parts[3]);
+    struct slice text;
+
+    if (request_query(request, "revision", &text)) {
+        list(request);
+        return;
+    }
+    if (resource == NULL) {
+        request_fail(request, GW_NOT_FOUND, "%s/%.*s does not exist",
+                     kind_name(request->kind), SLICE_ARG(request->parts[3]));
+        return;
+    }
+    write_resource(request, &request->control->visible->catalog, resource,
+                   view_of(request));
+    if (request->out.failed)
+        request_fail(request, GW_NO_MEMORY, "write the object");
+    else
+        request_reply(request, 200, buffer_slice(&request->out));
+}
+
+void resources_get(struct request *request)
+{
+    if (kind_of(request))
+        request_linearize(request, get);
+}

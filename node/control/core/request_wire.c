@@ -1,0 +1,117 @@
+/* A request as bytes between nodes, and its answer: msgpack. */
+#include "node/control/core/request_inner.h"
+
+#include "model/formats/wire.h"
+
+#define HEAD_FIELD_MAX 4096
+
+/* What he may, for the leader to hold him to: "operator", "route service", his address. */
+static void pack_rights(struct buffer *out, const struct request *request)
+{
+    struct buffer kinds;
+
+    buffer_init(&kinds, 1024);
+    for (int kind = 0; kind < KIND_COUNT; kind++)
+        if ((request->rights.kinds >> kind & 1) != 0)
+            buffer_printf(&kinds, "%s%s", kinds.size == 0 ? "" : " ",
+                          kind_word((enum kind)kind));
+    pack_text(out, slice_from_string(admin_role_word(request->rights.role)));
+    pack_text(out, buffer_slice(&kinds));
+    pack_text(out, request->source);
+    buffer_deinit(&kinds);
+}
+
+static bool read_rights(struct wire *wire, struct request *request)
+{
+    struct rights *rights = &request->rights;
+    struct slice role, kinds, word;
+
+    if (!wire_read_string(wire, &role) || !wire_read_string(wire, &kinds) ||
+        !wire_read_string(wire, &request->source))
+        return false;
+    rights->role = slice_equal(role, SLICE("admin"))      ? ADMIN_ADMIN
+                   : slice_equal(role, SLICE("operator")) ? ADMIN_OPERATOR
+                                                          : ADMIN_VIEWER;
+    rights->kinds = 0;
+    while (slice_next(&kinds, ' ', &word)) {
+        enum kind kind = kind_by_name(word);
+        rights->kinds |= kind == KIND_NONE ? 0 : 1u << kind;
+    }
+    return true;
+}
+
+void request_encode(const struct request *request, struct buffer *out)
+{
+    buffer_append_byte(out, 'H');
+    pack_array(out, 13); /* nodes of stored format 6 read the first 12 */
+    pack_text(out, request->method);
+    pack_text(out, request->path);
+    pack_text(out, request->query);
+    pack_text(out, request->if_match);
+    pack_text(out, request->if_none_match);
+    pack_text(out, request->idempotency_key);
+    pack_text(out, request->content_type);
+    pack_text(out, request->actor);
+    pack_bytes(out, request->body);
+    pack_rights(out, request);
+    pack_u64(out, request->is_from_format_6_gwctl);
+}
+
+bool request_decode(struct request *request, struct slice payload)
+{
+    struct slice *const fields[] = {
+        &request->method,       &request->path,          &request->query,
+        &request->if_match,     &request->if_none_match, &request->idempotency_key,
+        &request->content_type, &request->actor,         &request->body};
+    struct wire wire;
+    uint64_t is_from_format_6_gwctl = 0;
+    size_t count;
+
+    wire_init(&wire, slice_from(payload, 1));
+    if (!wire_read_array(&wire, &count) || count < 9)
+        return false;
+    for (size_t i = 0; i < 9; i++) {
+        if (!wire_read_string(&wire, fields[i]) ||
+            (i < 8 && fields[i]->size > HEAD_FIELD_MAX))
+            return false;
+    }
+    /* A node of before stored format 5 knows administrators of one kind only. From
+     * then on no such node is a member, and who names no rights has none. */
+    const uint64_t format = request->control->nodes.format;
+    if (count == 9 && format != 0 && format < 5)
+        request->rights = (struct rights){ADMIN_ADMIN, RIGHTS_ALL_KINDS, ""};
+    else if (count < 12 || !read_rights(&wire, request))
+        return false;
+    if (count > 12 && !wire_read_u64(&wire, &is_from_format_6_gwctl))
+        return false;
+    request->is_from_format_6_gwctl = is_from_format_6_gwctl != 0;
+    return request->body.size <= CONTROL_BODY_MAX;
+}
+
+void request_answer_encode(struct buffer *out, unsigned status, const char *etag,
+                           uint64_t revision, struct slice laggards, struct slice body)
+{
+    pack_array(out, 5);
+    pack_u64(out, status);
+    pack_text(out, slice_from_string(etag));
+    pack_u64(out, revision);
+    pack_bytes(out, body);
+    pack_text(out, laggards);
+}
+
+bool request_answer_decode(struct slice payload, struct request_answer *ret_answer)
+{
+    struct request_answer answer = {0};
+    struct wire wire;
+    size_t count;
+
+    wire_init(&wire, payload);
+    if (!wire_read_array(&wire, &count) || count < 4 ||
+        !wire_read_u64(&wire, &answer.status) || !wire_read_string(&wire, &answer.etag) ||
+        !wire_read_u64(&wire, &answer.revision) || !wire_read_string(&wire, &answer.body) ||
+        (count > 4 && !wire_read_string(&wire, &answer.laggards)) ||
+        (answer.status != 0 && (answer.status < 200 || answer.status > 599)))
+        return false;
+    *ret_answer = answer;
+    return true;
+}

@@ -1,0 +1,477 @@
+/* Rounds begin from one timer, set to the next that is due. Finding it walks all names, so
+ * the end of a round can only make the timer fire earlier. */
+#include "node/control/discovery/discover.h"
+
+#include "base/instant.h"
+#include "base/list.h"
+#include "base/log.h"
+#include "base/table.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* Changes of a name: some servers give another set each time. */
+#define LOG_EVERY_MS 60000
+#define FAILURES_AIL 2 /* so often a name got no answer: another node may get one … */
+#define AILS_MS      600000 /* … and this one is not asked to resolve for so long */
+
+const char *const discover_result_names[DISCOVER_RESULTS] = {"ok", "not_found", "timeout",
+                                                             "failed", "malformed"};
+
+struct name {
+    struct discover *discover;
+    struct list_link link;
+    char text[DNS_NAME_SIZE];
+    bool is_srv, is_wanted;
+    bool is_answered;  /* well or badly */
+    bool is_truncated; /* its last answer had too many addresses */
+    uint64_t min_ttl_ms, max_ttl_ms;
+    struct discover_accord accord;
+    uint64_t due_ms, logged_ms;
+    unsigned failures;
+    struct discover_round *round; /* NULL: no lookup is under way */
+};
+
+struct discover {
+    uv_timer_t timer;
+    struct list_link names;  /* the least recently looked up first */
+    struct table by_text[2]; /* indexed by is_srv */
+    uint64_t next_burst_ms;
+    discover_fn changed;
+    void *owner;
+    uint64_t version;
+    enum discover_role role;
+    uint64_t ails_until_ms;
+    uint64_t hold_until_ms; /* 0: nothing is waited for */
+    bool has_news;          /* to be told from the timer, never from within an answer */
+    bool has_refused, allows_empty;
+    struct discover_counts counts;
+};
+
+static void schedule(struct discover *discover);
+static void schedule_by(struct discover *discover, uint64_t due_ms);
+
+/* ---- and what comes of it ---- */
+
+static void name_free(struct name *name)
+{
+    discover_round_cancel(name->round);
+    list_remove(&name->link);
+    free(name);
+}
+
+static void forget(struct name *name)
+{
+    table_remove(&name->discover->by_text[name->is_srv], slice_from_string(name->text));
+    name->discover->counts.names--;
+    name_free(name);
+}
+
+/* It stands for other addresses now. */
+static void note_change(struct name *name, unsigned before, uint64_t now_ms)
+{
+    struct discover *discover = name->discover;
+    bool is_quiet = name->logged_ms != 0 && now_ms - name->logged_ms < LOG_EVERY_MS;
+
+    discover->version++;
+    discover->counts.changes++;
+    discover->has_news = true;
+    log_event(is_quiet ? LOG_DEBUG : LOG_INFO, "control", "endpoints by dns",
+              LOG_STR("name", name->text), LOG_U64("addresses", name->accord.set.count),
+              LOG_U64("before", before), LOG_U64("index", name->accord.index));
+    if (!is_quiet)
+        name->logged_ms = now_ms;
+}
+
+/* A name that has never been answered makes no difference, one of many that fails does. */
+static bool has_failing(const struct discover *discover)
+{
+    list_each (&discover->names, link) {
+        if (container_of(link, struct name, link)->failures >= FAILURES_AIL)
+            return true;
+    }
+    return false;
+}
+
+static void succeeded(struct name *name, const struct discover_set *found, uint64_t now_ms)
+{
+    struct discover *discover = name->discover;
+    unsigned before = name->accord.set.count;
+
+    if (name->failures > 0)
+        log_event(LOG_INFO, "control", "dns name answers again",
+                  LOG_STR("name", name->text));
+    name->failures = 0;
+    if (discover->ails_until_ms != 0 && !has_failing(discover))
+        discover->ails_until_ms = 0;
+    discover->counts.lookups[DISCOVER_OK]++;
+    if (discover_accord_find(&name->accord, discover->role, found))
+        note_change(name, before, now_ms);
+}
+
+static void failed(struct name *name, enum discover_result result, uint64_t now_ms)
+{
+    if (result == DISCOVER_OK) /* an SRV record that says: not to be had */
+        result = DISCOVER_NOT_FOUND;
+    name->discover->counts.lookups[result]++;
+    if (name->failures++ == 0)
+        log_event(LOG_WARN, "control", "dns name without an answer",
+                  LOG_STR("name", name->text), LOG_STR("type", name->is_srv ? "srv" : "a"),
+                  LOG_STR("why", discover_result_names[result]),
+                  LOG_U64("kept", name->accord.set.count));
+    if (name->failures >= FAILURES_AIL && result > DISCOVER_NOT_FOUND)
+        name->discover->ails_until_ms = now_ms + AILS_MS;
+}
+
+static void ended(void *owner, const struct discover_finding *finding)
+{
+    struct name *name = owner;
+    struct discover *discover = name->discover;
+    uint64_t now_ms = instant_monotonic_ms();
+
+    discover->counts.addresses_dropped += finding->dropped;
+    if (finding->has_answer)
+        name->is_truncated = finding->dropped > 0;
+    if (finding->has_answer || (finding->is_withdrawn && discover->allows_empty))
+        succeeded(name, &finding->set, now_ms);
+    else
+        failed(name, finding->result, now_ms);
+    name->due_ms = now_ms + discover_wait_ms(name->min_ttl_ms, name->max_ttl_ms,
+                                             finding->ttl_s, name->failures);
+    /* What others have to agree on is no answer before they did. */
+    bool is_told = discover_accord_has_news(&name->accord, discover->role);
+    discover->has_news |= is_told || !name->is_answered;
+    name->is_answered |= !is_told;
+    const uint64_t due_ms = discover->has_news ? now_ms : name->due_ms;
+    schedule_by(discover,
+                due_ms > discover->next_burst_ms ? due_ms : discover->next_burst_ms);
+}
+
+static void begin(struct name *name)
+{
+    struct discover *discover = name->discover;
+
+    if (!discover_round(discover->timer.loop, name->text, name->is_srv, &name->accord.set,
+                        ended, name, &name->round))
+        name->due_ms = instant_monotonic_ms() + name->max_ttl_ms;
+}
+
+/* ---- when ---- */
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct discover *discover = timer->data;
+    uint64_t now_ms = instant_monotonic_ms();
+
+    /* Starts are paced. A limit on lookups under way would let slow names block others. */
+    unsigned room = now_ms < discover->next_burst_ms ? 0 : DISCOVER_BURST_MAX;
+    struct list_link begun, *first;
+    list_init(&begun);
+    list_each (&discover->names, link) {
+        struct name *name = container_of(link, struct name, link);
+        if (room == 0 || discover->role == DISCOVER_FOLLOWS)
+            break;
+        if (name->round == NULL && name->due_ms <= now_ms) {
+            list_remove(link);
+            list_append(&begun, link);
+            begin(name);
+            if (--room == 0)
+                discover->next_burst_ms = now_ms + DISCOVER_BURST_MS;
+        }
+    }
+    /* They go to the end, so that names with a short TTL cannot starve the others. */
+    while ((first = list_take_first(&begun)) != NULL)
+        list_append(&discover->names, first);
+    bool is_over = discover->hold_until_ms != 0 && discover->hold_until_ms <= now_ms;
+    bool has_news = discover->has_news;
+    discover->has_news = false;
+    schedule(discover);
+    if (is_over || has_news)
+        discover->changed(discover->owner);
+}
+
+/* Makes the timer fire no later than `due_ms`. */
+static void schedule_by(struct discover *discover, uint64_t due_ms)
+{
+    const uint64_t now_ms = instant_monotonic_ms();
+    const uint64_t wait_ms = due_ms > now_ms ? due_ms - now_ms : 0;
+
+    if (!uv_is_active((uv_handle_t *)&discover->timer) ||
+        wait_ms < uv_timer_get_due_in(&discover->timer))
+        uv_timer_start(&discover->timer, on_timer, wait_ms, 0);
+}
+
+/* The timer, to what is due next. */
+static void schedule(struct discover *discover)
+{
+    uint64_t now_ms = instant_monotonic_ms(), next_ms = UINT64_MAX;
+
+    if (discover->hold_until_ms > now_ms)
+        next_ms = discover->hold_until_ms;
+    if (discover->has_news)
+        next_ms = now_ms;
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): lost in lists */
+    list_each (&discover->names, link) {
+        const struct name *name = container_of(link, struct name, link);
+        const uint64_t due_ms =
+            name->due_ms > discover->next_burst_ms ? name->due_ms : discover->next_burst_ms;
+        if (name->round == NULL && discover->role != DISCOVER_FOLLOWS && due_ms < next_ms)
+            next_ms = due_ms;
+    }
+    if (next_ms == UINT64_MAX) {
+        uv_timer_stop(&discover->timer);
+        return;
+    }
+    uv_timer_start(&discover->timer, on_timer, next_ms > now_ms ? next_ms - now_ms : 0, 0);
+}
+
+/* ---- what the configuration wants ---- */
+
+static struct name *add(struct discover *discover, const struct service_dns *dns)
+{
+    struct name *name = dns->name.size < DNS_NAME_SIZE ? calloc(1, sizeof *name) : NULL;
+
+    if (name != NULL)
+        memcpy(name->text, dns->name.data, dns->name.size);
+    if (name == NULL || !table_put(&discover->by_text[dns->type == DNS_SRV],
+                                   slice_from_string(name->text), name)) {
+        free(name);
+        discover->counts.names_refused++;
+        return NULL;
+    }
+    name->discover = discover;
+    name->is_srv = dns->type == DNS_SRV;
+    list_append(&discover->names, &name->link);
+    discover->counts.names++;
+    if (discover->hold_until_ms == 0)
+        discover->hold_until_ms = instant_monotonic_ms() + DISCOVER_HOLD_MS;
+    return name;
+}
+
+static void want(struct discover *discover, const struct service_dns *dns)
+{
+    struct name *name = table_get(&discover->by_text[dns->type == DNS_SRV], dns->name);
+
+    if (name == NULL && (name = add(discover, dns)) == NULL)
+        return;
+    /* Where several Services have it, the shortest of each counts. */
+    if (!name->is_wanted || dns->min_ttl_ms < name->min_ttl_ms)
+        name->min_ttl_ms = dns->min_ttl_ms;
+    if (!name->is_wanted || dns->max_ttl_ms < name->max_ttl_ms)
+        name->max_ttl_ms = dns->max_ttl_ms;
+    if (name->max_ttl_ms < name->min_ttl_ms)
+        name->max_ttl_ms = name->min_ttl_ms;
+    name->is_wanted = true;
+    uint64_t latest_ms = instant_monotonic_ms() + name->max_ttl_ms;
+    if (name->due_ms > latest_ms)
+        name->due_ms = latest_ms;
+}
+
+void discover_allow_empty(struct discover *discover, bool is_allowed)
+{
+    discover->allows_empty = is_allowed;
+}
+
+void discover_follow(struct discover *discover, const struct catalog *catalog)
+{
+    const struct resource *resource;
+
+    list_each (&discover->names, link) {
+        container_of(link, struct name, link)->is_wanted = false;
+    }
+    discover->counts.names_refused = 0;
+    if (catalog != NULL) {
+        catalog_each(catalog, KIND_SERVICE, resource)
+        {
+            for (size_t i = 0; i < resource->service->dns.count; i++)
+                want(discover, &resource->service->dns.items[i]);
+        }
+    }
+    list_each (&discover->names, link) {
+        struct name *name = container_of(link, struct name, link);
+        if (!name->is_wanted)
+            forget(name);
+    }
+    if (discover->counts.names_refused > 0 && !discover->has_refused)
+        log_event(LOG_ERROR, "control", "no memory for dns names",
+                  LOG_U64("not_resolved", discover->counts.names_refused));
+    discover->has_refused = discover->counts.names_refused > 0;
+    schedule(discover);
+}
+
+bool discover_is_settled(struct discover *discover)
+{
+    bool is_over = discover->hold_until_ms <= instant_monotonic_ms();
+
+    list_each (&discover->names, link) {
+        const struct name *name = container_of(link, struct name, link);
+        if (name->is_wanted && !name->is_answered && !is_over)
+            return false;
+    }
+    discover->hold_until_ms = 0;
+    return true;
+}
+
+struct discovered *discover_known(struct discover *discover)
+{
+    struct discovered_address addresses[DISCOVER_ADDRESSES_MAX];
+    struct discovered *known = discovered_new();
+
+    if (known == NULL)
+        return NULL;
+    list_each (&discover->names, link) {
+        const struct name *name = container_of(link, struct name, link);
+        if (!name->is_wanted || name->accord.set.count == 0)
+            continue;
+        discover_set_write(&name->accord.set, addresses);
+        if (!discovered_put(known, slice_from_string(name->text), name->is_srv, addresses,
+                            name->accord.set.count)) {
+            discovered_unref(known);
+            return NULL;
+        }
+    }
+    return known;
+}
+
+uint64_t discover_version(const struct discover *discover)
+{
+    return discover->version;
+}
+
+const struct discover_counts *discover_counts(struct discover *discover)
+{
+    struct discover_counts *counts = &discover->counts;
+
+    counts->endpoints = counts->alone = counts->unrecorded = counts->truncated = 0;
+    counts->index = 0;
+    list_each (&discover->names, link) {
+        const struct name *name = container_of(link, struct name, link);
+        if (!name->is_wanted)
+            continue;
+        counts->endpoints += name->accord.set.count;
+        counts->alone += name->accord.is_own;
+        counts->unrecorded += name->accord.index == 0 &&
+                              discover_accord_has_news(&name->accord, discover->role);
+        if (name->is_truncated && discover->role != DISCOVER_FOLLOWS &&
+            (counts->truncated++ == 0 || strcmp(name->text, counts->truncated_name) < 0))
+            counts->truncated_name = name->text;
+        if (name->accord.index > counts->index)
+            counts->index = name->accord.index;
+    }
+    return counts;
+}
+
+/* ---- with the others ---- */
+
+enum discover_role discover_role(const struct discover *discover)
+{
+    return discover->role;
+}
+
+void discover_turn(struct discover *discover, enum discover_role role)
+{
+    uint64_t now_ms = instant_monotonic_ms();
+
+    if (role == discover->role)
+        return;
+    list_each (&discover->names, link) {
+        struct name *name = container_of(link, struct name, link);
+        discover_accord_turn(&name->accord, discover->role, role, now_ms);
+        name->failures = 0;
+        if (!name->accord.has_found)
+            name->due_ms = now_ms;
+    }
+    discover->role = role;
+    discover->has_news = true;
+    schedule(discover);
+}
+
+void discover_agree(struct discover *discover, discover_agreed_fn agreed, void *owner)
+{
+    struct discover_set set = {.count = 0};
+    uint64_t now_ms = instant_monotonic_ms();
+
+    list_each (&discover->names, link) {
+        struct name *name = container_of(link, struct name, link);
+        bool was_agreed = name->accord.index != 0;
+        unsigned before = name->accord.set.count;
+        uint64_t index = agreed(owner, slice_from_string(name->text), name->is_srv, &set);
+        if (discover_accord_agree(&name->accord, discover->role, &set, index))
+            note_change(name, before, now_ms);
+        if (index == 0)
+            continue;
+        discover->has_news |= !name->is_answered;
+        name->is_answered = true;
+        /* As good as an answer, until it is known whether this node is alone. */
+        if (!was_agreed && discover->role == DISCOVER_ALONE && !name->accord.has_found)
+            name->due_ms = now_ms + DISCOVER_ALONE_MS;
+    }
+    schedule(discover);
+}
+
+void discover_look(struct discover *discover)
+{
+    uint64_t now_ms = instant_monotonic_ms();
+
+    list_each (&discover->names, link) {
+        struct name *name = container_of(link, struct name, link);
+        unsigned before = name->accord.set.count;
+        if (discover_accord_look(&name->accord, discover->role, now_ms))
+            note_change(name, before, now_ms);
+    }
+    if (discover->has_news)
+        schedule(discover);
+}
+
+void discover_each_news(struct discover *discover, discover_news_fn news, void *owner)
+{
+    list_each (&discover->names, link) {
+        const struct name *name = container_of(link, struct name, link);
+        if (name->is_wanted && discover_accord_has_news(&name->accord, discover->role) &&
+            !news(owner, slice_from_string(name->text), name->is_srv, &name->accord.found))
+            return;
+    }
+}
+
+bool discover_ails(const struct discover *discover)
+{
+    return instant_monotonic_ms() < discover->ails_until_ms;
+}
+
+/* ---- the beginning and the end ---- */
+
+enum result discover_open(uv_loop_t *loop, discover_fn changed, void *owner,
+                          struct discover **ret_discover, struct error *err)
+{
+    struct discover *discover = calloc(1, sizeof *discover);
+
+    if (discover == NULL)
+        return error_set(err, GW_NO_MEMORY, "open discovery");
+    discover->changed = changed;
+    discover->owner = owner;
+    list_init(&discover->names);
+    table_init(&discover->by_text[0]);
+    table_init(&discover->by_text[1]);
+    uv_timer_init(loop, &discover->timer);
+    discover->timer.data = discover;
+    *ret_discover = discover;
+    return GW_OK;
+}
+
+static void closed(uv_handle_t *handle)
+{
+    free(handle->data);
+}
+
+void discover_close(struct discover *discover)
+{
+    struct list_link *link;
+
+    if (discover == NULL)
+        return;
+    while ((link = list_take_first(&discover->names)) != NULL)
+        name_free(container_of(link, struct name, link));
+    table_deinit(&discover->by_text[0]);
+    table_deinit(&discover->by_text[1]);
+    uv_close((uv_handle_t *)&discover->timer, closed);
+}

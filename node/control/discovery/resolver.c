@@ -1,0 +1,250 @@
+/* What is new goes to the leader in one message after the other, so that many changes make
+ * few entries, and a name server that says something else each time makes five in a second
+ * at most. Nothing is remembered of what was sent: what is not recorded is news still.
+ *
+ * Whether an entry was written, and why not, is of no interest here: the next look tells.
+ */
+#include "node/control/discovery/resolver.h"
+
+#include "base/instant.h"
+#include "base/log.h"
+#include "model/formats/wire.h"
+#include "node/control/api/admin.h"
+#include "node/control/discovery/discover_record.h"
+#include "node/control/discovery/resolver_write.h"
+#include "store/records.h"
+
+#include <string.h>
+
+#define PAUSE_MS 200
+
+/* ---- who ---- */
+
+enum resolver_word resolver_word(const struct control *control)
+{
+    if (control->discover == NULL || publish_is_witness(control))
+        return RESOLVER_UNKNOWN;
+    return discover_ails(control->discover) ? RESOLVER_AILS : RESOLVER_CAN;
+}
+
+static void lead(struct control *control)
+{
+    struct resolver_candidate candidates[MEMBER_PEERS];
+    struct member_list list;
+    size_t count = 0;
+
+    members_gather(control, &list);
+    for (size_t i = 0; i < list.count && !control->disk.is_low; i++) {
+        const struct member_line *line = &list.lines[i];
+        if (line->node == NULL)
+            continue;
+        candidates[count++] = (struct resolver_candidate){
+            .id = line->id,
+            .region = slice_from_string(line->node->region),
+            .can = line->is_reachable && !line->is_halted && !line->is_quarantined &&
+                   line->resolver != RESOLVER_UNKNOWN,
+            .ails = line->resolver == RESOLVER_AILS};
+    }
+    if (resolver_leases_look(&control->resolver.leases, candidates, count))
+        control_status_send(control);
+}
+
+static void follow(struct control *control)
+{
+    struct resolver_leases *leases = &control->resolver.leases;
+    struct wire wire;
+    struct slice region;
+    uint64_t node;
+    size_t count;
+
+    if (control_leader(control) == 0)
+        return;
+    leases->count = 0;
+    if (!members_leader_says(control, SLICE("resolvers"), &wire) ||
+        !wire_read_array(&wire, &count))
+        return;
+    for (; count > 1 && leases->count < REGIONS_MAX && wire_read_string(&wire, &region) &&
+           wire_read_u64(&wire, &node) && region.size < REGION_NAME_SIZE;
+         count -= 2) {
+        struct resolver_lease *lease = &leases->items[leases->count++];
+        memcpy(lease->region, region.data, region.size);
+        lease->region[region.size] = '\0';
+        lease->node = node;
+    }
+}
+
+void resolver_pack(const struct control *control, struct buffer *status)
+{
+    const struct resolver_leases *leases = &control->resolver.leases;
+
+    pack_text(status, SLICE("resolver"));
+    pack_u64(status, resolver_word(control));
+    pack_text(status, SLICE("resolvers"));
+    pack_array(status, 2 * (size_t)leases->count);
+    for (uint32_t i = 0; i < leases->count; i++) {
+        pack_text(status, slice_from_string(leases->items[i].region));
+        pack_u64(status, leases->items[i].node);
+    }
+}
+
+static void take_role(struct control *control, uint64_t now_ms)
+{
+    struct resolver_desk *desk = &control->resolver;
+    const struct node_entry *self = control_self(control);
+    enum discover_role before = discover_role(control->discover), role = before;
+    uint64_t holder = 0;
+
+    if (self != NULL && control_leader(control) != 0 && control->nodes.format >= 2)
+        holder = resolver_leases_of(&desk->leases, slice_from_string(self->region));
+    if (holder != 0) {
+        desk->named_ms = now_ms;
+        role = holder == self->id ? DISCOVER_RESOLVES : DISCOVER_FOLLOWS;
+    } else if (now_ms - desk->named_ms >= DISCOVER_ALONE_MS) {
+        role = DISCOVER_ALONE;
+    }
+    if (role == before)
+        return;
+    discover_turn(control->discover, role);
+    if (discover_counts(control->discover)->names > 0)
+        log_event(LOG_INFO, "control", "dns names",
+                  LOG_STR("asked_for", role == DISCOVER_ALONE ? "by each node for itself"
+                                       : role == DISCOVER_RESOLVES ? "by this node"
+                                                                   : "by another node"),
+                  LOG_U64("node", holder));
+}
+
+/* ---- what is agreed ---- */
+
+struct reading {
+    struct txn *txn;
+    struct slice region;
+};
+
+static uint64_t agreed(void *owner, struct slice name, bool is_srv,
+                       struct discover_set *ret_set)
+{
+    const struct reading *reading = owner;
+    const struct discover_key key = {reading->region, name, is_srv};
+    char text[DISCOVER_KEY_SIZE];
+    struct record record;
+
+    if (record_get(reading->txn, discover_key_format(&key, text), &record) != GW_OK ||
+        !discover_set_unpack(record.value, ret_set))
+        return 0;
+    return record.mod_revision;
+}
+
+static void read_records(struct control *control, bool is_forced)
+{
+    const struct node_entry *self = control_self(control);
+    struct record mark = {.mod_revision = 0};
+    struct reading reading;
+
+    if (control->discover == NULL || self == NULL ||
+        env_begin_read(control->env, &reading.txn) != GW_OK)
+        return;
+    reading.region = slice_from_string(self->region);
+    record_get(reading.txn, DISCOVER_KEY, &mark);
+    if (is_forced || mark.mod_revision != control->resolver.read_index)
+        discover_agree(control->discover, agreed, &reading);
+    control->resolver.read_index = mark.mod_revision;
+    txn_abort(reading.txn);
+}
+
+void resolver_visible(struct control *control)
+{
+    read_records(control, false);
+}
+
+void resolver_read(struct control *control)
+{
+    read_records(control, true);
+}
+
+/* ---- what is new ---- */
+
+struct parcel {
+    struct slice region;
+    struct buffer items;
+    unsigned count;
+};
+
+static bool add_news(void *owner, struct slice name, bool is_srv,
+                     const struct discover_set *set)
+{
+    struct parcel *parcel = owner;
+    const struct discover_key key = {parcel->region, name, is_srv};
+    char text[DISCOVER_KEY_SIZE];
+    struct buffer value;
+
+    buffer_init(&value, 0);
+    discover_set_pack(&value, set);
+    pack_text(&parcel->items, discover_key_format(&key, text));
+    pack_bytes(&parcel->items, buffer_slice(&value));
+    parcel->items.failed |= value.failed;
+    buffer_deinit(&value);
+    return ++parcel->count < RESOLVER_BATCH;
+}
+
+static void told(struct control_call *call)
+{
+    struct control *control = call->control;
+
+    control->resolver.is_telling = false;
+    if (call->member.type == MEMBER_PROPOSE)
+        control->resolver.is_writing = false;
+    /* A new name has no endpoints until it is recorded, so a backlog of them is not paced.
+     */
+    const bool has_backlog =
+        call->member.result == GW_OK && control->discover != NULL &&
+        discover_counts(control->discover)->unrecorded > RESOLVER_BATCH;
+    control->resolver.again_ms = control_now_ms(control) + (has_backlog ? 0 : PAUSE_MS);
+    control_call_free(call);
+}
+
+void resolver_tell(struct control *control)
+{
+    struct resolver_desk *desk = &control->resolver;
+    const struct node_entry *self = control_self(control);
+    struct parcel parcel = {.count = 0};
+    struct buffer payload;
+
+    if (control->discover == NULL || self == NULL || desk->is_telling ||
+        control_leader(control) == 0 || control_now_ms(control) < desk->again_ms)
+        return;
+    parcel.region = slice_from_string(self->region);
+    buffer_init(&parcel.items, 0);
+    buffer_init(&payload, 0);
+    discover_each_news(control->discover, add_news, &parcel);
+    if (parcel.count > 0 && !parcel.items.failed) {
+        buffer_append_byte(&payload, 'S');
+        pack_array(&payload, 2 * (size_t)parcel.count);
+        buffer_append_slice(&payload, buffer_slice(&parcel.items));
+        if (control_is_leader(control))
+            desk->is_telling =
+                resolver_write(control, self->id, slice_from(buffer_slice(&payload), 1),
+                               told, NULL) == GW_OK;
+        else
+            desk->is_telling = !payload.failed &&
+                               control_call(control, MEMBER_FORWARD, buffer_slice(&payload),
+                                            0, DISCOVER_ALONE_MS, told, NULL);
+    }
+    buffer_deinit(&parcel.items);
+    buffer_deinit(&payload);
+}
+
+void resolver_tick(struct control *control)
+{
+    if (control->discover == NULL || control->view == NULL)
+        return;
+    if (control_is_leader(control))
+        lead(control);
+    else
+        follow(control);
+    take_role(control, control_now_ms(control));
+    discover_allow_empty(control->discover, control->nodes.format >= DISCOVER_EMPTY_FORMAT);
+    discover_look(control->discover);
+    resolver_tell(control);
+    if (control_is_leader(control))
+        resolver_tidy(control);
+}

@@ -1,0 +1,27 @@
+/* Findings about Jwks resources for which this node has no keys. */
+#include "node/control/doctor/findings.h"
+#include "node/snapshot/missing_keys.h"
+
+#include <stdio.h>
+
+static void report(void *owner, struct slice name)
+{
+    struct findings *findings = owner;
+    const char *why = issuers_why_no_keys(findings->control->issuers, name);
+    char object[80], next[100];
+
+    if (why == NULL)
+        return;
+    snprintf(object, sizeof object, "jwks/%.*s", SLICE_ARG(name));
+    snprintf(next, sizeof next, "gwctl describe jwks %.*s", SLICE_ARG(name));
+    findings_add(findings, SEVERITY_CRITICAL, "jwks_unavailable", object, next,
+                 "no keys, so all of its tokens are rejected: %s", why);
+}
+
+void doctor_check_jwks(struct findings *findings)
+{
+    const struct control *control = findings->control;
+
+    if (control->publish.current != NULL && !publish_is_witness(control))
+        missing_keys_each(control->publish.current, report, findings);
+}

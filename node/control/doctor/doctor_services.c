@@ -1,0 +1,148 @@
+/* Findings about Services that this node cannot send requests to. */
+#include "base/instant.h"
+#include "net/tls/tls_dial.h"
+#include "node/control/doctor/findings.h"
+#include "node/control/inspect/explain_upstream.h"
+#include "node/control/traffic/service_state.h"
+
+#include <stdio.h>
+
+#define SLICE_US 1500
+
+struct subject {
+    struct findings *findings;
+    const struct target_service *service;
+    char object[80], next[100];
+};
+
+static void name_subject(struct subject *subject)
+{
+    const struct slice name = subject->service->name;
+
+    snprintf(subject->object, sizeof subject->object, "service/%.*s", SLICE_ARG(name));
+    snprintf(subject->next, sizeof subject->next, "gwctl describe service %.*s",
+             SLICE_ARG(name));
+}
+
+static void report_unavailable(struct subject *subject, const struct service_state *state)
+{
+    const struct target_service *service = subject->service;
+    const struct control *control = subject->findings->control;
+    const bool is_used = service_is_used(service);
+    const bool has_cause = state->health == SERVICE_TLS_UNUSABLE;
+
+    name_subject(subject);
+    if (is_used && explain_upstream_is_relayed(control->publish.current, service)) {
+        /* A region that never had an endpoint of its own relays by design. */
+        if (state->down > 0)
+            findings_add(subject->findings, SEVERITY_WARNING, "service_down_in_region",
+                         subject->object, subject->next,
+                         "no healthy endpoint in region '%s'; requests are relayed to "
+                         "another region",
+                         control->region);
+        return;
+    }
+    findings_add(subject->findings, is_used ? SEVERITY_CRITICAL : SEVERITY_NOTICE,
+                 is_used ? "service_unavailable" : "unused_service_unavailable",
+                 subject->object, subject->next, "%s%s%s%s", service_state_problem(state),
+                 has_cause ? ": " : "", has_cause ? tls_dial_failure(service->tls) : "",
+                 is_used ? "" : "; no Route uses it");
+}
+
+/* Each region's own nodes report it. Nodes of other regions do not use these endpoints
+ * while their own work, and a region without nodes affects no client until then. */
+static void check_own_region(struct subject *subject, uint64_t now_ms)
+{
+    const struct target_service *service = subject->service;
+    const char *region = subject->findings->control->region;
+    uint32_t down = 0;
+
+    for (uint32_t i = 0; i < service->endpoint_count; i++) {
+        const struct target_endpoint *endpoint = &service->endpoints[i];
+        if (!slice_equal(endpoint->region, slice_from_string(region)))
+            continue;
+        const enum endpoint_health health = endpoint_health_of(service, endpoint, now_ms);
+        if (health == ENDPOINT_UP)
+            return;
+        down += health == ENDPOINT_DOWN;
+    }
+    if (down == 0)
+        return;
+    name_subject(subject);
+    findings_add(subject->findings, SEVERITY_WARNING, "service_down_in_region",
+                 subject->object, subject->next,
+                 "no healthy endpoint in region '%s'; requests go to other endpoints",
+                 region);
+}
+
+/* A breaker that one node opened for itself is in no replicated record. */
+static void check_local_breaker(struct subject *subject)
+{
+    const struct board_slot *slot = subject->service->board;
+
+    if (board_slot_share(slot) != 0 || board_slot_by(slot) != BOARD_BY_NODE)
+        return;
+    name_subject(subject);
+    findings_add(subject->findings, SEVERITY_WARNING, "local_breaker_open", subject->object,
+                 subject->next, "its node-local breaker is open");
+}
+
+static void check_panic(struct subject *subject, const struct service_state *state)
+{
+    const struct target_service *service = subject->service;
+
+    if (service->panic != PANIC_NONE || !board_slot_is_panic(service->board))
+        return;
+    name_subject(subject);
+    findings_add(subject->findings, SEVERITY_CRITICAL, "service_unavailable",
+                 subject->object, subject->next,
+                 "only %u of %u endpoints are healthy, and its panic mode 'none' refuses "
+                 "all requests",
+                 state->up, state->up + state->down + state->drained);
+}
+
+static void check_range(struct findings *findings, uint32_t first, uint32_t end)
+{
+    const struct snapshot *snapshot = findings->control->publish.current;
+    const uint64_t now_ms = instant_monotonic_ms();
+    struct subject subject = {.findings = findings};
+
+    for (uint32_t i = first; i < end; i++) {
+        subject.service = snapshot_service_at(snapshot, i);
+        if (subject.service->tls != NULL)
+            doctor_check_service_certificates(findings, subject.service);
+        const struct service_state state = service_state_of(subject.service, now_ms);
+        if (service_state_problem(&state) != NULL) {
+            report_unavailable(&subject, &state);
+        } else if (service_is_used(subject.service)) {
+            check_local_breaker(&subject);
+            check_panic(&subject, &state);
+            if (state.health == SERVICE_DEGRADED)
+                check_own_region(&subject, now_ms);
+        }
+    }
+}
+
+static void scan_services(struct control *control)
+{
+    const struct snapshot *snapshot = control->publish.current;
+    const bool serves = snapshot != NULL && !publish_is_witness(control);
+
+    findings_scan_advance(&control->findings.services, control, check_range,
+                          serves ? snapshot_service_count(snapshot) : 0, SLICE_US);
+}
+
+void doctor_services_tick(struct control *control)
+{
+    if (control->findings.services.partial != NULL)
+        scan_services(control);
+}
+
+void doctor_check_services(struct findings *findings)
+{
+    const struct findings_scan *scan = &findings->control->findings.services;
+
+    scan_services(findings->control);
+    if (scan->complete != NULL)
+        findings_merge(findings, scan->complete);
+}

@@ -1,0 +1,305 @@
+/* In a status message, "findings" is [more, [[severity, condition, object, fact, next],
+ * ...]]. Nodes of older versions skip the key. */
+#include "node/control/doctor/findings.h"
+
+#include "base/instant.h"
+#include "model/formats/wire.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define STATUS_KEY         "findings"
+#define FIELDS_PER_FINDING 5
+#define STATUS_OVERHEAD    32 /* bytes for the key and the array headers */
+#define REUSE_FACTOR       50
+#define REUSE_MAX_US       900000
+
+_Static_assert(MEMBER_PEERS <= 64, "a finding has one bit for each member");
+
+static void run_cluster_checks(struct findings *findings)
+{
+#define CLUSTER_CHECK(function) function(findings);
+#define NODE_CHECK(function)
+#include "node/control/doctor/findings_checks.h"
+#undef CLUSTER_CHECK
+#undef NODE_CHECK
+}
+
+static void run_node_checks(struct findings *findings)
+{
+#define CLUSTER_CHECK(function)
+#define NODE_CHECK(function) function(findings);
+#include "node/control/doctor/findings_checks.h"
+#undef CLUSTER_CHECK
+#undef NODE_CHECK
+}
+
+static bool is_same(const struct finding *a, const struct finding *b)
+{
+    return a->severity == b->severity && strcmp(a->condition, b->condition) == 0 &&
+           strcmp(a->object, b->object) == 0 && strcmp(a->fact, b->fact) == 0;
+}
+
+static void omit(struct findings *findings, const struct finding *finding)
+{
+    struct omitted_finding *omitted = findings->omitted;
+
+    findings->more++;
+    for (; omitted < findings->omitted + findings->omitted_count; omitted++)
+        if (omitted->severity == finding->severity &&
+            strcmp(omitted->condition, finding->condition) == 0)
+            return;
+    if (findings->omitted_count == FINDINGS_OMITTED_MAX)
+        return;
+    findings->omitted_count++;
+    omitted->severity = finding->severity;
+    memcpy(omitted->condition, finding->condition, sizeof omitted->condition);
+}
+
+static void insert(struct findings *findings, const struct finding *finding)
+{
+    struct finding *least = &findings->items[0];
+
+    for (size_t i = 0; i < findings->count; i++) {
+        struct finding *item = &findings->items[i];
+        if (is_same(item, finding)) {
+            item->reporters |= finding->reporters;
+            return;
+        }
+        if (item->severity >= least->severity)
+            least = item;
+    }
+    if (findings->count < FINDINGS_MAX) {
+        findings->items[findings->count++] = *finding;
+        return;
+    }
+    if (finding->severity < least->severity) {
+        omit(findings, least);
+        *least = *finding;
+    } else {
+        omit(findings, finding);
+    }
+}
+
+void findings_add(struct findings *findings, enum severity severity, const char *condition,
+                  const char *object, const char *next, const char *format, ...)
+{
+    struct finding finding = {.severity = severity, .reporters = findings->reporter};
+    va_list args;
+
+    snprintf(finding.condition, sizeof finding.condition, "%s", condition);
+    snprintf(finding.object, sizeof finding.object, "%s", object);
+    snprintf(finding.next, sizeof finding.next, "%s", next);
+    va_start(args, format);
+    vsnprintf(finding.fact, sizeof finding.fact, format, args);
+    va_end(args);
+    insert(findings, &finding);
+}
+
+void findings_merge(struct findings *findings, const struct findings *from)
+{
+    struct finding finding;
+
+    for (size_t i = 0; i < from->count; i++) {
+        finding = from->items[i];
+        finding.reporters = findings->reporter;
+        insert(findings, &finding);
+    }
+    for (size_t i = 0; i < from->omitted_count; i++) {
+        finding.severity = from->omitted[i].severity;
+        memcpy(finding.condition, from->omitted[i].condition, sizeof finding.condition);
+        omit(findings, &finding);
+    }
+    findings->more += from->more - from->omitted_count; /* omit() has counted those */
+}
+
+static int by_severity(const void *a, const void *b)
+{
+    const struct finding *left = a, *right = b;
+    const int order = strcmp(left->object, right->object);
+
+    if (left->severity != right->severity)
+        return (int)left->severity - (int)right->severity;
+    return order != 0 ? order : strcmp(left->fact, right->fact);
+}
+
+static struct findings *findings_new(struct control *control)
+{
+    struct findings *findings = calloc(1, sizeof *findings);
+
+    if (findings == NULL)
+        return NULL;
+    findings->control = control;
+    members_gather(control, &findings->members);
+    return findings;
+}
+
+static void pack_finding(struct buffer *out, const struct finding *finding)
+{
+    pack_array(out, FIELDS_PER_FINDING);
+    pack_u64(out, finding->severity);
+    pack_text(out, slice_from_string(finding->condition));
+    pack_text(out, slice_from_string(finding->object));
+    pack_text(out, slice_from_string(finding->fact));
+    pack_text(out, slice_from_string(finding->next));
+}
+
+/* A status message is sent for each revision, and the node checks can take milliseconds. So
+ * their result is reused for REUSE_FACTOR times as long as they took. NULL: no memory. */
+static const struct findings *own_findings(struct control *control)
+{
+    struct findings_state *state = &control->findings;
+    const uint64_t began_us = instant_monotonic_us();
+
+    if (state->own != NULL && began_us < state->own_until_us)
+        return state->own;
+    free(state->own);
+    state->own = findings_new(control);
+    if (state->own == NULL || self_awaits_first_contact(control))
+        return state->own;
+    run_node_checks(state->own);
+    qsort(state->own->items, state->own->count, sizeof state->own->items[0], by_severity);
+    const uint64_t reuse_us = (instant_monotonic_us() - began_us) * REUSE_FACTOR;
+    state->own_until_us = began_us + (reuse_us < REUSE_MAX_US ? reuse_us : REUSE_MAX_US);
+    return state->own;
+}
+
+void findings_pack(struct control *control, struct buffer *status)
+{
+    const struct findings *findings = own_findings(control);
+    size_t count = 0, size = 0;
+    struct buffer items;
+
+    buffer_init(&items, 0);
+    for (; findings != NULL && count < findings->count; count++, size = items.size) {
+        pack_finding(&items, &findings->items[count]);
+        if (items.failed || status->size + items.size + STATUS_OVERHEAD > status->limit)
+            break;
+    }
+    pack_text(status, SLICE(STATUS_KEY));
+    pack_array(status, 2);
+    pack_u64(status, findings == NULL ? 0 : findings->more + findings->count - count);
+    pack_array(status, count);
+    if (size > 0)
+        buffer_append(status, items.data, size);
+    buffer_deinit(&items);
+}
+
+static bool read_text(struct wire *wire, char *out, size_t size)
+{
+    struct slice text;
+
+    if (!wire_read_string(wire, &text))
+        return false;
+    snprintf(out, size, "%.*s", SLICE_ARG(text));
+    return true;
+}
+
+static void add_reported(struct findings *findings, uint64_t node_id)
+{
+    struct finding finding = {.reporters = findings->reporter};
+    uint64_t more, severity;
+    struct wire wire;
+    size_t count;
+
+    if (!members_say(findings->control, node_id, SLICE(STATUS_KEY), &wire) ||
+        !wire_open_array(&wire, 2) || !wire_read_u64(&wire, &more) ||
+        !wire_read_array(&wire, &count))
+        return;
+    findings->more += more;
+    for (; count > 0; count--) {
+        if (!wire_open_array(&wire, FIELDS_PER_FINDING) ||
+            !wire_read_u64(&wire, &severity) || severity >= SEVERITY_COUNT ||
+            !read_text(&wire, finding.condition, sizeof finding.condition) ||
+            !read_text(&wire, finding.object, sizeof finding.object) ||
+            !read_text(&wire, finding.fact, sizeof finding.fact) ||
+            !read_text(&wire, finding.next, sizeof finding.next))
+            return;
+        finding.severity = (enum severity)severity;
+        insert(findings, &finding);
+    }
+}
+
+struct findings *findings_collect(struct control *control)
+{
+    struct findings *findings = findings_new(control);
+
+    if (findings == NULL)
+        return NULL;
+    if (self_awaits_first_contact(control)) {
+        doctor_report_no_contact(findings);
+        return findings;
+    }
+    if (member_problems_report_own_clone(findings))
+        return findings;
+    run_cluster_checks(findings);
+    for (size_t i = 0; i < findings->members.count; i++) {
+        const struct member_line *line = &findings->members.lines[i];
+        findings->reporter = UINT64_C(1) << i;
+        if (line->id == control->options.identity.node_id)
+            run_node_checks(findings);
+        else if (line->is_reachable)
+            add_reported(findings, line->id);
+    }
+    qsort(findings->items, findings->count, sizeof findings->items[0], by_severity);
+    return findings;
+}
+
+/* A node that lags, or that recently reached a limit, is busy and not impaired. */
+static bool degrades(const struct finding *finding)
+{
+    if (finding->severity != SEVERITY_WARNING)
+        return finding->severity == SEVERITY_CRITICAL;
+    return strcmp(finding->condition, "clock_skew") == 0 ||
+           (slice_starts_with(slice_from_string(finding->object), SLICE("node/")) &&
+            strcmp(finding->condition, "node_lagging") != 0 &&
+            strcmp(finding->condition, "limit_reached") != 0);
+}
+
+const char *findings_health(const struct findings *findings)
+{
+    if (strcmp(findings->members.health, "ok") != 0)
+        return findings->members.health;
+    for (size_t i = 0; i < findings->count; i++)
+        if (degrades(&findings->items[i]))
+            return "degraded";
+    return "ok";
+}
+
+const char *findings_severity_name(enum severity severity)
+{
+    static const char *const names[SEVERITY_COUNT] = {"critical", "warning", "notice"};
+
+    return names[severity];
+}
+
+static void emit_finding(struct emit *emit, const struct findings *findings,
+                         const struct finding *finding)
+{
+    emit_object(emit);
+    emit_text(emit, "severity",
+              slice_from_string(findings_severity_name(finding->severity)));
+    emit_text(emit, "object", slice_from_string(finding->object));
+    emit_text(emit, "fact", slice_from_string(finding->fact));
+    emit_text(emit, "next", slice_from_string(finding->next));
+    emit_text(emit, "condition", slice_from_string(finding->condition));
+    emit_key(emit, "nodes");
+    emit_array(emit);
+    for (size_t i = 0; i < findings->members.count; i++)
+        if ((finding->reporters >> i & 1) != 0 && findings->members.lines[i].node != NULL)
+            emit_cstring(emit, findings->members.lines[i].node->name);
+    emit_array_end(emit);
+    emit_object_end(emit);
+}
+
+void findings_emit(struct emit *emit, const struct findings *findings)
+{
+    emit_key(emit, "findings");
+    emit_array(emit);
+    for (size_t i = 0; i < findings->count; i++)
+        emit_finding(emit, findings, &findings->items[i]);
+    emit_array_end(emit);
+    emit_key(emit, "more");
+    emit_u64(emit, findings->more);
+}

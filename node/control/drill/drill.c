@@ -1,0 +1,552 @@
+/* Five times a second, the node that runs a drill adds up the traffic of all nodes, writes
+ * the next mark once the last is acknowledged, and ends the drill when a rule says so. It
+ * then waits until success has lasted long enough, looks for its marks, and writes the
+ * report. */
+#include "base/log.h"
+#include "node/control/api/admin.h"
+#include "node/control/drill/drill_restore.h"
+#include "node/control/events/events.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define SETTLE_MAX_MS 30000 /* for all to be heard again, and 10 s of success */
+#define SETTLE_MIN_MS 2000  /* for the last marks to be visible here */
+#define GIVE_UP_MS    60000
+#define UNWELL_MS     3000 /* a link may be dialled anew */
+
+struct node_count {
+    uint64_t id, answered, failed, probes;
+};
+
+struct drilling {
+    uintptr_t number; /* answers of the one before come to nothing */
+    char id[DRILL_ID_LIMIT + 1];
+    enum drill_kind kind;
+    char region[64];
+    struct control *control;
+    bool has_begun, is_asking, is_marking, is_reported;
+    uint64_t begun_ms, until_ms, ended_ms; /* monotonic */
+    uint64_t operator_ms, unwell_ms, marked_ms;
+    uint64_t
+        undecided_ms;  /* since it began: when nothing was decided yet, at the last look */
+    uint64_t event_id; /* the last that was looked at */
+    uint64_t broken[NODES_LIMIT];
+    size_t broken_count;
+    uint32_t next_mark;
+    char acknowledged[DRILL_MARK_BYTES];
+    struct drill_report report;
+    struct node_count counts[MEMBER_PEERS];
+    size_t count_count;
+    struct drill_film film;
+    struct drill_traffic *traffic; /* owned; NULL before stored format 7 */
+    struct restore_trial *trial;   /* of kind restore; NULL: none, or over */
+};
+
+/* ---- measuring ---- */
+
+static uint64_t risen(uint64_t *last, uint64_t now)
+{
+    uint64_t by = now >= *last ? now - *last : now; /* it was started again */
+
+    *last = now;
+    return by;
+}
+
+/* Those that left the cluster make room: there are never more counts than lines. */
+static void drop_departed(struct drilling *drilling, const struct member_list *list)
+{
+    size_t kept = 0;
+
+    for (size_t k = 0; k < drilling->count_count; k++) {
+        size_t i = 0;
+        while (i < list->count && list->lines[i].id != drilling->counts[k].id)
+            i++;
+        if (i < list->count)
+            drilling->counts[kept++] = drilling->counts[k];
+    }
+    drilling->count_count = kept;
+}
+
+static void count(struct drilling *drilling, const struct member_list *list,
+                  uint64_t now_ms)
+{
+    struct drill_sample sample = {.at_ms = now_ms};
+
+    drop_departed(drilling, list);
+    for (size_t i = 0; i < list->count; i++) {
+        const struct member_line *line = &list->lines[i];
+        size_t k = 0;
+        while (k < drilling->count_count && drilling->counts[k].id != line->id)
+            k++;
+        struct node_count *node = &drilling->counts[k];
+        if (!line->has_status)
+            continue;
+        if (k == drilling->count_count) {
+            drilling->count_count++;
+            *node =
+                (struct node_count){line->id, line->answered, line->failed, line->probes};
+            continue;
+        }
+        sample.requests += risen(&node->answered, line->answered);
+        sample.failures += risen(&node->failed, line->failed);
+        drilling->report.probes += risen(&node->probes, line->probes);
+    }
+    if (drilling->has_begun && drilling->traffic != NULL)
+        drill_traffic_collect(drilling->traffic, list, drilling->begun_ms, &drilling->film);
+    else if (drilling->has_begun) /* older nodes report only their totals */
+        drill_film_add(&drilling->film, &sample);
+}
+
+static void note_silence(struct drilling *drilling, uint64_t now_ms)
+{
+    if (now_ms - drilling->marked_ms > drilling->report.silence_ms)
+        drilling->report.silence_ms = now_ms - drilling->marked_ms;
+}
+
+/* Whom an answer is for; NULL: it is gone. */
+static struct drilling *asker(const struct control_call *call)
+{
+    struct drilling *drilling = call->control->drills.drilling;
+
+    return drilling != NULL && drilling->number == (uintptr_t)call->owner ? drilling : NULL;
+}
+
+static void marked(struct control_call *call)
+{
+    struct drilling *drilling = asker(call);
+    struct slice text;
+
+    if (drilling != NULL && drilling->is_marking) {
+        uint32_t number = drilling->next_mark++;
+        drilling->is_marking = false;
+        if (drill_answered(call, &text) == GW_OK) {
+            uint64_t now_ms = control_now_ms(call->control);
+            drilling->acknowledged[number / 8] |= (char)(1 << number % 8);
+            drilling->report.acknowledged++;
+            note_silence(drilling, now_ms);
+            drilling->marked_ms = now_ms;
+        }
+    }
+    control_call_free(call);
+}
+
+static void mark(struct drilling *drilling)
+{
+    const struct drill_act act = {.type = DRILL_MARK,
+                                  .id = slice_from_string(drilling->id),
+                                  .number = drilling->next_mark};
+
+    if (!drilling->is_marking && drilling->next_mark < DRILL_MARKS_MAX)
+        drilling->is_marking =
+            drill_send(drilling->control, &act, marked, (void *)drilling->number);
+}
+
+/* ---- ending ---- */
+
+static bool is_broken(const struct drilling *drilling, uint64_t id)
+{
+    for (size_t i = 0; i < drilling->broken_count; i++) {
+        if (drilling->broken[i] == id)
+            return true;
+    }
+    return false;
+}
+
+static enum drill_end judge(struct drilling *drilling, const struct member_list *list,
+                            uint64_t now_ms)
+{
+    const struct control *control = drilling->control;
+    const struct cluster_spec *cluster =
+        catalog_settings(control->visible == NULL ? NULL : &control->visible->catalog);
+    struct drill_scene scene = {
+        .now_ms = now_ms,
+        .begun_ms = drilling->begun_ms,
+        .until_ms = drilling->until_ms,
+        .operator_ms = drilling->operator_ms,
+        .abort_errors = cluster->drills.abort_errors,
+        .lately =
+            drill_sum(&drilling->film, now_ms > DRILL_HELD_MS ? now_ms - DRILL_HELD_MS : 0),
+        .voters = list->voters};
+    bool is_unwell = false;
+
+    for (size_t i = 0; i < list->count; i++) {
+        const struct member_line *line = &list->lines[i];
+        if (is_broken(drilling, line->id))
+            continue;
+        scene.voters_left += line->is_voter && line->was_seen && line->seen_ms < UNWELL_MS;
+        is_unwell |= !line->is_reachable && line->node != NULL &&
+                     strcmp(line->node->region, drilling->region) != 0;
+    }
+    drilling->unwell_ms = !is_unwell                 ? 0
+                          : drilling->unwell_ms == 0 ? now_ms
+                                                     : drilling->unwell_ms;
+    scene.is_other_region_unwell = is_unwell && now_ms > drilling->unwell_ms + UNWELL_MS;
+    return drill_judge(&scene);
+}
+
+static void asked(struct control_call *call)
+{
+    struct drilling *drilling = asker(call);
+
+    if (drilling != NULL)
+        drilling->is_asking = false;
+    control_call_free(call);
+}
+
+static void end(struct drilling *drilling, enum drill_end why)
+{
+    const struct drill_act act = {
+        .type = DRILL_END, .id = slice_from_string(drilling->id), .end = why};
+
+    if (!drilling->is_asking)
+        drilling->is_asking =
+            drill_send(drilling->control, &act, asked, (void *)drilling->number);
+}
+
+/* ---- the report ---- */
+
+/* What the cluster decided first, behind the entry that began it. Log time may stand still
+ * for all of an election, so it was no sooner than this node last saw nothing decided. */
+static void find_agreement(struct drilling *drilling, struct txn *txn,
+                           const struct drill_record *record, uint64_t now_ms)
+{
+    uint64_t *agreement_ms = &drilling->report.agreement_ms;
+    uint64_t first, last;
+    struct event event;
+
+    if (*agreement_ms != DRILL_UNKNOWN || events_range(txn, &first, &last) != GW_OK)
+        return;
+    for (uint64_t id = last;
+         id > drilling->event_id && id >= first && event_get(txn, id, &event) == GW_OK &&
+         event.index >= record->index;
+         id--) {
+        bool is_decision =
+            event.type == EVENT_LEADER_CHANGE || event.type == EVENT_BREAKER_OPEN ||
+            event.type == EVENT_ENDPOINT_DOWN || event.type == EVENT_REGION_STATE;
+        if (is_decision && (record->ended_ms == 0 || event.now_ms < record->ended_ms))
+            *agreement_ms = event.now_ms - record->begun_ms;
+    }
+    drilling->event_id = last;
+    if (*agreement_ms == DRILL_UNKNOWN)
+        drilling->undecided_ms = now_ms - drilling->begun_ms;
+    else if (*agreement_ms < drilling->undecided_ms)
+        *agreement_ms = drilling->undecided_ms;
+}
+
+static void reported(struct control_call *call)
+{
+    struct drilling *drilling = asker(call);
+    struct slice text;
+    enum result result = drill_answered(call, &text);
+
+    if (drilling != NULL) {
+        drilling->is_asking = false;
+        drilling->is_reported = result == GW_OK || result == GW_NOT_FOUND;
+    }
+    control_call_free(call);
+}
+
+static void report(struct drilling *drilling, const struct drill_record *record)
+{
+    struct drill_report *report = &drilling->report;
+    struct drill_sample sum = drill_sum(&drilling->film, drilling->begun_ms);
+
+    report->missing = 0;
+    for (uint32_t i = 0; i < drilling->next_mark; i++)
+        report->missing +=
+            drill_has_mark(slice_of(drilling->acknowledged, DRILL_MARK_BYTES), i) &&
+            !drill_has_mark(record->marks, i);
+    report->requests = sum.requests;
+    report->lost = sum.failures;
+    if (!drill_recovery(&drilling->film, drilling->begun_ms, &report->recovery_ms))
+        report->recovery_ms = DRILL_UNKNOWN;
+    const struct drill_act act = {
+        .type = DRILL_REPORT, .id = slice_from_string(drilling->id), .report = *report};
+    drilling->is_asking =
+        drill_send(drilling->control, &act, reported, (void *)drilling->number);
+}
+
+/* Success has to hold for a while before it counts, also what came only with the end; and
+ * those that were cut off have yet to say what they saw. */
+static bool has_settled(const struct drilling *drilling, const struct member_list *list,
+                        uint64_t now_ms)
+{
+    uint64_t recovery_ms;
+
+    if (now_ms < drilling->ended_ms + SETTLE_MIN_MS)
+        return false;
+    if (drilling->kind == DRILL_RESTORE || now_ms > drilling->ended_ms + SETTLE_MAX_MS)
+        return true;
+    for (size_t i = 0; i < list->count; i++) {
+        if (!list->lines[i].is_reachable)
+            return false;
+    }
+    const uint64_t complete_ms = now_ms - SETTLE_MIN_MS / 2;
+    if (drilling->traffic != NULL &&
+        !drill_traffic_is_complete(drilling->traffic, list, complete_ms))
+        return false;
+    return drill_recovery(&drilling->film, drilling->begun_ms, &recovery_ms) ||
+           drill_sum(&drilling->film, drilling->begun_ms).requests == 0;
+}
+
+static bool read_record(struct txn *txn, const char *id, struct drill_record *ret_record)
+{
+    struct record record;
+    char key[64];
+    int size = snprintf(key, sizeof key, "_drill/%s", id);
+
+    return record_get(txn, slice_of(key, (size_t)size), &record) == GW_OK &&
+           drill_record_unpack(record.value, ret_record);
+}
+
+/* By the leader's answer or by its record, whichever comes first: a drill that cuts the
+ * leader off may do so before that has answered. */
+static void set_going(struct drilling *drilling, uint64_t at_ms)
+{
+    drilling->has_begun = true;
+    drilling->until_ms += at_ms - drilling->begun_ms;
+    drilling->begun_ms = drilling->marked_ms = at_ms;
+    if (drilling->kind == DRILL_RESTORE)
+        drilling->trial = restore_trial_start(drilling->control);
+    log_event(LOG_WARN, "drill", "drill begun", LOG_STR("id", drilling->id));
+}
+
+static void begin_if_recorded(struct drilling *drilling)
+{
+    struct drill_record record;
+    struct txn *txn;
+
+    if (drilling->has_begun || env_begin_read(drilling->control->env, &txn) != GW_OK)
+        return;
+    bool is_known = read_record(txn, drilling->id, &record);
+    txn_abort(txn);
+    if (is_known)
+        set_going(drilling, drilling->begun_ms); /* when it was sent */
+}
+
+/* False: it is over. */
+static bool step(struct drilling *drilling, uint64_t now_ms)
+{
+    struct control *control = drilling->control;
+    struct member_list list;
+    struct drill_record record;
+    struct txn *txn;
+
+    members_gather(control, &list);
+    count(drilling, &list, now_ms);
+    begin_if_recorded(drilling);
+    if (!drilling->has_begun)
+        return true;
+    if (drilling->is_reported || env_begin_read(control->env, &txn) != GW_OK)
+        return !drilling->is_reported;
+    bool is_known = read_record(txn, drilling->id, &record);
+    bool is_tried = drilling->trial != NULL &&
+                    restore_trial_take(&drilling->trial, &drilling->report.restore_ms,
+                                       &drilling->report.is_same);
+    if (is_known)
+        find_agreement(drilling, txn, &record, now_ms);
+    if (is_known && record.end != DRILL_GOES_ON && drilling->ended_ms == 0)
+        drilling->ended_ms = now_ms;
+    if (drilling->ended_ms == 0) {
+        enum drill_end why = judge(drilling, &list, now_ms);
+        note_silence(drilling, now_ms);
+        mark(drilling);
+        if (drilling->kind == DRILL_RESTORE && (is_tried || why == DRILL_OVER))
+            why = drilling->trial == NULL ? DRILL_OVER : DRILL_GOES_ON;
+        if (why != DRILL_GOES_ON)
+            end(drilling, why);
+    } else if (is_known && !drilling->is_marking && !drilling->is_asking &&
+               has_settled(drilling, &list, now_ms)) {
+        report(drilling, &record);
+    }
+    txn_abort(txn);
+    /* Its record may be gone, or no quorum there for a report. */
+    return drilling->trial != NULL || now_ms < drilling->until_ms + GIVE_UP_MS;
+}
+
+/* ---- beginning ---- */
+
+static void forget(struct control *control)
+{
+    if (control->drills.drilling != NULL) {
+        restore_trial_leave(control->drills.drilling->trial);
+        drill_traffic_free(control->drills.drilling->traffic);
+    }
+    free(control->drills.drilling);
+    control->drills.drilling = NULL;
+}
+
+static void reply_with_id(struct request *request, const char *id)
+{
+    struct emit emit;
+
+    emit_init(&emit, &request->out, false);
+    emit_object(&emit);
+    emit_key(&emit, "id");
+    emit_cstring(&emit, id);
+    emit_object_end(&emit);
+    request_reply(request, 201, buffer_slice(&request->out));
+}
+
+static void begun(struct control_call *call)
+{
+    struct control *control = call->control;
+    struct drilling *drilling = control->drills.drilling;
+    struct request *request = call->owner;
+    struct slice text;
+    enum result result = drill_answered(call, &text);
+
+    if (drilling != NULL && result == GW_OK && !drilling->has_begun)
+        set_going(drilling, control_now_ms(control));
+    else if (drilling != NULL)
+        begin_if_recorded(drilling);
+    if (drilling != NULL && drilling->has_begun) {
+        drilling->is_asking = false;
+        drilling->operator_ms = drilling->operator_ms == 0 ? 0 : control_now_ms(control);
+        reply_with_id(request, drilling->id);
+    } else {
+        forget(control);
+        if (result == GW_NO_QUORUM)
+            request_fail_no_quorum(request);
+        else
+            request_fail(request, result == GW_OK ? GW_CLOSED : result, "%.*s",
+                         SLICE_ARG(text));
+    }
+    control_call_free(call);
+}
+
+static bool has_report(struct control *control)
+{
+    struct drill_record record;
+    struct txn *txn;
+
+    if (env_begin_read(control->env, &txn) != GW_OK)
+        return false;
+    bool has = read_record(txn, control->drills.drilling->id, &record) && record.has_report;
+    txn_abort(txn);
+    return has;
+}
+
+void drill_start(struct request *request, const struct drill_plan *plan)
+{
+    struct control *control = request->control;
+    const struct drill_record *begin = &plan->act.begin;
+    struct drill_act act = plan->act;
+    uint64_t now_ms = control_now_ms(control);
+
+    if (control->drills.drilling != NULL && has_report(control))
+        forget(control); /* everybody knows already; it would go at its next turn */
+    if (control->drills.drilling != NULL) {
+        request_fail(
+            request, GW_CONFLICT,
+            "drill '%s' is not over yet; wait for its report, or gwctl drill abort "
+            "%s",
+            control->drills.drilling->id, control->drills.drilling->id);
+        return;
+    }
+    struct drilling *drilling = calloc(1, sizeof *drilling);
+    if (drilling == NULL || (control->nodes.format >= DRILL_TRAFFIC_FORMAT &&
+                             (drilling->traffic = drill_traffic_new(control)) == NULL)) {
+        free(drilling);
+        request_fail(request, GW_NO_MEMORY, "begin the drill");
+        return;
+    }
+    drilling->control = control;
+    drilling->number = ++control->drills.count;
+    drilling->kind = begin->kind;
+    drilling->is_asking = true; /* so it does not end before it is answered */
+    drilling->begun_ms = now_ms;
+    drilling->until_ms = now_ms + begin->for_ms;
+    drilling->operator_ms = plan->has_operator ? now_ms : 0;
+    drilling->broken_count = plan->broken_count;
+    drilling->report.agreement_ms = drilling->report.restore_ms = DRILL_UNKNOWN;
+    memcpy(drilling->broken, plan->broken, sizeof drilling->broken);
+    snprintf(drilling->region, sizeof drilling->region, "%.*s", SLICE_ARG(begin->region));
+    snprintf(drilling->id, sizeof drilling->id, "%s-%06lx", drill_kind_name(begin->kind),
+             (unsigned long)(rng_next(&control->rng) >> 40));
+    control->drills.drilling = drilling;
+    act.id = slice_from_string(drilling->id);
+    step(drilling, now_ms); /* what was before is no part of it */
+    if (!drill_send(control, &act, begun, request)) {
+        forget(control);
+        request_fail(request, GW_NO_MEMORY, "begin the drill");
+    }
+}
+
+bool drill_runs_here(const struct control *control, struct slice id)
+{
+    const struct drilling *drilling = control->drills.drilling;
+
+    return drilling != NULL && slice_equal(slice_from_string(drilling->id), id);
+}
+
+void drill_heard(struct control *control, struct slice id)
+{
+    struct drilling *drilling = control->drills.drilling;
+
+    if (drill_runs_here(control, id) && drilling->operator_ms != 0)
+        drilling->operator_ms = control_now_ms(control);
+}
+
+/* ---- for all nodes ---- */
+
+struct look {
+    uint64_t now_ms;               /* log time */
+    bool breaks;                   /* something is broken now */
+    bool measures;                 /* that, or its report is still to come */
+    char lost[DRILL_ID_LIMIT + 1]; /* whose runner is lost */
+};
+
+static bool look_at(void *owner, struct slice key, const struct record *record)
+{
+    struct look *look = owner;
+    struct drill_record drill;
+
+    if (!drill_record_unpack(record->value, &drill) ||
+        (drill.end != DRILL_GOES_ON && look->now_ms > drill.ended_ms + SETTLE_MAX_MS))
+        return true;
+    look->breaks |= drill.end == DRILL_GOES_ON;
+    look->measures |= !drill.has_report;
+    if (drill.end == DRILL_GOES_ON && look->now_ms > drill.renewed_ms + DRILL_LEASE_MS)
+        snprintf(look->lost, sizeof look->lost, "%.*s",
+                 SLICE_ARG(slice_from(key, DRILL_PREFIX.size)));
+    return true;
+}
+
+static void ended(struct control_call *call)
+{
+    call->control->drills.is_ending = false;
+    control_call_free(call);
+}
+
+void drills_tick(struct control *control, uint64_t now_ms)
+{
+    struct drill_desk *desk = &control->drills;
+    struct look look = {.now_ms = moment_now_ms(control)};
+    struct txn *txn;
+
+    drill_history_update(control, now_ms);
+    if (control->is_ending || env_begin_read(control->env, &txn) != GW_OK)
+        return;
+    record_walk(txn, DRILL_PREFIX, look_at, &look);
+    txn_abort(txn);
+    if (desk->is_broken && !look.breaks) /* what it looked like is no evidence any more */
+        presence_lead(&control->regions.presence);
+    desk->is_broken = look.breaks;
+    if (look.measures) /* numbers once a second are too few to measure by */
+        control_status_send(control);
+    if (look.lost[0] != '\0' && control_is_leader(control) && !desk->is_ending) {
+        const struct drill_act act = {.type = DRILL_END,
+                                      .id = slice_from_string(look.lost),
+                                      .end = DRILL_RUNNER_LOST};
+        desk->is_ending = drill_send(control, &act, ended, NULL);
+    }
+    if (desk->drilling != NULL && !step(desk->drilling, now_ms))
+        forget(control);
+}
+
+void drills_close(struct control *control)
+{
+    forget(control);
+}

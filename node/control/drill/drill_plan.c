@@ -1,0 +1,280 @@
+/* What a drill breaks, and whether that is safe now.
+ *
+ * Links are cut at the side of those that stay together: they keep the quorum, so they hear
+ * of the end at once, whenever it comes. A node that is cut off would not. */
+#include "base/instant.h"
+#include "node/control/api/admin.h"
+#include "raft/fsm/fault.h"
+
+#define STALL_MS      4000 /* of each write: far beyond what a leader may take */
+#define ENDPOINTS_MAX 16   /* every node arms each of them */
+
+_Static_assert(MEMBER_PEERS / 2 * (MEMBER_PEERS - MEMBER_PEERS / 2) <= DRILL_FAULTS_MAX,
+               "a drill has room for the links of any cut");
+_Static_assert(FAULTS_MAX + MEMBER_PEERS <= FAULTS_ARMED_MAX &&
+                   FAULTS_MAX + ENDPOINTS_MAX <= FAULTS_ARMED_MAX,
+               "a node has room for its part of a drill, beside faults made by hand");
+
+struct planning {
+    struct request *request;
+    struct drill_plan *plan;
+    struct member_list list;
+    bool is_out[MEMBER_PEERS]; /* by place in the list: cut off, or slow */
+    size_t fault_count;        /* also those that found no room */
+};
+
+static bool refuse(struct planning *planning, enum result why, const char *text)
+{
+    request_fail(planning->request, why, "%s", text);
+    return false;
+}
+
+static bool add_fault(struct planning *planning, const struct fault_record *fault)
+{
+    struct drill_act *act = &planning->plan->act;
+    struct fault_record whole = *fault;
+    struct buffer out;
+
+    if (planning->fault_count++ >= DRILL_FAULTS_MAX)
+        return true; /* said once, by how many there are */
+    whole.for_ms = act->begin.for_ms;
+    whole.at_ms = instant_wall_ms();
+    whole.actor = planning->request->actor;
+    whole.reason = SLICE("a drill");
+    buffer_init(&out, 4096);
+    fault_record_pack(&out, &whole);
+    struct slice copy = arena_copy(&planning->request->arena, buffer_slice(&out));
+    bool is_packed = !out.failed && copy.data != NULL;
+    buffer_deinit(&out);
+    act->faults[act->fault_count++] = copy;
+    return is_packed || refuse(planning, GW_NO_MEMORY, "plan the drill");
+}
+
+/* Those that are not out drop what comes from those that are, and what goes to them. */
+static bool cut(struct planning *planning, unsigned directions)
+{
+    const struct member_list *list = &planning->list;
+
+    for (size_t i = 0; i < list->count; i++) {
+        for (size_t k = 0; k < list->count && !planning->is_out[i]; k++) {
+            if (planning->is_out[k] &&
+                !add_fault(planning, &(struct fault_record){.kind = FAULT_LINK,
+                                                            .node = list->lines[i].id,
+                                                            .peer = list->lines[k].id,
+                                                            .directions = directions}))
+                return false;
+        }
+    }
+    return true;
+}
+
+static bool silence_endpoints(struct planning *planning, struct slice region)
+{
+    const struct snapshot *snapshot = planning->request->control->publish.current;
+
+    for (uint32_t i = 0; snapshot != NULL && i < snapshot_service_count(snapshot); i++) {
+        const struct target_service *service = snapshot_service_at(snapshot, i);
+        for (uint32_t k = 0; k < service->endpoint_count; k++) {
+            const struct target_endpoint *endpoint = &service->endpoints[k];
+            if (slice_equal(endpoint->region, region) &&
+                !add_fault(planning, &(struct fault_record){.kind = FAULT_UPSTREAM,
+                                                            .service = service->name,
+                                                            .endpoint = endpoint->name}))
+                return false;
+        }
+    }
+    return planning->fault_count > 0 ||
+           refuse(planning, GW_CONFLICT,
+                  "no endpoint stands in that region: give endpoints their 'region'");
+}
+
+/* ---- whom it concerns ---- */
+
+static bool needs_region(enum drill_kind kind)
+{
+    return kind == DRILL_EVACUATE || kind == DRILL_PARTITION || kind == DRILL_ONEWAY ||
+           kind == DRILL_BLACKHOLE;
+}
+
+static bool has_endpoint_in(const struct control *control, struct slice region)
+{
+    const struct snapshot *snapshot = control->publish.current;
+
+    for (uint32_t i = 0; snapshot != NULL && i < snapshot_service_count(snapshot); i++) {
+        const struct target_service *service = snapshot_service_at(snapshot, i);
+        for (uint32_t k = 0; k < service->endpoint_count; k++)
+            if (slice_equal(service->endpoints[k].region, region))
+                return true;
+    }
+    return false;
+}
+
+/* Where none is named: the active one with the fewest gateways, this node's own last. */
+static struct slice slightest_region(const struct control *control, enum drill_kind kind)
+{
+    struct slice names[REGIONS_MAX], best = SLICE("");
+    uint32_t count = region_names(control, names);
+    size_t least = SIZE_MAX;
+
+    for (uint32_t i = 0; i < count; i++) {
+        size_t size = nodes_count_in(&control->nodes, names[i], false);
+        if (regions_phase(&control->regions.decided, names[i]) != REGION_ACTIVE ||
+            (kind == DRILL_BLACKHOLE ? !has_endpoint_in(control, names[i]) : size == 0))
+            continue;
+        if (slice_equal(names[i], slice_from_string(control->region)))
+            size += NODES_LIMIT;
+        if (size < least) {
+            least = size;
+            best = names[i];
+        }
+    }
+    return best;
+}
+
+static void choose(struct planning *planning, struct slice region)
+{
+    struct drill_record *begin = &planning->plan->act.begin;
+    const struct member_list *list = &planning->list;
+    uint64_t leader = control_leader(planning->request->control);
+
+    begin->target = region;
+    for (size_t i = 0; i < list->count; i++) {
+        const struct member_line *line = &list->lines[i];
+        if (line->node == NULL)
+            continue;
+        struct slice place = slice_from_string(line->node->region);
+        bool is_led =
+            (begin->kind == DRILL_KILL_LEADER || begin->kind == DRILL_DISK_STALL) &&
+            line->id == leader;
+        planning->is_out[i] =
+            is_led || ((begin->kind == DRILL_PARTITION || begin->kind == DRILL_ONEWAY) &&
+                       slice_equal(place, region));
+        if (is_led) {
+            begin->target = slice_from_string(line->node->name);
+            begin->region = place;
+        }
+        if (planning->is_out[i])
+            planning->plan->broken[planning->plan->broken_count++] = line->id;
+    }
+    if (begin->kind == DRILL_RESTORE)
+        begin->target =
+            slice_from_string(planning->request->control->options.identity.name);
+}
+
+static bool check_region(struct planning *planning, struct slice region)
+{
+    struct control *control = planning->request->control;
+    enum drill_kind kind = planning->plan->act.begin.kind;
+    struct slice names[REGIONS_MAX];
+    uint32_t count = region_names(control, names);
+
+    if (!needs_region(kind))
+        return region.size == 0 ||
+               refuse(planning, GW_INVALID, "region: this kind takes none");
+    if (region.size == 0)
+        return refuse(planning, GW_CONFLICT,
+                      "no active region has what this drill breaks: gateways, or endpoints "
+                      "with a 'region'; next: gwctl region list");
+    for (uint32_t i = 0; i < count; i++) {
+        if (slice_equal(names[i], region))
+            return regions_phase(&control->regions.decided, region) == REGION_ACTIVE ||
+                   refuse(planning, GW_CONFLICT,
+                          "that region takes no traffic now; next: gwctl region list");
+    }
+    if (kind != DRILL_EVACUATE && nodes_count_in(&control->nodes, region, true) > 0)
+        return true; /* a witness's site has no traffic, but links to cut */
+    return refuse(planning, GW_NOT_FOUND,
+                  "there is no such region; next: gwctl region list");
+}
+
+/* A drill shows how the cluster bears a failure, so there must not be one already. */
+static bool check_safety(struct planning *planning)
+{
+    struct control *control = planning->request->control;
+    const struct member_list *list = &planning->list;
+    unsigned left = 0;
+
+    if (control_leader(control) == 0) {
+        request_fail_no_quorum(planning->request);
+        return false;
+    }
+    for (size_t i = 0; i < list->count; i++) {
+        const struct member_line *line = &list->lines[i];
+        left += line->is_voter && line->is_reachable && !planning->is_out[i];
+        if (!line->is_reachable && planning->plan->act.begin.kind != DRILL_RESTORE)
+            return refuse(planning, GW_CONFLICT,
+                          "a node is not reached already: a drill would make it worse; "
+                          "next: gwctl doctor");
+        if (!planning->is_out[i] || line->id != control->options.identity.node_id)
+            continue;
+        planning->plan->must_hand_over = planning->plan->is_trial &&
+                                         !control->drills.is_broken &&
+                                         !needs_region(planning->plan->act.begin.kind);
+        if (!planning->plan->must_hand_over)
+            return refuse(planning, GW_CONFLICT,
+                          "this node would be cut off or slowed down itself, and see "
+                          "nothing of it: ask another one with -e; next: gwctl cluster "
+                          "members");
+    }
+    if (left < list->voters / 2 + 1)
+        return refuse(planning, GW_CONFLICT,
+                      "the voters that are left would be no quorum: more are needed "
+                      "elsewhere; next: gwctl cluster members");
+    return true;
+}
+
+static bool check_size(struct planning *planning)
+{
+    struct request *request = planning->request;
+    size_t count = planning->fault_count;
+    size_t limit = drill_faults_limit(request->control->nodes.format);
+
+    if (planning->plan->act.begin.kind == DRILL_BLACKHOLE && count > ENDPOINTS_MAX)
+        request_fail(request, GW_CONFLICT,
+                     "it would silence %zu endpoints, and %d is the most: choose a region "
+                     "with fewer",
+                     count, ENDPOINTS_MAX);
+    else if (count > limit)
+        request_fail(request, GW_CONFLICT,
+                     "it would cut %zu links, and %zu is the most until format %d is "
+                     "stored; next: gwctl cluster upgrade",
+                     count, limit, DRILL_MANY_FORMAT);
+    else
+        return true;
+    return false;
+}
+
+bool drill_plan(struct request *request, enum drill_kind kind, struct slice region,
+                uint64_t for_ms, struct drill_plan *ret_plan)
+{
+    struct planning planning = {.request = request, .plan = ret_plan};
+    struct drill_record *begin = &ret_plan->act.begin;
+    bool is_planned = true;
+
+    if (region.size == 0 && needs_region(kind))
+        region = arena_copy(&request->arena, slightest_region(request->control, kind));
+    ret_plan->act.type = DRILL_BEGIN;
+    *begin = (struct drill_record){.kind = kind,
+                                   .region = region,
+                                   .actor = request->actor,
+                                   .runner = request->control->options.identity.node_id,
+                                   .for_ms = for_ms};
+    members_gather(request->control, &planning.list);
+    if (!check_region(&planning, region))
+        return false;
+    choose(&planning, region);
+    if (!check_safety(&planning))
+        return false;
+    if (kind == DRILL_PARTITION || kind == DRILL_KILL_LEADER)
+        is_planned = cut(&planning, FAULT_IN | FAULT_OUT);
+    else if (kind == DRILL_ONEWAY)
+        is_planned = cut(&planning, FAULT_IN);
+    else if (kind == DRILL_DISK_STALL)
+        is_planned =
+            add_fault(&planning, &(struct fault_record){.kind = FAULT_STORE,
+                                                        .node = ret_plan->broken[0],
+                                                        .delay_ms = STALL_MS});
+    else if (kind == DRILL_BLACKHOLE)
+        is_planned = silence_endpoints(&planning, region);
+    return is_planned && check_size(&planning);
+}

@@ -1,0 +1,257 @@
+/* GET /v1/events: what happened, oldest first, from this node, also without a quorum.
+ *
+ * `?since` is the id of the last one known, a time ("2026-01-02T03:04:05Z"), or how long
+ * ago ("10m"); without it the newest `?limit` are told. Who follows asks again with the
+ * last id; the answer says whether there is more already. */
+#include "node/control/events/events.h"
+
+#include "base/instant.h"
+#include "model/formats/units.h"
+#include "node/control/api/admin.h"
+
+#include <stdio.h>
+
+#define LIMIT_DEFAULT 100
+#define LIMIT_MAX     1000 /* read in place: some 2 ms */
+#define FORMAT_EVENTS 3
+
+/* ---- telling ---- */
+
+static void told(struct control_call *call)
+{
+    control_call_free(call);
+}
+
+bool events_tell(struct control *control, const struct event *event)
+{
+    const struct command_header header = {.wall_ms = instant_wall_ms(),
+                                          .actor = event->actor};
+    struct buffer command;
+
+    if (!control_is_leader(control) || control->nodes.format < FORMAT_EVENTS)
+        return false;
+    buffer_init(&command, 0);
+    bool is_sent =
+        event_encode(&command, &header, event) &&
+        control_call(control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0, told, NULL);
+    buffer_deinit(&command);
+    return is_sent;
+}
+
+void events_tell_audit(struct control *control, struct slice audit)
+{
+    struct buffer payload;
+
+    if (control->nodes.format < FORMAT_AUDIT ||
+        events_tell(control, &(struct event){.type = EVENT_AUDIT,
+                                             .object = command_actor(audit).what,
+                                             .actor = audit}))
+        return;
+    buffer_init(&payload, 0);
+    if (buffer_append_byte(&payload, 'U') && buffer_append_slice(&payload, audit))
+        control_call(control, MEMBER_FORWARD, buffer_slice(&payload), 0, 0,
+                     control_call_free, NULL);
+    buffer_deinit(&payload);
+}
+
+void events_tell_request(struct request *request)
+{
+    const struct slice audit = request_audit(request);
+
+    events_tell_audit(request->control,
+                      arena_printf(&request->arena, "%.*s?node=%s", SLICE_ARG(audit),
+                                   request->control->options.identity.name));
+}
+
+void events_tell_transfer(struct request *request)
+{
+    struct control *control = request->control;
+    const struct slice audit = request_audit(request);
+
+    snprintf(control->transfer_audit, sizeof control->transfer_audit, "%.*s",
+             SLICE_ARG(audit));
+}
+
+void events_leader_changed(struct control *control)
+{
+    if (control->transfer_audit[0] == '\0' || control_leader(control) == 0)
+        return;
+    events_tell_audit(control, slice_from_string(control->transfer_audit));
+    control->transfer_audit[0] = '\0';
+}
+
+bool events_leader(struct control *control)
+{
+    const struct node_entry *self = control_self(control);
+    char object[80], term[24];
+
+    if (self == NULL)
+        return false;
+    snprintf(object, sizeof object, "node/%s", self->name);
+    snprintf(term, sizeof term, "%llu", (unsigned long long)control->view->replica.term);
+    return events_tell(control,
+                       &(struct event){.type = EVENT_LEADER_CHANGE,
+                                       .object = slice_from_string(object),
+                                       .region = slice_from_string(self->region),
+                                       .value = slice_from_string(term),
+                                       .message = SLICE("leads from this term on")});
+}
+
+void events_votes(struct control *control, const struct member_view *before)
+{
+    const struct replica_view *now = &control->view->replica;
+
+    for (unsigned i = 0; i < now->server_count; i++) {
+        const struct replica_server *server = &now->servers[i];
+        const struct node_entry *node = nodes_by_id(&control->nodes, server->id);
+        bool has_vote = server->role == REPLICA_VOTER, is_known = false, had_vote = false;
+        char object[80];
+        for (unsigned k = 0; k < before->replica.server_count; k++) {
+            if (before->replica.servers[k].id != server->id)
+                continue;
+            is_known = true;
+            had_vote = before->replica.servers[k].role == REPLICA_VOTER;
+        }
+        if (!is_known || has_vote == had_vote || node == NULL)
+            continue;
+        snprintf(object, sizeof object, "node/%s", node->name);
+        events_tell(control, &(struct event){
+                                 .type = EVENT_MEMBER_CHANGE,
+                                 .object = slice_from_string(object),
+                                 .region = slice_from_string(node->region),
+                                 .value = has_vote ? SLICE("promoted") : SLICE("demoted"),
+                                 .message = has_vote ? SLICE("it votes now")
+                                                     : SLICE("it votes no more")});
+    }
+}
+
+/* ---- listing ---- */
+
+struct range {
+    uint64_t first, last, limit;
+};
+
+/* The first that is no older than `wall_ms`; behind the last one where all are. Leaders'
+ * clocks may differ, so by some milliseconds this may be off. */
+static uint64_t find_since(struct txn *txn, uint64_t first, uint64_t last, uint64_t wall_ms)
+{
+    uint64_t low = first, high = last + 1;
+
+    while (low < high) {
+        uint64_t middle = low + (high - low) / 2;
+        struct event event;
+        if (event_get(txn, middle, &event) == GW_OK && event.wall_ms >= wall_ms)
+            high = middle;
+        else
+            low = middle + 1;
+    }
+    return low;
+}
+
+/* False: answered already. */
+static bool read_range(struct request *request, struct txn *txn, struct range *range)
+{
+    struct slice text;
+    uint64_t number;
+
+    range->limit = LIMIT_DEFAULT;
+    if (request_query(request, "limit", &text) &&
+        (!slice_parse_u64(text, &range->limit) || range->limit == 0)) {
+        request_fail(request, GW_MALFORMED, "limit is '%.*s': a number is needed",
+                     SLICE_ARG(text));
+        return false;
+    }
+    if (range->limit > LIMIT_MAX)
+        range->limit = LIMIT_MAX;
+    enum result result = events_range(txn, &range->first, &range->last);
+    if (result != GW_OK) {
+        request_fail(request, result, "read the events: %s", result_text(result));
+        return false;
+    }
+    if (!request_query(request, "since", &text)) {
+        if (range->last - range->first >= range->limit)
+            range->first = range->last - range->limit + 1;
+    } else if (slice_parse_u64(text, &number)) {
+        if (number >= range->first)
+            range->first = number + 1;
+    } else if (instant_parse(text, &number)) {
+        range->first = find_since(txn, range->first, range->last, number);
+    } else if (duration_parse(text, &number)) {
+        uint64_t now_ms = instant_wall_ms();
+        range->first = find_since(txn, range->first, range->last,
+                                  number < now_ms ? now_ms - number : 0);
+    } else {
+        request_fail(request, GW_MALFORMED,
+                     "since is '%.*s': a time, a duration such as 10m, or an event's id",
+                     SLICE_ARG(text));
+        return false;
+    }
+    return true;
+}
+
+void events_emit(struct emit *emit, const struct event *event)
+{
+    char at[INSTANT_TEXT_SIZE];
+
+    instant_format(event->wall_ms, at);
+    emit_key(emit, "id");
+    emit_u64_string(emit, event->id);
+    emit_key(emit, "at");
+    emit_cstring(emit, at);
+    emit_key(emit, "type");
+    emit_cstring(emit, event_type_name(event->type));
+    emit_text(emit, "object", event->object);
+    emit_text(emit, "region", event->region);
+    emit_text(emit, "value", event->value);
+    emit_text(emit, "message", event->message);
+    const struct command_actor actor = command_actor(event->actor);
+    emit_text(emit, "by", actor.who);
+    emit_text(emit, "from", actor.source);
+}
+
+static void emit_event(struct emit *emit, const struct event *event)
+{
+    emit_object(emit);
+    events_emit(emit, event);
+    emit_key(emit, "index");
+    emit_u64_string(emit, event->index);
+    emit_object_end(emit);
+}
+
+void events_list(struct request *request)
+{
+    struct control *control = request->control;
+    struct range range = {0};
+    struct emit emit;
+    struct txn *txn;
+    uint64_t id, until;
+
+    enum result result = env_begin_read(control->env, &txn);
+    if (result != GW_OK) {
+        request_fail(request, result, "read the events: %s", result_text(result));
+        return;
+    }
+    if (!read_range(request, txn, &range)) {
+        txn_abort(txn);
+        return;
+    }
+    request_begin_own(request, &emit);
+    emit_key(&emit, "events");
+    emit_array(&emit);
+    until = range.first > range.last                  ? range.first
+            : range.last - range.first >= range.limit ? range.first + range.limit
+                                                      : range.last + 1;
+    for (id = range.first; id != 0 && id < until; id++) {
+        struct event event;
+        if (event_get(txn, id, &event) == GW_OK)
+            emit_event(&emit, &event);
+    }
+    emit_array_end(&emit);
+    emit_key(&emit, "last"); /* to ask on from */
+    emit_u64_string(&emit, until > 0 ? until - 1 : 0);
+    emit_key(&emit, "more");
+    emit_bool(&emit, range.last != 0 && until <= range.last);
+    emit_object_end(&emit);
+    txn_abort(txn);
+    request_reply(request, 200, buffer_slice(&request->out));
+}

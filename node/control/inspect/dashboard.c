@@ -1,0 +1,299 @@
+/* The login takes a code that a command made (gwctl dashboard), in a form that works
+ * without a script; the address that the command prints has it behind the #, which browsers
+ * send nowhere and no log keeps. */
+#include "node/control/inspect/dashboard.h"
+
+#include "base/instant.h"
+#include "node/control/inspect/dashboard_session.h"
+
+#include <stdio.h>
+
+#define SENT_MAX 512 /* of a login form's value */
+
+/* Scripts and styles come from here as files and from nowhere else, so a name that gets
+ * into the page as markup does nothing. */
+#define POLICY                                                                          \
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "         \
+    "connect-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'; " \
+    "require-trusted-types-for 'script'; trusted-types 'none'"
+
+static const struct http_field guards[] = {
+    {SLICE("content-security-policy"), SLICE(POLICY)},
+    {SLICE("x-content-type-options"), SLICE("nosniff")},
+    {SLICE("referrer-policy"), SLICE("no-referrer")},
+    {SLICE("cross-origin-opener-policy"), SLICE("same-origin")},
+    {SLICE("cross-origin-resource-policy"), SLICE("same-origin")},
+};
+#define GUARDS (sizeof guards / sizeof guards[0])
+
+/* Cookies do not know ports: nodes at one address would take each other's. */
+static void cookie_name(const struct control *control, char out[64])
+{
+    snprintf(out, 64, "__Host-gw-%.8s-%llu", control->options.identity.cluster_id,
+             (unsigned long long)control->options.identity.node_id);
+}
+
+static struct slice cookie_of(const struct control *control, const struct http_call *call)
+{
+    struct slice rest = http_call_field(call, SLICE("cookie")), part;
+    char name[64];
+
+    cookie_name(control, name);
+    while (slice_next(&rest, ';', &part)) {
+        part = slice_trim(part);
+        size_t equals = slice_find_byte(part, '=');
+        if (equals != SIZE_MAX &&
+            slice_equal(slice_sub(part, 0, equals), slice_from_string(name)))
+            return slice_from(part, equals + 1);
+    }
+    return SLICE("");
+}
+
+/* Who is meant by "admin:NAME"; NULL: there is none. */
+static const struct resource *admin_of(const struct control *control, struct slice actor)
+{
+    const struct slice prefix = SLICE("admin:");
+
+    return control->visible == NULL || !slice_starts_with(actor, prefix)
+               ? NULL
+               : catalog_get(&control->visible->catalog, KIND_ADMIN,
+                             slice_from(actor, prefix.size));
+}
+
+static bool still_hold(struct dashboard_grounds grounds, const struct resource *admin,
+                       const struct http_call *call)
+{
+    if (admin == NULL)
+        return grounds.revision == 0;
+    return grounds.revision == admin->mod_revision &&
+           (grounds.expires_ms == 0 || instant_wall_ms() < grounds.expires_ms) &&
+           rights_may_come_from(admin->admin, call->peer.size == 0 ? NULL : &call->peer);
+}
+
+bool dashboard_rights(const struct control *control, const struct http_call *call,
+                      struct rights *ret_rights)
+{
+    struct dashboard_grounds grounds;
+    const char *actor =
+        dashboard_session_find(&control->dashboard_sessions, cookie_of(control, call),
+                               control_now_ms(control), &grounds);
+
+    if (actor == NULL ||
+        !still_hold(grounds, admin_of(control, slice_from_string(actor)), call))
+        return false;
+    *ret_rights = (struct rights){.role = ADMIN_VIEWER};
+    snprintf(ret_rights->actor, sizeof ret_rights->actor, "%s", actor);
+    return true;
+}
+
+/* ---- what a browser may ---- */
+
+static bool asks_no_more(const struct http_call *call)
+{
+    static const char *const looks[] = {
+        "/v1/live",     "/v1/cluster/status", "/v1/regions",
+        "/v1/breakers", "/v1/health",         "/v1/doctor",
+        "/v1/events",   "/v1/version",        "/v1/resources/route"};
+    const struct slice breaker = SLICE("/v1/breakers/");
+
+    if (slice_equal(call->method, SLICE("POST")))
+        return slice_equal(call->path, SLICE("/v1/explain"));
+    if (!slice_equal(call->method, SLICE("GET")))
+        return false;
+    for (size_t i = 0; i < sizeof looks / sizeof looks[0]; i++)
+        if (slice_equal(call->path, slice_from_string(looks[i])))
+            return true;
+    return slice_starts_with(call->path, breaker);
+}
+
+/* Set by the browser, where no page can: "same-origin", or "none" for what somebody typed.
+ */
+static bool is_from_elsewhere(const struct http_call *call)
+{
+    struct slice site = http_call_field(call, SLICE("sec-fetch-site"));
+
+    return site.size != 0 && !slice_equal(site, SLICE("same-origin")) &&
+           !slice_equal(site, SLICE("none"));
+}
+
+bool dashboard_forbids(const struct http_call *call)
+{
+    bool is_browser = http_call_field(call, SLICE("sec-fetch-site")).size != 0 ||
+                      http_call_field(call, SLICE("origin")).size != 0 ||
+                      http_call_field(call, SLICE("cookie")).size != 0;
+
+    return is_browser && (is_from_elsewhere(call) || !asks_no_more(call));
+}
+
+/* ---- files ---- */
+
+static const struct dashboard_file *file_named(const char *name)
+{
+    for (size_t i = 0; i < dashboard_file_count; i++)
+        if (strcmp(dashboard_files[i].name, name) == 0)
+            return &dashboard_files[i];
+    return NULL;
+}
+
+static void send_file(struct http_call *call, unsigned status,
+                      const struct dashboard_file *file)
+{
+    struct http_field fields[GUARDS + 3];
+    struct slice etag = slice_from_string(file->etag);
+    bool is_known =
+        status == 200 && slice_equal(http_call_field(call, SLICE("if-none-match")), etag);
+
+    memcpy(fields, guards, sizeof guards);
+    fields[GUARDS] =
+        (struct http_field){SLICE("content-type"), slice_from_string(file->type)};
+    fields[GUARDS + 1] =
+        (struct http_field){SLICE("cache-control"),
+                            status == 200 ? SLICE("private, no-cache") : SLICE("no-store")};
+    fields[GUARDS + 2] = (struct http_field){SLICE("etag"), etag};
+    http_server_reply(call, is_known ? 304 : status, fields,
+                      status == 200 ? GUARDS + 3 : GUARDS + 2,
+                      is_known ? SLICE("") : file->content);
+}
+
+/* To the page, with a cookie, or the end of one. */
+static void redirect(struct http_call *call, struct slice cookie)
+{
+    struct http_field fields[GUARDS + 3];
+    size_t count = GUARDS;
+
+    memcpy(fields, guards, sizeof guards);
+    fields[count++] = (struct http_field){SLICE("location"), SLICE("/ui/")};
+    fields[count++] = (struct http_field){SLICE("cache-control"), SLICE("no-store")};
+    if (cookie.size != 0)
+        fields[count++] = (struct http_field){SLICE("set-cookie"), cookie};
+    http_server_reply(call, 303, fields, count, SLICE(""));
+}
+
+/* ---- login ---- */
+
+static bool read_code(const struct http_call *call, char out[SENT_MAX])
+{
+    struct slice rest = call->body, part;
+
+    while (slice_next(&rest, '&', &part))
+        if (slice_starts_with(part, SLICE("code=")))
+            return http_call_decode(slice_from(part, 5), out, SENT_MAX);
+    return false;
+}
+
+static void log_in(struct control *control, struct http_call *call)
+{
+    struct dashboard_sessions *sessions = &control->dashboard_sessions;
+    uint64_t now_ms = control_now_ms(control);
+    char code[SENT_MAX], secret[DASHBOARD_SECRET_SIZE], name[64], cookie[256];
+    struct dashboard_grounds grounds = {0};
+
+    const char *actor =
+        !is_from_elsewhere(call) && read_code(call, code)
+            ? dashboard_code_take(sessions, slice_trim(slice_from_string(code)), now_ms,
+                                  &grounds)
+            : NULL;
+    if (actor == NULL) {
+        send_file(call, 403, file_named("refused.html"));
+        return;
+    }
+    dashboard_session_begin(sessions, slice_from_string(actor), grounds, now_ms, secret);
+    cookie_name(control, name);
+    snprintf(cookie, sizeof cookie,
+             "%s=%s; Path=/; Secure; HttpOnly; SameSite=Strict; Max-Age=%llu", name, secret,
+             DASHBOARD_SESSION_MS / 1000);
+    redirect(call, slice_from_string(cookie));
+}
+
+static void log_out(struct control *control, struct http_call *call)
+{
+    char name[64], cookie[160];
+
+    dashboard_session_end(&control->dashboard_sessions, cookie_of(control, call),
+                          control_now_ms(control));
+    cookie_name(control, name);
+    snprintf(cookie, sizeof cookie,
+             "%s=; Path=/; Secure; HttpOnly; SameSite=Strict; Max-Age=0", name);
+    redirect(call, slice_from_string(cookie));
+}
+
+/* What the login page itself needs, for anybody. */
+static bool is_for_all(const char *name)
+{
+    return strcmp(name, "login.js") == 0 || strcmp(name, "page.css") == 0 ||
+           strcmp(name, "icon.svg") == 0;
+}
+
+bool dashboard_serve(struct control *control, struct http_call *call, bool is_known)
+{
+    const struct slice folder = SLICE("/ui/");
+    const bool is_get = call->is_head || slice_equal(call->method, SLICE("GET"));
+    char name[64];
+
+    if (is_get &&
+        (slice_equal(call->path, SLICE("/")) || slice_equal(call->path, SLICE("/ui")))) {
+        redirect(call, SLICE(""));
+        return true;
+    }
+    if (!slice_starts_with(call->path, folder))
+        return false;
+    snprintf(name, sizeof name, "%.*s", SLICE_ARG(slice_from(call->path, folder.size)));
+    if (!is_get) {
+        if (strcmp(name, "login") == 0 && slice_equal(call->method, SLICE("POST")))
+            log_in(control, call);
+        else if (strcmp(name, "logout") == 0 && slice_equal(call->method, SLICE("POST")) &&
+                 !is_from_elsewhere(call))
+            log_out(control, call);
+        else
+            return false;
+        return true;
+    }
+    struct rights rights;
+    is_known = is_known || dashboard_rights(control, call, &rights);
+    const struct dashboard_file *file = file_named(name[0] == '\0' ? "index.html" : name);
+    if (file != NULL && (is_known || is_for_all(name)))
+        send_file(call, 200, file);
+    else if (!is_known)
+        send_file(call, 401, file_named("login.html"));
+    else
+        return false;
+    return true;
+}
+
+void dashboard_invite(struct request *request)
+{
+    struct control *control = request->control;
+    const struct node_entry *self = control_self(control);
+    char code[DASHBOARD_SECRET_SIZE], expires[INSTANT_TEXT_SIZE];
+    struct buffer url;
+    struct emit emit;
+
+    if (request->call == NULL || control->options.admin_listen[0] == '\0') {
+        request_fail(request, GW_NOT_FOUND,
+                     "this node has no admin port for a browser: see admin.listen in "
+                     "gwd.yaml, or ask another node");
+        return;
+    }
+    const struct resource *admin = admin_of(control, request->actor);
+    const struct dashboard_grounds grounds = {admin == NULL ? 0 : admin->mod_revision,
+                                              request->rights.expires_ms};
+    dashboard_code_make(&control->dashboard_sessions, request->actor, grounds,
+                        control_now_ms(control), code);
+    instant_format(instant_wall_ms() + DASHBOARD_CODE_MS, expires);
+    buffer_init(&url, 1024);
+    buffer_printf(&url, "https://%s/ui/#%s",
+                  self != NULL && self->admin[0] != '\0' ? self->admin
+                                                         : control->options.admin_listen,
+                  code);
+    emit_init(&emit, &request->out, false);
+    emit_object(&emit);
+    emit_key(&emit, "url");
+    emit_string(&emit, buffer_slice(&url));
+    emit_key(&emit, "node");
+    emit_cstring(&emit, control->options.identity.name);
+    emit_key(&emit, "expires");
+    emit_cstring(&emit, expires);
+    emit_object_end(&emit);
+    buffer_deinit(&url);
+    request_reply(request, 201, buffer_slice(&request->out));
+}

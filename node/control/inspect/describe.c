@@ -1,0 +1,324 @@
+#include "node/control/inspect/describe.h"
+
+#include "base/instant.h"
+#include "model/kinds/kind_listener.h"
+#include "net/tls/tls_dial.h"
+#include "net/tls/tls_serve.h"
+#include "node/control/events/webhook.h"
+#include "node/control/traffic/service_state.h"
+#include "raft/fsm/verdicts.h"
+
+#include <stdio.h>
+
+struct description {
+    struct control *control;
+    const struct snapshot *snapshot;
+    const struct resource *resource;
+    struct txn *txn;
+    struct emit emit;
+    uint64_t now_ms;
+};
+
+static void emit_word(struct emit *emit, const char *key, const char *text)
+{
+    emit_text(emit, key, slice_from_string(text == NULL ? "" : text));
+}
+
+static void emit_count(struct emit *emit, const char *key, uint64_t count)
+{
+    emit_key(emit, key);
+    emit_u64(emit, count);
+}
+
+static void emit_time(struct emit *emit, const char *key, uint64_t wall_ms)
+{
+    char text[INSTANT_TEXT_SIZE];
+
+    instant_format(wall_ms, text);
+    emit_word(emit, key, text);
+}
+
+/* ---- Services and Routes ---- */
+
+/* The state of a breaker on this node. `name` is its key without the region. */
+static const char *breaker_state_of(const struct description *description,
+                                    struct slice name, const struct board_slot *slot)
+{
+    struct breaker breaker = {0};
+    char key[VERDICT_KEY_MAX + 16];
+    struct record record;
+
+    if (board_slot_by(slot) == BOARD_BY_NODE && board_slot_share(slot) < BOARD_ALL)
+        return breaker_state_name(board_slot_share(slot) == 0 ? BREAKER_OPEN
+                                                              : BREAKER_RECOVERING);
+    snprintf(key, sizeof key, "%.*s%.*s@%s", SLICE_ARG(BREAKER_PREFIX), SLICE_ARG(name),
+             description->control->region);
+    if (record_get(description->txn, slice_from_string(key), &record) == GW_OK)
+        breaker_unpack(record.value, &breaker);
+    /* The breaker of the region's path closes a Service without a record of its own. */
+    if (breaker.state == BREAKER_CLOSED && board_slot_share(slot) == 0)
+        breaker.state = BREAKER_OPEN;
+    return breaker_state_name(breaker.state);
+}
+
+static const char *symptom_text(enum symptom symptom)
+{
+    static const char *const texts[] = {[SYMPTOM_CONNECT] = "connections fail",
+                                        [SYMPTOM_TLS] = "TLS handshakes fail",
+                                        [SYMPTOM_TIMEOUT] = "health checks time out",
+                                        [SYMPTOM_CHECK_REJECTED] = "health checks fail"};
+
+    return texts[symptom];
+}
+
+static void emit_endpoint(struct description *description,
+                          const struct target_service *service,
+                          const struct target_endpoint *endpoint)
+{
+    const enum endpoint_health health =
+        endpoint_health_of(service, endpoint, description->now_ms);
+    const char *dns_failure = endpoint_dns_failure(endpoint);
+    struct emit *emit = &description->emit;
+    char reason[96];
+
+    emit_object(emit);
+    emit_text(emit, "name", endpoint->name);
+    emit_text(emit, "address", slice_from(endpoint->key, service->name.size + 1));
+    emit_text(emit, "region", endpoint->region);
+    emit_word(emit, "health", endpoint_health_name(health));
+    emit_word(emit, "breaker",
+              breaker_state_of(description, endpoint->key, endpoint->board));
+    if (health != ENDPOINT_DOWN) {
+        emit_word(emit, "reason", NULL);
+    } else if (dns_failure != NULL) {
+        snprintf(reason, sizeof reason, "DNS lookup fails: %s", dns_failure);
+        emit_word(emit, "reason", reason);
+    } else {
+        emit_word(emit, "reason",
+                  symptom_text(endpoint_symptom(service, endpoint, description->now_ms)));
+    }
+    emit_object_end(emit);
+}
+
+static void emit_service_summary(struct description *description,
+                                 const struct target_service *service)
+{
+    const struct service_state state = service_state_of(service, description->now_ms);
+    struct emit *emit = &description->emit;
+
+    emit_word(emit, "state", service_state_name(&state));
+    emit_count(emit, "healthy", state.up);
+    emit_word(emit, "breaker",
+              breaker_state_of(description, service->name, service->board));
+    emit_word(emit, "problem", service_state_problem(&state));
+}
+
+static void describe_service(struct description *description)
+{
+    const struct target_service *service =
+        snapshot_service(description->snapshot, description->resource->name);
+    struct emit *emit = &description->emit;
+
+    if (service == NULL) {
+        emit_word(emit, "state", "pending");
+        return;
+    }
+    emit_service_summary(description, service);
+    emit_key(emit, "endpoints");
+    emit_array(emit);
+    for (uint32_t i = 0; i < service->endpoint_count; i++)
+        emit_endpoint(description, service, &service->endpoints[i]);
+    emit_array_end(emit);
+}
+
+static void emit_route_service(struct description *description, const struct plan *plan,
+                               const struct target_service *service, const char *role)
+{
+    const struct board_slot *slot = plan_route_board(plan, service);
+    struct emit *emit = &description->emit;
+    char name[VERDICT_KEY_MAX];
+
+    snprintf(name, sizeof name, "%.*s:%.*s", SLICE_ARG(service->name),
+             SLICE_ARG(plan->route));
+    emit_object(emit);
+    emit_text(emit, "name", service->name);
+    emit_word(emit, "role", role);
+    /* The only Route of a Service has no breaker of its own. */
+    emit_word(emit, "routeBreaker",
+              slot == NULL ? NULL
+                           : breaker_state_of(description, slice_from_string(name), slot));
+    emit_service_summary(description, service);
+    emit_object_end(emit);
+}
+
+static const struct plan *plan_named(const struct snapshot *snapshot, struct slice route)
+{
+    for (uint32_t i = 0; i < snapshot_plan_count(snapshot); i++)
+        if (slice_equal(snapshot_plan_at(snapshot, i)->route, route))
+            return snapshot_plan_at(snapshot, i);
+    return NULL;
+}
+
+static void describe_route(struct description *description)
+{
+    const struct plan *plan =
+        plan_named(description->snapshot, description->resource->name);
+    struct emit *emit = &description->emit;
+
+    emit_word(emit, "state",
+              plan == NULL                ? "not-served"
+              : plan->maintenance != NULL ? "maintenance"
+                                          : "served");
+    emit_key(emit, "services");
+    emit_array(emit);
+    for (uint32_t i = 0; plan != NULL && i < plan->split_count; i++)
+        emit_route_service(description, plan, plan->splits[i].service, "primary");
+    if (plan != NULL && plan->fallback != NULL && plan->fallback->service != NULL)
+        emit_route_service(description, plan, plan->fallback->service, "fallback");
+    emit_array_end(emit);
+}
+
+/* ---- Listeners and Certificates ---- */
+
+static void describe_listener(struct description *description)
+{
+    const struct publish *publish = &description->control->publish;
+    struct emit *emit = &description->emit;
+
+    for (size_t i = 0; i < publish->listener_count; i++) {
+        const struct listener_entry *entry = &publish->listeners[i];
+        if (!slice_equal(slice_from_string(entry->name), description->resource->name))
+            continue;
+        emit_word(emit, "state", entry->state == LISTENER_OPEN ? "open" : "failed");
+        emit_word(emit, "bind", entry->bind);
+        /* A Listener that could not move keeps its previous address. */
+        emit_word(emit, "boundTo", entry->sockets != NULL ? entry->held : NULL);
+        emit_word(emit, "error", entry->why);
+        return;
+    }
+    emit_word(emit, "state", "not-served");
+}
+
+struct certificate_search {
+    struct slice name;
+    struct validity validity; /* until_ms 0: not found */
+};
+
+static void match_certificate(void *owner, struct slice name, struct validity validity)
+{
+    struct certificate_search *search = owner;
+
+    if (slice_equal(name, search->name))
+        search->validity = validity;
+}
+
+static struct validity validity_in_use(const struct snapshot *snapshot, struct slice name)
+{
+    struct certificate_search search = {.name = name};
+    uint64_t until_ms;
+
+    for (uint32_t i = 0; i < snapshot_listener_count(snapshot); i++) {
+        const struct tls_serve *tls = snapshot_listener_at(snapshot, i)->tls;
+        if (tls != NULL)
+            tls_serve_each_validity(tls, match_certificate, &search);
+    }
+    for (uint32_t i = 0; i < snapshot_service_count(snapshot); i++) {
+        const struct tls_dial *tls = snapshot_service_at(snapshot, i)->tls;
+        if (tls != NULL)
+            match_certificate(&search, tls_dial_certificate(tls, &until_ms),
+                              tls_dial_validity(tls));
+    }
+    return search.validity;
+}
+
+static void describe_certificate(struct description *description)
+{
+    const struct resource *resource = description->resource;
+    struct validity validity = validity_in_use(description->snapshot, resource->name);
+    const bool is_used = validity.until_ms != 0;
+    struct emit *emit = &description->emit;
+    struct error ignored = ERROR_NONE;
+    struct chain chain = {0};
+
+    /* The chain of a node file or the internal CA is loaded only while it is in use. */
+    if (!is_used &&
+        chain_from_pem(resource->certificate->chain.value, &chain, &ignored) == GW_OK)
+        validity = validity_of_chain(&chain);
+    chain_deinit(&chain);
+    emit_word(emit, "state",
+              validity.until_ms == 0
+                  ? "not-loaded"
+                  : validity_state_name(validity_at(validity, instant_wall_ms())));
+    emit_key(emit, "inUse");
+    emit_bool(emit, is_used);
+    if (validity.until_ms == 0)
+        return;
+    emit_time(emit, "notBefore", validity.from_ms);
+    emit_time(emit, "notAfter", validity.until_ms);
+}
+
+/* ---- other kinds ---- */
+
+static void describe_jwks(struct description *description)
+{
+    issuers_emit_state(description->control->issuers, description->resource,
+                       &description->emit);
+}
+
+static void describe_webhook(struct description *description)
+{
+    const struct webhook_state state =
+        webhooks_state(description->control->webhooks, description->resource->name);
+    struct emit *emit = &description->emit;
+
+    emit_word(emit, "state",
+              !control_is_leader(description->control) ? "standby"
+              : state.failures_in_row > 0              ? "failing"
+                                                       : "ok");
+    emit_count(emit, "sent", state.sent);
+    emit_count(emit, "failures", state.failures);
+    emit_count(emit, "dropped", state.dropped);
+    emit_word(emit, "lastError", state.last_error);
+}
+
+static void (*const describers[KIND_COUNT])(struct description *description) = {
+    [KIND_SERVICE] = describe_service,   [KIND_ROUTE] = describe_route,
+    [KIND_LISTENER] = describe_listener, [KIND_CERTIFICATE] = describe_certificate,
+    [KIND_JWKS] = describe_jwks,         [KIND_WEBHOOK] = describe_webhook};
+
+static void describe_here(struct request *request)
+{
+    struct control *control = request->control;
+    const enum kind kind = kind_by_name(request->parts[2]);
+    struct description description = {.control = control,
+                                      .snapshot = control->publish.current,
+                                      .now_ms = instant_monotonic_ms()};
+
+    if (kind != KIND_NONE && control->visible != NULL && description.snapshot != NULL)
+        description.resource =
+            catalog_get(&control->visible->catalog, kind, request->parts[3]);
+    if (description.resource == NULL) {
+        request_fail(request, GW_NOT_FOUND, "node '%s' does not have '%.*s/%.*s'",
+                     control->options.identity.name, SLICE_ARG(request->parts[2]),
+                     SLICE_ARG(request->parts[3]));
+        return;
+    }
+    const enum result result = env_begin_read(control->env, &description.txn);
+    if (result != GW_OK) {
+        request_fail(request, result, "read the breakers: %s", result_text(result));
+        return;
+    }
+    request_begin_own(request, &description.emit);
+    emit_word(&description.emit, "node", control->options.identity.name);
+    emit_word(&description.emit, "region", control->region);
+    if (describers[kind] != NULL)
+        describers[kind](&description);
+    emit_object_end(&description.emit);
+    txn_abort(description.txn);
+    request_reply(request, 200, buffer_slice(&request->out));
+}
+
+void describe_get(struct request *request)
+{
+    request_at_node(request, describe_here);
+}

@@ -1,0 +1,584 @@
+/* What would become of a call: the search that serves traffic, told step by
+ * step. Answers from what this node serves, also without a quorum. */
+#include "base/instant.h"
+#include "http/fields.h"
+#include "http/uri.h"
+#include "model/catalog/effective.h"
+#include "model/formats/idn.h"
+#include "model/formats/units.h"
+#include "model/kinds/kind_listener.h"
+#include "model/schema/schema_url.h"
+#include "net/tls/tls_serve.h"
+#include "node/control/api/admin.h"
+#include "node/control/core/admin_forms.h"
+#include "node/control/inspect/explain_upstream.h"
+#include "node/control/traffic/service_state.h"
+#include "node/snapshot/foresight.h"
+#include "node/snapshot/request_path.h"
+
+#include <arpa/inet.h>
+#include <stdio.h>
+
+#define EXPLAIN_HEADERS 64
+
+/* The body, taken apart; all slices borrow the request's arena. */
+struct question {
+    struct http_message message;
+    struct http_header headers[EXPLAIN_HEADERS];
+    struct slice host, path, query;
+    struct slice from;     /* the client's address; empty: not said */
+    struct slice name;     /* asked for by TLS: the URL's host, unless it is an address */
+    struct slice listener; /* by name; empty: the one that fits the URL best */
+    uint16_t port;         /* of the URL, or its scheme's; 0: it has neither */
+    bool is_secure;
+};
+
+/* RFC 6066 §3: nobody asks for an address by SNI. */
+static bool is_address(const struct uri_host *host)
+{
+    char text[INET_ADDRSTRLEN];
+    struct in_addr ip;
+
+    if (host->is_ipv6 || host->host.size >= sizeof text)
+        return host->is_ipv6;
+    memcpy(text, host->host.data, host->host.size);
+    text[host->host.size] = '\0';
+    return inet_pton(AF_INET, text, &ip) == 1;
+}
+
+/* What a browser makes of a typed URL: an ASCII host name, and %20 for a space. */
+static struct slice as_requested(struct arena *arena, struct slice url)
+{
+    const size_t mark = slice_find(url, SLICE("://"));
+    const size_t start = mark == SIZE_MAX || url.data[0] == '/' ? 0 : mark + 3;
+    size_t end = start;
+
+    while (end < url.size && strchr(":/?#", url.data[end]) == NULL)
+        end++;
+    const struct slice host = idn_to_ascii(arena, slice_sub(url, start, end - start));
+    struct slice rest = slice_from(url, end);
+    if (slice_find_byte(rest, ' ') != SIZE_MAX)
+        rest = schema_url_escape(arena, rest);
+    return arena_printf(arena, "%.*s%.*s%.*s", (int)start, url.data, SLICE_ARG(host),
+                        SLICE_ARG(rest));
+}
+
+static bool read_url(struct request *request, struct slice url, struct question *question)
+{
+    struct uri uri;
+    struct uri_host host = {0};
+    char *host_out;
+
+    if (!uri_split(as_requested(&request->arena, url), &uri) ||
+        (uri.authority.size != 0 && !uri_host_split(uri.authority, &host))) {
+        request_fail(request, GW_MALFORMED, "'%.*s' is no URL, as http://shop.example/cart",
+                     SLICE_ARG(url));
+        return false;
+    }
+    question->path = uri.path;
+    question->query = uri.query;
+    question->is_secure = slice_equal_nocase(uri.scheme, SLICE("https"));
+    question->port = host.port != 0 || uri.scheme.size == 0 ? host.port
+                     : question->is_secure                  ? 443
+                                                            : 80;
+    host_out = arena_alloc(&request->arena, host.host.size + 1);
+    if (host_out == NULL) {
+        request_fail(request, GW_NO_MEMORY, "explain");
+        return false;
+    }
+    if (!is_address(&host))
+        question->name = uri_host_lower(host.host, host_out);
+    /* A Host header says more than the address that is dialled. */
+    const struct http_header *field = message_find(&question->message, SLICE("host"), NULL);
+    if (field != NULL && !uri_host_split(field->value, &host)) {
+        request_fail(request, GW_MALFORMED, "'%.*s' is no host", SLICE_ARG(field->value));
+        return false;
+    }
+    host_out = arena_alloc(&request->arena, URI_HOST_MAX + 1);
+    if (host_out == NULL) {
+        request_fail(request, GW_NO_MEMORY, "explain");
+        return false;
+    }
+    question->host = uri_host_normalise(host.host, host_out);
+    return true;
+}
+
+static bool read_question(struct request *request, struct question *question)
+{
+    const struct value *body = request_form(request, &explain_form);
+    const struct value *headers = value_get(body, "headers");
+
+    if (body == NULL)
+        return false;
+    struct slice method = value_text(body, "method");
+    if (method.size == 0)
+        method = SLICE("GET");
+    if (!fields_is_token(method)) {
+        request_fail(request, GW_MALFORMED,
+                     "'%.*s' is no method, as GET: it would be refused with 400 "
+                     "bad_request",
+                     SLICE_ARG(method));
+        return false;
+    }
+    message_init(&question->message, question->headers, EXPLAIN_HEADERS);
+    question->message.method = (uint8_t)http_method_of(method);
+    question->message.method_name = method;
+    for (const struct value *item = headers == NULL ? NULL : headers->first; item != NULL;
+         item = item->next) {
+        if (form_check(&explain_header_form, item, &request->err) != GW_OK) {
+            error_wrap(&request->err, "headers");
+            request_fail_error(request, &request->err);
+            return false;
+        }
+        if (!message_add(&question->message, value_text(item, "name"),
+                         value_text(item, "value"))) {
+            request_fail(request, GW_LIMIT, "a call has at most %d headers",
+                         EXPLAIN_HEADERS);
+            return false;
+        }
+    }
+    struct cidr client;
+    question->from = value_text(body, "from");
+    if (question->from.size == 0) {
+        question->from = SLICE("");
+    } else if (!cidr_parse(question->from, &client) ||
+               slice_find_byte(question->from, '/') != SIZE_MAX) {
+        request_fail(request, GW_MALFORMED, "'%.*s' is no address, as 203.0.113.7",
+                     SLICE_ARG(question->from));
+        return false;
+    }
+    question->listener = value_text(body, "listener");
+    return read_url(request, value_text(body, "url"), question);
+}
+
+/* The service that a split's `when` chose, else the likeliest by weight. */
+static const struct target_service *likely_service(const struct foresight *sight)
+{
+    const struct plan *plan = sight->plan;
+    const struct plan_split *best = NULL;
+
+    if (plan == NULL || plan->action != PLAN_PROXY)
+        return NULL;
+    if (plan->only != NULL || sight->service != NULL)
+        return plan->only != NULL ? plan->only : sight->service;
+    for (uint32_t i = 0; i < plan->split_count; i++)
+        if (plan->splits[i].weight > (best == NULL ? 0 : best->weight))
+            best = &plan->splits[i];
+    return best == NULL ? NULL : best->service;
+}
+
+/* The endpoints that may be picked: those up and of weight. */
+static void emit_endpoint(struct emit *emit, struct request *request,
+                          const struct target_service *service)
+{
+    const uint64_t now_ms = instant_monotonic_ms();
+    struct slice one = {0};
+    struct buffer names;
+    unsigned count = 0;
+
+    buffer_init(&names, 65536);
+    for (uint32_t i = 0; service != NULL && i < service->endpoint_count; i++) {
+        const struct target_endpoint *endpoint = &service->endpoints[i];
+        if (endpoint_health_of(service, endpoint, now_ms) != ENDPOINT_UP)
+            continue;
+        buffer_printf(&names, "%s%.*s", count == 0 ? "" : ", ", SLICE_ARG(endpoint->name));
+        one = endpoint->name;
+        count++;
+    }
+    if (count == 0)
+        emit_null(emit);
+    else
+        emit_string(emit,
+                    count == 1 ? one : arena_copy(&request->arena, buffer_slice(&names)));
+    buffer_deinit(&names);
+}
+
+/* Which of the service's endpoints DNS gave, and for which name. Absent without any. */
+static void emit_found(struct emit *emit, const struct target_service *service)
+{
+    bool has_any = false;
+
+    for (uint32_t i = 0; service != NULL && i < service->endpoint_count; i++) {
+        const struct target_endpoint *endpoint = &service->endpoints[i];
+        if (endpoint->dns.size == 0)
+            continue;
+        if (!has_any) {
+            emit_key(emit, "dns");
+            emit_array(emit);
+        }
+        has_any = true;
+        emit_object(emit);
+        emit_key(emit, "name");
+        emit_string(emit, endpoint->name);
+        emit_key(emit, "by");
+        emit_string(emit, endpoint->dns);
+        emit_object_end(emit);
+    }
+    if (has_any)
+        emit_array_end(emit);
+}
+
+static void add_policy(struct arena *arena, struct slice **names, size_t *count,
+                       size_t *capacity, const struct effective_origin *origin)
+{
+    if (origin->resource == NULL || origin->resource->kind != KIND_POLICY)
+        return;
+    for (size_t i = 0; i < *count; i++) {
+        if (slice_equal((*names)[i], origin->resource->name))
+            return;
+    }
+    void *items = *names;
+    struct slice *name = arena_grow(arena, &items, count, capacity, sizeof *name);
+    *names = items;
+    if (name != NULL)
+        *name = origin->resource->name;
+}
+
+/* Names of the Policies that have a say in this call. */
+static void emit_policies(struct emit *emit, struct request *request,
+                          const struct plan *plan, struct slice listener_name)
+{
+    const struct catalog *catalog = &request->control->visible->catalog;
+    const struct resource *route =
+        plan == NULL ? NULL : catalog_get(catalog, KIND_ROUTE, plan->route);
+    const struct resource *listener = catalog_get(catalog, KIND_LISTENER, listener_name);
+    bool is_listeners = listener != NULL && listener->listener->mode == LISTENER_TCP;
+    struct slice *names = NULL;
+    size_t count = 0, capacity = 0;
+    struct effective effective;
+
+    emit_array(emit);
+    if ((route != NULL || (plan != NULL && is_listeners)) &&
+        effective_policy(&request->arena, catalog, listener, route, &effective)) {
+        const struct effective_origin *const single[] = {
+            &effective.timeout_origin,
+            &effective.idle_origin,
+            &effective.importance_origin,
+            &effective.body_bytes_origin,
+            &effective.response_header_timeout_origin,
+            &effective.tcp_keep_alive_origin,
+#define X(member, type) &effective.member##_origin,
+            EFFECTIVE_SECTIONS(X)
+#undef X
+        };
+        const struct effective_stack *const stacks[] = {
+#define X(member, type) &effective.member,
+            EFFECTIVE_STACKS(X)
+#undef X
+        };
+        for (size_t i = 0; i < sizeof single / sizeof single[0]; i++)
+            add_policy(&request->arena, &names, &count, &capacity, single[i]);
+        for (size_t i = 0; i < sizeof stacks / sizeof stacks[0]; i++) {
+            for (size_t j = 0; j < stacks[i]->count; j++)
+                add_policy(&request->arena, &names, &count, &capacity,
+                           &stacks[i]->items[j].origin);
+        }
+        for (size_t i = 0; i < count; i++)
+            emit_string(emit, names[i]);
+    }
+    emit_array_end(emit);
+}
+
+/* Absent unless the Listener has any. */
+static void emit_mandatory(struct emit *emit, const struct request *request,
+                           struct slice listener_name)
+{
+    const struct resource *listener =
+        catalog_get(&request->control->visible->catalog, KIND_LISTENER, listener_name);
+
+    if (listener == NULL || listener->listener->mandatory_policies.count == 0)
+        return;
+    emit_key(emit, "mandatoryPolicies");
+    emit_array(emit);
+    for (size_t i = 0; i < listener->listener->mandatory_policies.count; i++)
+        emit_string(emit, listener->listener->mandatory_policies.items[i]);
+    emit_array_end(emit);
+}
+
+static void emit_timeout(struct emit *emit, const char *key, uint64_t timeout_ms)
+{
+    char text[UNIT_TEXT_SIZE];
+
+    duration_print(timeout_ms, text);
+    emit_key(emit, key);
+    emit_cstring(emit, text);
+}
+
+/* The limits in force, defaults included; "0s" means none. A connection that is not HTTP is
+ * a tunnel from the start. */
+static void emit_timeouts(struct emit *emit, const struct plan *plan,
+                          const struct target_service *service, bool is_http)
+{
+    emit_key(emit, "timeouts");
+    emit_object(emit);
+    emit_timeout(emit, "connectTimeout", service->connect_timeout_ms);
+    if (is_http) {
+        emit_timeout(emit, "responseHeaderTimeout", plan->progress.header_timeout_ms);
+        emit_timeout(emit, "perTry", plan->retry.per_try_ms);
+        emit_timeout(emit, "timeout", plan->timeout_ms);
+        emit_timeout(emit, "idle", plan->idle_ms);
+    }
+    emit_timeout(emit, "tunnelIdle", plan->progress.tunnel_idle_ms);
+    emit_object_end(emit);
+}
+
+static struct slice action_of(const struct foresight *sight)
+{
+    const struct plan *plan = sight->plan;
+
+    if (sight->query->listener->mode != LISTENER_HTTP)
+        return SLICE("relay of bytes");
+    if (sight->is_preflight)
+        return SLICE("answer to a preflight");
+    if (plan->action == PLAN_PROXY)
+        return SLICE("proxy");
+    return arena_printf(sight->arena, "%s %u",
+                        plan->action == PLAN_RESPOND ? "respond" : "redirect",
+                        plan->status);
+}
+
+/* Why no request gets through the Listener on this node; empty: they do. */
+static struct slice listener_problem(const struct control *control,
+                                     const struct foresight *sight,
+                                     struct slice server_name)
+{
+    const struct snapshot_listener *listener = sight->query->listener;
+
+    if (listener->failure.size > 0)
+        return SLICE("closed: the listener cannot be served");
+    for (size_t i = 0; i < control->publish.listener_count; i++) {
+        const struct listener_entry *entry = &control->publish.listeners[i];
+        if (slice_equal(slice_from_string(entry->name), listener->name) &&
+            entry->state == LISTENER_FAILED && entry->sockets == NULL)
+            return arena_printf(sight->arena, "closed: the listener is not open: %s",
+                                entry->why);
+    }
+    const struct slice certificate =
+        listener->tls == NULL
+            ? SLICE("")
+            : tls_serve_invalid_certificate(listener->tls, server_name, sight->wall_ms);
+    if (certificate.size == 0)
+        return SLICE("");
+    return arena_printf(
+        sight->arena,
+        "closed: clients refuse certificate '%.*s', which has expired or is not valid yet",
+        SLICE_ARG(certificate));
+}
+
+static struct prediction predict(const struct foresight *sight,
+                                 const struct target_service *service, uint32_t allowed)
+{
+    const struct plan *plan = sight->plan;
+    const struct upstream_query query = {.snapshot = sight->snapshot,
+                                         .plan = plan,
+                                         .is_http =
+                                             sight->query->listener->mode == LISTENER_HTTP,
+                                         .arena = sight->arena};
+
+    if (sight->reason.size > 0)
+        return (struct prediction){sight->status, sight->reason,
+                                   arena_printf(sight->arena, "%s%.*s",
+                                                sight->by.size > 0 ? " by " : "",
+                                                SLICE_ARG(sight->by))};
+    if (plan == NULL && allowed != 0)
+        return (struct prediction){405, SLICE("method_not_allowed"), SLICE("")};
+    if (plan == NULL)
+        return (struct prediction){404, SLICE("no_route"), SLICE("")};
+    if (sight->is_preflight || plan->action != PLAN_PROXY)
+        return (struct prediction){sight->is_preflight ? 0 : plan->status, SLICE(""),
+                                   SLICE("")};
+    return explain_upstream(&query, service);
+}
+
+static struct slice result_of(const struct foresight *sight,
+                              const struct prediction *prediction)
+{
+    const bool is_http = sight->query->listener->mode == LISTENER_HTTP;
+    char how[16] = "closed:";
+
+    if (sight->plan == NULL && !is_http && sight->reason.size == 0)
+        return SLICE("no_route: alert unrecognized_name");
+    if (prediction->reason.size == 0) {
+        const struct slice action = action_of(sight);
+        return arena_printf(sight->arena, "%.*s%.*s%.*s", SLICE_ARG(action),
+                            SLICE_ARG(prediction->note), SLICE_ARG(sight->doubts));
+    }
+    if (is_http)
+        snprintf(how, sizeof how, "%u", prediction->status);
+    return arena_printf(sight->arena, "%s %.*s%.*s", how, SLICE_ARG(prediction->reason),
+                        SLICE_ARG(prediction->note));
+}
+
+/* "status" and "reason" are absent unless the gateway itself sends an HTTP response. */
+static void emit_result(struct emit *emit, const struct foresight *sight,
+                        const struct prediction *prediction, struct slice problem)
+{
+    const bool responds = problem.size == 0 && prediction->status != 0 &&
+                          sight->query->listener->mode == LISTENER_HTTP;
+
+    emit_key(emit, "result");
+    emit_string(emit, problem.size > 0 ? problem : result_of(sight, prediction));
+    if (!responds)
+        return;
+    emit_key(emit, "status");
+    emit_u64(emit, prediction->status);
+    emit_text(emit, "reason", prediction->reason);
+}
+
+/* HTTP before bytes, then by the scheme, then by the port: in front of a node ports are
+ * often mapped to others. */
+static unsigned fit_of(const struct snapshot_listener *listener,
+                       const struct question *question)
+{
+    const char *colon = strrchr(listener->bind, ':');
+    uint64_t port;
+    bool has_port = colon != NULL && slice_parse_u64(slice_from_string(colon + 1), &port) &&
+                    port == question->port;
+
+    return 4u * (listener->mode == LISTENER_HTTP) +
+           2u * ((listener->tls != NULL) == question->is_secure) + has_port;
+}
+
+static const struct snapshot_listener *pick_listener(const struct snapshot *snapshot,
+                                                     const struct question *question)
+{
+    const struct snapshot_listener *best = NULL;
+
+    if (question->listener.size != 0)
+        return snapshot_listener_named(snapshot, question->listener);
+    for (uint32_t i = 0; i < snapshot_listener_count(snapshot); i++) {
+        const struct snapshot_listener *listener = snapshot_listener_at(snapshot, i);
+        if (best == NULL || fit_of(listener, question) > fit_of(best, question))
+            best = listener;
+    }
+    return best;
+}
+
+/* Fails the request unless `result`, from request_path.h, is GW_OK. `plan` is NULL before
+ * routing. */
+static bool path_passes(struct request *request, enum result result, struct slice path,
+                        const struct plan *plan)
+{
+    if (result == GW_NO_MEMORY)
+        request_fail(request, result, "explain");
+    else if (result == GW_LIMIT)
+        request_fail(request, GW_MALFORMED,
+                     "would be refused with 400 bad_request: the path can be read in too "
+                     "many ways to check them all");
+    else if (result != GW_OK && plan == NULL)
+        request_fail(request, result,
+                     "the path '%.*s' would be refused with 400 bad_request",
+                     SLICE_ARG(path));
+    else if (result != GW_OK)
+        request_fail(request, result,
+                     "would be refused with 400 bad_request: as some servers read '%%2F', "
+                     "';', a backslash or an escape, the path leads to another route than "
+                     "'%.*s'",
+                     SLICE_ARG(plan->route));
+    return result == GW_OK;
+}
+
+void explain_post(struct request *request)
+{
+    struct snapshot *snapshot = request->control->publish.current;
+    struct question *question = arena_zalloc(&request->arena, sizeof *question);
+    struct explain_route *told = arena_zalloc(&request->arena, sizeof *told);
+    struct emit emit;
+    uint32_t allowed = 0;
+
+    if (snapshot == NULL) {
+        request_fail(request, GW_NOT_FOUND, "this node serves no configuration yet");
+        return;
+    }
+    if (question == NULL || told == NULL) {
+        request_fail(request, GW_NO_MEMORY, "explain");
+        return;
+    }
+    if (!read_question(request, question))
+        return;
+    const struct snapshot_listener *listener = pick_listener(snapshot, question);
+    if (listener == NULL) {
+        request_fail(request, GW_NOT_FOUND, "this node runs no such listener");
+        return;
+    }
+    struct match_state state = {0};
+    struct route_query query = {.listener = listener,
+                                .state = &state,
+                                .host = question->host,
+                                .query = question->query,
+                                .message = &question->message};
+    if (!path_passes(request, request_path_parse(&query, question->path, &request->arena),
+                     question->path, NULL))
+        return;
+    const bool is_http = listener->mode == LISTENER_HTTP;
+    if (is_http)
+        snapshot_explain(snapshot, &query, told);
+    else
+        snapshot_explain_bytes(snapshot, listener, question->name, told);
+    const struct plan *plan = told->plan;
+    if (plan == NULL && is_http)
+        snapshot_plan(snapshot, &query, &allowed);
+    const enum result path_result =
+        plan != NULL && is_http
+            ? request_path_check(snapshot, &query, plan, &request->arena)
+            : GW_OK;
+    if (!match_state_has_failed(&state) &&
+        !path_passes(request, path_result, question->path, plan))
+        return;
+
+    struct foresight sight = {.snapshot = snapshot,
+                              .query = &query,
+                              .plan = plan,
+                              .banned = request->control->bans.current,
+                              .client_ip = question->from,
+                              .wall_ms = instant_wall_ms(),
+                              .arena = &request->arena,
+                              .by = SLICE(""),
+                              .doubts = SLICE("")};
+    if (request->control->has_side)
+        request->control->side.foresee(&sight);
+    plan = sight.plan;
+
+    const struct target_service *service = likely_service(&sight);
+    const struct prediction prediction = predict(&sight, service, allowed);
+    emit_init(&emit, &request->out, false);
+    emit_object(&emit);
+    emit_key(&emit, "revision");
+    emit_u64_string(&emit, snapshot_revision(snapshot));
+    emit_key(&emit, "listener");
+    emit_string(&emit, listener->name);
+    emit_key(&emit, "route");
+    if (plan != NULL)
+        emit_string(&emit, plan->route);
+    else
+        emit_null(&emit);
+    emit_key(&emit, "skipped");
+    emit_array(&emit);
+    for (unsigned i = 0; i < told->skipped_count; i++) {
+        emit_object(&emit);
+        emit_key(&emit, "route");
+        emit_string(&emit, told->skipped[i].route);
+        emit_key(&emit, "why");
+        emit_cstring(&emit, told->skipped[i].why);
+        emit_object_end(&emit);
+    }
+    emit_array_end(&emit);
+    emit_key(&emit, "policies");
+    emit_policies(&emit, request, plan, listener->name);
+    emit_mandatory(&emit, request, listener->name);
+    emit_key(&emit, "service");
+    if (service != NULL)
+        emit_string(&emit, service->name);
+    else
+        emit_null(&emit);
+    emit_key(&emit, "endpoint");
+    emit_endpoint(&emit, request, service);
+    emit_found(&emit, service);
+    if (service != NULL)
+        emit_timeouts(&emit, plan, service, is_http);
+    emit_result(&emit, &sight, &prediction,
+                listener_problem(request->control, &sight, question->name));
+    emit_object_end(&emit);
+    request->revision = snapshot_revision(snapshot);
+    request_reply(request, 200, buffer_slice(&request->out));
+}

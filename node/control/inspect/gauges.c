@@ -1,0 +1,623 @@
+/* The control side's metrics, brought up to date whenever somebody reads them:
+ * nothing here has to be counted while nobody looks. Names: the ecosystem's
+ * conventions; states are labels with 0 or 1. */
+#include "base/folder.h"
+#include "base/instant.h"
+#include "base/log_queue.h"
+#include "node/control/api/admin.h"
+#include "node/control/events/webhook.h"
+#include "node/control/inspect/traces.h"
+#include "node/control/keys/expiry.h"
+#include "node/control/keys/upkeep.h"
+#include "node/control/storage/schedule.h"
+#include "node/control/traffic/steering.h"
+#include "node/policy/banned.h"
+#include "node/policy/limits/strikes.h"
+
+#include <dirent.h>
+#include <stdio.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define CONTROL_SHARD (-1)
+
+static void set(struct control *control, const char *name, const char *help,
+                struct slice labels, uint64_t value)
+{
+    metric_set(metrics_gauge(control->options.metrics, name, help, labels, CONTROL_SHARD),
+               value);
+}
+
+/* A total kept elsewhere: the cell becomes it. */
+static void total(struct control *control, const char *name, const char *help,
+                  struct slice labels, uint64_t value)
+{
+    metric_set(metrics_counter(control->options.metrics, name, help, labels, CONTROL_SHARD),
+               value);
+}
+
+static struct slice label(struct buffer *buffer, const char *key, const char *value)
+{
+    buffer_reset(buffer);
+    metric_label(buffer, key, slice_from_string(value));
+    return buffer_slice(buffer);
+}
+
+static void update_raft(struct control *control)
+{
+    static const char *const roles[] = {"follower", "candidate", "leader", "halted"};
+    const struct member_view *view = control->view;
+    const struct slice none = {0};
+    struct buffer labels;
+
+    if (view == NULL)
+        return;
+    const struct replica_view *replica = &view->replica;
+    const struct replica_counters *counters = &view->replica_counters;
+    buffer_init(&labels, 1024);
+    for (unsigned i = 0; i < 4; i++)
+        set(control, "gw_raft_role", "What this node is in Raft.",
+            label(&labels, "role", roles[i]), replica->state == (enum replica_state)i);
+    set(control, "gw_raft_term", "Raft's term.", none, replica->term);
+    set(control, "gw_raft_leader", "Id of the leader, 0 without.", none, replica->leader);
+    set(control, "gw_raft_last_index", "Last index of the log.", none, replica->last);
+    set(control, "gw_raft_commit_index", "Last committed index.", none, replica->commit);
+    set(control, "gw_raft_applied_index", "Last index that readers see.", none,
+        replica->visible);
+    /* 52 bits, so that a double holds it to the digit. Equal at equal applied index. */
+    set(control, "gw_state_digest", "Digest of the replicated state, its low 52 bits.",
+        none, control->nodes.state.digest & ((1ull << 52) - 1));
+    total(control, "gw_raft_elections_total", "Elections begun by this node.", none,
+          counters->elections);
+    total(control, "gw_raft_transfers_total", "Times this node handed leadership over.",
+          none, counters->transfers);
+    total(control, "gw_raft_proposals_total", "Entries proposed by this node.", none,
+          counters->proposals);
+    total(control, "gw_raft_messages_received_total", "Raft messages in.", none,
+          counters->messages_in);
+    total(control, "gw_raft_messages_sent_total", "Raft messages out.", none,
+          counters->messages_out);
+    total(control, "gw_raft_messages_gathered_total",
+          "Raft messages that went with another.", none, counters->gathered);
+    total(control, "gw_raft_snapshot_taken_total", "Snapshots taken.", none,
+          counters->snapshots_taken);
+    total(control, "gw_raft_compacted_by_bytes_total",
+          "Snapshots taken as the log had grown too long in bytes.", none,
+          counters->compacted_by_bytes);
+    total(control, "gw_raft_dropped_total",
+          "Raft messages dropped with too much in flight or waiting for the disk.", none,
+          counters->dropped);
+    set(control, "gw_raft_log_entries", "Entries in the log.", none, replica->log_entries);
+    set(control, "gw_raft_log_bytes", "Bytes of the log, in memory and on the disk.", none,
+        replica->log_bytes);
+    total(control, "gw_raft_dumps_sent_total", "Dumps sent to peers.", none,
+          counters->dumps_sent);
+    total(control, "gw_raft_dumps_installed_total", "Dumps installed here.", none,
+          counters->dumps_installed);
+    total(control, "gw_raft_dump_pieces_sent_total", "Pieces of dumps sent.", none,
+          counters->dump_pieces_sent);
+    total(control, "gw_raft_dump_pieces_received_total", "Pieces of dumps taken in.", none,
+          counters->dump_pieces_received);
+    total(control, "gw_raft_dump_bytes_sent_total", "Bytes of dumps sent.", none,
+          counters->dump_bytes_sent);
+    total(control, "gw_raft_dump_bytes_received_total", "Bytes of dumps taken in.", none,
+          counters->dump_bytes_received);
+    total(control, "gw_raft_dump_resumes_total",
+          "Times a dump under way went on from what its receiver had.", none,
+          counters->dump_resumes);
+    total(control, "gw_raft_dump_aborts_total", "Dumps given up, sent or received.", none,
+          counters->dump_aborts);
+    total(control, "gw_raft_dumps_damaged_total", "Dumps received that did not check.",
+          none, counters->dumps_damaged);
+    total(control, "gw_raft_dumps_refused_total",
+          "Pieces of dumps refused for want of room on the disk.", none,
+          counters->dumps_refused);
+    buffer_deinit(&labels);
+}
+
+static void update_links(struct control *control)
+{
+    const struct slice none = {0};
+
+    if (control->view == NULL)
+        return;
+    const struct member_counters *counters = &control->view->counters;
+    total(control, "gw_link_frames_received_total", "Frames from peers.", none,
+          counters->frames_in);
+    total(control, "gw_link_frames_sent_total", "Frames to peers.", none,
+          counters->frames_out);
+    total(control, "gw_link_bytes_received_total", "Bytes from peers.", none,
+          counters->bytes_in);
+    total(control, "gw_link_bytes_sent_total", "Bytes to peers.", none,
+          counters->bytes_out);
+    total(control, "gw_link_malformed_total", "Links closed for what they said.", none,
+          counters->malformed);
+    total(control, "gw_link_opened_total", "Links opened.", none, counters->links_opened);
+    total(control, "gw_link_refused_total", "Links refused.", none,
+          counters->links_refused);
+    total(control, "gw_link_dropped_total", "Messages dropped with too much waiting.", none,
+          counters->dropped_over_limit);
+    total(control, "gw_link_joins_total", "Join requests.", none, counters->joins);
+    total(control, "gw_joins_refused_total", "Join requests that were refused here.", none,
+          control->joins_refused);
+}
+
+static unsigned count_descriptors(void)
+{
+    struct stat status;
+    unsigned count = 0;
+
+    /* Since Linux 6.2; to list them takes a millisecond for each thousand or two. */
+    if (stat("/proc/self/fd", &status) == 0 && status.st_size > 0)
+        return (unsigned)status.st_size;
+    DIR *dir = folder_open("/proc/self/fd");
+    if (dir == NULL)
+        return 0;
+    while (readdir(dir) != NULL)
+        count++;
+    closedir(dir);
+    return count > 3 ? count - 3 : 0; /* ".", ".." and the directory itself */
+}
+
+static uint64_t microseconds(const struct timeval *time)
+{
+    return (uint64_t)time->tv_sec * 1000000 + (uint64_t)time->tv_usec;
+}
+
+static void update_process(struct control *control)
+{
+    const struct slice none = {0};
+    struct rusage usage;
+    struct rlimit limit;
+    unsigned long pages = 0, resident = 0;
+    FILE *file = fopen("/proc/self/statm", "re");
+
+    if (file != NULL) {
+        if (fscanf(file, "%lu %lu", &pages, &resident) != 2)
+            resident = 0;
+        fclose(file);
+    }
+    set(control, "process_resident_memory_bytes", "Resident memory size in bytes.", none,
+        (uint64_t)resident * (uint64_t)sysconf(_SC_PAGESIZE));
+    set(control, "process_open_fds", "Number of open file descriptors.", none,
+        count_descriptors());
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
+        set(control, "process_max_fds", "Maximum number of open file descriptors.", none,
+            limit.rlim_cur);
+    if (getrusage(RUSAGE_SELF, &usage) == 0)
+        metric_set(
+            metrics_counter_seconds(control->options.metrics, "process_cpu_seconds_total",
+                                    "Total user and system CPU time.", none, CONTROL_SHARD),
+            microseconds(&usage.ru_utime) + microseconds(&usage.ru_stime));
+    set(control, "process_start_time_seconds", "Start time since the epoch.", none,
+        (instant_wall_ms() - (control_now_ms(control) - control->started_ms)) / 1000);
+}
+
+static void update_store(struct control *control)
+{
+    const struct slice none = {0};
+    struct env_usage usage = {0};
+
+    env_usage(control->env, &usage);
+    set(control, "gw_lmdb_used_bytes", "Bytes of the database in use.", none,
+        usage.used_bytes);
+    set(control, "gw_lmdb_map_size_bytes", "Bytes the database may have.", none,
+        usage.map_bytes);
+    set(control, "gw_disk_free_bytes", "Bytes free on the data directory's disk.", none,
+        usage.free_disk_bytes);
+    set(control, "gw_disk_low", "1 below store.minFree: this node does not lead.", none,
+        control->disk.is_low);
+    total(control, "gw_disk_low_refused_total",
+          "Proposals refused since the leader's disk is low.", none, control->disk.refused);
+    total(control, "gw_member_returns_total",
+          "Times the member came back after a full disk.", none, control->disk.returns);
+}
+
+static void update_backups(struct control *control)
+{
+    const struct slice none = {0};
+    const struct schedule_counts *counts;
+    struct buffer labels;
+
+    set(control, "gw_snapshots_streaming", "Snapshots on their way to a client.", none,
+        control->backup_stream_count);
+    if (control->schedule == NULL)
+        return;
+    counts = schedule_counts(control->schedule);
+    buffer_init(&labels, 256);
+    total(control, "gw_backups_total", "Backups by the clock.",
+          label(&labels, "result", "ok"), counts->done);
+    total(control, "gw_backups_total", "Backups by the clock.",
+          label(&labels, "result", "failed"), counts->failed);
+    buffer_deinit(&labels);
+    set(control, "gw_backup_last_success_timestamp_seconds",
+        "When the newest backup was made; 0: none since the start.", none,
+        counts->last_ms / 1000);
+    set(control, "gw_backup_last_size_bytes", "Size of the newest backup.", none,
+        counts->last_bytes);
+}
+
+static void update_credentials(struct control *control)
+{
+    const struct slice none = {0};
+    const struct upkeep_counts *counts;
+    struct buffer labels;
+    uint64_t from_ms, until_ms;
+
+    if (control->credentials == NULL || control->upkeep == NULL)
+        return;
+    counts = upkeep_counts(control->upkeep);
+    certificate_validity(credentials_certificate(control->credentials), &from_ms,
+                         &until_ms);
+    set(control, "gw_node_certificate_expiry_timestamp_seconds",
+        "When this node's own certificate runs out.", none, until_ms / 1000);
+    buffer_init(&labels, 256);
+    total(control, "gw_node_certificate_renewals_total",
+          "Renewals of this node's own certificate.", label(&labels, "result", "ok"),
+          counts->renewed);
+    total(control, "gw_node_certificate_renewals_total",
+          "Renewals of this node's own certificate.", label(&labels, "result", "failed"),
+          counts->failed);
+    buffer_deinit(&labels);
+}
+
+static void update_sameness(struct control *control)
+{
+    const struct sameness *sameness = &control->sameness;
+    const struct slice none = {0};
+
+    set(control, "gw_member_quarantined",
+        "1 while this node's state is not that of the majority: no writes, no leading.",
+        none, sameness->is_quarantined);
+    set(control, "gw_state_split",
+        "1 while states differ and no majority of the voters is one.", none,
+        sameness->is_split);
+    set(control, "gw_apply_lagging",
+        "1 while something was committed over 5 s ago and is not visible here.", none,
+        sameness->is_lagging);
+    total(control, "gw_admin_quarantined_total",
+          "Requests refused since this node is quarantined.", none,
+          control->quarantine_refused);
+}
+
+static void update_watches(struct control *control)
+{
+    const struct watches *watches = &control->watches;
+    const struct slice none = {0};
+
+    set(control, "gw_watches", "Watches that are open.", none, watches->count);
+    set(control, "gw_watch_held_bytes", "Changes read for watches and not sent yet.", none,
+        watches->bytes);
+    total(control, "gw_watches_begun_total", "Watches begun.", none, watches->begun);
+    total(control, "gw_watches_refused_total", "Watches over the limit.", none,
+          watches->refused);
+    total(control, "gw_watches_cut_total", "Watches whose client took nothing.", none,
+          watches->cut);
+    total(control, "gw_watches_compacted_total",
+          "Watches so slow that the history no longer had what came next.", none,
+          watches->compacted);
+}
+
+static void update_dashboard(struct control *control)
+{
+    const struct slice none = {0};
+
+    set(control, "gw_live_streams", "Live views that are open.", none,
+        control->lives.count);
+    total(control, "gw_live_streams_refused_total", "Live views over the limit.", none,
+          control->lives.refused);
+    total(control, "gw_live_streams_cut_total", "Live views whose client took nothing.",
+          none, control->lives.cut);
+    total(control, "gw_dashboard_logins_total", "Sessions of browsers begun.", none,
+          control->dashboard_sessions.begun);
+    total(control, "gw_dashboard_logins_refused_total", "Codes that opened nothing.", none,
+          control->dashboard_sessions.refused);
+}
+
+static void update_faults(struct control *control)
+{
+    struct buffer labels;
+
+    buffer_init(&labels, 256);
+    for (int kind = 1; kind < FAULT_KINDS; kind++)
+        set(control, "gw_faults_armed", "Fault points that are armed on this node.",
+            label(&labels, "kind", fault_kind_name((enum fault_kind)kind)),
+            faults_armed(&control->faults, (enum fault_kind)kind));
+    buffer_deinit(&labels);
+}
+
+static void update_discovery(struct control *control)
+{
+    const struct slice none = {0};
+    struct buffer labels;
+
+    if (control->discover == NULL)
+        return;
+    const struct discover_counts *counts = discover_counts(control->discover);
+    buffer_init(&labels, 256);
+    for (int i = 0; i < DISCOVER_RESULTS; i++)
+        total(control, "gw_dns_lookups_total", "Names of Services asked for, by outcome.",
+              label(&labels, "result", discover_result_names[i]), counts->lookups[i]);
+    buffer_deinit(&labels);
+    set(control, "gw_dns_names", "Names of Services that are asked for.", none,
+        counts->names);
+    set(control, "gw_dns_endpoints", "Addresses that they stand for.", none,
+        counts->endpoints);
+    set(control, "gw_dns_own_names", "Names that stand for what this node alone found.",
+        none, counts->alone);
+    set(control, "gw_dns_index", "Index of the newest entry about what names stand for.",
+        none, counts->index);
+    set(control, "gw_dns_resolver", "1: this node asks for all of its region.", none,
+        discover_role(control->discover) == DISCOVER_RESOLVES);
+    total(control, "gw_dns_changes_total", "Times a name stood for other addresses.", none,
+          counts->changes);
+    total(control, "gw_dns_dropped_total", "Addresses and targets over the limit of 64.",
+          none, counts->addresses_dropped);
+    set(control, "gw_dns_names_refused", "Names not looked up for lack of memory.", none,
+        counts->names_refused);
+}
+
+static void update_webhooks(struct control *control)
+{
+    const struct webhook_counts *counts = webhooks_counts(control->webhooks);
+    const struct slice none = {0};
+
+    total(control, "gw_webhook_events_sent_total", "Events that a Webhook's receiver took.",
+          none, counts->sent);
+    total(control, "gw_webhook_retries_total", "Events that it did not take at once.", none,
+          counts->retried);
+    total(control, "gw_webhook_events_dropped_total",
+          "Events that it never took, or not before they were forgotten.", none,
+          counts->dropped);
+}
+
+static void update_traces(struct control *control)
+{
+    static const char name[] = "gw_trace_spans_total",
+                      help[] =
+                          "Spans of traces: sent, refused by the collector, or dropped "
+                          "for want of room.";
+    const struct traces_counts *counts = traces_counts(control->traces);
+    struct buffer labels;
+
+    buffer_init(&labels, 64);
+    total(control, name, help, label(&labels, "result", "sent"), counts->sent);
+    total(control, name, help, label(&labels, "result", "refused"), counts->refused);
+    total(control, name, help, label(&labels, "result", "dropped"), counts->dropped);
+    set(control, "gw_trace_spans_waiting", "Spans that wait for the collector.",
+        (struct slice){0}, counts->waiting);
+    buffer_deinit(&labels);
+}
+
+static void add_reading(void *owner, const struct metric_reading *reading)
+{
+    *(uint64_t *)owner += reading->value;
+}
+
+static void update_dropped(struct control *control)
+{
+    static const char name[] = "gw_telemetry_dropped_total",
+                      help[] = "Lines, spans and events that never reached their sink.";
+    const struct traces_counts *spans = traces_counts(control->traces);
+    uint64_t lines = 0;
+
+    metrics_each(control->options.metrics, "gw_access_log_lost_lines_total", add_reading,
+                 &lines);
+    total(control, name, help, SLICE("sink=\"access_log\""), lines);
+    total(control, name, help, SLICE("sink=\"log\""), log_queue_dropped());
+    total(control, name, help, SLICE("sink=\"traces\""), spans->dropped + spans->refused);
+    total(control, name, help, SLICE("sink=\"webhooks\""),
+          webhooks_counts(control->webhooks)->dropped);
+}
+
+static void update_bans(struct control *control)
+{
+    static const char name[] = "gw_bans",
+                      help[] =
+                          "Addresses and networks that are shut out, by the cluster or "
+                          "by this node alone.";
+    const struct ban_desk *desk = &control->bans;
+    struct strikes *strikes = control->has_side ? control->side.strikes : NULL;
+    const struct slice none = {0};
+    struct buffer labels;
+
+    buffer_init(&labels, 64);
+    set(control, name, help, label(&labels, "by", "cluster"),
+        desk->cluster == NULL ? 0 : desk->cluster->count);
+    set(control, name, help, label(&labels, "by", "node"), desk->local_count);
+    buffer_deinit(&labels);
+    total(control, "gw_banned_total", "Times this node shut a client out.", none,
+          desk->local_total);
+    if (strikes == NULL)
+        return;
+    total(control, "gw_ban_clients_forgotten_total",
+          "Clients with failures that gave way to others, as more failed than are counted.",
+          none, atomic_load_explicit(&strikes->forgotten, memory_order_relaxed));
+    total(control, "gw_bans_dropped_total",
+          "Bans without effect, as there were too many at once.", none,
+          desk->dropped + atomic_load_explicit(&strikes->lost, memory_order_relaxed) +
+              (desk->bench == NULL ? 0 : desk->bench->forgotten));
+}
+
+static void update_anomalies(struct control *control)
+{
+    const struct slice none = {0};
+
+    total(control, "gw_anomalies_total",
+          "Times a route or client strayed from what is usual at this node.", none,
+          control->anomalies.found);
+    total(control, "gw_anomalies_dropped_total", "Those of which no leader heard.", none,
+          control->anomalies.dropped);
+    set(control, "gw_anomaly_routes", "Routes of which this node knows what is usual.",
+        none, control->anomalies.learnt);
+}
+
+static void update_fleet(struct control *control)
+{
+    const struct slice none = {0};
+    struct headroom_word load;
+    struct buffer labels;
+
+    buffer_init(&labels, 256);
+    for (uint32_t i = 0; i < control->fleet.count; i++)
+        set(control, "gw_desired_nodes", "Nodes that a region should have, by its load.",
+            label(&labels, "region", control->fleet.items[i].name),
+            control->fleet.items[i].fleet.desired);
+    buffer_deinit(&labels);
+    steering_load(control, &load);
+    set(control, "gw_busy_percent",
+        "How busy this node is: 100 where it begins to refuse calls.", none,
+        load.busy / 100);
+}
+
+static void update_lag(struct control *control)
+{
+    static const char name[] = "gw_event_loop_lag_seconds";
+
+    metrics_hide(control->options.metrics, name); /* there may be fewer workers now */
+    for (unsigned i = 0; control->has_side && i < control->side.workers; i++) {
+        struct control_load load;
+        char labels[32];
+        control->side.load(control->side.owner, i, &load);
+        snprintf(labels, sizeof labels, "worker=\"%u\"", i);
+        metric_set(metrics_gauge_seconds(control->options.metrics, name,
+                                         "How late a worker's loop was in the last second.",
+                                         slice_from_string(labels), CONTROL_SHARD),
+                   load.lag_ms * 1000);
+    }
+}
+
+static void update_steering(struct control *control)
+{
+    static const char *const transports[] = {"udp", "tcp"};
+    const struct steering_counts steering = steering_counts(control);
+    const struct responder_counts *counts = steering.responder;
+    const struct slice none = {0};
+    struct buffer labels;
+
+    set(control, "gw_entry_weight", "How much of its traffic this node is fit for, 0-100.",
+        none, steering_weight(control));
+    if (counts == NULL)
+        return;
+    set(control, "gw_entry_nodes", "Nodes that clients may be sent to.", none,
+        steering.nodes);
+    set(control, "gw_entry_nodes_healthy", "Those that are heard of and ready.", none,
+        steering.healthy);
+    buffer_init(&labels, 256);
+    for (int tcp = 0; tcp < 2; tcp++) {
+        for (int i = 0; i < ZONE_RESULTS; i++) {
+            label(&labels, "transport", transports[tcp]);
+            metric_label(&labels, "result", slice_from_string(zone_result_names[i]));
+            total(control, "gw_entry_dns_answers_total", "Questions of DNS, by outcome.",
+                  buffer_slice(&labels), counts->answers[tcp][i]);
+        }
+    }
+    buffer_deinit(&labels);
+    total(control, "gw_entry_dns_limited_total",
+          "Questions over the rate of their network, left unanswered.", none,
+          counts->limited);
+    total(control, "gw_entry_dns_shortened_total",
+          "Questions over the rate of their network, sent to TCP.", none,
+          counts->shortened);
+    total(control, "gw_entry_dns_unsent_total", "Answers that the socket did not take.",
+          none, counts->unsent);
+    total(control, "gw_entry_connections_total", "Connections by TCP, of both ports.", none,
+          counts->connections);
+    total(control, "gw_entry_connections_evicted_total", "Those closed for newer ones.",
+          none, counts->evicted);
+    total(control, "gw_entry_agent_checks_total", "Times a load balancer asked.", none,
+          counts->agent_checks);
+}
+
+static void update_regions(struct control *control)
+{
+    static const enum region_phase phases[] = {REGION_ACTIVE, REGION_DRAINING,
+                                               REGION_EVACUATED, REGION_RECOVERING};
+    struct slice names[REGIONS_MAX], none = {0};
+    uint32_t count = region_names(control, names);
+    struct buffer labels;
+
+    buffer_init(&labels, 256);
+    for (uint32_t i = 0; i < count; i++) {
+        enum region_phase phase = regions_phase(&control->regions.decided, names[i]);
+        for (unsigned k = 0; k < 4; k++) {
+            buffer_reset(&labels);
+            metric_label(&labels, "region", names[i]);
+            metric_label(&labels, "state", slice_from_string(region_phase_name(phases[k])));
+            set(control, "gw_region_state", "1: the region is in this state.",
+                buffer_slice(&labels), phase == phases[k]);
+        }
+    }
+    buffer_deinit(&labels);
+    total(control, "gw_region_changes_total", "Times a region came into another state.",
+          none, control->regions.changes);
+}
+
+void gauges_update(struct control *control)
+{
+    const struct slice none = {0};
+    const struct publish *publish = &control->publish;
+    unsigned failed = 0;
+    struct buffer labels;
+
+    for (size_t i = 0; i < publish->listener_count; i++)
+        failed += publish->listeners[i].state == LISTENER_FAILED;
+    set(control, "gw_config_revision", "Revision that all workers serve.", none,
+        publish->served);
+    set(control, "gw_config_visible_revision", "Revision that is committed here.", none,
+        control->visible_revision);
+    total(
+        control, "gw_config_compiles_deferred_total",
+        "News of a revision while compiling rested, so that several were compiled as one.",
+        none, publish->skipped);
+    total(control, "gw_config_compile_failures_total", "Revisions that did not compile.",
+          none, publish->failures);
+    set(control, "gw_listeners_failed", "Listeners that could not be opened.", none,
+        failed);
+    set(control, "gw_ready", "1 while /readyz says so.", none,
+        control_is_ready(control, NULL));
+    total(control, "gw_admin_requests_total", "Requests to the admin API.", none,
+          control->requests_total);
+    total(control, "gw_admin_requests_refused_total", "Requests without right or room.",
+          none, control->requests_refused);
+    total(control, "gw_admin_tokens_wrong_total",
+          "Requests with a token that is nobody's, or no more.", none,
+          control->guesses.wrong_total);
+    total(control, "gw_admin_tokens_limited_total",
+          "Requests with a token from an address that had tried too many.", none,
+          control->guesses.limited_total);
+    total(control, "gw_admin_writes_total", "Writes answered.", none,
+          control->writes_total);
+    total(control, "gw_admin_forwards_total", "Requests forwarded to the leader.", none,
+          control->forwards_total);
+    total(control, "gw_admin_rechecks_total", "Writes checked once more.", none,
+          control->proposer.counters_again);
+    buffer_init(&labels, 256);
+    set(control, "gw_build_info", "The version that runs.",
+        label(&labels, "version", CONTROL_VERSION), 1);
+    buffer_deinit(&labels);
+    update_raft(control);
+    update_links(control);
+    members_gauges(control);
+    clocks_gauges(control);
+    update_process(control);
+    update_store(control);
+    update_backups(control);
+    update_credentials(control);
+    update_watches(control);
+    update_dashboard(control);
+    update_sameness(control);
+    update_faults(control);
+    update_discovery(control);
+    expiry_gauges(control);
+    update_lag(control);
+    update_steering(control);
+    update_regions(control);
+    update_fleet(control);
+    update_bans(control);
+    update_anomalies(control);
+    update_webhooks(control);
+    update_traces(control);
+    update_dropped(control);
+}

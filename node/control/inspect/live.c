@@ -1,0 +1,229 @@
+/* Counters are read on the pool, as there may be ten thousand routes; what the member says
+ * of the others is at hand. */
+#include "node/control/inspect/live.h"
+
+#include "base/instant.h"
+#include "base/log.h"
+#include "node/control/doctor/findings.h"
+#include "raft/fsm/events.h"
+
+#include <stdlib.h>
+
+#define QUEUED_MAX (256u << 10) /* above: this second is left out */
+
+struct live {
+    struct list_link link;
+    struct control *control;
+    struct http_call *call;
+    uint64_t began_ms, moved_ms;
+};
+
+void lives_init(struct lives *lives)
+{
+    *lives = (struct lives){0};
+    list_init(&lives->list);
+    traffic_init(&lives->traffic);
+    buffer_init(&lives->text, 0);
+}
+
+void lives_deinit(struct lives *lives)
+{
+    traffic_deinit(&lives->traffic);
+    buffer_deinit(&lives->text);
+}
+
+static void end(struct live *live)
+{
+    struct http_call *call = live->call;
+
+    call->context = NULL;
+    call->on_gone = NULL;
+    list_remove(&live->link);
+    live->control->lives.count--;
+    free(live);
+    http_server_reply_end(call);
+}
+
+static void on_gone(struct http_call *call)
+{
+    end(call->context);
+}
+
+/* ---- what is told ---- */
+
+static void look(struct job *job)
+{
+    struct control *control = job->owner;
+    struct lives *lives = &control->lives;
+    uint64_t first;
+    struct txn *txn;
+    struct emit emit;
+
+    traffic_look(&lives->traffic, control->options.metrics, lives->looked_ms);
+    if (env_begin_read(control->env, &txn) == GW_OK) {
+        events_range(txn, &first, &lives->last_event);
+        txn_abort(txn);
+    }
+    buffer_reset(&lives->text);
+    buffer_append_slice(&lives->text, SLICE("data: "));
+    emit_init(&emit, &lives->text, false);
+    emit_object(&emit);
+    traffic_emit(&lives->traffic, &emit);
+}
+
+/* The rest of the object that the job began. */
+static void emit_cluster(struct control *control, struct buffer *text)
+{
+    const struct node_entry *leader = nodes_by_id(&control->nodes, control_leader(control));
+    struct emit emit;
+    struct findings *findings = findings_collect(control);
+    struct buffer rest;
+    char at[INSTANT_TEXT_SIZE];
+
+    if (findings == NULL) {
+        text->failed = true;
+        return;
+    }
+    const struct member_list *list = &findings->members;
+    instant_format(instant_wall_ms(), at);
+    buffer_init(&rest, 0);
+    emit_init(&emit, &rest, false);
+    emit_object(&emit);
+    emit_key(&emit, "at");
+    emit_cstring(&emit, at);
+    emit_key(&emit, "node");
+    emit_cstring(&emit, control->options.identity.name);
+    emit_key(&emit, "region");
+    emit_cstring(&emit, control->region);
+    emit_key(&emit, "clusterName");
+    emit_cstring(&emit, control->nodes.cluster_name);
+    emit_key(&emit, "revision");
+    emit_u64_string(&emit, control->visible_revision);
+    emit_key(&emit, "leader");
+    emit_cstring(&emit, leader == NULL ? NULL : leader->name);
+    emit_key(&emit, "health");
+    emit_cstring(&emit, findings_health(findings));
+    emit_key(&emit, "voters");
+    emit_u64(&emit, list->voters);
+    emit_key(&emit, "votersHeard");
+    emit_u64(&emit, list->have);
+    emit_key(&emit, "lastEvent");
+    emit_u64_string(&emit, control->lives.last_event);
+    emit_key(&emit, "members");
+    members_emit(&emit, list);
+    emit_object_end(&emit);
+    free(findings);
+    buffer_append_byte(text, ',');
+    buffer_append_slice(text, slice_from(buffer_slice(&rest), 1)); /* behind its brace */
+    buffer_append_slice(text, SLICE("\n\n"));
+    text->failed |= rest.failed;
+    buffer_deinit(&rest);
+}
+
+static void tell(struct live *live, struct slice text, uint64_t now_ms)
+{
+    size_t queued = http_server_reply_queued(live->call);
+
+    if (queued == 0)
+        live->moved_ms = now_ms;
+    if (now_ms - live->moved_ms > LIVE_STALL_MS) {
+        live->control->lives.cut++;
+        log_event(LOG_WARN, "live", "stream cut", LOG_STR("why", "its client is too slow"));
+        end(live);
+    } else if (!admin_still_admits(live->control, live->call) ||
+               (queued < QUEUED_MAX &&
+                http_server_reply_write(live->call, text) == GW_CLOSED)) {
+        end(live);
+    }
+}
+
+static void looked(struct job *job)
+{
+    struct control *control = job->owner;
+    struct lives *lives = &control->lives;
+    uint64_t now_ms = control_now_ms(control);
+    struct list_link all, *link;
+
+    lives->is_looking = false;
+    if (control->is_ending)
+        return;
+    emit_cluster(control, &lives->text);
+    if (lives->text.failed)
+        return; /* for want of memory: the next second tries again */
+    list_init(&all);
+    while ((link = list_take_first(&lives->list)) != NULL)
+        list_append(&all, link);
+    while ((link = list_take_first(&all)) != NULL) {
+        list_append(&lives->list, link);
+        tell(container_of(link, struct live, link), buffer_slice(&lives->text), now_ms);
+    }
+}
+
+void live_tick(struct control *control, uint64_t now_ms)
+{
+    struct lives *lives = &control->lives;
+
+    list_each (&lives->list, link) {
+        struct live *live = container_of(link, struct live, link);
+        if (now_ms - live->began_ms > LIVE_TURN_MS || control->is_draining) {
+            end(live);
+            break; /* the others have their turn a second later */
+        }
+    }
+    if (lives->is_looking || control->is_ending)
+        return;
+    if (lives->count == 0) {
+        if (lives->traffic.looked_ms != 0) {
+            traffic_deinit(&lives->traffic);
+            traffic_init(&lives->traffic);
+        }
+        return;
+    }
+    lives->is_looking = true;
+    lives->looked_ms = now_ms;
+    job_start(&lives->job, control->loop, look, looked, control);
+}
+
+void live_get(struct request *request)
+{
+    static const struct http_field fields[] = {
+        {SLICE("content-type"), SLICE("text/event-stream")},
+        {SLICE("cache-control"), SLICE("no-store")}};
+    struct control *control = request->control;
+    struct lives *lives = &control->lives;
+
+    if (request->call == NULL) {
+        request_fail(request, GW_MALFORMED, "a live view is not forwarded");
+        return;
+    }
+    if (control->is_draining) {
+        request_fail(request, GW_CLOSED, "this node is leaving: look at another one");
+        return;
+    }
+    if (lives->count >= LIVE_MAX) {
+        lives->refused++;
+        request_fail(request, GW_LIMIT,
+                     "%u live views are open at this node, as many as it takes: look at "
+                     "another one",
+                     LIVE_MAX);
+        return;
+    }
+    struct live *live = calloc(1, sizeof *live);
+    if (live == NULL) {
+        request_fail(request, GW_NO_MEMORY, "live view");
+        return;
+    }
+    live->control = control;
+    live->began_ms = live->moved_ms = control_now_ms(control);
+    list_append(&lives->list, &live->link);
+    lives->count++;
+    lives->begun++;
+    struct http_call *call = live->call = request_detach(request);
+    call->context = live;
+    call->on_gone = on_gone;
+    http_server_reply_begin(call, 200, fields, sizeof fields / sizeof fields[0]);
+    if (call->is_head)
+        end(live);
+    else if (http_server_reply_write(call, SLICE("retry: 1000\n\n")) == GW_CLOSED)
+        end(live);
+}

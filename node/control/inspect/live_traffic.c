@@ -1,0 +1,241 @@
+/* A latency is read out of a histogram's buckets as Prometheus does it, so that a number
+ * here and one in a graph of the same moment agree. */
+#include "node/control/inspect/live_traffic.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define FADES_TO 0.8
+
+struct traffic_row {
+    char *name; /* owned */
+    size_t name_size;
+    /* As the counters stood, by TRAFFIC_GOOD, _REFUSED and _FAILED. */
+    uint64_t now[3], before[3];
+    uint64_t buckets_now[METRIC_BUCKETS], buckets_before[METRIC_BUCKETS];
+    double counts[3], buckets[METRIC_BUCKETS]; /* faded */
+};
+
+struct look {
+    struct traffic *traffic;
+    bool failed;
+};
+
+void traffic_init(struct traffic *traffic)
+{
+    *traffic = (struct traffic){0};
+    for (size_t i = 0; i < TRAFFIC_SORTS; i++)
+        table_init(&traffic->rows[i]);
+}
+
+void traffic_deinit(struct traffic *traffic)
+{
+    for (size_t i = 0; i < TRAFFIC_SORTS; i++) {
+        struct table_slot *slot;
+        size_t position = 0;
+        while ((slot = table_next(&traffic->rows[i], &position)) != NULL) {
+            struct traffic_row *row = slot->value;
+            free(row->name);
+            free(row);
+        }
+        table_deinit(&traffic->rows[i]);
+    }
+}
+
+/* NULL: no memory. */
+static struct traffic_row *row_of(struct look *look, const struct traffic_item *item)
+{
+    struct table *rows = &look->traffic->rows[item->sort];
+    struct traffic_row *row = table_get(rows, item->name);
+
+    if (row != NULL)
+        return row;
+    row = calloc(1, sizeof *row);
+    if (row != NULL) {
+        row->name = slice_to_string(item->name);
+        row->name_size = item->name.size;
+    }
+    if (row == NULL || row->name == NULL ||
+        !table_put(rows, slice_of(row->name, row->name_size), row)) {
+        if (row != NULL)
+            free(row->name);
+        free(row);
+        look->failed = true;
+        return NULL;
+    }
+    return row;
+}
+
+static void see(void *owner, const struct traffic_item *item)
+{
+    struct traffic_row *row = row_of(owner, item);
+
+    if (row == NULL || item->class == TRAFFIC_CANCELLED)
+        return;
+    row->now[item->class] += item->count;
+    for (unsigned i = 0; item->buckets != NULL && i < METRIC_BUCKETS; i++)
+        row->buckets_now[i] += item->buckets[i];
+}
+
+/* Counters only rise; one that is less than before began anew. */
+static uint64_t risen(uint64_t now, uint64_t before)
+{
+    return now >= before ? now - before : now;
+}
+
+static void fade(struct traffic_row *row, bool is_first)
+{
+    for (unsigned i = 0; i < 3; i++) {
+        row->counts[i] = row->counts[i] * FADES_TO +
+                         (is_first ? 0 : (double)risen(row->now[i], row->before[i]));
+        row->before[i] = row->now[i];
+        row->now[i] = 0;
+    }
+    for (unsigned i = 0; i < METRIC_BUCKETS; i++) {
+        row->buckets[i] =
+            row->buckets[i] * FADES_TO +
+            (is_first ? 0 : (double)risen(row->buckets_now[i], row->buckets_before[i]));
+        row->buckets_before[i] = row->buckets_now[i];
+        row->buckets_now[i] = 0;
+    }
+}
+
+bool traffic_look(struct traffic *traffic, struct metrics *metrics, uint64_t now_ms)
+{
+    const bool is_first = traffic->looked_ms == 0;
+    struct look look = {.traffic = traffic};
+
+    traffic_read(metrics, see, &look);
+    traffic->answered = traffic->refused = traffic->failed = 0;
+    for (size_t i = 0; i < TRAFFIC_SORTS; i++) {
+        struct table_slot *slot;
+        size_t position = 0;
+        while ((slot = table_next(&traffic->rows[i], &position)) != NULL) {
+            struct traffic_row *row = slot->value;
+            if (i == TRAFFIC_ROUTES && !is_first) {
+                uint64_t refused = risen(row->now[1], row->before[1]);
+                uint64_t failed = risen(row->now[2], row->before[2]);
+                traffic->answered += risen(row->now[0], row->before[0]) + refused + failed;
+                traffic->refused += refused;
+                traffic->failed += failed;
+            }
+            fade(row, is_first);
+        }
+    }
+    traffic->seconds = is_first ? 0 : (double)(now_ms - traffic->looked_ms) / 1000;
+    traffic->span = traffic->span * FADES_TO + traffic->seconds;
+    traffic->looked_ms = now_ms != 0 ? now_ms : 1;
+    return !look.failed;
+}
+
+/* ---- telling ---- */
+
+/* Below which `share` of the calls lay, in ms; 0 without calls. */
+static double quantile_ms(const double buckets[METRIC_BUCKETS], double share)
+{
+    double total = 0, below = 0;
+    unsigned i = 0;
+
+    for (unsigned b = 0; b < METRIC_BUCKETS; b++)
+        total += buckets[b];
+    if (total < 0.01)
+        return 0;
+    for (; i < METRIC_BUCKETS - 1 && below + buckets[i] < total * share; i++)
+        below += buckets[i];
+    double from_us = i == 0 ? 0 : (double)metric_bound_us(i - 1);
+    if (i == METRIC_BUCKETS - 1)
+        return from_us / 1000; /* at least */
+    double part = buckets[i] > 0 ? (total * share - below) / buckets[i] : 1;
+    return (from_us + ((double)metric_bound_us(i) - from_us) * part) / 1000;
+}
+
+static void emit_number(struct emit *emit, const char *key, double value)
+{
+    char text[32];
+    int size = snprintf(text, sizeof text, "%.2f", isfinite(value) ? value : 0);
+
+    emit_key(emit, key);
+    emit_raw(emit, slice_of(text, (size_t)size));
+}
+
+static double all(const struct traffic_row *row)
+{
+    return row->counts[0] + row->counts[1] + row->counts[2];
+}
+
+static int worst_first(const void *left, const void *right)
+{
+    const struct traffic_row *a = *(struct traffic_row *const *)left;
+    const struct traffic_row *b = *(struct traffic_row *const *)right;
+
+    if (a->counts[2] != b->counts[2])
+        return a->counts[2] > b->counts[2] ? -1 : 1;
+    if (all(a) != all(b))
+        return all(a) > all(b) ? -1 : 1;
+    return slice_compare(slice_of(a->name, a->name_size), slice_of(b->name, b->name_size));
+}
+
+static void emit_row(struct emit *emit, const struct traffic_row *row, double span)
+{
+    const double per_second = span > 0 ? 1 / span : 0;
+
+    emit_object(emit);
+    emit_key(emit, "name");
+    emit_string(emit, slice_of(row->name, row->name_size));
+    emit_number(emit, "rate", all(row) * per_second);
+    emit_number(emit, "refused", row->counts[1] * per_second);
+    emit_number(emit, "failed", row->counts[2] * per_second);
+    emit_number(emit, "p50Ms", quantile_ms(row->buckets, 0.5));
+    emit_number(emit, "p99Ms", quantile_ms(row->buckets, 0.99));
+    emit_object_end(emit);
+}
+
+/* Returns how many were left out. */
+static size_t emit_rows(const struct traffic *traffic, enum traffic_sort sort,
+                        struct emit *emit)
+{
+    const struct table *rows = &traffic->rows[sort];
+    struct traffic_row **sorted = malloc((rows->count + 1) * sizeof(struct traffic_row *));
+    struct table_slot *slot;
+    size_t count = 0, position = 0;
+
+    while (sorted != NULL && (slot = table_next(rows, &position)) != NULL)
+        sorted[count++] = slot->value;
+    if (count > 0)
+        qsort(sorted, count, sizeof(struct traffic_row *), worst_first);
+    emit_array(emit);
+    for (size_t i = 0; i < count && i < TRAFFIC_ROWS_TOLD; i++)
+        emit_row(emit, sorted[i], traffic->span);
+    emit_array_end(emit);
+    free(sorted);
+    return count > TRAFFIC_ROWS_TOLD ? count - TRAFFIC_ROWS_TOLD : 0;
+}
+
+void traffic_emit(const struct traffic *traffic, struct emit *emit)
+{
+    const double per_second = traffic->seconds > 0 ? 1 / traffic->seconds : 0;
+    double buckets[METRIC_BUCKETS] = {0};
+    struct table_slot *slot;
+    size_t position = 0;
+
+    while ((slot = table_next(&traffic->rows[TRAFFIC_ROUTES], &position)) != NULL)
+        for (unsigned i = 0; i < METRIC_BUCKETS; i++)
+            buckets[i] += ((struct traffic_row *)slot->value)->buckets[i];
+    emit_key(emit, "traffic");
+    emit_object(emit);
+    emit_number(emit, "rate", (double)traffic->answered * per_second);
+    emit_number(emit, "refused", (double)traffic->refused * per_second);
+    emit_number(emit, "failed", (double)traffic->failed * per_second);
+    emit_number(emit, "p50Ms", quantile_ms(buckets, 0.5));
+    emit_number(emit, "p99Ms", quantile_ms(buckets, 0.99));
+    emit_object_end(emit);
+    emit_key(emit, "routes");
+    size_t routes_more = emit_rows(traffic, TRAFFIC_ROUTES, emit);
+    emit_key(emit, "services");
+    size_t services_more = emit_rows(traffic, TRAFFIC_SERVICES, emit);
+    emit_key(emit, "routesMore");
+    emit_u64(emit, routes_more);
+    emit_key(emit, "servicesMore");
+    emit_u64(emit, services_more);
+}

@@ -1,0 +1,134 @@
+/* /v1/traffic: what this node has counted of each route and service since it started. Who
+ * asks twice has rates, and times of between: that is how `gwctl top` does it.
+ *
+ * Rows stand in the order in which they were first counted, so that each keeps its place.
+ */
+#include "base/instant.h"
+#include "base/table.h"
+#include "node/control/core/request_inner.h"
+#include "node/control/doctor/findings.h"
+#include "node/control/util/traffic_read.h"
+
+struct row {
+    struct row *next;
+    struct slice name;
+    uint64_t requests, failed;
+    uint64_t durations[METRIC_BUCKETS];
+};
+
+struct rows {
+    struct table by_name;
+    struct row *first, **end;
+};
+
+struct listing { /* in the request's arena */
+    struct job job;
+    struct request *request;
+    struct emit emit;
+    struct rows rows[TRAFFIC_SORTS];
+};
+
+/* NULL: out of memory. */
+static struct row *row_of(struct listing *listing, struct rows *rows, struct slice name)
+{
+    struct arena *arena = &listing->request->arena;
+    struct row *row = table_get(&rows->by_name, name);
+
+    if (row != NULL || (row = arena_zalloc(arena, sizeof *row)) == NULL)
+        return row;
+    row->name = arena_copy(arena, name);
+    if (row->name.data == NULL || !table_put(&rows->by_name, row->name, row))
+        return NULL;
+    *rows->end = row;
+    rows->end = &row->next;
+    return row;
+}
+
+static void see(void *owner, const struct traffic_item *item)
+{
+    struct listing *listing = owner;
+    struct row *row = row_of(listing, &listing->rows[item->sort], item->name);
+
+    if (row == NULL || item->class == TRAFFIC_CANCELLED)
+        return;
+    row->requests += item->count;
+    if (item->class == TRAFFIC_FAILED)
+        row->failed += item->count;
+    for (unsigned i = 0; item->buckets != NULL && i < METRIC_BUCKETS; i++)
+        row->durations[i] += item->buckets[i];
+}
+
+static void emit_rows(struct emit *emit, const char *key, struct rows *rows)
+{
+    emit_key(emit, key);
+    emit_array(emit);
+    for (const struct row *row = rows->first; row != NULL; row = row->next) {
+        emit_object(emit);
+        emit_text(emit, "name", row->name);
+        emit_key(emit, "requests");
+        emit_u64(emit, row->requests);
+        emit_key(emit, "failed");
+        emit_u64(emit, row->failed);
+        emit_key(emit, "durations");
+        emit_array(emit);
+        for (unsigned i = 0; i < METRIC_BUCKETS; i++)
+            emit_u64(emit, row->durations[i]);
+        emit_array_end(emit);
+        emit_object_end(emit);
+    }
+    emit_array_end(emit);
+}
+
+static void run(struct job *job)
+{
+    struct listing *listing = job->owner;
+
+    for (size_t i = 0; i < TRAFFIC_SORTS; i++) {
+        table_init(&listing->rows[i].by_name);
+        listing->rows[i].end = &listing->rows[i].first;
+    }
+    emit_key(&listing->emit, "atMs");
+    emit_u64(&listing->emit, instant_monotonic_ms());
+    traffic_read(listing->request->control->options.metrics, see, listing);
+    emit_rows(&listing->emit, "routes", &listing->rows[TRAFFIC_ROUTES]);
+    emit_rows(&listing->emit, "services", &listing->rows[TRAFFIC_SERVICES]);
+    emit_object_end(&listing->emit);
+    for (size_t i = 0; i < TRAFFIC_SORTS; i++)
+        table_deinit(&listing->rows[i].by_name);
+}
+
+static void done(struct job *job)
+{
+    struct request *request = ((struct listing *)job->owner)->request;
+
+    if (request->out.failed)
+        request_fail(request, GW_NO_MEMORY, "write the traffic");
+    else
+        request_reply(request, 200, buffer_slice(&request->out));
+}
+
+void traffic_get(struct request *request)
+{
+    const struct control *control = request->control;
+    struct listing *listing = arena_zalloc(&request->arena, sizeof *listing);
+
+    if (listing == NULL) {
+        request_fail(request, GW_NO_MEMORY, "write the traffic");
+        return;
+    }
+    listing->request = request;
+    request_begin_own(request, &listing->emit);
+    emit_text(&listing->emit, "node", slice_from_string(control->options.identity.name));
+    emit_text(&listing->emit, "region", slice_from_string(control->region));
+    job_start(&listing->job, control->loop, run, done, listing);
+}
+
+/* The page of the health port, which an administrator elsewhere does not reach. */
+void traffic_metrics(struct request *request)
+{
+    gauges_update(request->control);
+    metrics_render(request->control->options.metrics, &request->out);
+    findings_render_metric(request->control, &request->out);
+    request_reply_typed(request, 200, "text/plain; version=0.0.4",
+                        buffer_slice(&request->out));
+}

@@ -1,0 +1,210 @@
+/* Goes by what is published, not by the catalog: so it knows what came from the node's own
+ * files, and says nothing of a certificate that nobody uses. */
+#include "node/control/keys/expiry.h"
+
+#include "base/instant.h"
+#include "base/log.h"
+#include "base/table.h"
+#include "model/formats/wire.h"
+#include "net/tls/tls_dial.h"
+#include "net/tls/tls_serve.h"
+#include "node/control/api/admin.h"
+#include "node/control/core/room.h"
+#include "node/control/keys/credentials.h"
+#include "pki/certificate.h"
+
+#include <stdio.h>
+
+#define DAY_MS   UINT64_C(86400000)
+#define AGAIN_MS 10000
+#define EXPIRES  "gw_tls_certificate_expiry_timestamp_seconds"
+
+/* One that several use is told several times. */
+static void each(const struct snapshot *snapshot, tls_certificate_fn told, void *owner)
+{
+    for (uint32_t i = 0; i < snapshot_listener_count(snapshot); i++) {
+        const struct snapshot_listener *listener = snapshot_listener_at(snapshot, i);
+        if (listener->tls != NULL)
+            tls_serve_each(listener->tls, told, owner);
+    }
+    for (uint32_t i = 0; i < snapshot_service_count(snapshot); i++) {
+        const struct target_service *service = snapshot_service_at(snapshot, i);
+        uint64_t until_ms = 0;
+        struct slice name = {0};
+        if (service->tls != NULL)
+            name = tls_dial_certificate(service->tls, &until_ms);
+        if (name.size > 0)
+            told(owner, name, until_ms);
+    }
+}
+
+static void show(void *owner, struct slice name, uint64_t until_ms)
+{
+    struct control *control = owner;
+    struct buffer labels;
+
+    buffer_init(&labels, 256);
+    metric_label(&labels, "certificate", name);
+    metric_set(metrics_gauge(control->options.metrics, EXPIRES,
+                             "When a certificate that this node uses runs out.",
+                             buffer_slice(&labels), -1),
+               until_ms / 1000);
+    buffer_deinit(&labels);
+}
+
+void expiry_gauges(struct control *control)
+{
+    metrics_hide(control->options.metrics, EXPIRES);
+    if (control->publish.current != NULL)
+        each(control->publish.current, show, control);
+}
+
+struct search {
+    const struct catalog *catalog;
+    struct table found; /* a certificate that several use is found once */
+    uint64_t wall_ms;
+    expiry_fn *tell;
+    void *owner;
+};
+
+/* An internal certificate is renewed with a third of its lifetime left. It deserves a
+ * warning only if that renewal is overdue. */
+static uint64_t warn_before_ms(const struct certificate_spec *spec)
+{
+    if (spec->internal != NULL && spec->internal->lifetime_ms / 6 < spec->warn_before_ms)
+        return spec->internal->lifetime_ms / 6;
+    return spec->warn_before_ms;
+}
+
+static void look(void *owner, struct slice name, uint64_t until_ms)
+{
+    struct search *search = owner;
+    const struct resource *resource = catalog_get(search->catalog, KIND_CERTIFICATE, name);
+
+    if (resource == NULL || table_get(&search->found, name) != NULL ||
+        until_ms > search->wall_ms + warn_before_ms(resource->certificate))
+        return;
+    table_put(&search->found, name, search);
+    search->tell(search->owner, name, until_ms);
+}
+
+void expiry_each_due(const struct control *control, uint64_t wall_ms, expiry_fn *found,
+                     void *owner)
+{
+    struct search search = {.wall_ms = wall_ms, .tell = found, .owner = owner};
+
+    if (control->publish.current == NULL || control->visible == NULL)
+        return;
+    search.catalog = &control->visible->catalog;
+    table_init(&search.found);
+    each(control->publish.current, look, &search);
+    table_deinit(&search.found);
+}
+
+static void warn(void *owner, struct slice name, uint64_t until_ms)
+{
+    const uint64_t wall_ms = *(const uint64_t *)owner;
+
+    log_event(LOG_WARN, "tls",
+              until_ms <= wall_ms ? "certificate has run out" : "certificate runs out soon",
+              LOG_SLICE("certificate", name),
+              LOG_U64("days", until_ms <= wall_ms ? 0 : (until_ms - wall_ms) / DAY_MS));
+}
+
+/* ---- for the leader ---- */
+
+static void add(struct expiring *expiring, const char *kind, struct slice name,
+                uint64_t until_ms)
+{
+    snprintf(expiring->items[expiring->count].object, sizeof expiring->items[0].object,
+             "%s/%.*s", kind, SLICE_ARG(name));
+    expiring->items[expiring->count++].until_s = until_ms / 1000;
+}
+
+void expiry_add_certificate(struct expiring *expiring, struct slice name, uint64_t until_ms)
+{
+    if (expiring->count < EXPIRING_MAX)
+        add(expiring, "certificate", name, until_ms);
+}
+
+void expiry_add_node(struct expiring *expiring, const char *name, uint64_t until_ms)
+{
+    if (expiring->count <= EXPIRING_MAX)
+        add(expiring, "node", slice_from_string(name), until_ms);
+}
+
+static void note(void *owner, struct slice name, uint64_t until_ms)
+{
+    expiry_add_certificate(owner, name, until_ms);
+}
+
+/* Renewed at two thirds of its life (renewal.h): at five sixths something is wrong. */
+static void note_own(struct control *control, uint64_t wall_ms)
+{
+    uint64_t from_ms, until_ms;
+
+    if (control->credentials == NULL)
+        return;
+    certificate_validity(credentials_certificate(control->credentials), &from_ms,
+                         &until_ms);
+    if (until_ms >= from_ms && wall_ms >= until_ms - (until_ms - from_ms) / 6)
+        expiry_add_node(&control->expiring, control->options.identity.name, until_ms);
+}
+
+static void look_again(struct control *control, uint64_t now_ms, uint64_t wall_ms)
+{
+    struct expiring *expiring = &control->expiring;
+
+    if (expiring->seen == control->publish.current && now_ms < expiring->again_ms)
+        return;
+    expiring->seen = control->publish.current;
+    expiring->again_ms = now_ms + AGAIN_MS;
+    expiring->count = 0;
+    expiry_each_due(control, wall_ms, note, expiring);
+    note_own(control, wall_ms);
+}
+
+void expiry_pack(const struct control *control, struct buffer *status)
+{
+    const struct expiring *expiring = &control->expiring;
+
+    pack_text(status, SLICE("expiring"));
+    pack_array(status, 2 * (size_t)expiring->count);
+    for (unsigned i = 0; i < expiring->count; i++) {
+        pack_text(status, slice_from_string(expiring->items[i].object));
+        pack_u64(status, expiring->items[i].until_s);
+    }
+}
+
+uint64_t expiry_of_node_s(const struct control *control, uint64_t id)
+{
+    const struct expiring *own = &control->expiring;
+    struct slice object = {NULL, 0};
+    uint64_t until_s = 0;
+    struct wire wire;
+    size_t count;
+
+    /* It is the last of them. */
+    if (id == control->options.identity.node_id && own->count > 0) {
+        object = slice_from_string(own->items[own->count - 1].object);
+        until_s = own->items[own->count - 1].until_s;
+    } else if (members_say(control, id, SLICE("expiring"), &wire) &&
+               wire_read_array(&wire, &count)) {
+        while (count > 1 && wire_read_string(&wire, &object) &&
+               wire_read_u64(&wire, &until_s))
+            count -= 2;
+    }
+    return slice_starts_with(object, SLICE("node/")) ? until_s : 0;
+}
+
+void expiry_tick(struct control *control, uint64_t now_ms)
+{
+    uint64_t wall_ms = instant_wall_ms();
+
+    look_again(control, now_ms, wall_ms);
+    if (control->publish.current == NULL || control->visible == NULL ||
+        now_ms < control->expiry_due_ms)
+        return;
+    control->expiry_due_ms = now_ms + DAY_MS;
+    expiry_each_due(control, wall_ms, warn, &wall_ms);
+}

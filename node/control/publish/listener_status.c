@@ -1,0 +1,164 @@
+/* In a status message, failures are a flat array with four items for each Listener: name,
+ * cause, bind address and error text. */
+#include "node/control/publish/listener_status.h"
+
+#include "model/formats/units.h"
+#include "model/formats/wire.h"
+#include "node/control/api/admin.h"
+
+#define STATUS_KEY        "failedListeners"
+#define ITEMS_PER_FAILURE 4
+/* A status message has a limited size. Further failures are sent without their error text,
+ * and only those of the newest Listeners are sent at all. */
+#define ERROR_TEXTS_MAX 8
+#define FAILURES_MAX    64
+
+static struct slice cause_of(const struct listener_entry *entry)
+{
+    return slice_starts_with(slice_from_string(entry->why), SLICE("tls: ")) ? SLICE("tls")
+                                                                            : SLICE("bind");
+}
+
+/* A draining node does not try to open new Listeners, so they have no error text. */
+static bool has_failed(const struct listener_entry *entry)
+{
+    return entry->state == LISTENER_FAILED && entry->why[0] != '\0';
+}
+
+static size_t count_failures(const struct publish *publish, size_t first_rank)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < publish->listener_count; i++)
+        count += has_failed(&publish->listeners[i]) &&
+                 publish->listeners[i].age_rank >= first_rank;
+    return count;
+}
+
+/* Packs the failures of the newest Listeners, `max` at most. */
+static void pack_failures(const struct publish *publish, size_t max, struct buffer *out)
+{
+    size_t first_rank = 0, count;
+
+    while ((count = count_failures(publish, first_rank)) > max)
+        first_rank += count - max;
+    pack_array(out, count * ITEMS_PER_FAILURE);
+    count = 0;
+    for (size_t i = 0; i < publish->listener_count; i++) {
+        const struct listener_entry *entry = &publish->listeners[i];
+        if (!has_failed(entry) || entry->age_rank < first_rank)
+            continue;
+        pack_text(out, slice_from_string(entry->name));
+        pack_text(out, cause_of(entry));
+        pack_text(out, slice_from_string(entry->bind));
+        pack_text(out, count++ < ERROR_TEXTS_MAX ? slice_from_string(entry->why)
+                                                 : SLICE("see the log of that node"));
+    }
+}
+
+void listener_status_pack(const struct control *control, struct buffer *status)
+{
+    pack_text(status, SLICE(STATUS_KEY));
+    pack_failures(&control->publish, FAILURES_MAX, status);
+}
+
+static void emit_node_failures(struct emit *emit, struct wire *wire, const char *node,
+                               const struct change *change, bool *is_list_open)
+{
+    struct slice name, cause, bind, error;
+    size_t count;
+
+    if (!wire_read_array(wire, &count))
+        return;
+    for (; count >= ITEMS_PER_FAILURE; count -= ITEMS_PER_FAILURE) {
+        if (!wire_read_string(wire, &name) || !wire_read_string(wire, &cause) ||
+            !wire_read_string(wire, &bind) || !wire_read_string(wire, &error))
+            return;
+        if (change_find(change, KIND_LISTENER, name) == NULL)
+            continue;
+        if (!*is_list_open) {
+            emit_key(emit, "failedListeners");
+            emit_array(emit);
+            *is_list_open = true;
+        }
+        emit_object(emit);
+        emit_text(emit, "name", name);
+        emit_text(emit, "node", slice_from_string(node));
+        emit_text(emit, "bind", bind);
+        emit_text(emit, "cause", cause);
+        emit_text(emit, "error", error);
+        emit_object_end(emit);
+    }
+}
+
+static bool was_awaited(const struct request *request, uint64_t node_id)
+{
+    for (size_t i = 0; i < request->awaited_count; i++)
+        if (request->awaited[i] == node_id)
+            return true;
+    return false;
+}
+
+void listener_status_emit_failed(struct emit *emit, const struct request *request,
+                                 const struct change *change)
+{
+    const struct control *control = request->control;
+    struct member_list list;
+    struct buffer own;
+    bool is_list_open = false;
+
+    if (request->awaited_count == 0)
+        return;
+    buffer_init(&own, 0);
+    pack_failures(&control->publish, SIZE_MAX, &own);
+    emit->buffer->failed |= own.failed;
+    members_gather(control, &list);
+    for (size_t i = 0; i < list.count; i++) {
+        const struct member_line *line = &list.lines[i];
+        struct wire wire;
+        /* The failures of a node that lags belong to an older configuration. */
+        if (line->node == NULL || !was_awaited(request, line->id) ||
+            line->served < request->wait_revision)
+            continue;
+        if (line->id == control->options.identity.node_id)
+            wire_init(&wire, buffer_slice(&own));
+        else if (!members_say(control, line->id, SLICE(STATUS_KEY), &wire))
+            continue;
+        emit_node_failures(emit, &wire, line->node->name, change, &is_list_open);
+    }
+    if (is_list_open)
+        emit_array_end(emit);
+    buffer_deinit(&own);
+}
+
+void listener_status_get(struct request *request)
+{
+    const struct control *control = request->control;
+    const struct node_entry *self = control_self(control);
+    /* A client of the UNIX socket runs on this machine. */
+    const bool is_local = self == NULL || slice_equal(request->actor, SLICE("socket"));
+    struct emit emit;
+
+    request_begin_own(request, &emit);
+    emit_text(&emit, "node", slice_from_string(control->options.identity.name));
+    emit_key(&emit, "items");
+    emit_array(&emit);
+    for (size_t i = 0; i < control->publish.listener_count; i++) {
+        const struct listener_entry *entry = &control->publish.listeners[i];
+        char address[NODE_ADDRESS_LIMIT + 16];
+        host_port_outside(slice_from_string(entry->bind),
+                          slice_from_string(is_local ? "127.0.0.1:1" : self->admin),
+                          address, sizeof address);
+        emit_object(&emit);
+        emit_text(&emit, "name", slice_from_string(entry->name));
+        emit_text(&emit, "bind", slice_from_string(entry->bind));
+        emit_text(&emit, "address", slice_from_string(address));
+        emit_text(&emit, "state",
+                  entry->state == LISTENER_OPEN ? SLICE("open") : SLICE("failed"));
+        emit_text(&emit, "error", slice_from_string(entry->why));
+        emit_object_end(&emit);
+    }
+    emit_array_end(&emit);
+    emit_object_end(&emit);
+    request_reply(request, 200, buffer_slice(&request->out));
+}

@@ -1,0 +1,23 @@
+/* Listener status: the Listeners that a node failed to open.
+ *
+ * Each node reports its failures to its peers in the same status message as the revision
+ * that it serves. A write that has waited for that revision therefore knows whether its
+ * Listeners are open. Control thread only. */
+#ifndef GW_NODE_CONTROL_PUBLISH_LISTENER_STATUS_H
+#define GW_NODE_CONTROL_PUBLISH_LISTENER_STATUS_H
+
+#include "model/catalog/change.h"
+#include "node/control/core/request.h"
+
+#define LISTENER_STATUS_KEYS 1
+
+/* Appends LISTENER_STATUS_KEYS keys to this node's status message. */
+void listener_status_pack(const struct control *control, struct buffer *status);
+/* Emits the key "failedListeners" with the Listeners of `change` that failed on a node that
+ * `request` has waited for. Emits nothing if there are none. */
+void listener_status_emit_failed(struct emit *emit, const struct request *request,
+                                 const struct change *change);
+/* Handles GET /v1/listeners. */
+void listener_status_get(struct request *request);
+
+#endif

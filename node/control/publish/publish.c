@@ -1,0 +1,490 @@
+/* Edition → snapshot → workers. One compile at a time on the pool; where several
+ * revisions came meanwhile only the newest is compiled next. A lone change is
+ * compiled at once; where one follows on the other, compiling rests ten times as long
+ * as it takes, from 5 to 10 ms, or twice as long up to half a second where that is more:
+ * so that writers get the cores, and what takes no time is served in no time. */
+#include "base/instant.h"
+#include "base/log.h"
+#include "node/control/core/outgoing.h"
+#include "node/control/core/room.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define ALONE_LEAST_MS    1000 /* of failClosedAfter */
+#define REST_FACTOR       2
+#define REST_MAX_US       500000
+#define REST_SHORT_FACTOR 10
+#define REST_SHORT_MIN_US 5000
+#define REST_SHORT_MAX_US 10000
+
+/* The last reference of an old snapshot mostly falls on a worker, which must not
+ * spend its time freeing megabytes: it comes back here, and goes to the pool. */
+struct disposal {
+    struct mail mail;
+    struct job job;
+    struct snapshot *snapshot;
+};
+
+static void dispose_run(struct job *job)
+{
+    struct disposal *disposal = job->owner;
+    snapshot_dispose(disposal->snapshot);
+}
+
+static void dispose_done(struct job *job)
+{
+    free(job->owner);
+}
+
+static void bin_delivers(struct mail *mail, void *owner)
+{
+    struct disposal *disposal = container_of(mail, struct disposal, mail);
+    struct control *control = owner;
+
+    job_start(&disposal->job, control->loop, dispose_run, dispose_done, disposal);
+}
+
+/* Any thread. */
+static void unused(void *context, struct snapshot *snapshot)
+{
+    struct publish *publish = context;
+    struct disposal *disposal = calloc(1, sizeof *disposal);
+
+    if (disposal != NULL) {
+        disposal->snapshot = snapshot;
+        if (mailbox_post(&publish->bin, &disposal->mail))
+            return;
+        free(disposal);
+    }
+    snapshot_dispose(snapshot);
+}
+
+/* DNS or an issuer of tokens says other than when the last compile began. */
+static bool has_other_names(const struct control *control)
+{
+    return (control->discover != NULL &&
+            control->publish.discovered_version != discover_version(control->discover)) ||
+           (control->issuers != NULL &&
+            control->publish.issuers_version != issuers_version(control->issuers));
+}
+
+static bool publish_has_news(const struct control *control)
+{
+    return has_other_names(control) || control->publish.relays.is_stale;
+}
+
+static void names_changed(void *owner)
+{
+    struct control *control = owner;
+
+    /* Before the start is over publish_first waits for them. */
+    if (!control->is_started)
+        return;
+    resolver_tell(control);
+    publish_start(control);
+}
+
+static bool authority_of(void *owner, struct slice name, struct buffer *out,
+                         struct error *err)
+{
+    const struct control *control = owner;
+    const struct resource *resource =
+        control->visible == NULL ? NULL
+                                 : catalog_get(&control->visible->catalog, KIND_JWKS, name);
+
+    if (resource != NULL)
+        return outgoing_secret(control, resource, "spec.ca", &resource->jwks->ca, out, err);
+    error_set(err, GW_NOT_FOUND, "the Jwks is gone");
+    return false;
+}
+
+enum result publish_open(struct control *control, struct error *err)
+{
+    if (mailbox_open(&control->publish.bin, control->loop, bin_delivers, control, err) !=
+        GW_OK)
+        return err->code;
+    /* It outlives what control does else, and keeps no loop turning. */
+    mailbox_unref(&control->publish.bin);
+    uv_timer_init(control->loop, &control->publish.rest);
+    control->publish.rest.data = control;
+    if (discover_open(control->loop, names_changed, control, &control->discover, err) !=
+        GW_OK)
+        return err->code;
+    control->issuers = issuers_open(control->loop, names_changed, authority_of, control);
+    if (control->issuers == NULL)
+        return error_set(err, GW_NO_MEMORY, "out of memory");
+    issuers_open_cache(control->issuers, control->options.data_dir);
+    tls_maker_init(&control->publish.maker);
+    pages_init(&control->publish.pages);
+    return GW_OK;
+}
+
+void publish_rest_ends(struct control *control)
+{
+    discover_close(control->discover);
+    control->discover = NULL;
+    issuers_close(control->issuers);
+    if (control->publish.rest.data != NULL)
+        uv_close((uv_handle_t *)&control->publish.rest, NULL);
+    control->publish.rest.data = NULL;
+}
+
+void publish_close_bin(struct control *control)
+{
+    mailbox_close(&control->publish.bin, NULL);
+}
+
+/* On the loop: what a compile on the pool reads must not change under it. The binds
+ * of before a HUP are kept by main. */
+static struct compile_options options_for(struct control *control, uint64_t revision)
+{
+    struct publish *publish = &control->publish;
+
+    const struct secret_keys keys = {control->key, control->other_key,
+                                     control->has_other_key};
+
+    tls_maker_begin(&publish->maker, &keys);
+    pages_begin(&publish->pages, &keys);
+    publish->issuers_version = issuers_version(control->issuers);
+    memcpy(publish->region, control->region, sizeof publish->region);
+    memcpy(publish->zone, control->zone, sizeof publish->zone);
+    relays_take(control);
+    return (struct compile_options){.revision = revision,
+                                    .node_name =
+                                        slice_from_string(control->options.identity.name),
+                                    .node_region = slice_from_string(publish->region),
+                                    .node_zone = slice_from_string(publish->zone),
+                                    .is_witness = publish_is_witness(control),
+                                    .alone_ms = control_lag_ms(control),
+                                    .board = control->board,
+                                    .discovered = publish->discovered,
+                                    .overrides = control->options.binds,
+                                    .override_count = control->options.bind_count,
+                                    .gateways = publish->relays.gateways,
+                                    .gateway_count = publish->relays.count,
+                                    .tls = &publish->maker.hooks,
+                                    .files = &publish->pages.hooks,
+                                    .keys = issuers_lend(control->issuers),
+                                    .on_unused = unused,
+                                    .context = publish};
+}
+
+/* A witness serves nobody, so it asks for nothing. */
+static void follow_names(struct control *control)
+{
+    struct publish *publish = &control->publish;
+    const struct catalog *catalog = &control->visible->catalog;
+
+    if (control->discover == NULL ||
+        (publish->has_followed && publish->followed_revision == catalog->revision))
+        return;
+    publish->has_followed = true;
+    publish->followed_revision = catalog->revision;
+    discover_follow(control->discover, publish_is_witness(control) ? NULL : catalog);
+    resolver_read(control);
+    issuers_follow(control->issuers, publish_is_witness(control) ? NULL : catalog);
+}
+
+static bool is_waiting_for_names(struct control *control)
+{
+    return (control->discover != NULL && !discover_is_settled(control->discover)) ||
+           !issuers_are_settled(control->issuers);
+}
+
+/* What is known by now, for the next compile; without memory what was known before. */
+static void take_names(struct control *control)
+{
+    struct publish *publish = &control->publish;
+    struct discovered *known;
+
+    if (control->discover == NULL ||
+        (publish->discovered != NULL && !has_other_names(control) &&
+         publish->discovered_revision == publish->followed_revision))
+        return;
+    known = discover_known(control->discover);
+    if (known == NULL)
+        return;
+    discovered_unref(publish->discovered);
+    publish->discovered = known;
+    publish->discovered_version = discover_version(control->discover);
+    publish->discovered_revision = publish->followed_revision;
+}
+
+/* A witness votes and stores; it serves nobody. */
+bool publish_is_witness(const struct control *control)
+{
+    const struct node_entry *self = control_self(control);
+    return self != NULL && nodes_is_witness(self);
+}
+
+static void warn_unknown_binds(struct control *control, struct snapshot *snapshot)
+{
+    for (size_t i = 0; i < control->options.bind_count; i++) {
+        struct slice name = control->options.binds[i].listener;
+        if (snapshot_listener_named(snapshot, name) == NULL && control->visible != NULL &&
+            catalog_get(&control->visible->catalog, KIND_LISTENER, name) == NULL)
+            log_event(LOG_WARN, "control", "override of an unknown listener",
+                      LOG_SLICE("listener", name));
+    }
+}
+
+static void adopt(struct control *control, struct snapshot *snapshot)
+{
+    struct publish *publish = &control->publish;
+
+    /* A compile for the sake of DNS says nothing new of the configuration; one for the
+     * sake of a file may. */
+    bool is_other =
+        publish->current == NULL ||
+        snapshot_warning_count(snapshot) > snapshot_warning_count(publish->current) ||
+        snapshot_revision(publish->current) != snapshot_revision(snapshot);
+    snapshot_unref(publish->current);
+    publish->current = snapshot; /* takes the reference */
+    publish->failure[0] = '\0';
+    log_event(LOG_DEBUG, "control", "publishing",
+              LOG_U64("revision", snapshot_revision(snapshot)),
+              LOG_U64("routes", snapshot_plan_count(snapshot)));
+    for (uint32_t i = 0; is_other && i < snapshot_warning_count(snapshot); i++)
+        log_event(LOG_WARN, "control", "configuration",
+                  LOG_SLICE("what", snapshot_warning_at(snapshot, i)));
+    if (control->is_health_up)
+        control->health.publish(control->health.owner, snapshot_ref(snapshot));
+    listeners_hand_over(control, snapshot);
+}
+
+static void compile_run(struct job *job)
+{
+    struct control *control = job->owner;
+    struct publish *publish = &control->publish;
+
+    snapshot_compile(&publish->compiling->catalog, &publish->options, &publish->fresh,
+                     &publish->err);
+}
+
+static uint64_t clamp(uint64_t value, uint64_t low, uint64_t high)
+{
+    return value < low ? low : value > high ? high : value;
+}
+
+static uint64_t rest_of(uint64_t took_us)
+{
+    uint64_t rest =
+        clamp(took_us * REST_SHORT_FACTOR, REST_SHORT_MIN_US, REST_SHORT_MAX_US);
+
+    return clamp(took_us * REST_FACTOR, rest, REST_MAX_US);
+}
+
+static void compile_done(struct job *job)
+{
+    struct control *control = job->owner;
+    struct publish *publish = &control->publish;
+    uint64_t revision = publish->compiling->catalog.revision;
+    uint64_t now_us = instant_monotonic_us();
+
+    publish->rest_until_us = now_us + rest_of(now_us - publish->began_us);
+    edition_unref(publish->compiling);
+    publish->compiling = NULL;
+    if (publish->fresh != NULL && control->is_ending) {
+        snapshot_unref(publish->fresh);
+        publish->fresh = NULL;
+    } else if (publish->fresh != NULL) {
+        struct snapshot *fresh = publish->fresh;
+        bool is_other = publish->current == NULL ||
+                        snapshot_revision(publish->current) != snapshot_revision(fresh);
+        publish->fresh = NULL;
+        adopt(control, fresh);
+        if (is_other)
+            warn_unknown_binds(control, fresh);
+    } else {
+        publish->failures++;
+        snprintf(publish->failure, sizeof publish->failure, "%.255s", publish->err.text);
+        log_event(LOG_ERROR, "control", "configuration does not compile",
+                  LOG_U64("revision", revision), LOG_STR("why", publish->err.text));
+    }
+    if (publish->has_wanted && !control->is_ending)
+        publish_start(control);
+}
+
+static void start(struct control *control)
+{
+    struct publish *publish = &control->publish;
+
+    if (publish->compiling != NULL || publish->is_looking) {
+        publish->has_wanted = true;
+        return;
+    }
+    publish->has_wanted = false;
+    publish->err = ERROR_NONE;
+    publish->began_us = instant_monotonic_us();
+    publish->compiling = edition_ref(control->visible);
+    take_names(control);
+    publish->options = options_for(control, control->visible->catalog.revision);
+    job_start(&publish->job, control->loop, compile_run, compile_done, control);
+}
+
+static void rested(uv_timer_t *timer)
+{
+    struct control *control = timer->data;
+
+    control->publish.is_resting = false;
+    publish_start(control);
+}
+
+void publish_start(struct control *control)
+{
+    struct publish *publish = &control->publish;
+
+    if (control->visible == NULL || !control->has_side)
+        return;
+    /* A wrong state is not served: what was before is, until it is right again. */
+    if (control->sameness.is_quarantined)
+        return;
+    follow_names(control);
+    if (is_waiting_for_names(control))
+        return; /* names_changed comes back */
+    if (publish->compiling == NULL && publish->current != NULL && !publish->has_wanted &&
+        !publish_has_news(control) &&
+        snapshot_revision(publish->current) >= control->visible->catalog.revision)
+        return;
+    uint64_t now_us = instant_monotonic_us();
+    if (publish->is_resting || now_us < publish->rest_until_us) {
+        publish->skipped++;
+        if (publish->is_resting)
+            return;
+        publish->is_resting = true;
+        uv_timer_start(&publish->rest, rested,
+                       (publish->rest_until_us - now_us + 999) / 1000, 0);
+        return;
+    }
+    start(control);
+}
+
+/* Whether somebody's credentials stopped working since the last compile, or work again. */
+static bool has_crossed(const struct catalog *catalog, uint64_t before_ms, uint64_t now_ms)
+{
+    const struct resource *resource;
+
+    if (before_ms < ALONE_LEAST_MS && now_ms < ALONE_LEAST_MS)
+        return false;
+    catalog_each(catalog, KIND_CONSUMER, resource)
+    {
+        uint64_t after_ms = resource->consumer->fail_closed_after_ms;
+        if ((before_ms >= after_ms) != (now_ms >= after_ms))
+            return true;
+    }
+    return false;
+}
+
+void publish_alone(struct control *control)
+{
+    if (control->visible != NULL &&
+        has_crossed(&control->visible->catalog, control->publish.options.alone_ms,
+                    control_lag_ms(control)))
+        publish_again(control);
+}
+
+void publish_again(struct control *control)
+{
+    if (control->visible == NULL || !control->has_side)
+        return;
+    follow_names(control);
+    if (is_waiting_for_names(control))
+        control->publish.has_wanted = true;
+    else
+        start(control);
+}
+
+enum result publish_first(struct control *control, struct error *err)
+{
+    struct compile_options options;
+    struct snapshot *snapshot;
+
+    /* Nothing else turns this loop yet. Names without an answer cost a second, as do
+     * issuers without one. */
+    follow_names(control);
+    while (is_waiting_for_names(control))
+        uv_run(control->loop, UV_RUN_ONCE);
+    take_names(control);
+    options = options_for(control, control->visible->catalog.revision);
+
+    if (snapshot_compile(&control->visible->catalog, &options, &snapshot, err) != GW_OK)
+        return error_wrap(err, "compile revision %llu",
+                          (unsigned long long)control->visible->catalog.revision);
+    adopt(control, snapshot);
+    warn_unknown_binds(control, snapshot);
+    return GW_OK;
+}
+
+/* --- files ---------------------------------------------------------------- */
+
+static void look_run(struct job *job)
+{
+    struct control *control = job->owner;
+
+    control->publish.is_stale = tls_maker_is_stale(&control->publish.maker) ||
+                                pages_are_stale(&control->publish.pages);
+}
+
+static void look_done(struct job *job)
+{
+    struct control *control = job->owner;
+
+    control->publish.is_looking = false;
+    if (control->is_ending || control->is_draining)
+        return;
+    if (control->publish.is_stale || control->publish.has_wanted)
+        publish_again(control);
+}
+
+/* Compiles wait for the look, and the look for them: both walk what was made. */
+void publish_look(struct control *control)
+{
+    struct publish *publish = &control->publish;
+
+    if (publish->compiling != NULL || publish->is_looking || control->is_draining)
+        return;
+    tls_maker_correct_clock(&publish->maker, clocks_correction_ms(control));
+    if (!tls_maker_may_be_stale(&publish->maker) && !pages_are_there(&publish->pages))
+        return;
+    publish->is_looking = true;
+    job_start(&publish->look, control->loop, look_run, look_done, control);
+}
+
+void publish_close(struct control *control)
+{
+    snapshot_unref(control->publish.current);
+    control->publish.current = NULL;
+    snapshot_unref(control->publish.fresh);
+    control->publish.fresh = NULL;
+    discovered_unref(control->publish.discovered);
+    control->publish.discovered = NULL;
+    tls_maker_deinit(&control->publish.maker);
+    pages_deinit(&control->publish.pages);
+    issuers_free(control->issuers);
+    control->issuers = NULL;
+    relays_close(control);
+}
+
+void control_worker_serves(struct control *control, unsigned worker, uint64_t revision)
+{
+    struct publish *publish = &control->publish;
+    uint64_t served = UINT64_MAX;
+
+    if (worker >= control->side.workers || worker >= CONTROL_WORKERS_MAX)
+        return;
+    publish->worker_served[worker] = revision;
+    publish->worker_has[worker] = true;
+    for (unsigned i = 0; i < control->side.workers; i++) {
+        if (!publish->worker_has[i])
+            return;
+        if (publish->worker_served[i] < served)
+            served = publish->worker_served[i];
+    }
+    if (publish->is_served && served == publish->served)
+        return;
+    publish->served = served;
+    publish->is_served = true;
+    log_event(LOG_INFO, "control", "serving", LOG_U64("revision", served));
+    control_served(control);
+}

@@ -1,0 +1,38 @@
+/* Keeps the database below store.mapSize.
+ *
+ * A write that finds the map full halts the member, and all members hold the same data, so
+ * they would halt together. The leader therefore rejects changes that add data while a
+ * reserve is still free. Deletes, membership changes, verdicts and the log use the reserve.
+ * Deleted values move to the history, so the leader also trims the history when space is
+ * short. Control thread only. */
+#ifndef GW_NODE_CONTROL_STORAGE_MAP_SPACE_H
+#define GW_NODE_CONTROL_STORAGE_MAP_SPACE_H
+
+#include "base/buffer.h"
+#include "store/env.h"
+
+#define MAP_SPACE_STATUS_KEYS 2
+
+struct control;
+struct member_call;
+
+/* The numbers are sent to peers. */
+enum map_level { MAP_LEVEL_OK, MAP_LEVEL_NEARLY_FULL, MAP_LEVEL_FULL };
+
+struct map_space {
+    struct env_usage usage;
+    uint64_t cluster_limit_bytes; /* the store.mapSize that changes are checked against */
+    enum map_level level;
+    uint64_t refused_at_bytes; /* the data's size at the last rejection; 0: room again */
+    uint64_t trimmed_ms;
+    bool is_trimming;
+};
+
+/* Measures the database and acts on the result. Call it on every tick. */
+void map_space_tick(struct control *control);
+/* Rejects a change that does not fit. True: the call has been returned with GW_MAP_FULL. */
+bool map_space_refuses(struct control *control, struct member_call *call);
+/* Appends MAP_SPACE_STATUS_KEYS keys to this node's status message. */
+void map_space_pack(const struct control *control, struct buffer *status);
+
+#endif

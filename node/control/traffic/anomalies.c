@@ -1,0 +1,355 @@
+/* What is usual is kept for as long as the route is watched, over changes of the
+ * configuration; a restart learns anew. */
+#include "node/control/traffic/anomalies.h"
+
+#include "base/hash.h"
+#include "base/log.h"
+#include "node/control/core/room.h"
+#include "node/control/events/events.h"
+#include "node/policy/limits/ledger.h"
+#include "store/unpack.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define FORMAT_ANOMALIES 5
+#define AGAIN_MS         600000
+#define EARLY_MS         500   /* ticks come each second: no step is to be one longer */
+#define LATE_MS          2500  /* a step that is this much longer contained a pause */
+#define EVIDENCE_MS      30000 /* within which a second node has to say the same */
+#define TEXT_SIZE        256
+
+struct watched_route {
+    uint64_t id;
+    uint64_t seen_ms;
+    struct anomaly_watch watch;
+    /* Of the step in work: */
+    const struct plan *plan; /* borrowed; NULL: nothing ever came */
+    uint64_t busiest;
+    struct anomaly_crowd crowd;
+    unsigned told; /* signals of clients, as bits: a crowd is told of by one */
+};
+struct watched_client {
+    uint64_t key;
+    struct anomaly_watch watch;
+    /* Of the current step: */
+    struct watched_route *route; /* NULL: the client is not judged */
+    struct pulse_report report;
+};
+
+/* ---- the leader ---- */
+
+static bool is_news(struct anomaly_desk *desk, struct slice object, struct slice signal,
+                    uint64_t now_ms)
+{
+    const uint64_t what = hash_stable_seeded(object, hash_stable(signal));
+
+    for (unsigned i = 0; i < ANOMALIES_TOLD; i++)
+        if (desk->told[i].what == what && desk->told[i].at_ms + AGAIN_MS > now_ms)
+            return false;
+    desk->told[desk->next_told].what = what;
+    desk->told[desk->next_told].at_ms = now_ms;
+    desk->next_told = (desk->next_told + 1) % ANOMALIES_TOLD;
+    return true;
+}
+
+static void note(struct control *control, struct slice object, struct slice signal,
+                 struct slice message, uint64_t node)
+{
+    const struct node_entry *from = nodes_by_id(&control->nodes, node);
+
+    if (from == NULL || control->nodes.format < FORMAT_ANOMALIES ||
+        !is_news(&control->anomalies, object, signal, control_now_ms(control)))
+        return;
+    events_tell(control, &(struct event){.type = EVENT_ANOMALY,
+                                         .object = object,
+                                         .region = slice_from_string(from->region),
+                                         .value = signal,
+                                         .message = message});
+}
+
+void anomalies_told(struct control *control, struct member_forwarded *forwarded)
+{
+    struct unpack in = unpack_init(slice_from(buffer_slice(&forwarded->payload), 1));
+
+    unpack_array(&in, 3);
+    struct slice object = unpack_text(&in, TEXT_SIZE), signal = unpack_text(&in, TEXT_SIZE),
+                 message = unpack_text(&in, TEXT_SIZE);
+    if (unpack_done(&in) && control_is_leader(control))
+        note(control, object, signal, message, forwarded->from);
+    control_answer(control, forwarded, (struct slice){"", 0});
+}
+
+/* ---- each node ---- */
+
+static void told(struct control_call *call)
+{
+    call->control->anomalies.dropped += call->member.result != GW_OK;
+    control_call_free(call);
+}
+
+static void describe(const struct anomaly_finding *finding, const struct cidr *client,
+                     const char *node, char *out)
+{
+    static const char *const units[] = {[ANOMALY_RATE] = "requests/s",
+                                        [ANOMALY_ERRORS] = "% fail",
+                                        [ANOMALY_DENIALS] = "% are denied",
+                                        [ANOMALY_LATENCY] = "ms",
+                                        [ANOMALY_CLIENT] = "% come from one client"};
+    bool is_share = finding->signal != ANOMALY_RATE && finding->signal != ANOMALY_LATENCY;
+    double factor = is_share ? 100 : 1;
+    char who[UNIT_TEXT_SIZE] = "";
+
+    if (client != NULL)
+        cidr_print(client, who);
+    snprintf(out, TEXT_SIZE, "%s%s%.1f %s at %s, where %.1f is usual", who,
+             client == NULL ? "" : ": ", finding->value * factor, units[finding->signal],
+             node, finding->usual * factor);
+}
+
+/* `client` NULL: of the whole route. */
+static void tell(struct control *control, struct slice route, const struct cidr *client,
+                 const struct anomaly_finding *finding)
+{
+    char word[32], object[TEXT_SIZE], message[TEXT_SIZE];
+    struct buffer payload;
+
+    snprintf(word, sizeof word, "%s%s", client == NULL ? "" : "client-",
+             anomaly_signal_name(finding->signal));
+    const struct slice signal = slice_from_string(word);
+    snprintf(object, sizeof object, "route/%.*s", SLICE_ARG(route));
+    describe(finding, client, control->options.identity.name, message);
+    control->anomalies.found++;
+    log_event(LOG_WARN, "control", "anomaly", LOG_SLICE("route", route),
+              LOG_SLICE("signal", signal), LOG_STR("what", message));
+    if (control_is_leader(control)) {
+        note(control, slice_from_string(object), signal, slice_from_string(message),
+             control->options.identity.node_id);
+        return;
+    }
+    buffer_init(&payload, 0);
+    buffer_append_slice(&payload, SLICE("E"));
+    pack_array(&payload, 3);
+    pack_text(&payload, slice_from_string(object));
+    pack_text(&payload, signal);
+    pack_text(&payload, slice_from_string(message));
+    if (!control_call(control, MEMBER_FORWARD, buffer_slice(&payload), 0, CONTROL_WAIT_MS,
+                      told, NULL))
+        control->anomalies.dropped++;
+    buffer_deinit(&payload);
+}
+
+static struct slice key_of(const uint64_t *id)
+{
+    return slice_of((const char *)id, sizeof *id);
+}
+
+static struct watched_route *route_of(struct anomaly_desk *desk, uint64_t id)
+{
+    return table_get(&desk->routes, key_of(&id));
+}
+
+/* NULL: out of memory. */
+static struct watched_route *add_route(struct anomaly_desk *desk, uint64_t id)
+{
+    struct watched_route *route = calloc(1, sizeof *route);
+
+    if (route == NULL)
+        return NULL;
+    route->id = id;
+    if (table_put(&desk->routes, key_of(&route->id), route))
+        return route;
+    free(route);
+    return NULL;
+}
+
+/* Start with *position 0. The route that it returns may be removed. */
+static struct watched_route *next_route(struct anomaly_desk *desk, size_t *position)
+{
+    const struct table_slot *slot = table_next(&desk->routes, position);
+
+    return slot == NULL ? NULL : slot->value;
+}
+
+static void look(struct control *control, const struct plan *plan, uint64_t now_ms)
+{
+    struct anomaly_finding findings[ANOMALY_SIGNAL_COUNT];
+    struct watched_route *route = route_of(&control->anomalies, plan->pulse);
+    struct anomaly_sample sample;
+
+    if (route == NULL)
+        route = add_route(&control->anomalies, plan->pulse);
+    if (route == NULL || route->seen_ms == now_ms) /* another Listener's plan of it */
+        return;
+    route->seen_ms = now_ms;
+    if (!pulses_take(control->side.pulses, plan->pulse, &sample))
+        return;
+    route->plan = plan;
+    route->crowd = (struct anomaly_crowd){.requests = sample.requests};
+    unsigned count = anomaly_step(&route->watch, &sample, plan->anomaly->warm_up, findings);
+    for (unsigned i = 0; i < count; i++)
+        tell(control, plan->route, NULL, &findings[i]);
+}
+
+/* Anew with each step, so that it is fresh whenever a second node sees it. */
+static void accuse(struct control *control, const struct plan *plan,
+                   const struct pulse_report *report, uint64_t now_ms)
+{
+    struct strike strike = {
+        .client = report->client,
+        .count = report->sample.requests,
+        .rules = {.after = plan->anomaly->least == 0 ? 1 : plan->anomaly->least,
+                  .window_ms = EVIDENCE_MS,
+                  .for_ms = plan->anomaly->for_ms,
+                  .is_throttle = plan->anomaly->action == ANOMALY_THROTTLES}};
+
+    snprintf(strike.why, sizeof strike.why, "anomaly on Route/%.*s",
+             SLICE_ARG(plan->route));
+    bans_accuse(control, &strike, now_ms);
+}
+
+static void count_client(struct control *control, uint32_t place)
+{
+    struct watched_client *client = &control->anomalies.clients[place];
+    struct pulse_report report;
+
+    client->route = NULL;
+    if (!pulses_take_client(control->side.pulses, place, &report))
+        return;
+    struct watched_route *route = route_of(&control->anomalies, report.route);
+    if (client->key != report.key || route == NULL)
+        *client = (struct watched_client){.key = report.key};
+    if (route == NULL || route->plan == NULL)
+        return;
+    const struct anomaly_plan *rules = route->plan->anomaly;
+    if (report.sample.requests > route->busiest)
+        route->busiest = report.sample.requests;
+    client->route = route;
+    client->report = report;
+    anomaly_crowd_add(&route->crowd, &client->watch, &route->watch, &report.sample,
+                      rules->warm_up, rules->least);
+}
+
+static void judge_client(struct control *control, uint32_t place, uint64_t now_ms)
+{
+    struct watched_client *client = &control->anomalies.clients[place];
+    struct watched_route *route = client->route;
+    const struct pulse_report *report = &client->report;
+    struct anomaly_finding findings[ANOMALY_SIGNAL_COUNT];
+
+    if (route == NULL)
+        return;
+    const struct anomaly_plan *rules = route->plan->anomaly;
+    unsigned count =
+        anomaly_client_step(&client->watch, &route->watch, &route->crowd, &report->sample,
+                            rules->warm_up, rules->least, findings);
+    for (unsigned i = 0; i < count; i++) {
+        if ((route->told >> findings[i].signal & 1) == 0)
+            tell(control, route->plan->route, &report->client, &findings[i]);
+        route->told |= 1u << findings[i].signal;
+    }
+    if (rules->action != ANOMALY_TELLS && anomaly_is_flooding(&client->watch))
+        accuse(control, route->plan, report, now_ms);
+}
+
+static void end_step(struct control *control, struct watched_route *route, uint64_t now_ms)
+{
+    if (route->plan != NULL) {
+        const uint32_t warm_up = route->plan->anomaly->warm_up;
+        anomaly_note_busiest(&route->watch, route->busiest, warm_up);
+        control->anomalies.learnt += route->watch.busiest.steps >= warm_up;
+        route->plan = NULL;
+        route->busiest = route->told = 0;
+    } else if (route->seen_ms != now_ms) {
+        pulses_drop(control->side.pulses, route->id);
+        table_remove(&control->anomalies.routes, key_of(&route->id));
+        free(route);
+    }
+}
+
+/* The heavy clients of a region that goes would be strangers who flood the others, and
+ * on their return their own. Absence counts too: clients move before the verdict. */
+static void follow_regions(struct control *control)
+{
+    struct anomaly_desk *desk = &control->anomalies;
+    const struct presence *presence = &control->regions.presence;
+    uint64_t away = 0;
+
+    for (uint32_t i = 0; i < presence->count; i++) {
+        const struct slice name = slice_from_string(presence->items[i].name);
+        const enum region_phase phase = regions_phase(&control->regions.decided, name);
+        if (phase != REGION_ACTIVE || presence->items[i].absent_ms != 0)
+            away += hash_stable_seeded(name, phase);
+    }
+    if (away == desk->away)
+        return;
+    desk->away = away;
+    struct watched_route *route;
+    for (size_t at = 0; (route = next_route(desk, &at)) != NULL;)
+        anomaly_route_moved(&route->watch);
+    for (uint32_t i = 0; i < PULSE_CLIENTS; i++)
+        anomaly_client_moved(&desk->clients[i].watch);
+}
+
+/* The counts of a step in which the node was paused say nothing about the traffic. */
+static void discard_step(struct control *control)
+{
+    struct anomaly_sample sample;
+    struct pulse_report report;
+    struct watched_route *route;
+
+    for (size_t at = 0; (route = next_route(&control->anomalies, &at)) != NULL;)
+        pulses_take(control->side.pulses, route->id, &sample);
+    for (uint32_t i = 0; i < PULSE_CLIENTS; i++)
+        pulses_take_client(control->side.pulses, i, &report);
+}
+
+void anomalies_tick(struct control *control, uint64_t now_ms)
+{
+    struct anomaly_desk *desk = &control->anomalies;
+    const struct snapshot *snapshot = control->publish.current;
+
+    if (now_ms < desk->looked_ms + ANOMALY_STEP_MS - EARLY_MS || snapshot == NULL ||
+        !control->has_side || control->side.pulses == NULL)
+        return;
+    const bool was_paused =
+        desk->clients != NULL && now_ms > desk->looked_ms + ANOMALY_STEP_MS + LATE_MS;
+    desk->looked_ms = now_ms;
+    if (!snapshot_settings(snapshot)->watches_routes && desk->clients == NULL)
+        return;
+    if (desk->clients == NULL)
+        desk->clients = calloc(PULSE_CLIENTS, sizeof *desk->clients);
+    if (desk->clients == NULL)
+        return;
+    follow_regions(control);
+    if (was_paused) {
+        discard_step(control);
+        return;
+    }
+    for (uint32_t i = 0; i < snapshot_plan_count(snapshot); i++)
+        if (snapshot_plan_at(snapshot, i)->pulse != 0)
+            look(control, snapshot_plan_at(snapshot, i), now_ms);
+    for (uint32_t i = 0; i < PULSE_CLIENTS; i++)
+        count_client(control, i);
+    for (uint32_t i = 0; i < PULSE_CLIENTS; i++)
+        judge_client(control, i, now_ms);
+    desk->learnt = 0;
+    struct watched_route *route;
+    for (size_t at = 0; (route = next_route(desk, &at)) != NULL;)
+        end_step(control, route, now_ms);
+    if (!snapshot_settings(snapshot)->watches_routes)
+        anomalies_close(control);
+}
+
+void anomalies_close(struct control *control)
+{
+    struct watched_route *route;
+
+    for (size_t at = 0; (route = next_route(&control->anomalies, &at)) != NULL;)
+        free(route);
+    table_deinit(&control->anomalies.routes);
+    table_init(&control->anomalies.routes);
+    free(control->anomalies.clients);
+    control->anomalies.clients = NULL;
+}

@@ -1,0 +1,40 @@
+/* Anomalies on the routes whose Policy watches for them (verdict/traffic/anomaly.h has the
+ * rule).
+ *
+ * Each node looks at what its own workers have seen, every five seconds, and tells the
+ * leader, who makes an event of it: one for a route and signal within ten minutes, whoever
+ * saw it. That a client floods is evidence for a ban too (bans.h), where the Policy says
+ * so. Loop's thread. */
+#ifndef GW_NODE_CONTROL_TRAFFIC_ANOMALIES_H
+#define GW_NODE_CONTROL_TRAFFIC_ANOMALIES_H
+
+#include "base/table.h"
+
+#include <stdint.h>
+
+struct control;
+struct member_forwarded;
+struct watched_client;
+
+#define ANOMALIES_TOLD 64
+
+struct anomaly_desk {
+    struct table routes;            /* struct watched_route by id; owned */
+    struct watched_client *clients; /* owned, or NULL; indexed as in struct pulses */
+    uint32_t learnt;                /* routes that are past their warm-up */
+    uint64_t away; /* a hash of the regions that do not take all their traffic */
+    uint64_t looked_ms;
+    uint64_t found, dropped;
+    struct {
+        uint64_t what, at_ms;
+    } told[ANOMALIES_TOLD]; /* the leader's: events of late */
+    unsigned next_told;
+};
+
+/* Once a second. */
+void anomalies_tick(struct control *control, uint64_t now_ms);
+/* Another node's word ('E'). */
+void anomalies_told(struct control *control, struct member_forwarded *forwarded);
+void anomalies_close(struct control *control);
+
+#endif

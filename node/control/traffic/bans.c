@@ -1,0 +1,439 @@
+/* What nodes tell goes in batches, and again to a new leader: its bench is empty. Evidence
+ * is dated in log time, as this node estimates it. */
+#include "node/control/traffic/bans.h"
+
+#include "base/instant.h"
+#include "base/log.h"
+#include "model/formats/units.h"
+#include "node/control/core/room.h"
+#include "node/policy/banned.h"
+#include "node/policy/limits/strikes.h"
+#include "raft/fsm/bans.h"
+
+#include <stdlib.h>
+
+#define LOCAL_MAX 1024
+#define AGAIN_MS  1000
+#define TELL_MAX  32
+
+struct local_ban {
+    struct strike strike;
+    uint64_t seen_ms, until_ms; /* monotonic */
+    uint64_t told_term;         /* whose leader knows; 0: none */
+};
+
+/* ---- this node's own ---- */
+
+/* False: there is no room. */
+static bool keep(struct ban_desk *desk, const struct strike *strike, uint64_t now_ms)
+{
+    struct local_ban *local = NULL;
+
+    if (desk->locals == NULL)
+        desk->locals = calloc(LOCAL_MAX, sizeof *desk->locals);
+    for (size_t i = 0; i < desk->local_count && local == NULL; i++)
+        if (memcmp(&desk->locals[i].strike.client, &strike->client,
+                   sizeof strike->client) == 0 &&
+            strcmp(desk->locals[i].strike.why, strike->why) == 0)
+            local = &desk->locals[i];
+    if (local == NULL && desk->locals != NULL && desk->local_count < LOCAL_MAX)
+        local = &desk->locals[desk->local_count++];
+    if (local == NULL) {
+        desk->dropped++;
+        return false;
+    }
+    *local = (struct local_ban){
+        .strike = *strike, .seen_ms = now_ms, .until_ms = now_ms + strike->rules.local_ms};
+    return true;
+}
+
+/* Not of whom the cluster has decided already, or never will. */
+void bans_accuse(struct control *control, const struct strike *strike, uint64_t now_ms)
+{
+    const struct cidr *client = &strike->client;
+    const struct banned *decided = control->bans.cluster;
+
+    if (decided != NULL && strike->rules.is_throttle)
+        decided = decided->throttled;
+    if ((decided == NULL || !cidr_set_has(decided->set, client->address, client->is_v6)) &&
+        !cidr_set_has(snapshot_settings(control->publish.current)->never_ban,
+                      client->address, client->is_v6))
+        keep(&control->bans, strike, now_ms);
+}
+
+static void add(struct control *control, const struct strike *strike, uint64_t now_ms)
+{
+    char client[UNIT_TEXT_SIZE];
+
+    if (!keep(&control->bans, strike, now_ms))
+        return;
+    control->bans.local_total++;
+    cidr_print(&strike->client, client);
+    log_event(LOG_INFO, "control", "banned here", LOG_STR("client", client),
+              LOG_STR("by", strike->why), LOG_U64("failures", strike->count),
+              LOG_U64("for_ms", strike->rules.local_ms));
+}
+
+static bool take_strikes(struct control *control, uint64_t now_ms)
+{
+    struct strike strike;
+    bool is_changed = false;
+
+    while (control->has_side && strikes_take(control->side.strikes, &strike)) {
+        add(control, &strike, now_ms);
+        is_changed = true;
+    }
+    return is_changed;
+}
+
+static void drop(struct ban_desk *desk, size_t at)
+{
+    desk->locals[at] = desk->locals[--desk->local_count];
+}
+
+/* Those whose time is over, once the leader knows of them or nobody listens any more. */
+static bool drop_over(struct ban_desk *desk, uint64_t now_ms)
+{
+    bool is_changed = false;
+
+    for (size_t i = desk->local_count; i-- > 0;) {
+        const struct local_ban *local = &desk->locals[i];
+        if (local->until_ms > now_ms ||
+            (local->told_term == 0 && local->seen_ms + AGAIN_MS * 5 > now_ms))
+            continue;
+        drop(desk, i);
+        is_changed = true;
+    }
+    return is_changed;
+}
+
+bool bans_pardon(struct control *control, const struct cidr *client)
+{
+    struct ban_desk *desk = &control->bans;
+    bool is_changed = false;
+
+    for (size_t i = desk->local_count; i-- > 0;) {
+        if (!ban_meets(client, &desk->locals[i].strike.client))
+            continue;
+        drop(desk, i);
+        is_changed = true;
+    }
+    return is_changed;
+}
+
+/* ---- what is decided ---- */
+
+struct reading {
+    struct cidr *clients; /* the banned from its start, the throttled from its end */
+    size_t count, throttled, capacity;
+    uint64_t now_ms, until_ms;
+};
+
+static bool read_ban(void *owner, struct slice key, const struct record *record)
+{
+    struct reading *reading = owner;
+    struct ban_record ban;
+
+    (void)key;
+    if (!ban_record_unpack(record->value, &ban) || ban.until_ms <= reading->now_ms ||
+        reading->count + reading->throttled == reading->capacity)
+        return true;
+    if (ban.is_throttle)
+        reading->clients[reading->capacity - ++reading->throttled] = ban.client;
+    else
+        reading->clients[reading->count++] = ban.client;
+    if (ban.until_ms < reading->until_ms)
+        reading->until_ms = ban.until_ms;
+    return true;
+}
+
+/* Who was shut out by the cluster, and is no more, is not to be kept out by us. */
+static void follow_pardons(struct ban_desk *desk, const struct banned *before)
+{
+    for (size_t i = desk->local_count; before != NULL && i-- > 0;) {
+        const struct cidr *client = &desk->locals[i].strike.client;
+        if (cidr_set_has(before->set, client->address, client->is_v6) &&
+            (desk->cluster == NULL ||
+             !cidr_set_has(desk->cluster->set, client->address, client->is_v6)))
+            drop(desk, i);
+    }
+}
+
+static void read_bans(struct control *control, struct txn *txn,
+                      const struct bans_mark *mark)
+{
+    struct ban_desk *desk = &control->bans;
+    struct banned *before = desk->cluster;
+    struct reading reading = {
+        .capacity = mark->count, .now_ms = moment_now_ms(control), .until_ms = UINT64_MAX};
+
+    reading.clients = calloc(mark->count + 1, sizeof *reading.clients);
+    if (reading.clients == NULL)
+        return;
+    record_walk(txn, BAN_PREFIX, read_ban, &reading);
+    const bool is_empty = reading.count + reading.throttled == 0;
+    struct banned *next =
+        is_empty ? NULL : banned_new(NULL, reading.clients, reading.count);
+    if (next != NULL && reading.throttled > 0)
+        next->throttled =
+            banned_new(NULL, reading.clients + reading.capacity - reading.throttled,
+                       reading.throttled);
+    free(reading.clients);
+    if (!is_empty && next == NULL)
+        return; /* without memory the last ones stay */
+    desk->cluster = next;
+    desk->changed = mark->changed;
+    desk->until_ms = reading.until_ms;
+    desk->due_ms = mark->due_ms;
+    follow_pardons(desk, before);
+    banned_unref(before);
+}
+
+/* A look costs a lookup, and is taken only when something is new or over. */
+static bool follow(struct control *control)
+{
+    struct ban_desk *desk = &control->bans;
+    bool is_over = desk->cluster != NULL && moment_now_ms(control) >= desk->until_ms;
+    struct bans_mark mark;
+    struct txn *txn;
+
+    if ((control->visible_index == desk->looked_index && !is_over) ||
+        env_begin_read(control->env, &txn) != GW_OK)
+        return false;
+    uint64_t index = control->visible_index;
+    enum result result = bans_mark_get(txn, &mark);
+    bool is_changed = result == GW_OK && (mark.changed != desk->changed || is_over);
+    if (is_changed)
+        read_bans(control, txn, &mark);
+    if (result == GW_OK)
+        desk->looked_index = index;
+    txn_abort(txn);
+    return is_changed;
+}
+
+/* ---- the workers ---- */
+
+void bans_tell_workers(struct control *control)
+{
+    for (unsigned i = 0; control->has_side && i < control->side.workers; i++)
+        control->side.ban(control->side.owner, i, control->bans.current);
+}
+
+static void publish(struct control *control, uint64_t now_ms)
+{
+    struct ban_desk *desk = &control->bans;
+    struct cidr *clients = calloc(desk->local_count + 1, sizeof *clients);
+    struct banned *next = NULL;
+    size_t count = 0;
+
+    for (size_t i = 0; clients != NULL && i < desk->local_count; i++)
+        if (desk->locals[i].until_ms > now_ms)
+            clients[count++] = desk->locals[i].strike.client;
+    const bool is_empty = count == 0 && desk->cluster == NULL;
+    if (clients != NULL && !is_empty)
+        next = banned_new(desk->cluster, clients, count);
+    free(clients);
+    if (next == NULL && !is_empty)
+        return; /* without memory the last ones stay */
+    banned_unref(desk->current);
+    desk->current = next;
+    bans_tell_workers(control);
+}
+
+/* ---- the leader ---- */
+
+static void hear(struct control *control, const struct ban_act *acts, size_t count)
+{
+    struct ban_desk *desk = &control->bans;
+
+    if (desk->bench == NULL)
+        desk->bench = calloc(1, sizeof *desk->bench);
+    for (size_t i = 0; desk->bench != NULL && i < count; i++)
+        ban_hear(desk->bench, &acts[i].about, acts[i].why, moment_now_ms(control));
+}
+
+void bans_told(struct control *control, struct member_forwarded *forwarded)
+{
+    struct slice payload = slice_from(buffer_slice(&forwarded->payload), 1);
+    struct ban_act acts[BANS_BATCH];
+    size_t count = control_is_leader(control) ? bans_unpack(payload, acts) : 0;
+
+    for (size_t i = 0; i < count; i++) /* each speaks for itself only */
+        if (acts[i].type != BAN_ON_EVIDENCE || acts[i].about.evidence_count != 1 ||
+            acts[i].about.evidence[0].node != forwarded->from)
+            count = 0;
+    hear(control, acts, count);
+    control_answer(control, forwarded, count > 0 ? SLICE("\x01") : SLICE(""));
+}
+
+static void proposed(struct control_call *call)
+{
+    call->control->bans.is_out = false;
+    control_call_free(call);
+}
+
+static void propose(struct control *control, struct buffer *command, bool is_sound)
+{
+    control->bans.is_out =
+        is_sound &&
+        control_call(control, MEMBER_PROPOSE, buffer_slice(command), 0, 0, proposed, NULL);
+    buffer_deinit(command);
+}
+
+static size_t serving_nodes(const struct control *control, uint64_t ids[MEMBER_PEERS])
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < control->nodes.count; i++)
+        if (!nodes_is_witness(&control->nodes.items[i]))
+            ids[count++] = control->nodes.items[i].id;
+    return count;
+}
+
+static void lead(struct control *control)
+{
+    const struct command_header header = {.wall_ms = instant_wall_ms()};
+    struct ban_desk *desk = &control->bans;
+    struct ban_pending ready[TELL_MAX];
+    struct ban_act acts[TELL_MAX];
+    uint64_t nodes[MEMBER_PEERS];
+    struct buffer command;
+    size_t count = 0;
+
+    if (!control_is_leader(control) || !control->view->replica.is_ready || desk->is_out)
+        return;
+    buffer_init(&command, 0);
+    if (desk->bench != NULL)
+        count = ban_take(desk->bench, nodes, serving_nodes(control, nodes),
+                         moment_now_ms(control), ready, TELL_MAX);
+    for (size_t i = 0; i < count; i++)
+        acts[i] = (struct ban_act){BAN_ON_EVIDENCE, ready[i].about,
+                                   slice_from_string(ready[i].why)};
+    if (count > 0)
+        propose(control, &command, bans_encode(&command, &header, acts, count));
+    else if (desk->due_ms != 0 && moment_now_ms(control) >= desk->due_ms)
+        propose(control, &command, tick_encode(&command, &header));
+    else
+        buffer_deinit(&command);
+}
+
+/* ---- telling it ---- */
+
+static void told(struct control_call *call)
+{
+    struct ban_desk *desk = &call->control->bans;
+    bool is_heard =
+        call->member.result == GW_OK && buffer_slice(&call->member.reply).size == 1;
+
+    desk->is_telling = false;
+    for (size_t i = 0; !is_heard && i < desk->local_count; i++)
+        desk->locals[i].told_term = 0;
+    if (!is_heard)
+        desk->again_ms = control_now_ms(call->control) + AGAIN_MS;
+    control_call_free(call);
+}
+
+static void tell(struct control *control, uint64_t now_ms)
+{
+    struct ban_desk *desk = &control->bans;
+    const uint64_t term = control->view == NULL ? 0 : control->view->replica.term;
+    struct ban_act acts[TELL_MAX];
+    struct buffer payload;
+    size_t count = 0;
+
+    if (desk->is_telling || now_ms < desk->again_ms || control_leader(control) == 0)
+        return;
+    for (size_t i = 0; i < desk->local_count && count < TELL_MAX; i++) {
+        struct local_ban *local = &desk->locals[i];
+        if (local->told_term == term)
+            continue;
+        local->told_term = term;
+        const uint64_t log_ms = moment_now_ms(control), age_ms = now_ms - local->seen_ms;
+        acts[count++] = (struct ban_act){
+            .type = BAN_ON_EVIDENCE,
+            .about = {.client = local->strike.client,
+                      .rules = local->strike.rules,
+                      .evidence = {{control->options.identity.node_id, local->strike.count,
+                                    log_ms > age_ms ? log_ms - age_ms : 0}},
+                      .evidence_count = 1},
+            .why = slice_from_string(local->strike.why)};
+    }
+    if (count == 0)
+        return;
+    if (control_is_leader(control)) {
+        hear(control, acts, count);
+        return;
+    }
+    buffer_init(&payload, 0);
+    buffer_append_slice(&payload, SLICE("A"));
+    bans_pack(&payload, acts, count);
+    desk->is_telling = control_call(control, MEMBER_FORWARD, buffer_slice(&payload), 0,
+                                    CONTROL_WAIT_MS, told, NULL);
+    buffer_deinit(&payload);
+}
+
+/* ---- the turn ---- */
+
+void bans_tick_node(struct control *control, uint64_t now_ms)
+{
+    struct ban_desk *desk = &control->bans;
+    bool is_changed = take_strikes(control, now_ms);
+
+    is_changed |= drop_over(desk, now_ms);
+    is_changed |= follow(control);
+    if (is_changed)
+        publish(control, now_ms);
+    if (control->nodes.format < BANS_FORMAT)
+        return; /* nobody could write it down */
+    tell(control, now_ms);
+    lead(control);
+}
+
+void bans_close(struct control *control)
+{
+    struct ban_desk *desk = &control->bans;
+
+    banned_unref(desk->cluster);
+    banned_unref(desk->current);
+    free(desk->locals);
+    free(desk->bench);
+    *desk = (struct ban_desk){0};
+}
+
+/* ---- for people ---- */
+
+void bans_emit_local(struct emit *emit, const struct control *control)
+{
+    const uint64_t now_ms = control_now_ms(control), log_ms = moment_now_ms(control);
+
+    for (size_t i = 0; i < control->bans.local_count; i++) {
+        const struct local_ban *local = &control->bans.locals[i];
+        char client[UNIT_TEXT_SIZE];
+        if (local->until_ms <= now_ms)
+            continue;
+        const uint64_t age_ms = now_ms - local->seen_ms;
+        cidr_print(&local->strike.client, client);
+        emit_object(emit);
+        emit_key(emit, "cidr");
+        emit_cstring(emit, client);
+        emit_key(emit, "by");
+        emit_cstring(emit, "node");
+        emit_text(emit, "action", SLICE("ban"));
+        moment_emit(emit, control, "since", log_ms > age_ms ? log_ms - age_ms : 1);
+        moment_emit(emit, control, "until", log_ms + local->until_ms - now_ms);
+        emit_key(emit, "reason");
+        emit_cstring(emit, local->strike.why);
+        emit_key(emit, "actor");
+        emit_null(emit);
+        emit_key(emit, "evidence");
+        emit_array(emit);
+        emit_object(emit);
+        emit_key(emit, "node");
+        emit_cstring(emit, control->options.identity.name);
+        emit_key(emit, "failures");
+        emit_u64(emit, local->strike.count);
+        emit_object_end(emit);
+        emit_array_end(emit);
+        emit_object_end(emit);
+    }
+}

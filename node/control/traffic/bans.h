@@ -1,0 +1,46 @@
+/* Bans, as a node has them: it keeps out for a while who fails too often here, tells the
+ * leader, and follows what the cluster has decided (raft/fsm/bans.h). While it leads it
+ * hears the others and proposes what is borne out (verdict/traffic/ban.h). Workers get all
+ * of it as one set, anew with each change. Without a quorum local bans go on, and so do
+ * those of the cluster until their time is over by this node's clock. Loop's thread. */
+#ifndef GW_NODE_CONTROL_TRAFFIC_BANS_H
+#define GW_NODE_CONTROL_TRAFFIC_BANS_H
+
+#include "base/emit.h"
+#include "model/formats/types.h"
+
+struct banned;
+struct control;
+struct local_ban;
+struct member_forwarded;
+struct strike;
+
+struct ban_desk {
+    struct local_ban *locals; /* owned; NULL before the first */
+    size_t local_count;
+    struct ban_bench *bench;          /* owned; the leader's; NULL before the first word */
+    struct banned *cluster, *current; /* owned references: decided; with ours. NULL: none */
+    uint64_t looked_index;            /* that was visible at the last look */
+    uint64_t changed;  /* index of the entry that last changed any, as read */
+    uint64_t until_ms; /* log time: when the first of those ends */
+    uint64_t due_ms;   /* log time: a tick is to say so; 0: none */
+    uint64_t again_ms; /* the leader is told, and asked, not before */
+    bool is_telling, is_out;
+    uint64_t local_total, dropped; /* dropped: there was no room for them */
+};
+
+/* Five times a second. */
+void bans_tick_node(struct control *control, uint64_t now_ms);
+/* Evidence of another room for the leader; it keeps nobody out here. */
+void bans_accuse(struct control *control, const struct strike *strike, uint64_t now_ms);
+/* There are new ones. */
+void bans_tell_workers(struct control *control);
+/* Another node's word ('A'). */
+void bans_told(struct control *control, struct member_forwarded *forwarded);
+/* This node's own that meet `client` are over. False: there were none. */
+bool bans_pardon(struct control *control, const struct cidr *client);
+/* The same, for people: an object each. */
+void bans_emit_local(struct emit *emit, const struct control *control);
+void bans_close(struct control *control);
+
+#endif

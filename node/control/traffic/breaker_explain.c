@@ -1,0 +1,364 @@
+/* GET /v1/breakers/KEY: one breaker in detail, with its rules, its probe, what this node
+ * does about it and what would change its state. */
+#include "node/control/traffic/breaker_list.h"
+#include "node/control/traffic/breaker_rules.h"
+#include "raft/fsm/verdicts.h"
+#include "verdict/breaker/path.h"
+#include "verdict/breaker/tally.h"
+
+#include <stdio.h>
+
+static void emit_rules(struct listing *listing, const struct breaker_rules *rules)
+{
+    struct emit *emit = &listing->emit;
+
+    emit_key(emit, "rules");
+    emit_object(emit);
+    emit_key(emit, "enabled");
+    emit_bool(emit, rules->is_enabled);
+    emit_key(emit, "windowMs");
+    emit_u64(emit, rules->window_ms);
+    emit_key(emit, "minRequests");
+    emit_u64(emit, rules->min_requests);
+    emit_key(emit, "failurePercent");
+    emit_u64(emit, rules->ratio / 100);
+    emit_key(emit, "consecutive");
+    emit_u64(emit, rules->consecutive);
+    emit_key(emit, "probes");
+    emit_u64(emit, rules->probes);
+    emit_key(emit, "configRevision");
+    emit_u64_string(emit, rules->revision);
+    emit_object_end(emit);
+}
+
+/* "SERVICE" or "SERVICE:ROUTE". The parts of a key are adjacent in it. */
+static struct slice name_of(const struct verdict_key *parts)
+{
+    return slice_of(parts->service.data,
+                    parts->service.size +
+                        (parts->route.size > 0 ? 1 + parts->route.size : 0));
+}
+
+static bool is_way_out(struct listing *listing, struct slice region)
+{
+    struct breaker breaker;
+
+    listing_read_breaker(listing, PATH_NAME, SLICE(""), region, &breaker);
+    return breaker_is_out(&breaker);
+}
+
+/* What would change it, as a sentence. */
+static void emit_outlook(struct listing *listing, const struct verdict_key *parts,
+                         const struct breaker *breaker)
+{
+    const struct breaker_rules *rules = &breaker->rules;
+    const bool is_path = path_is_key(parts->service);
+    char text[256];
+
+    switch (breaker->state) {
+    case BREAKER_CLOSED:
+        if (is_path) {
+            snprintf(text, sizeof text,
+                     "opens when two nodes, and more than half of those with traffic, find "
+                     "more than %u %% of the services, and at least %u, out within %u s",
+                     rules->ratio / 100, rules->min_requests, rules->window_ms / 1000);
+            break;
+        }
+        if (is_way_out(listing, parts->region)) {
+            snprintf(text, sizeof text,
+                     "the way out of the region is broken: nodes that do not reach it keep "
+                     "their calls away until that is well; next: gwctl explain breaker "
+                     "_path@%.*s",
+                     SLICE_ARG(parts->region));
+            break;
+        }
+        if (parts->endpoint.size > 0) {
+            snprintf(text, sizeof text,
+                     "is ejected when two nodes, and more than half of those with traffic, "
+                     "cannot connect to it, see its checks fail, or see it fail requests "
+                     "that other endpoints serve");
+            break;
+        }
+        snprintf(
+            text, sizeof text,
+            "opens when two nodes, and more than half of those with traffic, see %u %% "
+            "of at least %u requests fail within %u s, or %u in a row; errors of one "
+            "client alone open nothing",
+            rules->ratio / 100, rules->min_requests, rules->window_ms / 1000,
+            rules->trip.has_default_run ? rules->min_requests : rules->consecutive);
+        break;
+    case BREAKER_OPEN:
+        snprintf(
+            text, sizeof text,
+            "a probe may be sent from nextAt on, once a request or a check asks for one");
+        break;
+    case BREAKER_HALF_OPEN:
+        snprintf(text, sizeof text, "%u of %u probes in a row have succeeded",
+                 breaker->successes, rules->probes);
+        break;
+    case BREAKER_RECOVERING:
+        snprintf(text, sizeof text,
+                 "lets %u %% through; the next step comes after %u s and %u requests",
+                 breaker_share(breaker) / 100, rules->step_ms / 1000, rules->step_requests);
+        break;
+    default:
+        if (breaker_is_drained(breaker)) {
+            snprintf(text, sizeof text,
+                     "an operator drains it until nextAt: no new calls, and what is under "
+                     "way is cut after the service's drain; to end it: gwctl health set "
+                     "SERVICE/NAME auto");
+            break;
+        }
+        snprintf(text, sizeof text,
+                 "an operator holds it until nextAt; to end it: gwctl "
+                 "breakers reset");
+    }
+    emit_key(&listing->emit, "outlook");
+    emit_cstring(&listing->emit, text);
+}
+
+/* Whether the endpoint counts for the panic of `region`, which need not be this node's. */
+static bool counts_for_panic(const struct target_service *service, uint32_t index,
+                             struct slice region, bool has_own)
+{
+    const struct target_endpoint *endpoint = &service->endpoints[index];
+
+    if (!has_own || (service->home_count == service->balance_set.member_count &&
+                     !service->is_strictly_local))
+        return endpoint->is_home;
+    return endpoint->weight > 0 &&
+           (endpoint->region.size == 0 || slice_equal(endpoint->region, region));
+}
+
+/* A panic follows from the verdicts on endpoints, which are its evidence. */
+static void emit_panic(struct listing *listing, const struct target_service *service,
+                       struct slice region)
+{
+    static const char *const modes[] = {
+        [PANIC_SPILL] = "spill", [PANIC_ALL] = "all", [PANIC_NONE] = "none"};
+    struct emit *emit = &listing->emit;
+    struct breaker breaker;
+    uint32_t out = 0, count = 0;
+    bool has_own = false;
+
+    for (uint32_t i = 0; i < service->endpoint_count; i++)
+        has_own |= counts_for_panic(service, i, region, true);
+    emit_key(emit, "panic");
+    emit_object(emit);
+    emit_key(emit, "out");
+    emit_array(emit);
+    for (uint32_t i = 0; i < service->endpoint_count; i++) {
+        const struct target_endpoint *endpoint = &service->endpoints[i];
+        if (!counts_for_panic(service, i, region, has_own))
+            continue;
+        count++;
+        listing_read_breaker(listing, service->name,
+                             slice_from(endpoint->key, service->name.size + 1), region,
+                             &breaker);
+        if (!breaker_is_out(&breaker))
+            continue;
+        out++;
+        emit_object(emit);
+        emit_key(emit, "endpoint");
+        emit_string(emit, endpoint->name);
+        listing_emit_verdict(listing, &breaker, false);
+        emit_object_end(emit);
+    }
+    emit_array_end(emit);
+    emit_key(emit, "endpoints");
+    emit_u64(emit, count);
+    emit_key(emit, "belowPercent");
+    emit_u64(emit, service->watch->panic_below / 100);
+    emit_key(emit, "mode");
+    emit_cstring(emit, modes[service->panic]);
+    emit_key(emit, "active");
+    emit_bool(emit, tally_panic(out, count, service->watch->panic_below));
+    emit_object_end(emit);
+}
+
+/* Whether it is the upstream, or the way there from one region. */
+static void emit_everywhere(struct listing *listing, const struct verdict_key *parts)
+{
+    struct emit *emit = &listing->emit;
+    unsigned open = 0, observing = 0;
+    struct breaker breaker;
+
+    emit_key(emit, "openIn");
+    emit_array(emit);
+    for (uint32_t i = 0; i < listing->region_count; i++) {
+        observing += nodes_count_in(&listing->nodes, listing->regions[i], false) > 0;
+        listing_read_breaker(listing, name_of(parts), parts->endpoint, listing->regions[i],
+                             &breaker);
+        if (!breaker_is_out(&breaker))
+            continue;
+        open++;
+        emit_string(emit, listing->regions[i]);
+    }
+    emit_array_end(emit);
+    emit_key(emit, "everywhere");
+    emit_bool(emit, tally_everywhere(open, observing));
+}
+
+/* Where workers read what holds for it. NULL: this node has no such thing. */
+static const struct board_slot *slot_of(const struct target_service *service,
+                                        const struct verdict_key *parts)
+{
+    if (service == NULL || parts->endpoint.size == 0)
+        return service == NULL ? NULL : service->board;
+    const struct target_endpoint *endpoint = snapshot_endpoint(service, parts->endpoint);
+    return endpoint == NULL ? NULL : endpoint->board;
+}
+
+/* What this node does about it, which may be stricter than the verdict: that stands in no
+ * log, and is all there is to see where a node is the only one to fail, or has no quorum.
+ */
+static void emit_local(struct listing *listing, const struct board_slot *slot)
+{
+    static const char *const words[BOARD_BY_COUNT] = {[BOARD_BY_CLUSTER] = "cluster",
+                                                      [BOARD_BY_NODE] = "node",
+                                                      [BOARD_BY_OPERATOR] = "operator"};
+    struct emit *emit = &listing->emit;
+
+    emit_key(emit, "local");
+    if (slot == NULL || !listing->is_here) {
+        emit_null(emit);
+        return;
+    }
+    emit_object(emit);
+    listing_emit_node(listing, "node", listing->request->control->options.identity.node_id);
+    emit_key(emit, "passPercent");
+    emit_u64(emit, board_slot_share(slot) / 100);
+    emit_key(emit, "by");
+    emit_cstring(emit, words[board_slot_by(slot)]);
+    emit_object_end(emit);
+}
+
+static bool has_region(const struct listing *listing, struct slice name)
+{
+    for (uint32_t i = 0; i < listing->region_count; i++)
+        if (slice_equal(listing->regions[i], name))
+            return true;
+    return listing->is_here; /* a witness's */
+}
+
+void breaker_explain(struct listing *listing)
+{
+    struct emit *emit = &listing->emit;
+    struct verdict_key parts;
+    struct breaker breaker;
+
+    if (!verdict_key_parse(listing->key, &parts) ||
+        (!path_is_key(parts.service) &&
+         catalog_get(&listing->edition->catalog, KIND_SERVICE, parts.service) == NULL)) {
+        error_set(&listing->err, GW_NOT_FOUND,
+                  "there is no service for '%.*s'; next: gwctl breakers",
+                  SLICE_ARG(listing->key));
+        return;
+    }
+    listing_read_breaker(listing, name_of(&parts), parts.endpoint, parts.region, &breaker);
+    const struct target_service *service =
+        listing->snapshot == NULL ? NULL
+                                  : snapshot_service(listing->snapshot, parts.service);
+    const struct board_slot *slot =
+        parts.route.size > 0 ? snapshot_route_board(listing->snapshot, service, parts.route)
+                             : slot_of(service, &parts);
+    if (breaker.index == 0 && parts.route.size > 0 && slot == NULL) {
+        error_set(&listing->err, GW_NOT_FOUND,
+                  "route '%.*s' has no breaker of its own for service '%.*s': it does not "
+                  "use the service, or is its only route; next: gwctl explain breaker %.*s",
+                  SLICE_ARG(parts.route), SLICE_ARG(parts.service),
+                  SLICE_ARG(parts.service));
+        return;
+    }
+    if (breaker.index == 0 && !has_region(listing, parts.region)) {
+        error_set(&listing->err, GW_NOT_FOUND,
+                  "there is no region '%.*s'; next: gwctl region list",
+                  SLICE_ARG(parts.region));
+        return;
+    }
+    /* By DNS, other regions may have other addresses. */
+    if (breaker.index == 0 && service != NULL && parts.endpoint.size > 0 && slot == NULL &&
+        (listing->is_here || slice_find_byte(parts.endpoint, ':') == SIZE_MAX)) {
+        error_set(&listing->err, GW_NOT_FOUND,
+                  "there is no endpoint '%.*s/%.*s'; next: gwctl health",
+                  SLICE_ARG(parts.service), SLICE_ARG(parts.endpoint));
+        return;
+    }
+    if (breaker.index == 0)
+        breaker_rules_of(&listing->edition->catalog, parts.service, &breaker.rules);
+    emit_key(emit, "service");
+    emit_string(emit, parts.service);
+    emit_key(emit, "endpoint");
+    if (parts.endpoint.size > 0)
+        emit_string(emit, parts.endpoint);
+    else
+        emit_null(emit);
+    if (parts.route.size > 0) {
+        emit_key(emit, "route");
+        emit_string(emit, parts.route);
+    }
+    emit_key(emit, "region");
+    emit_string(emit, parts.region);
+    if (parts.endpoint.size > 0) {
+        emit_key(emit, "health");
+        emit_cstring(emit, listing_endpoint_state(&breaker));
+    }
+    listing_emit_verdict(listing, &breaker, path_is_key(parts.service));
+    emit_key(emit, "doublings");
+    emit_u64(emit, breaker.level);
+    emit_key(emit, "probe");
+    if (breaker.lease.epoch != 0 && !breaker.lease.is_void) {
+        emit_object(emit);
+        listing_emit_node(listing, "node", breaker.lease.node);
+        emit_key(emit, "epoch");
+        emit_u64_string(emit, breaker.lease.epoch);
+        listing_emit_moment(listing, "until", breaker.lease.until_ms);
+        emit_object_end(emit);
+    } else {
+        emit_null(emit);
+    }
+    emit_key(emit, "pathSuspects");
+    emit_array(emit);
+    for (size_t i = 0; i < breaker.suspect_count; i++) {
+        emit_object(emit);
+        listing_emit_node(listing, "node", breaker.suspects[i].node);
+        listing_emit_moment(listing, "until", breaker.suspects[i].until_ms);
+        emit_object_end(emit);
+    }
+    emit_array_end(emit);
+    emit_local(listing, slot);
+    emit_everywhere(listing, &parts);
+    if (service != NULL && verdict_key_is_service(&parts))
+        emit_panic(listing, service, parts.region);
+    emit_rules(listing, &breaker.rules);
+    emit_outlook(listing, &parts, &breaker);
+}
+
+/* "SERVICE[/ENDPOINT][@REGION]" as a key: an endpoint also by its name, and this node's own
+ * region where none is said. */
+static struct slice key_of(struct request *request)
+{
+    const struct control *control = request->control;
+    struct slice rest = request->parts[2], target, service, address;
+    char *text = arena_alloc(&request->arena, VERDICT_KEY_MAX);
+
+    slice_next(&rest, '@', &target);
+    struct slice region = rest.size > 0 ? rest : slice_from_string(control->region);
+    struct slice endpoint = target;
+    slice_next(&endpoint, '/', &service);
+    address = endpoint.size > 0 ? breaker_address(control, service, endpoint) : endpoint;
+    return text == NULL ? SLICE("")
+                        : verdict_key_make(service, address.size > 0 ? address : endpoint,
+                                           region, text);
+}
+
+void breakers_get(struct request *request)
+{
+    struct slice key = key_of(request);
+
+    if (key.size == 0)
+        request_fail(request, GW_NOT_FOUND, "nothing is called '%.*s'",
+                     SLICE_ARG(request->parts[2]));
+    else
+        listing_start(request, key);
+}

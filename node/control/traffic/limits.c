@@ -1,0 +1,392 @@
+/* /v1/limits: the rate limits in force and the Consumers' quotas. For one client it adds
+ * the usage, the owner of a strict limit, and the part of the limit that each node may draw
+ * on.
+ *
+ * Clients are counted by a hash, so they can be looked up but not listed. Each node is
+ * asked for its own part ('P'). That needs no quorum, and a node that does not answer is
+ * listed without one. */
+#include "base/instant.h"
+#include "node/control/api/admin.h"
+#include "node/control/traffic/calendar_quotas.h"
+#include "node/policy/limits/ledger.h"
+#include "raft/fsm/quotas.h"
+#include "store/unpack.h"
+
+#include <string.h>
+
+#define ROWS_MAX 1000
+#define WAIT_MS  500
+#define UNKNOWN  UINT32_MAX
+
+struct row {
+    const struct rate_limit_plan *limit; /* the snapshot's */
+    struct slice caller;                 /* empty: nobody in particular */
+    uint64_t key, burst;
+    struct rate rate;
+    uint32_t parts[MEMBER_PEERS]; /* as `nodes` of the survey */
+};
+struct survey { /* in the request's arena */
+    struct request *request;
+    struct snapshot *snapshot; /* owned reference */
+    struct slice policy, key;  /* as asked for; empty: any */
+    struct nodes nodes;
+    struct quota_record record;
+    uint64_t region; /* hash of this node's */
+    unsigned calls_out;
+    bool is_truncated;
+    uint32_t count;
+    struct row rows[ROWS_MAX];
+};
+
+/* NULL: this node has no workers. */
+static const struct ledger *ledger_of(const struct control *control)
+{
+    return !control->has_side || control->side.quotas == NULL
+               ? NULL
+               : container_of((uintptr_t)control->side.quotas, struct ledger, quotas);
+}
+
+/* ---- which ---- */
+
+static bool is_asked_for(const struct survey *survey, const struct rate_limit_plan *limit,
+                         struct slice route)
+{
+    struct slice bare = slice_from(limit->name, slice_find_byte(limit->name, '/') + 1);
+    struct cidr address;
+
+    if (survey->policy.size > 0 && !slice_equal(survey->policy, limit->name) &&
+        !slice_equal(survey->policy, bare))
+        return false;
+    if (survey->key.size == 0)
+        return true;
+    if (limit->key == KEY_ROUTE)
+        return slice_equal(survey->key, route);
+    return limit->key != KEY_CLIENT_IP || cidr_parse(survey->key, &address);
+}
+
+static void take_own_rate(const struct control *control, struct row *row)
+{
+    const struct resource *resource =
+        row->limit->key != KEY_CONSUMER || control->visible == NULL
+            ? NULL
+            : catalog_get(&control->visible->catalog, KIND_CONSUMER, row->caller);
+
+    if (resource == NULL || resource->consumer->rate_limit == NULL)
+        return;
+    row->rate = resource->consumer->rate_limit->rate;
+    row->burst = rate_rule_of(&row->rate, resource->consumer->rate_limit->burst).burst;
+}
+
+static void add_row(struct survey *survey, const struct rate_limit_plan *limit,
+                    struct slice route)
+{
+    const struct control *control = survey->request->control;
+    struct row row = {.limit = limit,
+                      .caller = limit->key == KEY_ROUTE ? route : survey->key,
+                      .rate = {.count = limit->count, .per_ms = limit->per_ms},
+                      .burst = limit->rule.burst};
+
+    row.key =
+        rate_limit_key(limit, (enum limit_key)limit->key, row.caller, control->side.quotas);
+    for (uint32_t i = 0; i < survey->count; i++)
+        if (survey->rows[i].key == row.key)
+            return;
+    take_own_rate(control, &row);
+    for (unsigned i = 0; i < MEMBER_PEERS; i++)
+        row.parts[i] = UNKNOWN;
+    survey->is_truncated = survey->count == ROWS_MAX;
+    if (!survey->is_truncated)
+        survey->rows[survey->count++] = row;
+}
+
+static void gather(struct survey *survey)
+{
+    for (uint32_t i = 0; i < snapshot_plan_count(survey->snapshot) && !survey->is_truncated;
+         i++) {
+        const struct plan *plan = snapshot_plan_at(survey->snapshot, i);
+        for (uint32_t k = 0; k < plan->rate_limit_count; k++)
+            if (is_asked_for(survey, &plan->rate_limits[k], plan->route))
+                add_row(survey, &plan->rate_limits[k], plan->route);
+    }
+}
+
+static bool has_parts(const struct row *row)
+{
+    return row->limit->is_shared && row->caller.size > 0;
+}
+
+static bool is_regional(const struct row *row)
+{
+    return (row->limit->shared.kind & QUOTA_REGIONAL) != 0;
+}
+
+/* ---- the answer ---- */
+
+static void emit_parts(struct emit *emit, const struct survey *survey,
+                       const struct row *row)
+{
+    char text[UNIT_TEXT_SIZE];
+
+    emit_key(emit, "nodes");
+    emit_array(emit);
+    for (size_t i = 0; has_parts(row) && i < survey->nodes.count; i++) {
+        const struct node_entry *node = &survey->nodes.items[i];
+        if (nodes_is_witness(node) ||
+            (is_regional(row) && !slice_equal(slice_from_string(node->region),
+                                              snapshot_node_region(survey->snapshot))))
+            continue;
+        share_print(row->parts[i] / (QUOTA_WHOLE / 10000), text);
+        emit_object(emit);
+        emit_text(emit, "name", slice_from_string(node->name));
+        emit_key(emit, "part");
+        emit_cstring(emit, row->parts[i] == UNKNOWN ? NULL : text);
+        emit_object_end(emit);
+    }
+    emit_array_end(emit);
+}
+
+static const char *owner_of(const struct survey *survey, const struct row *row)
+{
+    const struct quota_record *record = &survey->record;
+    uint64_t region = is_regional(row) ? survey->region : 0;
+    const bool is_strict = (row->limit->shared.kind & QUOTA_STRICT) != 0;
+    uint32_t range =
+        has_parts(row) && is_strict ? quota_range_of(record, region, row->key) : UINT32_MAX;
+    const struct node_entry *node =
+        range == UINT32_MAX ? NULL
+                            : nodes_by_id(&survey->nodes, record->ranges[range].owner);
+
+    return node == NULL ? NULL : node->name;
+}
+
+/* Of the burst, or of the region's share of it, as this node knows. */
+static void emit_usage(struct emit *emit, const struct survey *survey,
+                       const struct row *row)
+{
+    const struct usage_table *table = &ledger_of(survey->request->control)->usage;
+    const struct consumer_rate own = {.rule = rate_rule_of(&row->rate, (int64_t)row->burst),
+                                      .count = row->rate.count};
+    struct usage_rule rule = rate_limit_usage_rule(row->limit, &own);
+    const uint64_t key =
+        rate_limit_key(row->limit, (enum limit_key)row->limit->key, row->caller, NULL);
+    const struct usage_time time = {usage_clock_ns(), instant_wall_ms()};
+
+    if (row->caller.size == 0)
+        return;
+    if (!usage_table_apply_share(table, &rule, row->limit->cost))
+        rule.rate.burst = 0;
+    const struct bucket bucket = usage_table_get(table, &rule, key, time);
+    const uint64_t used = (bucket_level_ns(&bucket, time.now_ns) + bucket.interval_ns - 1) /
+                          bucket.interval_ns;
+    emit_key(emit, "used");
+    emit_u64(emit, used);
+    emit_key(emit, "remaining");
+    emit_u64(emit, used < rule.rate.burst ? rule.rate.burst - used : 0);
+}
+
+static void emit_row(struct emit *emit, const struct survey *survey, const struct row *row)
+{
+    const struct rate_limit_plan *limit = row->limit;
+    char text[UNIT_TEXT_SIZE];
+
+    emit_object(emit);
+    emit_text(emit, "policy", limit->name);
+    rate_print(row->rate, text);
+    emit_text(emit, "rate", slice_from_string(text));
+    emit_key(emit, "burst");
+    emit_u64(emit, row->burst);
+    emit_key(emit, "scope");
+    emit_cstring(emit, !limit->is_shared  ? "node"
+                       : is_regional(row) ? "region"
+                                          : "cluster");
+    emit_key(emit, "strict");
+    emit_bool(emit, (limit->shared.kind & QUOTA_STRICT) != 0);
+    emit_key(emit, "mode");
+    emit_cstring(emit, limit->is_dry_run ? "dry-run" : "enforce");
+    emit_key(emit, "by");
+    emit_cstring(emit, limit_keys[limit->key]);
+    emit_text(emit, "key", row->caller);
+    emit_key(emit, "owner");
+    emit_cstring(emit, owner_of(survey, row));
+    emit_usage(emit, survey, row);
+    emit_parts(emit, survey, row);
+    emit_object_end(emit);
+}
+
+static void emit_leases(struct emit *emit, const struct quota_record *record)
+{
+    const struct quota_times times = quota_times_of(record);
+
+    emit_key(emit, "leases");
+    emit_object(emit);
+    emit_key(emit, "ownershipMs");
+    emit_u64(emit, times.lease_ms);
+    emit_key(emit, "grantMs");
+    emit_u64(emit, times.grant_ms);
+    emit_key(emit, "changing");
+    emit_bool(emit, record->ownership_ms.used != record->ownership_ms.kept ||
+                        record->grant_ms.used != record->grant_ms.kept);
+    emit_object_end(emit);
+}
+
+static void reply(struct survey *survey)
+{
+    struct request *request = survey->request;
+    const struct control *control = request->control;
+    struct emit emit;
+
+    request_begin_own(request, &emit);
+    emit_leases(&emit, &survey->record);
+    emit_key(&emit, "quotas");
+    emit_array(&emit);
+    if (control->visible != NULL && ledger_of(control) != NULL &&
+        !calendar_quotas_emit(&emit, &control->visible->catalog,
+                              &(struct quota_filter){survey->policy, survey->key},
+                              &ledger_of(control)->usage, &request->arena))
+        survey->is_truncated = true;
+    emit_array_end(&emit);
+    emit_key(&emit, "truncated");
+    emit_bool(&emit, survey->is_truncated);
+    emit_key(&emit, "items");
+    emit_array(&emit);
+    for (uint32_t i = 0; i < survey->count; i++)
+        emit_row(&emit, survey, &survey->rows[i]);
+    emit_array_end(&emit);
+    emit_object_end(&emit);
+    snapshot_unref(survey->snapshot);
+    request_reply(request, 200, buffer_slice(&request->out));
+}
+
+/* ---- asking the nodes ---- */
+
+static uint32_t part_here(const struct control *control, uint64_t key, uint64_t burst,
+                          uint32_t kind)
+{
+    const struct quota_rule rule = {.rate = {.burst = burst}, .kind = kind};
+    const struct ledger *ledger = ledger_of(control);
+    struct usage_rule own = {.rate = {.interval_ns = 1, .burst = burst},
+                             .scope = (kind & QUOTA_REGIONAL) != 0 ? USAGE_REGION
+                                                                   : USAGE_CLUSTER};
+
+    if (ledger == NULL)
+        return 0;
+    const enum token_mode mode =
+        (kind & QUOTA_STRICT) != 0 ? atomic_load(&ledger->tokens.mode) : TOKENS_LOCAL;
+    if (mode == TOKENS_PARTS)
+        return quota_table_usable(&ledger->quotas, &rule, key, instant_boot_ms() * 1000000);
+    if ((mode == TOKENS_LEASED && atomic_load(&ledger->tokens.is_cut_off)) ||
+        !usage_table_apply_share(&ledger->usage, &own, 1))
+        return 0;
+    return own.scope == USAGE_SHARE ? atomic_load(&ledger->usage.share) : QUOTA_WHOLE;
+}
+
+/* Key, burst and kind of each row; answered with a bare number for each. */
+void limits_asked(struct control *control, struct member_forwarded *forwarded)
+{
+    struct unpack in = unpack_init(slice_from(buffer_slice(&forwarded->payload), 1));
+    struct buffer out;
+
+    buffer_init(&out, 0);
+    for (uint32_t left = unpack_array_max(&in, ROWS_MAX * 3) / 3; left > 0; left--) {
+        uint64_t key = unpack_u64(&in), burst = unpack_u64_max(&in, UINT32_MAX);
+        uint32_t kind = (uint32_t)unpack_u64_max(&in, UINT32_MAX);
+        pack_u64(&out, part_here(control, key, burst, kind));
+    }
+    control_answer(control, forwarded, unpack_done(&in) ? buffer_slice(&out) : SLICE(""));
+    buffer_deinit(&out);
+}
+
+static void parts_came(struct control_call *call)
+{
+    struct survey *survey = call->owner;
+    const struct node_entry *node = nodes_by_id(&survey->nodes, call->member.to);
+    struct unpack in = unpack_init(buffer_slice(&call->member.reply));
+
+    for (uint32_t i = 0; call->member.result == GW_OK && node != NULL && i < survey->count;
+         i++) {
+        uint32_t parts = (uint32_t)unpack_u64_max(&in, QUOTA_WHOLE);
+        survey->rows[i].parts[node - survey->nodes.items] = in.failed ? UNKNOWN : parts;
+    }
+    control_call_free(call);
+    if (--survey->calls_out == 0)
+        reply(survey);
+}
+
+static void ask_nodes(struct survey *survey)
+{
+    struct control *control = survey->request->control;
+    const struct node_entry *self =
+        nodes_by_id(&survey->nodes, control->options.identity.node_id);
+    bool is_needed = false;
+    struct buffer payload;
+
+    buffer_init(&payload, 0);
+    buffer_append_byte(&payload, 'P');
+    pack_array(&payload, (size_t)survey->count * 3);
+    for (uint32_t i = 0; i < survey->count; i++) {
+        struct row *row = &survey->rows[i];
+        pack_u64(&payload, row->key);
+        pack_u64(&payload, row->burst);
+        pack_u64(&payload, row->limit->shared.kind);
+        is_needed |= has_parts(row);
+        if (self != NULL)
+            row->parts[self - survey->nodes.items] =
+                part_here(control, row->key, row->burst, row->limit->shared.kind);
+    }
+    for (size_t i = 0; is_needed && !payload.failed && i < survey->nodes.count; i++)
+        if (&survey->nodes.items[i] != self)
+            survey->calls_out +=
+                control_call(control, MEMBER_FORWARD, buffer_slice(&payload),
+                             survey->nodes.items[i].id, WAIT_MS, parts_came, survey);
+    buffer_deinit(&payload);
+}
+
+static enum result read_record(const struct control *control,
+                               struct quota_record *ret_record)
+{
+    struct txn *txn;
+    enum result result = env_begin_read(control->env, &txn);
+
+    if (result != GW_OK)
+        return result;
+    result = quotas_get(txn, ret_record);
+    txn_abort(txn);
+    return result;
+}
+
+void limits_list(struct request *request)
+{
+    struct control *control = request->control;
+    struct survey *survey = arena_zalloc(&request->arena, sizeof *survey);
+    enum result result =
+        survey == NULL ? GW_NO_MEMORY : read_record(control, &survey->record);
+
+    if (result != GW_OK) {
+        request_fail(request, result, "read the limits");
+        return;
+    }
+    survey->request = request;
+    survey->nodes = control->nodes;
+    survey->key = SLICE("");
+    request_query(request, "policy", &survey->policy);
+    request_query(request, "key", &survey->key);
+    if (control->publish.current != NULL && control->has_side &&
+        control->side.quotas != NULL) {
+        survey->snapshot = snapshot_ref(control->publish.current);
+        survey->region = atomic_load(&control->side.quotas->region);
+        gather(survey);
+    }
+    if (survey->count == 0 && survey->policy.size > 0 &&
+        (control->visible == NULL ||
+         calendar_quotas_count(&control->visible->catalog,
+                               &(struct quota_filter){survey->policy, survey->key}) == 0)) {
+        snapshot_unref(survey->snapshot);
+        request_fail(
+            request, GW_NOT_FOUND, "no route has a rate limit '%.*s'%s; next: gwctl limits",
+            SLICE_ARG(survey->policy), survey->key.size > 0 ? " with such a key" : "");
+        return;
+    }
+    ask_nodes(survey);
+    if (survey->calls_out == 0)
+        reply(survey);
+}

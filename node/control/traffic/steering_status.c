@@ -1,0 +1,168 @@
+/* What nodes tell each other for steering, in the status that each sends every second. */
+#include "node/control/traffic/steering_inner.h"
+
+#include "model/formats/units.h"
+#include "model/formats/wire.h"
+#include "node/control/restart.h"
+
+#include <arpa/inet.h>
+#include <stdio.h>
+
+void steering_add_address(struct chart_node *node, struct slice text)
+{
+    char copy[64];
+    uint8_t bytes[16];
+
+    snprintf(copy, sizeof copy, "%.*s", SLICE_ARG(text));
+    if (text.size >= sizeof copy)
+        return;
+    if (inet_pton(AF_INET, copy, bytes) == 1) {
+        if (node->ip4_count < CHART_ADDRESSES)
+            memcpy(node->ip4[node->ip4_count++], bytes, 4);
+    } else if (inet_pton(AF_INET6, copy, bytes) == 1) {
+        if (node->ip6_count < CHART_ADDRESSES)
+            memcpy(node->ip6[node->ip6_count++], bytes, 16);
+    }
+}
+
+void steering_forget_addresses(struct chart_node *node)
+{
+    node->ip4_count = node->ip6_count = 0;
+    memset(node->ip4, 0, sizeof node->ip4); /* charts are compared as bytes */
+    memset(node->ip6, 0, sizeof node->ip6);
+}
+
+unsigned steering_ports(const struct control *control, struct chart_port *ports)
+{
+    unsigned count = 0;
+
+    for (size_t i = 0; i < control->publish.listener_count; i++) {
+        const struct listener_entry *entry = &control->publish.listeners[i];
+        struct slice host;
+        uint16_t port;
+        if (entry->state != LISTENER_OPEN || count == CHART_PORTS ||
+            entry->age_rank >= CHART_PORTS ||
+            !host_port_parse(slice_from_string(entry->bind), true, &host, &port) ||
+            port == 0)
+            continue;
+        memcpy(ports[count].listener, entry->name, sizeof ports[count].listener);
+        ports[count++].port = port;
+    }
+    return count;
+}
+
+void steering_pack(const struct control *control, struct buffer *status)
+{
+    const struct steering *steering = control->steering;
+    const struct chart_node *own = &steering->own;
+    struct chart_port ports[CHART_PORTS];
+    char text[ADDRESS_TEXT_SIZE];
+    struct headroom_word load;
+
+    steering_load(control, &load);
+    pack_text(status, SLICE("restarting"));
+    pack_bool(status, restart_is_under_way(control));
+    pack_text(status, SLICE("busy"));
+    pack_u64(status, load.busy);
+    pack_text(status, SLICE("rate"));
+    pack_u64(status, load.rate);
+    pack_text(status, SLICE("capacity"));
+    pack_u64(status, load.capacity);
+    pack_text(status, SLICE("weight"));
+    pack_u64(status, steering->weight);
+    pack_text(status, SLICE("share"));
+    pack_u64(status, (uint64_t)control->options.entry.weight);
+    pack_text(status, SLICE("flight"));
+    pack_u64(status, (uint64_t)steering->headroom.in_flight);
+    pack_text(status, SLICE("dns"));
+    pack_bool(status, steering->responder != NULL && control->options.dns_listen != NULL);
+    pack_text(status, SLICE("entry"));
+    pack_array(status, own->ip4_count + own->ip6_count);
+    for (unsigned i = 0; i < own->ip4_count; i++)
+        pack_text(status,
+                  slice_from_string(inet_ntop(AF_INET, own->ip4[i], text, sizeof text)));
+    for (unsigned i = 0; i < own->ip6_count; i++)
+        pack_text(status,
+                  slice_from_string(inet_ntop(AF_INET6, own->ip6[i], text, sizeof text)));
+    unsigned count = steering_ports(control, ports);
+    pack_text(status, SLICE("ports"));
+    pack_array(status, 2 * count);
+    for (unsigned i = 0; i < count; i++) {
+        pack_text(status, slice_from_string(ports[i].listener));
+        pack_u64(status, ports[i].port);
+    }
+}
+
+static bool read_addresses(struct wire *wire, struct chart_node *node)
+{
+    size_t count;
+    struct slice text;
+
+    if (!wire_read_array(wire, &count))
+        return false;
+    steering_forget_addresses(node);
+    for (; count > 0; count--) {
+        if (!wire_read_string(wire, &text))
+            return false;
+        steering_add_address(node, text);
+    }
+    return true;
+}
+
+static bool read_ports(struct wire *wire, struct chart_node *node)
+{
+    size_t count;
+    struct slice listener;
+    uint64_t port;
+
+    if (!wire_read_array(wire, &count))
+        return false;
+    for (; count > 1; count -= 2) {
+        if (!wire_read_string(wire, &listener) || !wire_read_u64(wire, &port))
+            return false;
+        if (node->port_count == CHART_PORTS || port > UINT16_MAX || listener.size > 63)
+            continue;
+        struct chart_port *out = &node->ports[node->port_count++];
+        snprintf(out->listener, sizeof out->listener, "%.*s", SLICE_ARG(listener));
+        out->port = (uint16_t)port;
+    }
+    return count == 0;
+}
+
+void steering_read(struct slice status, struct chart_node *node,
+                   struct steering_load *ret_load)
+{
+    struct wire wire;
+    size_t count;
+    uint64_t weight = node->weight, share = node->share;
+    bool ok = true;
+
+    wire_init(&wire, status);
+    if (status.size == 0 || !wire_read_map(&wire, &count))
+        return;
+    for (size_t i = 0; ok && i < count; i++) {
+        struct slice key;
+        if (!wire_read_string(&wire, &key))
+            break;
+        if (slice_equal(key, SLICE("ready")))
+            ok = wire_read_bool(&wire, &node->is_ready);
+        else if (slice_equal(key, SLICE("weight")))
+            ok = wire_read_u64(&wire, &weight);
+        else if (slice_equal(key, SLICE("share")))
+            ok = wire_read_u64(&wire, &share);
+        else if (slice_equal(key, SLICE("flight")))
+            ok = wire_read_u64(&wire, &ret_load->in_flight);
+        else if (slice_equal(key, SLICE("busy")))
+            ok = wire_read_u64(&wire, &ret_load->busy);
+        else if (slice_equal(key, SLICE("dns")))
+            ok = wire_read_bool(&wire, &node->has_dns);
+        else if (slice_equal(key, SLICE("entry")))
+            ok = read_addresses(&wire, node);
+        else if (slice_equal(key, SLICE("ports")))
+            ok = read_ports(&wire, node);
+        else
+            ok = wire_skip(&wire, NULL);
+    }
+    node->weight = (uint16_t)(weight > 100 ? 100 : weight);
+    node->share = (uint16_t)(share > 1000 ? 1000 : share);
+}

@@ -1,0 +1,49 @@
+/* Secrets in a change, before it is compared and checked: what a client gave sealed to the
+ * cluster, or in clear, is sealed by the cluster key for its field. One whose content is as
+ * it was stays as it was, since sealing is by chance: so an apply twice changes nothing.
+ *
+ * Any thread; a change at the leader alone. */
+#ifndef GW_NODE_CONTROL_UTIL_SECRETS_H
+#define GW_NODE_CONTROL_UTIL_SECRETS_H
+
+#include "model/catalog/change.h"
+#include "model/schema/schema.h"
+#include "pki/secret.h"
+
+/* The source of a change. */
+struct secret_author {
+    struct slice operator_name; /* empty: an admin, or the cluster itself */
+    bool is_rotation;           /* what only the other key opens is sealed again */
+    bool stores_owners;         /* the stored format is 7 or later */
+    /* Stored texts whose content the operator supplied in this change. secrets_settle()
+     * fills it; the keys borrow from the change. */
+    struct table supplied;
+};
+
+/* Problems are placed at the objects. */
+void secrets_settle(const struct secret_keys *keys, struct change *change,
+                    const struct catalog *before, struct secret_author *author,
+                    struct problems *problems);
+/* After secrets_settle(): whether the secret is the operator's own. */
+bool secrets_is_owned(const struct secret_author *author, const struct blob *blob);
+/* Whether `old`, which may be NULL, has the same blob at `path`. */
+bool secrets_is_unchanged(const struct resource *old, const char *path,
+                          const struct blob *blob);
+/* schema_blobs() for a resource. `visit` must not change a resource that is shared. */
+void secrets_each(const struct resource *resource, blob_fn visit, void *context);
+/* Whether anything in the catalog is sealed by the other key. */
+bool secrets_are_old(const struct secret_keys *keys, const struct catalog *catalog);
+bool secrets_of_are_old(const struct secret_keys *keys, const struct resource *resource);
+/* A {nodeFile} of a secret that is sent to others, which `old` (may be NULL) does not have
+ * in that field; empty: none. */
+struct slice secrets_newly_sent_file(const struct resource *old,
+                                     const struct resource *resource);
+/* Appends the content of the field at `path`, whatever its form; a file below the limit
+ * of `out`, noted in `marks` (file_marks.h) unless that is NULL. */
+enum result secrets_read(const struct secret_keys *keys, const struct resource *resource,
+                         const char *path, const struct blob *blob, struct buffer *marks,
+                         struct buffer *out, struct error *err);
+/* "certificate/shop/spec.key". */
+struct slice secret_place(const struct resource *resource, const char *path, char out[256]);
+
+#endif

@@ -1,0 +1,298 @@
+/* Listening sockets over publishes, drains, and hand-overs to another. */
+#include "node/proxy/downstream/acceptor.h"
+
+#include "base/log.h"
+#include "node/proxy/downstream/client.h"
+#include "node/proxy/downstream/drain.h"
+#include "node/proxy/downstream/h2_session.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* One listening socket. Several may serve one Listener: those of workers that are no
+ * more are accepted from by the ones that are left. */
+struct acceptor_socket {
+    struct listener listener;
+    struct acceptor *acceptor;
+    struct list_link link;
+    uint64_t id; /* control's word for the socket; 0: none */
+    bool is_wanted;
+};
+
+static void acceptor_free_if_done(struct acceptor *acceptor)
+{
+    if (acceptor->socket_count > 0 || acceptor->client_count > 0 ||
+        !list_is_empty(&acceptor->sockets))
+        return;
+    deadline_stop(&acceptor->drained);
+    list_remove(&acceptor->link);
+    serving_unpin(acceptor->serving);
+    commons_unref(&acceptor->worker->ledger->commons, acceptor->node_connections);
+    free(acceptor);
+}
+
+static void on_accepted(struct listener *listener, int fd, void *owner)
+{
+    struct acceptor_socket *socket = owner;
+    (void)listener;
+    client_open(socket->acceptor, fd);
+}
+
+static void on_closed(struct listener *listener, void *owner)
+{
+    struct acceptor_socket *socket = owner;
+    struct acceptor *acceptor = socket->acceptor;
+    (void)listener;
+    free(socket);
+    acceptor->socket_count--;
+    acceptor_free_if_done(acceptor);
+}
+
+/* The time of a Listener that is gone is over. Its clients go with a later turn of the
+ * loop, and it with the last. */
+static void on_drained(struct deadline *deadline, uint64_t now_ms)
+{
+    struct acceptor *acceptor = container_of(deadline, struct acceptor, drained);
+    (void)now_ms;
+    list_each (&acceptor->worker->clients, link) {
+        struct client *client = container_of(link, struct client, link);
+        if (client->peer.acceptor != acceptor)
+            continue;
+        if (client->session == NULL && !flow_is_writing(&client->flow) &&
+            (client->state == CLIENT_IDLE || client->state == CLIENT_LINGER)) {
+            client_close(client);
+            continue;
+        }
+        door_count(acceptor, DOOR_DRAIN);
+        client->peer.end_reason = REASON_DRAINED;
+        client_abort(client);
+    }
+}
+
+static struct acceptor *acceptor_new(struct worker *worker, const char *name,
+                                     const struct snapshot_listener *config)
+{
+    struct acceptor *acceptor = calloc(1, sizeof *acceptor);
+    if (acceptor == NULL)
+        return NULL;
+    acceptor->node_connections =
+        commons_ref(&worker->ledger->commons, 'l', slice_from_string(name),
+                    sizeof *acceptor->node_connections);
+    if (acceptor->node_connections == NULL) {
+        free(acceptor);
+        return NULL;
+    }
+    acceptor->worker = worker;
+    snprintf(acceptor->name, sizeof acceptor->name, "%s", name);
+    list_init(&acceptor->sockets);
+    deadline_init(&acceptor->drained, &worker->loop, on_drained);
+    acceptor->active =
+        counts_connections(&worker->counts, slice_from_string(name), SLICE("http/1.1"));
+    acceptor->active_h2 =
+        counts_connections(&worker->counts, slice_from_string(name), SLICE("h2"));
+    acceptor->serving = serving_pin(worker->serving);
+    acceptor->config = config;
+    list_append(&worker->acceptors, &acceptor->link);
+    return acceptor;
+}
+
+static void socket_open(struct acceptor *acceptor, int fd, uint64_t id)
+{
+    struct error err;
+    struct address address;
+    struct acceptor_socket *socket = calloc(1, sizeof *socket);
+    if (socket == NULL) {
+        close(fd);
+        return;
+    }
+    socket->acceptor = acceptor;
+    socket->id = id;
+    socket->is_wanted = true;
+    if (address_of_socket(fd, &address))
+        acceptor->port = address_port(&address);
+    if (listener_open(&socket->listener, &acceptor->worker->uv, fd, on_accepted, socket,
+                      &err) != GW_OK) {
+        log_event(LOG_ERROR, "proxy", "listener not served",
+                  LOG_STR("listener", acceptor->name), LOG_STR("error", err.text));
+        free(socket);
+        return;
+    }
+    acceptor->socket_count++;
+    list_append(&acceptor->sockets, &socket->link);
+}
+
+/* `takes_rest`: closing a socket resets what waits in its queue, so that is accepted
+ * first. Where another has the same socket, it need not be. */
+static void socket_close(struct acceptor_socket *socket, bool takes_rest)
+{
+    list_remove(&socket->link);
+    while (takes_rest) {
+        int fd = accept4(socket->listener.fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        if (fd < 0)
+            break;
+        client_open(socket->acceptor, fd);
+    }
+    listener_close(&socket->listener, on_closed);
+}
+
+static void sockets_close(struct acceptor *acceptor, bool takes_rest)
+{
+    struct list_link *link;
+    if (acceptor->is_closing)
+        return;
+    acceptor->is_closing = true;
+    /* Without a socket nothing comes back that would free it. */
+    bool has_none = list_is_empty(&acceptor->sockets);
+    while (!list_is_empty(&acceptor->sockets)) {
+        link = acceptor->sockets.next;
+        socket_close(container_of(link, struct acceptor_socket, link), takes_rest);
+    }
+    if (has_none)
+        acceptor_free_if_done(acceptor);
+}
+
+void acceptor_close(struct acceptor *acceptor)
+{
+    /* Who stops would take connections only to close them; another process that has the
+     * socket too may serve them. */
+    sockets_close(acceptor, !acceptor->worker->is_stopping);
+}
+
+void acceptor_hand_over(struct acceptor *acceptor)
+{
+    sockets_close(acceptor, false);
+}
+
+/* Its Listener is gone: clients may stay for `drain`, no longer. */
+static void retire(struct acceptor *acceptor)
+{
+    struct worker *worker = acceptor->worker;
+    deadline_set(&acceptor->drained, core_now_ms(worker) + acceptor->config->drain_ms);
+    acceptor_close(acceptor);
+    list_each (&worker->clients, link) {
+        struct client *client = container_of(link, struct client, link);
+        if (client->peer.acceptor == acceptor && client->session != NULL)
+            h2_session_drain(client->session);
+    }
+}
+
+static struct acceptor *acceptor_named(struct worker *worker, const char *name)
+{
+    list_each (&worker->acceptors, link) {
+        struct acceptor *acceptor = container_of(link, struct acceptor, link);
+        if (!acceptor->is_closing && strcmp(acceptor->name, name) == 0)
+            return acceptor;
+    }
+    return NULL;
+}
+
+/* The sockets of one Listener: what is not among them is closed. */
+static void update(struct worker *worker, const struct worker_socket *sockets, size_t count)
+{
+    const struct snapshot_listener *config = snapshot_listener_named(
+        worker->serving->snapshot, slice_from_string(sockets[0].listener));
+    struct acceptor *acceptor = acceptor_named(worker, sockets[0].listener);
+    bool is_refused = config == NULL || worker->is_stopping ||
+                      worker->drain >= DRAIN_CLOSED ||
+                      (worker->drain != DRAIN_NONE && worker->is_handed_over);
+    if (acceptor == NULL && !is_refused && sockets[0].fd >= 0)
+        acceptor = acceptor_new(worker, sockets[0].listener, config);
+    if (acceptor == NULL)
+        is_refused = true;
+    for (size_t i = 0; i < count && is_refused; i++)
+        if (sockets[i].fd >= 0)
+            close(sockets[i].fd);
+    if (is_refused || sockets[0].fd < 0)
+        return;
+    list_each (&acceptor->sockets, link) {
+        container_of(link, struct acceptor_socket, link)->is_wanted = false;
+    }
+    for (size_t i = 0; i < count; i++) {
+        struct acceptor_socket *had = NULL;
+        list_each (&acceptor->sockets, link) {
+            struct acceptor_socket *socket =
+                container_of(link, struct acceptor_socket, link);
+            if (sockets[i].id != 0 && socket->id == sockets[i].id)
+                had = socket;
+        }
+        if (had == NULL) {
+            socket_open(acceptor, sockets[i].fd, sockets[i].id);
+            continue;
+        }
+        had->is_wanted = true;
+        close(sockets[i].fd);
+    }
+    /* The clients stay: they are the Listener's, not the socket's. */
+    list_each (&acceptor->sockets, link) {
+        struct acceptor_socket *socket = container_of(link, struct acceptor_socket, link);
+        if (!socket->is_wanted)
+            socket_close(socket, true);
+    }
+}
+
+void acceptor_update_all(struct worker *worker, const struct worker_socket *sockets,
+                         size_t count)
+{
+    struct snapshot *snapshot = worker->serving->snapshot;
+    list_each (&worker->acceptors, link) {
+        struct acceptor *acceptor = container_of(link, struct acceptor, link);
+        if (acceptor->is_closing)
+            continue;
+        const struct snapshot_listener *config =
+            snapshot_listener_named(snapshot, slice_from_string(acceptor->name));
+        if (config == NULL) {
+            retire(acceptor);
+            continue;
+        }
+        struct serving *before = acceptor->serving;
+        acceptor->serving = serving_pin(worker->serving);
+        acceptor->config = config;
+        serving_unpin(before);
+    }
+    for (size_t i = 0; i < count;) {
+        size_t more = 1;
+        while (i + more < count &&
+               strcmp(sockets[i + more].listener, sockets[i].listener) == 0)
+            more++;
+        if (more > 1 || sockets[i].fd >= 0) /* else the Listener keeps its sockets */
+            update(worker, sockets + i, more);
+        i += more;
+    }
+}
+
+void acceptor_relay(struct worker *worker, int fd)
+{
+    const struct snapshot_relay *relay =
+        worker->serving == NULL ? NULL : snapshot_relay(worker->serving->snapshot);
+    struct acceptor *acceptor =
+        relay == NULL || worker->is_stopping || worker->drain >= DRAIN_CLOSED
+            ? NULL
+            : acceptor_named(worker, SNAPSHOT_RELAY);
+    if (acceptor == NULL && relay != NULL && !worker->is_stopping &&
+        worker->drain < DRAIN_CLOSED)
+        acceptor = acceptor_new(worker, SNAPSHOT_RELAY, &relay->listener);
+    if (acceptor == NULL) {
+        close(fd);
+        return;
+    }
+    client_open(acceptor, fd);
+    acceptor_free_if_done(acceptor); /* where it was not let in */
+}
+
+void acceptor_count(const struct acceptor *acceptor)
+{
+    metric_set(acceptor->active, acceptor->client_count - acceptor->h2_count);
+    metric_set(acceptor->active_h2, acceptor->h2_count);
+}
+
+void acceptor_client_gone(struct acceptor *acceptor)
+{
+    struct worker *worker = acceptor->worker;
+    acceptor->client_count--;
+    worker->client_count--;
+    acceptor_count(acceptor);
+    acceptor_free_if_done(acceptor);
+    drain_check(worker);
+}

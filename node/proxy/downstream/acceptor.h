@@ -1,0 +1,48 @@
+/* The listening sockets that a worker has for a Listener, by its name.
+ *
+ * Lives as long as it listens or has clients. It pins the serving that its
+ * clients' calls go by: the newest that still has this Listener. When a Listener
+ * goes away, what the kernel's queue holds is accepted, the socket closed, and
+ * its clients finish by the last configuration that knew it, within its `drain`. */
+#ifndef GW_NODE_PROXY_DOWNSTREAM_ACCEPTOR_H
+#define GW_NODE_PROXY_DOWNSTREAM_ACCEPTOR_H
+
+#include "net/socket/listener.h"
+#include "node/proxy/io/deadline.h"
+#include "node/proxy/upstream/serving.h"
+
+struct acceptor {
+    struct list_link sockets; /* struct acceptor_socket: those that are accepted from */
+    unsigned socket_count;    /* with those that are not closed to the end */
+    struct worker *worker;
+    struct list_link link;
+    char name[64];
+    uint16_t port;
+    struct serving *serving;                /* pinned */
+    const struct snapshot_listener *config; /* in it */
+    unsigned client_count, h2_count;        /* those of HTTP/2 among them */
+    _Atomic uint32_t *node_connections;     /* of the Listener on all workers; shares */
+    struct metric_cell *active, *active_h2;
+    struct metric_cell *handshakes[COUNTS_HANDSHAKES]; /* NULL before the first */
+    struct metric_cell *limited[DOOR_LIMIT_COUNT];     /* NULL before the first (door.c) */
+    struct metric_cell *hellos_refused[HELLO_REFUSAL_COUNT]; /* the same */
+    struct deadline drained; /* set once its Listener is gone */
+    bool is_closing;         /* accepts no more; clients are told to go */
+};
+
+/* After worker->serving changed: moves the acceptors to it, opens and closes
+ * sockets as worker_publish says. Takes the descriptors. */
+void acceptor_update_all(struct worker *worker, const struct worker_socket *sockets,
+                         size_t count);
+/* Another gateway's connection: it belongs to a Listener that has no sockets of its own.
+ * Takes it. */
+void acceptor_relay(struct worker *worker, int fd);
+/* Accepts what waits, then closes the sockets. May free it. */
+void acceptor_close(struct acceptor *acceptor);
+/* Closes at once: others accept from the same sockets. May free it. */
+void acceptor_hand_over(struct acceptor *acceptor);
+/* Tells the metrics. */
+void acceptor_count(const struct acceptor *acceptor);
+void acceptor_client_gone(struct acceptor *acceptor);
+
+#endif

@@ -1,0 +1,726 @@
+/* One stream. An exchange is over once its answer is held here, if that is not more
+ * than the limit; the stream goes on by itself until the client has it all. */
+#include "node/proxy/downstream/h2_stream.h"
+
+#include "node/proxy/attempt/attempt.h"
+#include "node/proxy/exchange/exchange.h"
+#include "node/proxy/exchange/relay.h"
+#include "node/proxy/exchange/reply.h"
+#include "node/proxy/exchange/trailers.h"
+
+#include <stdlib.h>
+
+static struct h2_stream *stream_of(struct caller *caller)
+{
+    return container_of(caller, struct h2_stream, caller);
+}
+
+static struct worker *worker_of(const struct h2_stream *stream)
+{
+    return stream->caller.worker;
+}
+
+static nghttp2_session *nghttp2_of(const struct h2_stream *stream)
+{
+    return stream->session->nghttp2;
+}
+
+static const struct snapshot_listener *config_of(const struct h2_stream *stream)
+{
+    return stream->caller.peer->acceptor->config;
+}
+
+/* ---- the body ---- */
+
+/* The window opens for what the exchange has taken, once there is memory for more. */
+static void open_window(struct valve_wait *wait)
+{
+    struct h2_stream *stream = container_of(wait, struct h2_stream, window);
+    if (stream->owed == 0 || !valve_admits(&worker_of(stream)->valve, wait))
+        return;
+    nghttp2_session_consume(nghttp2_of(stream), stream->id, stream->owed);
+    stream->owed = 0;
+    h2_session_wants_flush(stream->session);
+}
+
+/* A stream may take half of what its connection has to spare, counting what it has. */
+static void grow_window(struct h2_stream *stream, size_t consumed)
+{
+    struct h2_session *session = stream->session;
+    const uint32_t before = stream->growth.extra_bytes;
+    const struct h2_window_bounds bounds = {.initial_bytes = session->initial_window_bytes,
+                                            .max_bytes =
+                                                (uint64_t)session->initial_window_bytes +
+                                                (session->spare_window_bytes + before) / 2,
+                                            .expected_bytes = stream->length_left};
+    const uint32_t size =
+        h2_window_consume(&stream->growth, worker_of(stream), consumed, bounds);
+
+    if (size == 0)
+        return;
+    session->spare_window_bytes -= stream->growth.extra_bytes - before;
+    nghttp2_session_set_local_window_size(nghttp2_of(stream), NGHTTP2_FLAG_NONE, stream->id,
+                                          (int32_t)size);
+    h2_session_wants_flush(session);
+}
+
+static void release_window(struct h2_stream *stream)
+{
+    stream->session->spare_window_bytes += stream->growth.extra_bytes;
+    h2_window_release(&stream->growth, worker_of(stream));
+}
+
+static void consume(struct h2_stream *stream, size_t size)
+{
+    if (!stream->request_ended && !stream->awaits_end && stream->caller.exchange != NULL)
+        grow_window(stream, size);
+    stream->owed += size;
+    open_window(&stream->window);
+}
+
+/* The stream is over, and will have no window. */
+static void forget_window(struct h2_stream *stream)
+{
+    release_window(stream);
+    valve_leave(&worker_of(stream)->valve, &stream->window);
+    if (stream->owed > 0)
+        nghttp2_session_consume_connection(nghttp2_of(stream), stream->owed);
+    stream->owed = 0;
+}
+
+/* Nobody takes the rest: the connection's window opens for others, the stream's not. */
+static void drop_carry(struct h2_stream *stream)
+{
+    struct block *block;
+    size_t size = 0;
+    while ((block = stream->carry) != NULL) {
+        stream->carry = block->next;
+        size += block->size - stream->carry_at;
+        stream->carry_at = 0;
+        block_give(&worker_of(stream)->blocks, block);
+    }
+    if (size > 0)
+        nghttp2_session_consume_connection(nghttp2_of(stream), size);
+}
+
+/* A grown window holds hundreds of blocks, so the chain is not walked for each frame. */
+static bool keep(struct h2_stream *stream, struct slice data)
+{
+    struct blocks *blocks = &worker_of(stream)->blocks;
+    while (data.size > 0) {
+        if (stream->carry == NULL || block_room(stream->carry_last) == 0) {
+            struct block *next =
+                block_take(blocks, data.size < BLOCK_MEDIUM ? BLOCK_MEDIUM : BLOCK_LARGE);
+            if (next == NULL)
+                return false;
+            if (stream->carry == NULL)
+                stream->carry = next;
+            else
+                stream->carry_last->next = next;
+            stream->carry_last = next;
+        }
+        struct block *block = stream->carry_last;
+        struct slice part = slice_sub(data, 0, block_room(block));
+        memcpy(block->data + block->size, part.data, part.size);
+        block->size += part.size;
+        data = slice_from(data, part.size);
+    }
+    return true;
+}
+
+static bool takes_body(const struct h2_stream *stream)
+{
+    const struct exchange *exchange = stream->caller.exchange;
+    return exchange != NULL && !stream->caller.is_blocked && !exchange->body_done &&
+           exchange->phase != PHASE_FLUSH;
+}
+
+/* Gives the exchange what it takes of `data`. */
+static void give(struct h2_stream *stream, struct slice *data)
+{
+    size_t before = data->size;
+    exchange_body(stream->caller.exchange, data);
+    consume(stream, before - data->size);
+}
+
+/* What was kept, then the end. */
+static void feed(struct h2_stream *stream)
+{
+    if (stream->is_feeding)
+        return;
+    stream->is_feeding = true;
+    while (stream->carry != NULL && takes_body(stream)) {
+        /* Taken out meanwhile: the exchange may end, and with it all that is kept. */
+        struct block *block = stream->carry;
+        struct slice data = slice_from(block_slice(block), stream->carry_at);
+        const size_t withheld = stream->awaits_end && block->next == NULL ? 1 : 0;
+        if (data.size == withheld)
+            break;
+        data.size -= withheld;
+        stream->carry = block->next;
+        stream->carry_at = 0;
+        if (stream->request_ended && stream->carry == NULL)
+            exchange_body_ends(stream->caller.exchange);
+        give(stream, &data);
+        data.size += withheld;
+        if (data.size > 0 && stream->caller.exchange != NULL) {
+            block->next = stream->carry;
+            stream->carry = block;
+            stream->carry_at = block->size - data.size;
+            continue;
+        }
+        if (data.size > 0)
+            nghttp2_session_consume_connection(nghttp2_of(stream), data.size);
+        block_give(&worker_of(stream)->blocks, block);
+    }
+    if (stream->carry == NULL && stream->request_ended && takes_body(stream)) {
+        struct slice none = {"", 0};
+        exchange_body_ends(stream->caller.exchange);
+        give(stream, &none);
+    }
+    if (stream->carry == NULL && stream->request_ended)
+        release_window(stream);
+    stream->is_feeding = false;
+}
+
+/* ---- how fast it comes ---- */
+
+/* The client could not send: the stream's window is held by the upstream, or the
+ * connection's by other streams. */
+static bool is_held(const struct h2_stream *stream)
+{
+    return !stream->awaits_end &&
+           (stream->caller.is_blocked || stream->carry != NULL ||
+            nghttp2_session_get_local_window_size(nghttp2_of(stream)) <= 0);
+}
+
+static void begin_window(struct h2_stream *stream, uint64_t now_ms)
+{
+    if (is_held(stream))
+        pace_excuse(&stream->pace);
+    deadline_set(&stream->deadline,
+                 now_ms + pace_window_ms(config_of(stream)->body_grace_ms));
+}
+
+/* A call of gRPC may well have nothing to say for a while: `idle` and its own deadline
+ * bound that. */
+static void watch_body(struct h2_stream *stream)
+{
+    const struct exchange *exchange = stream->caller.exchange;
+    const uint64_t now_ms = core_now_ms(worker_of(stream));
+    if (exchange == NULL || exchange->body_done || exchange->is_grpc ||
+        config_of(stream)->body_rate == 0)
+        return;
+    pace_begin(&stream->pace, now_ms);
+    begin_window(stream, now_ms);
+}
+
+/* Checks the rate of the body at the end of a window, or ends a stream that lingers. */
+static void on_window(struct deadline *deadline, uint64_t now_ms)
+{
+    struct h2_stream *stream = container_of(deadline, struct h2_stream, deadline);
+    struct exchange *exchange = stream->caller.exchange;
+    if (stream->is_answered && exchange == NULL) {
+        if (!stream->request_ended)
+            h2_stream_reset(stream, NGHTTP2_NO_ERROR);
+        return;
+    }
+    if (exchange == NULL || exchange->body_done || stream->request_ended)
+        return;
+    if (is_held(stream) || exchange_excuses_slow_body(exchange) ||
+        stream->session->shut_ms >= stream->pace.began_ms)
+        pace_excuse(&stream->pace);
+    pace_discount(&stream->pace,
+                  pause_since_ms(&exchange->worker->pause, stream->pace.began_ms),
+                  config_of(stream)->body_grace_ms, now_ms);
+    if (pace_holds(&stream->pace, config_of(stream)->body_rate,
+                   config_of(stream)->body_grace_ms, now_ms)) {
+        begin_window(stream, now_ms);
+        return;
+    }
+    door_count(stream->caller.peer->acceptor, DOOR_BODY_RATE);
+    attempt_cancel(exchange);
+    exchange_fail(exchange, REASON_BODY_TOO_SLOW);
+}
+
+void h2_stream_data(struct h2_stream *stream, struct slice data)
+{
+    struct exchange *exchange = stream->caller.exchange;
+    pace_add(&stream->pace, data.size);
+    /* With the last byte of its length the upstream acts on a request, which one byte more
+     * makes malformed (RFC 9113 §8.1.1). So the last piece waits, at the cost of a copy. */
+    if (stream->length_left > 0 && data.size <= stream->length_left) {
+        stream->length_left -= data.size;
+        stream->awaits_end = stream->length_left == 0;
+    }
+    if (stream->awaits_end && exchange != NULL) {
+        exchange->expects = false;
+        exchange_touch(exchange);
+    } else if (stream->carry == NULL && !stream->is_feeding && takes_body(stream)) {
+        stream->is_feeding = true;
+        while (data.size > 0 && takes_body(stream))
+            give(stream, &data);
+        stream->is_feeding = false;
+        exchange = stream->caller.exchange;
+    }
+    if (data.size == 0)
+        return;
+    if (exchange == NULL || exchange->body_done || stream->is_reset) {
+        nghttp2_session_consume_connection(nghttp2_of(stream), data.size);
+        return;
+    }
+    pace_excuse(&stream->pace);
+    if (nghttp2_session_get_local_window_size(nghttp2_of(stream)) <= 0)
+        stream->session->shut_ms = core_now_ms(worker_of(stream));
+    if (!keep(stream, data)) {
+        nghttp2_session_consume_connection(nghttp2_of(stream), data.size);
+        h2_stream_reset(stream, NGHTTP2_INTERNAL_ERROR);
+    }
+}
+
+void h2_stream_end(struct h2_stream *stream)
+{
+    stream->request_ended = true;
+    stream->awaits_end = false;
+    feed(stream);
+}
+
+/* ---- the head ---- */
+
+void h2_stream_field(struct h2_stream *stream, struct slice name, struct slice value)
+{
+    struct blocks *blocks = &worker_of(stream)->blocks;
+    const struct snapshot_listener *config = config_of(stream);
+    size_t size = name.size + value.size;
+
+    stream->decoded_bytes += size + 4; /* as a line of HTTP/1 */
+    if (stream->decoded_bytes > config->header_bytes ||
+        stream->fields.count >= config->header_count + H2_HEAD_EXTRA)
+        stream->is_over_limit = true;
+    if (stream->is_over_limit)
+        return;
+    while (!h2_fields_add(&stream->fields, name, value)) {
+        struct block *old = stream->bytes;
+        struct block *larger = block_take(blocks, (old == NULL ? 0 : old->capacity) + size +
+                                                      H2_FIELD_OVERHEAD + 2);
+        if (larger == NULL) {
+            stream->is_over_limit = true;
+            return;
+        }
+        if (stream->fields.size > 0)
+            memcpy(larger->data, stream->fields.data, stream->fields.size);
+        block_give(blocks, old);
+        stream->bytes = larger;
+        stream->fields.data = larger->data;
+        stream->fields.capacity = larger->capacity;
+    }
+}
+
+static void forget_head(struct h2_stream *stream)
+{
+    block_give(&worker_of(stream)->blocks, stream->bytes);
+    stream->bytes = NULL;
+    h2_fields_init(&stream->fields, NULL, 0);
+    stream->decoded_bytes = 0;
+}
+
+static void take_trailers(struct h2_stream *stream)
+{
+    struct exchange *exchange = stream->caller.exchange;
+    struct slice lines;
+    bool is_right =
+        !stream->is_over_limit && h2_head_trailers(&stream->fields, false, &lines);
+    if (is_right && lines.size > 0 && lines.size <= CHUNKED_TRAILER_MAX &&
+        exchange != NULL && exchange->framing == HTTP_FRAMING_STREAM &&
+        !exchange->body_discard && !exchange->body_done)
+        trailers_add(exchange, &exchange->body_trailers, lines);
+    forget_head(stream);
+    if (!is_right)
+        h2_stream_reset(stream, NGHTTP2_PROTOCOL_ERROR);
+}
+
+void h2_stream_head(struct h2_stream *stream, bool is_end)
+{
+    struct worker *worker = worker_of(stream);
+    struct http_message *message = &worker->request->message;
+    struct slice rest = {"", 0};
+    enum h1_result result = H1_HEADER_TOO_LARGE;
+
+    if (stream->has_head) {
+        take_trailers(stream);
+        return;
+    }
+    stream->has_head = true;
+    message_init(message, worker->request->headers, HTTP_HEADERS_MAX);
+    if (!stream->is_over_limit)
+        result = h2_head_request(&stream->fields, message, config_of(stream)->target_bytes,
+                                 !is_end);
+    stream->request_ended = is_end;
+    if (result == H1_BAD) {
+        counts_reason(&worker->counts, worker->counts.unmatched, REASON_BAD_REQUEST);
+        h2_stream_reset(stream, NGHTTP2_PROTOCOL_ERROR);
+    } else if (result != H1_DONE) {
+        reply_malformed(&stream->caller, (unsigned)h1_result_http_status(result),
+                        reason_from_word(h1_result_reason(result)));
+    } else {
+        if (message->framing == HTTP_FRAMING_LENGTH)
+            stream->length_left = message->content_length;
+        exchange_begin(&stream->caller, message, &rest);
+        watch_body(stream);
+    }
+    forget_head(stream);
+}
+
+/* ---- the answer ---- */
+
+static ssize_t read_answer(nghttp2_session *nghttp2, int32_t id, uint8_t *buf,
+                           size_t length, uint32_t *flags, nghttp2_data_source *source,
+                           void *user_data);
+
+static void fill(nghttp2_nv *to, const struct h2_field *from, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        /* A value of its own each time is no use in the client's table. */
+        bool is_once =
+            from[i].name.size == 12 && memcmp(from[i].name.data, "x-request-id", 12) == 0;
+        to[i] = (nghttp2_nv){
+            .name = (uint8_t *)(uintptr_t)from[i].name.data,
+            .value = (uint8_t *)(uintptr_t)from[i].value.data,
+            .namelen = from[i].name.size,
+            .valuelen = from[i].value.size,
+            .flags = is_once ? NGHTTP2_NV_FLAG_NO_INDEX : NGHTTP2_NV_FLAG_NONE,
+        };
+    }
+}
+
+static bool submit_head(struct h2_stream *stream, struct slice head, bool is_all)
+{
+    struct h2_field fields[HTTP_HEADERS_MAX + H2_HEAD_EXTRA];
+    nghttp2_nv values[HTTP_HEADERS_MAX + H2_HEAD_EXTRA];
+    unsigned status;
+    size_t count =
+        h2_head_of_answer(head, fields, HTTP_HEADERS_MAX + H2_HEAD_EXTRA, &status);
+    if (count == 0)
+        return false;
+    fill(values, fields, count);
+    if (status < 200)
+        return nghttp2_submit_headers(nghttp2_of(stream), NGHTTP2_FLAG_NONE, stream->id,
+                                      NULL, values, count, NULL) == 0;
+    nghttp2_data_provider provider = {.source = {.ptr = stream},
+                                      .read_callback = read_answer};
+    stream->has_answered = true;
+    return nghttp2_submit_response(nghttp2_of(stream), stream->id, values, count,
+                                   is_all ? NULL : &provider) == 0;
+}
+
+static bool submit_trailers(struct h2_stream *stream)
+{
+    struct h2_field fields[HTTP_HEADERS_MAX];
+    nghttp2_nv values[HTTP_HEADERS_MAX];
+    size_t count =
+        h2_head_of_trailers(block_slice(stream->lines), fields, HTTP_HEADERS_MAX);
+    if (count == 0)
+        return false;
+    fill(values, fields, count);
+    return nghttp2_submit_trailer(nghttp2_of(stream), stream->id, values, count) == 0;
+}
+
+/* nghttp2 asks for up to `length` bytes that the windows let go; they are copied where
+ * its frame is (h2_session.c). */
+static ssize_t read_answer(nghttp2_session *nghttp2, int32_t id, uint8_t *buf,
+                           size_t length, uint32_t *flags, nghttp2_data_source *source,
+                           void *user_data)
+{
+    struct h2_stream *stream = source->ptr;
+    size_t pending = stream->out_bytes;
+    (void)nghttp2, (void)id, (void)buf, (void)user_data;
+    if (pending == 0 && !stream->answer_ended) {
+        stream->is_deferred = true;
+        return NGHTTP2_ERR_DEFERRED;
+    }
+    if (length > pending)
+        length = pending;
+    *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
+    if (length == pending && stream->answer_ended) {
+        *flags |= NGHTTP2_DATA_FLAG_EOF;
+        if (stream->lines != NULL) {
+            if (submit_trailers(stream))
+                *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
+            block_give(&worker_of(stream)->blocks, stream->lines);
+            stream->lines = NULL;
+        }
+    }
+    return (ssize_t)length;
+}
+
+size_t h2_stream_take(struct h2_stream *stream, char *to, size_t size)
+{
+    struct blocks *blocks = &worker_of(stream)->blocks;
+    size_t taken = 0;
+    stream->moved_ms = stream->session->data_ms = core_now_ms(worker_of(stream));
+    stream->is_delivered = false;
+    while (taken < size) {
+        struct block *block = stream->out;
+        struct slice part =
+            slice_sub(slice_from(block_slice(block), stream->out_at), 0, size - taken);
+        memcpy(to + taken, part.data, part.size);
+        taken += part.size;
+        stream->out_at += part.size;
+        if (stream->out_at < block->size)
+            break;
+        stream->out = block->next;
+        stream->out_at = 0;
+        block_give(blocks, block);
+    }
+    stream->out_bytes -= taken;
+    if (taken > 0 && stream->out_bytes == 0)
+        stream->session->pending_count--;
+    return taken;
+}
+
+static bool append(struct h2_stream *stream, struct slice data)
+{
+    struct blocks *blocks = &worker_of(stream)->blocks;
+    if (data.size > 0 && stream->out_bytes == 0) {
+        stream->session->pending_count++;
+        stream->moved_ms = core_now_ms(worker_of(stream));
+    }
+    stream->out_bytes += data.size;
+    while (data.size > 0) {
+        struct block *last = stream->out == NULL ? NULL : stream->out_last;
+        if (last == NULL || block_room(last) == 0) {
+            size_t size = data.size < BLOCK_LARGE ? data.size : BLOCK_LARGE;
+            struct block *block = block_take(blocks, size);
+            if (block == NULL)
+                return false; /* the stream is reset, and gives all back */
+            if (last == NULL)
+                stream->out = block;
+            else
+                last->next = block;
+            stream->out_last = last = block;
+        }
+        struct slice part = slice_sub(data, 0, block_room(last));
+        memcpy(last->data + last->size, part.data, part.size);
+        last->size += part.size;
+        data = slice_from(data, part.size);
+    }
+    return true;
+}
+
+/* Of a gathered end, the lines of trailers. */
+static bool keep_lines(struct h2_stream *stream, struct slice end)
+{
+    if (end.size <= CHUNKED_LAST.size)
+        return true;
+    size_t frame = sizeof("0\r\n") - 1;
+    return block_append(&worker_of(stream)->blocks, &stream->lines,
+                        slice_sub(end, frame, end.size - frame - 2));
+}
+
+static enum flow_result send_answer(struct caller *caller, struct gather *gather)
+{
+    struct h2_stream *stream = stream_of(caller);
+
+    if (stream->is_reset || stream->session->going == H2_ENDING)
+        return FLOW_FAILED;
+    for (unsigned i = GATHER_PIECES; i < gather->count; i++)
+        if (!append(stream, slice_of(gather->bufs[i].base, gather->bufs[i].len)))
+            return FLOW_FAILED;
+    if (gather->is_last) {
+        if (!keep_lines(stream, gather->end))
+            return FLOW_FAILED;
+        stream->answer_ended = true;
+    }
+    if (gather->head.size > 0) {
+        bool is_all = gather->is_last && gather->bytes == 0 && stream->lines == NULL;
+        if (!submit_head(stream, gather->head, is_all))
+            return FLOW_FAILED;
+    } else if (stream->is_deferred) {
+        stream->is_deferred = false;
+        nghttp2_session_resume_data(nghttp2_of(stream), stream->id);
+    }
+    h2_session_wants_flush(stream->session);
+    if (stream->out_bytes < H2_STREAM_FULL_BYTES)
+        return FLOW_SENT;
+    if (!stream->is_waiting)
+        list_append(&stream->session->waiting, &stream->in_waiting);
+    stream->is_waiting = true;
+    return FLOW_QUEUED;
+}
+
+void h2_stream_drained(struct h2_stream *stream)
+{
+    if (!stream->is_waiting || stream->out_bytes > H2_STREAM_LOW_BYTES)
+        return;
+    stream->is_waiting = false;
+    list_remove(&stream->in_waiting);
+    if (stream->caller.exchange != NULL)
+        exchange_drained(stream->caller.exchange);
+}
+
+static bool is_writing(const struct caller *caller)
+{
+    return container_of((struct caller *)(uintptr_t)caller, struct h2_stream, caller)
+        ->is_waiting;
+}
+
+static void unblock(struct caller *caller)
+{
+    caller->is_blocked = false;
+    feed(stream_of(caller));
+}
+
+/* ---- the end ---- */
+
+/* Schedules the reset of a stream whose body is no longer needed (RFC 9113 §8.1). A client
+ * may take an immediate reset for a failure although it has the response: curl 7.88 does.
+ */
+static void linger(struct h2_stream *stream)
+{
+    if (stream->is_answered && !stream->request_ended && stream->caller.exchange == NULL)
+        deadline_set(&stream->deadline, stream->answered_ms + CLIENT_LINGER_MS);
+}
+
+void h2_stream_answered(struct h2_stream *stream)
+{
+    h2_stream_drained(stream); /* its exchange may wait for just this */
+    stream->is_answered = true;
+    stream->answered_ms = core_now_ms(worker_of(stream));
+    linger(stream);
+}
+
+static void done(struct caller *caller)
+{
+    struct h2_stream *stream = stream_of(caller);
+    struct worker *worker = caller->worker;
+    caller->is_blocked = false;
+    drop_carry(stream);
+    linger(stream);
+    stream->session->client->served++;
+    if (worker->drain != DRAIN_NONE || worker->is_on_leave ||
+        caller->peer->acceptor->is_closing)
+        h2_session_drain(stream->session);
+}
+
+void h2_stream_reset(struct h2_stream *stream, uint32_t error_code)
+{
+    struct exchange *exchange = stream->caller.exchange;
+    if (stream->is_reset)
+        return;
+    stream->is_reset = true;
+    if (exchange != NULL)
+        exchange_client_gone(exchange);
+    drop_carry(stream);
+    nghttp2_submit_rst_stream(nghttp2_of(stream), NGHTTP2_FLAG_NONE, stream->id,
+                              error_code);
+    h2_session_wants_flush(stream->session);
+}
+
+static void abort_answer(struct caller *caller)
+{
+    h2_stream_reset(stream_of(caller), NGHTTP2_INTERNAL_ERROR);
+}
+
+static const struct caller_type caller_type = {
+    .protocol = {"HTTP/2", 6},
+    .send = send_answer,
+    .is_writing = is_writing,
+    .unblock = unblock,
+    .done = done,
+    .abort = abort_answer,
+    .close = abort_answer,
+};
+
+struct h2_stream *h2_stream_open(struct h2_session *session, int32_t id)
+{
+    struct worker *worker = session->client->caller.worker;
+    struct h2_stream *stream = worker->free_h2_streams;
+    if (stream != NULL) {
+        worker->free_h2_streams = stream->next_free;
+    } else {
+        stream = malloc(sizeof *stream);
+        if (stream == NULL)
+            return NULL;
+        worker->allocated++;
+    }
+    *stream =
+        (struct h2_stream){.session = session, .id = id, .window = {.go_on = open_window}};
+    stream->caller = (struct caller){
+        .type = &caller_type, .worker = worker, .peer = &session->client->peer};
+    stream->opened_ms = core_now_ms(worker);
+    h2_fields_init(&stream->fields, NULL, 0);
+    deadline_init(&stream->deadline, &worker->loop, on_window);
+    list_append(&session->streams, &stream->link);
+    session->stream_count++;
+    return stream;
+}
+
+/* After an early response, the request's END_STREAM closes the stream. The exchange takes
+ * what a slow upstream has not read yet, which is at most the stream's window. */
+static void hand_over_body(struct h2_stream *stream)
+{
+    struct exchange *exchange = stream->caller.exchange;
+    size_t at = stream->carry_at;
+    bool is_held = true;
+
+    if (exchange == NULL || exchange->phase != PHASE_UPLOAD || exchange->body_done ||
+        !stream->request_ended)
+        return;
+    for (struct block *block = stream->carry; block != NULL && is_held;
+         block = block->next) {
+        if (block->next == NULL)
+            exchange_body_ends(exchange);
+        is_held = relay_hold_rest(exchange, slice_from(block_slice(block), at));
+        at = 0;
+    }
+    if (stream->carry == NULL) {
+        exchange_body_ends(exchange);
+        is_held = relay_hold_rest(exchange, SLICE(""));
+    }
+    if (is_held)
+        return;
+    exchange->upstream_broken = true;
+    exchange->reason =
+        exchange->body_limit > 0 && exchange->body_size > exchange->body_limit
+            ? REASON_BODY_TOO_LARGE
+            : REASON_OVERLOADED;
+}
+
+void h2_stream_close(struct h2_stream *stream)
+{
+    struct h2_session *session = stream->session;
+    struct worker *worker = worker_of(stream);
+    stream->is_reset = true;
+    hand_over_body(stream);
+    if (stream->caller.exchange != NULL)
+        exchange_client_gone(stream->caller.exchange);
+    drop_carry(stream);
+    forget_window(stream);
+    forget_head(stream);
+    deadline_stop(&stream->deadline);
+    if (stream->out_bytes > 0)
+        session->pending_count--;
+    while (stream->out != NULL) {
+        struct block *block = stream->out;
+        stream->out = block->next;
+        block_give(&worker->blocks, block);
+    }
+    block_give(&worker->blocks, stream->lines);
+    list_remove(&stream->in_waiting);
+    list_remove(&stream->link);
+    session->stream_count--;
+    session->ended_ms = core_now_ms(worker);
+    if (session->in_head == stream)
+        session->in_head = NULL;
+    stream->next_free = worker->free_h2_streams;
+    worker->free_h2_streams = stream;
+}
+
+void h2_stream_free_all(struct worker *worker)
+{
+    struct h2_stream *stream;
+    while ((stream = worker->free_h2_streams) != NULL) {
+        worker->free_h2_streams = stream->next_free;
+        free(stream);
+    }
+}

@@ -1,0 +1,311 @@
+/* One request and its answer: from the parsed head to the last byte with the
+ * kernel. It pins a serving, owns an arena, and keeps one deadline on the wheel.
+ *
+ * The rooms: exchange.c begins, decides and ends; attempt.c tries upstreams;
+ * answer.c takes what they say; relay.c moves bodies; forwarded.c writes heads;
+ * reply.c answers for the gateway. Exchanges are kept and used again, arena
+ * included, so that a warm worker allocates nothing for one. The worker's thread only. */
+#ifndef GW_NODE_PROXY_EXCHANGE_EXCHANGE_H
+#define GW_NODE_PROXY_EXCHANGE_EXCHANGE_H
+
+#include "http/chunked.h"
+#include "http/grpc.h"
+#include "node/board/extra_trial.h"
+#include "node/proxy/attempt/affinity.h"
+#include "node/proxy/attempt/fair_share.h"
+#include "node/proxy/attempt/hang.h"
+#include "node/proxy/downstream/acceptor.h"
+#include "node/proxy/exchange/caller.h"
+#include "node/proxy/io/held.h"
+
+#define EXCHANGE_FAILURES 5u /* told of: as many as there may be retries */
+#define EXCHANGE_GATES    2u /* the route's bulkhead, then the service's */
+
+enum exchange_phase {
+    PHASE_FREE,
+    PHASE_ASKED,   /* somebody is asked who calls, see pending.h */
+    PHASE_QUEUE,   /* for a place in a bulkhead */
+    PHASE_WAIT,    /* for a retry's time */
+    PHASE_RESOLVE, /* for a name */
+    PHASE_CONNECT,
+    PHASE_HOLE,   /* a fault point: the endpoint never answers */
+    PHASE_SENT,   /* the head is on its way; waiting for the answer's head */
+    PHASE_RELAY,  /* the answer's head is relayed */
+    PHASE_UPLOAD, /* the response is complete, the request is not; see upload.h */
+    PHASE_TUNNEL, /* after 101: bytes both ways, see tunnel.h */
+    PHASE_FLUSH   /* all is said; the client's queue empties */
+};
+
+/* A response header to change, expanded while the request's bytes were there. */
+struct exchange_change {
+    struct slice name;
+    struct slice value; /* data NULL: remove */
+    bool add;
+};
+
+/* An attempt, as traces tell of it (tracing.h). */
+struct attempt_span {
+    uint64_t id;     /* 0: nobody is told */
+    unsigned number; /* of the exchange's, from 0 */
+};
+
+/* What an answer says of the limit that is nearest; limit 0: nothing. */
+struct rate_told {
+    uint64_t limit, remaining, reset_s;
+};
+
+/* See retry.c. */
+struct retry_state {
+    uint8_t failovers;      /* retries that do not count against `retry.max` */
+    bool takes_last_resort; /* the next attempt may go to an endpoint that is down */
+    bool awaits_crash; /* over budget: it is retried only if its endpoint has crashed */
+    bool has_suspected_crash;
+    bool has_retried_status;
+    uint64_t throttle_class; /* of its route and request class; 0: it is never throttled */
+};
+
+struct exchange {
+    struct worker *worker;
+    struct caller *caller;
+    struct serving *serving; /* pinned */
+    const struct plan *plan; /* NULL: none */
+    struct route_counts *route;
+    struct exchange *next_free;
+    struct arena arena;
+    struct deadline deadline;
+    uint8_t phase; /* enum exchange_phase */
+    bool is_raw;   /* no HTTP: the bytes of a connection, see raw.h */
+
+    /* The request. */
+    uint8_t method; /* enum http_method */
+    uint8_t minor;
+    bool client_keep_alive;
+    uint8_t reason; /* enum reason of what went wrong */
+    struct match_state match;
+    struct slice request_id;
+    struct slice
+        consumer; /* who calls, as far as he was asked or has shown a certificate */
+    const struct consumer_rate *own_rate; /* of him; the snapshot's; NULL: none */
+    struct slice log_part; /* of the access log's line, see access.h; in the arena */
+    bool is_sampled;       /* it gets a line whatever becomes of it */
+    struct trace *trace;   /* in the arena; NULL: there are none (tracing.h) */
+    uint64_t started_us;   /* instant_monotonic_us */
+    uint64_t total_due_ms, try_due_ms, active_ms;
+    uint64_t connect_due_ms;             /* `try_due_ms` may be earlier, for a failover */
+    uint32_t idle_ms, header_timeout_ms; /* 0: none */
+    uint8_t framing;                     /* enum http_framing of the body as it comes */
+    uint8_t upstream_framing; /* as it goes on by HTTP/1: NONE, LENGTH or CHUNKED */
+    bool body_ended;          /* FRAMING_STREAM: nothing follows what is given now */
+    bool body_done;           /* all of it is taken from the client */
+    bool body_discard;
+    /* Before it is proxied: the body is over the limit, or waits for 100 Continue. */
+    bool is_body_unwanted;
+    bool is_body_overdue; /* it timed out after the response, so the close does not wait */
+    bool is_buffering;    /* it is dispatched at the end of its body (request_buffer.h) */
+    uint64_t body_left, body_size, body_limit;
+    struct chunked body_chunked;
+    struct grpc_messages grpc_messages; /* see body_limit.h */
+    struct held held;                   /* of the body: not sent yet, or kept */
+    bool held_is_all;         /* it is everything of the body so far: can be sent again */
+    bool keep_held;           /* worth keeping once sent */
+    bool is_repeatable;       /* its method is one of `retry` */
+    bool expects;             /* the client waits for 100 before it sends its body */
+    bool is_grpc;             /* a call by gRPC: refused in its own words */
+    bool accepts_events;      /* it asks for text/event-stream */
+    uint64_t grpc_due_ms;     /* its own deadline; UINT64_MAX: none */
+    bool has_client_deadline; /* the client, not the route, set `total_due_ms` */
+    bool wants_trailers;      /* it said "TE: trailers" */
+    uint32_t forwards;        /* Max-Forwards of TRACE and OPTIONS, counted down */
+    bool has_forwards;
+    struct slice upgrade; /* protocols that go upstream; in the arena */
+    struct block *body_trailers, *answer_trailers; /* see trailers.h; owned */
+    struct slice body_end; /* what of those goes upstream, once the body is done */
+
+    /* Attempts. */
+    struct slice head; /* for the upstream; in the arena */
+    char *head_end;    /* of it, where each attempt writes anew (patience.h); or NULL */
+    struct serving_service *service;
+    struct affinity affinity;
+    uint64_t forwarded_client; /* see pool_call.client */
+    bool has_connection_auth;  /* NTLM or Negotiate credentials go upstream (pin.h) */
+    struct gate *gates[EXCHANGE_GATES]; /* passed */
+    uint8_t gate_count;                 /* passed, or none there */
+    struct gate *waits_at;
+    struct fair_share_claim claim;
+    bool goes_first;    /* in that queue, before the client that holds most slots */
+    bool is_over_queue; /* the queue was full: it waits only for a preemption */
+    uint64_t
+        ramp_due_ms; /* the end of its wait for a ramp (ramp.h); 0: it has not waited */
+    uint64_t waits_since_us, waited_us;  /* waited_us: at gates passed */
+    struct list_link in_queue;           /* of that gate, or of those that may go on */
+    struct pending *pending;             /* while authentication is pending; in the arena */
+    struct inquiry *inquiry;             /* in the arena; NULL: none (inquiry.c) */
+    struct password_waiter *password;    /* in the arena; NULL: none */
+    const struct inquiry_answer *denial; /* the auth service's, to relay; NULL: none */
+    struct slice auth_cookies;           /* its Set-Cookie lines, for any response */
+    struct mirror *mirror;               /* a copy not sent yet; owned (mirror.c) */
+    const struct location_map *location; /* in the arena; NULL: none (location.h) */
+    struct exchange_change *changes;
+    uint32_t change_count;
+    uint32_t plain_changes;           /* without what tells of the compression */
+    const struct plan *reply;         /* whose answer reply_plan gives; NULL: the plan's */
+    const struct slice *reply_values; /* of its headers, then its body; made early */
+    uint64_t retry_after_s;           /* told with a problem; 0: not */
+    const char *tls_failure;    /* static: why TLS failed in the last attempt, or NULL */
+    struct slice reason_detail; /* of `reason`, for the log; not owned */
+    struct slice bad_request_cause; /* for the client; static, safe in JSON; or empty */
+    uint64_t verdict;               /* index of what health decided; 0: none */
+    struct rate_told rate_told;
+    bool is_rate_undecided;        /* it got 429 without being known to be over a limit */
+    struct list_link in_rate_wait; /* see rate_wait.h */
+    uint64_t rate_due_ms;          /* of that; 0: it has not waited */
+    crowd_place **crowd_places;    /* where it counts, see in_flight.h; in the arena */
+    uint32_t crowd_count;
+    uint8_t client_ip[16]; /* network order; only where bans are asked (ban.c) */
+    bool is_client_ip6;
+    bool is_watched;          /* it counts towards a ban, or its client's anomalies */
+    bool is_auth_unavailable; /* rejected because credentials could not be checked */
+    bool is_fallback;         /* the route's fallback has been used */
+    /* See revocation.h. */
+    struct grant *grant;       /* in the arena; may be NULL */
+    struct slice forwarded_ip; /* in the arena; empty unless a trusted proxy sent it */
+    struct revocation_mark revocation;
+    /* See detour.h. */
+    struct serving_service
+        *detour_for;          /* reached by another gateway; NULL: none is asked */
+    struct slice direct_head; /* as without the detour */
+    char *direct_end;
+    uint8_t told_reason; /* enum reason: why the other gateway answered by itself */
+    bool is_surplus;     /* this node has too much to do: any gateway will do */
+    bool is_counted_surplus;
+    /* See guest.h. */
+    bool is_guest;              /* another gateway relays it to this one */
+    uint8_t tier;               /* its importance; a guest's is what the other one said */
+    struct service_live *hosts; /* where it counts as such */
+    struct board_slot *guest_route; /* of the route that it matched there; may be NULL */
+    /* See admission.h. */
+    uint64_t client;
+    uint64_t request_class; /* 0: not classified */
+    struct extra_trial extra_trial;
+    uint64_t trial, endpoint_trial, route_trial; /* numbers; 0: none */
+    bool was_extra_trial;                        /* at its current Service */
+    bool is_admitted;                            /* the next attempt needs not ask */
+    bool is_booked;                              /* the one under way */
+    uint32_t tried[BALANCE_TRIED_MAX];
+    uint32_t tried_count;
+    uint8_t place_waits; /* so often it waited for a connection of others */
+    bool is_placeless;   /* it does now */
+    uint32_t endpoint_index;
+    struct endpoint *endpoint; /* of the attempt under way */
+    struct upstream *upstream;
+    struct list_link waiting;     /* at a resolver */
+    struct list_link at_endpoint; /* while `endpoint` is set */
+    uint8_t retries;
+    struct retry_state retry;
+    struct hang_watch hang;
+    /* Why each was made: a status, or an enum reason; for the log. */
+    uint16_t failures[EXCHANGE_FAILURES];
+    bool is_retrying; /* holds a retry of the budget */
+    bool is_in_budget;
+    uint8_t hedge_count; /* further attempts that were made, or over budget */
+    uint64_t hedge_due_ms;
+    struct hedge *hedges; /* further attempts under way; owned (hedge.c) */
+    bool stale_used;      /* the one retry for a kept connection that had died */
+    bool was_reused;
+    bool is_unprocessed;  /* the upstream said that it did nothing of the last attempt */
+    bool is_unavailable;  /* its answer says so by gRPC, and the plan tries again then */
+    uint8_t grpc_status;  /* in the response headers; 0: OK or absent */
+    bool upstream_broken; /* takes no more of the body; its answer may yet come */
+    struct attempt_span span;
+    uint64_t attempt_ms; /* when it began, by the loop's clock */
+    uint64_t attempt_us; /* the same, finer */
+    uint64_t took_us;    /* to the head of its answer; 0: not there yet */
+    /* See evidence.h. */
+    uint64_t body_ms;     /* when bytes of the request body last arrived */
+    bool has_local_error; /* the gateway lacked a resource for this attempt */
+    bool was_read_slowly; /* the response had to wait for the client */
+    bool is_response_evidence, is_latency_sample;
+
+    /* The answer. */
+    unsigned status;
+    bool answer_started; /* bytes went to the client */
+    bool answer_done;    /* all of it came */
+    bool client_chunked;
+    bool upstream_ended; /* in a tunnel: it says nothing more */
+    bool accepts_gzip;   /* the client; only asked where the plan compresses */
+    bool hides_length;   /* that of the answer as it came is not what the client gets */
+    struct compression *gzip; /* what compresses the answer; NULL: nothing (compress.c) */
+    uint8_t interim_count;    /* 1xx of this attempt */
+    bool upstream_unclean;    /* bytes came that nobody asked for */
+    uint64_t answer_size;
+    bool is_accounted;
+    bool is_counted_for_bans;
+
+    /* Stands in for a client that left while its body is still forwarded (upload.h). */
+    struct caller detached;
+    struct list_link in_detached;
+};
+
+/* A connection of bytes, to go where the plan's service is: the caller has told what
+ * stands in the log. The exchange may be over on return, and with it the caller. */
+void exchange_begin_raw(struct caller *caller, const struct plan *plan,
+                        struct slice protocol, struct slice server_name);
+/* One that goes nowhere: it is counted and in the log, and is the caller's to end. */
+void exchange_refuse_raw(struct caller *caller, enum reason reason, struct slice protocol,
+                         struct slice server_name);
+/* A request's head has come; `*rest` is what followed and loses what is taken
+ * of it. The message is borrowed for the call. The exchange may be over on return. */
+void exchange_begin(struct caller *caller, const struct http_message *message,
+                    struct slice *rest);
+/* More of the body. Takes what it can from *data; the exchange may be over on return. */
+void exchange_body(struct exchange *exchange, struct slice *data);
+/* A stream says so before it gives the last of its body, which may be empty. */
+static inline void exchange_body_ends(struct exchange *exchange)
+{
+    exchange->body_ended = exchange->framing == HTTP_FRAMING_STREAM;
+}
+/* `bodyRate` does not apply while the client waits for 100 Continue or gets a response. */
+static inline bool exchange_excuses_slow_body(const struct exchange *exchange)
+{
+    return exchange->phase != PHASE_UPLOAD &&
+           (exchange->expects || exchange->answer_started);
+}
+/* The client went away, and no longer has an exchange on return. Does not touch the client.
+ */
+void exchange_client_gone(struct exchange *exchange);
+/* There is an answer to what was asked about who calls. */
+void exchange_resume(struct exchange *exchange);
+/* The client's queue is empty again. */
+void exchange_drained(struct exchange *exchange);
+/* No more attempts: answers for the gateway if nothing was relayed, else aborts. */
+void exchange_fail(struct exchange *exchange, enum reason reason);
+/* Its endpoint was removed, and the time to finish is over. */
+void exchange_cut(struct exchange *exchange);
+/* The whole response has been passed to the client. Ends the attempt, if there is one, and
+ * the exchange, once the rest of the request has been forwarded or discarded. */
+void exchange_finish(struct exchange *exchange, bool is_queued);
+/* Sets the timer for the current phase (exchange_time.c). */
+void exchange_rearm(struct exchange *exchange);
+/* There is room for what exchange.c counted before: the plan's, CORS_CHANGES,
+ * COMPRESS_CHANGES. */
+static inline void exchange_add_change(struct exchange *exchange, struct slice name,
+                                       struct slice value, bool add)
+{
+    for (uint32_t i = 0; i < exchange->change_count && !add; i++)
+        if (slice_equal_nocase(exchange->changes[i].name, name))
+            exchange->changes[i].value.data = NULL; /* there is one word on it */
+    exchange->changes[exchange->change_count++] =
+        (struct exchange_change){.name = name, .value = value, .add = add};
+}
+
+/* Something moved: the idle time begins anew. */
+static inline void exchange_touch(struct exchange *exchange)
+{
+    exchange->active_ms = core_now_ms(exchange->worker);
+}
+/* For an answer's head: whether the connection ends after it. A drain that begins later
+ * changes nothing: a client who was not told sends his next request. */
+bool exchange_decide_close(const struct exchange *exchange);
+void exchange_free_all(struct worker *worker);
+
+#endif

@@ -1,0 +1,82 @@
+#include "node/proxy/exchange/header_alias.h"
+
+#include "http/fields.h"
+#include "node/proxy/filters/nametag.h"
+#include "node/snapshot/router.h"
+
+/* How a request's header name relates to configured ones; a set of bits. */
+enum { SAME = 1, ALIAS = 2 };
+
+static unsigned compare(struct slice name, struct slice configured)
+{
+    if (name.size != configured.size || !fields_same_cgi_name(name, configured))
+        return 0;
+    return slice_equal_nocase(name, configured) ? SAME : ALIAS;
+}
+
+static unsigned compare_auth(const struct auth_plan *auth, struct slice name)
+{
+    unsigned found = auth->api_key != NULL ? compare(name, auth->api_key->header) : 0;
+
+    for (uint32_t i = 0; auth->jwt != NULL && i < auth->jwt->place_count; i++)
+        if (!auth->jwt->places[i].is_query)
+            found |= compare(name, auth->jwt->places[i].name);
+    for (uint32_t i = 0; auth->forward != NULL && i < auth->forward->send.count; i++)
+        found |= compare(name, auth->forward->send.items[i]);
+    return found;
+}
+
+static unsigned compare_checked(const struct plan *plan, struct slice name)
+{
+    unsigned found = 0;
+
+    if (plan->guard != NULL && plan->guard->auth != NULL)
+        found = compare_auth(plan->guard->auth, name);
+    for (uint32_t i = 0; i < plan->rate_limit_count; i++)
+        found |= compare(name, plan->rate_limits[i].header);
+    for (uint32_t i = 0; i < plan->in_flight_count; i++)
+        found |= compare(name, plan->in_flight[i].who.header);
+    return found;
+}
+
+static bool has_unusual_punctuation(struct slice name)
+{
+    for (size_t i = 0; i < name.size; i++)
+        if (name.data[i] != '-' && fields_same_cgi_name(slice_sub(name, i, 1), SLICE("-")))
+            return true;
+    return false;
+}
+
+static unsigned compare_conditions(const struct exchange *exchange, struct slice name)
+{
+    const struct match_state *state = &exchange->match;
+    const struct router_route *route = exchange->plan->match;
+    unsigned found = 0;
+
+    if (state->aliased_count > MATCH_STATE_ALIASES && has_unusual_punctuation(name))
+        found = ALIAS;
+    for (uint32_t i = 0; i < state->aliased_count && i < MATCH_STATE_ALIASES; i++)
+        found |= compare(name, *state->aliased[i]) & ALIAS;
+    for (uint32_t i = 0; route != NULL && i < route->conditions.header_count; i++)
+        found |= compare(name, route->conditions.headers[i].name) & SAME;
+    return found;
+}
+
+bool header_alias_is_dropped(const struct exchange *exchange, struct slice name)
+{
+    const struct plan *plan = exchange->plan;
+
+    /* An identity header that is still there was added by authentication. */
+    for (uint32_t i = 0; i < plan->request_header_count; i++)
+        if (!plan->request_headers[i].add &&
+            compare(name, plan->request_headers[i].name) == ALIAS)
+            return !nametag_is_ours(exchange, name);
+    /* A spelling that the route itself reads has been checked. */
+    return (compare_checked(plan, name) | compare_conditions(exchange, name)) == ALIAS &&
+           !nametag_is_ours(exchange, name);
+}
+
+bool header_alias_is_checked(const struct plan *plan, struct slice name)
+{
+    return compare_checked(plan, name) != 0;
+}

@@ -1,0 +1,119 @@
+/* A trusted proxy that tells nobody's address is many clients: its failures are not booked.
+ * What is refused for a ban is not booked either, or no ban would ever end. */
+#include "node/proxy/filters/ban.h"
+
+#include "node/proxy/attempt/admission.h"
+#include "node/proxy/downstream/acceptor.h"
+#include "node/proxy/exchange/forwarded.h"
+
+static bool is_among(const struct banned *banned, const struct snapshot *snapshot,
+                     const uint8_t *ip, bool is_ip6)
+{
+    return banned != NULL && cidr_set_has(banned->set, ip, is_ip6) &&
+           !cidr_set_has(snapshot_settings(snapshot)->never_ban, ip, is_ip6);
+}
+
+bool ban_refuses(struct exchange *exchange, struct slice client_ip)
+{
+    const struct worker *worker = exchange->worker;
+    const struct plan *plan = exchange->plan;
+    const bool counts = plan != NULL && (plan->ban_count > 0 || plan->pulse != 0);
+
+    if (worker->banned == NULL && !counts)
+        return false;
+    const bool is_peer = client_ip.data == exchange->caller->peer->ip_text;
+    admission_address(exchange, client_ip, exchange->client_ip, &exchange->is_client_ip6);
+    const bool is_out = is_among(worker->banned, exchange->serving->snapshot,
+                                 exchange->client_ip, exchange->is_client_ip6);
+    if (!is_out && !counts)
+        return false;
+    if (plan != NULL &&
+        addresses_allow(plan->ban_exemptions, plan->ban_exemption_count, client_ip))
+        return false;
+    exchange->is_watched = counts && !(is_peer && forwarded_is_trusted(exchange->caller));
+    return is_out;
+}
+
+bool ban_throttles(struct exchange *exchange)
+{
+    const struct anomaly_plan *anomaly = exchange->plan->anomaly;
+    const struct banned *banned = exchange->worker->banned;
+
+    if (banned == NULL || anomaly == NULL || anomaly->action != ANOMALY_THROTTLES ||
+        !is_among(banned->throttled, exchange->serving->snapshot, exchange->client_ip,
+                  exchange->is_client_ip6))
+        return false;
+    exchange->is_watched = false;
+    exchange->retry_after_s = (anomaly->for_ms + 999) / 1000;
+    return true;
+}
+
+static bool is_banned_on_all_routes(const struct acceptor *acceptor, const uint8_t *ip,
+                                    bool is_ip6)
+{
+    const struct snapshot *snapshot = acceptor->worker->serving->snapshot;
+    const struct snapshot_settings *settings = snapshot_settings(snapshot);
+
+    if (!is_among(acceptor->worker->banned, snapshot, ip, is_ip6) ||
+        cidr_set_has(acceptor->config->trusted_proxies, ip, is_ip6))
+        return false;
+    for (uint32_t i = 0; i < settings->allowed_count; i++)
+        if (cidr_set_has(settings->allowed[i], ip, is_ip6))
+            return false;
+    return true;
+}
+
+bool ban_keeps_out(const struct acceptor *acceptor, int fd)
+{
+    struct address address;
+
+    if (acceptor->worker->banned == NULL || !address_of_peer(fd, &address))
+        return false;
+    if (address.any.sa_family == AF_INET6)
+        return is_banned_on_all_routes(acceptor, address.ip6.sin6_addr.s6_addr, true);
+    return address.any.sa_family == AF_INET &&
+           is_banned_on_all_routes(acceptor, (const uint8_t *)&address.ip4.sin_addr, false);
+}
+
+bool ban_covers_connection(const struct peer *peer)
+{
+    return is_banned_on_all_routes(peer->acceptor, peer->ip, peer->is_ip6);
+}
+
+bool ban_covers_request(const struct exchange *exchange, const struct plan *plan,
+                        struct slice client_ip)
+{
+    const struct worker *worker = exchange->worker;
+    const bool is_peer = client_ip.data == exchange->caller->peer->ip_text;
+    uint8_t ip[16];
+    bool is_ip6;
+
+    if (worker->banned == NULL || (is_peer && forwarded_is_trusted(exchange->caller)))
+        return false;
+    admission_address(exchange, client_ip, ip, &is_ip6);
+    return is_among(worker->banned, worker->serving->snapshot, ip, is_ip6) &&
+           !addresses_allow(plan->ban_exemptions, plan->ban_exemption_count, client_ip);
+}
+
+bool ban_is_blameless(const struct exchange *exchange)
+{
+    return exchange->is_auth_unavailable || exchange->is_rate_undecided ||
+           exchange->reason == REASON_REVOKED ||
+           (exchange->reason != REASON_NONE && exchange->status >= 500);
+}
+
+void ban_book(struct exchange *exchange)
+{
+    struct worker *worker = exchange->worker;
+    const struct plan *plan = exchange->plan;
+
+    if (!exchange->is_watched || exchange->reason == REASON_BANNED ||
+        ban_is_blameless(exchange))
+        return;
+    for (uint32_t i = 0; i < plan->ban_count; i++)
+        if (ban_plan_has(&plan->bans[i], exchange->status) &&
+            !cidr_set_has(snapshot_settings(exchange->serving->snapshot)->never_ban,
+                          exchange->client_ip, exchange->is_client_ip6))
+            strikes_add(&worker->ledger->strikes, &plan->bans[i], exchange->client_ip,
+                        exchange->is_client_ip6, core_now_ms(worker));
+}

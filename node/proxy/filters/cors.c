@@ -1,0 +1,125 @@
+/* The policy's access-control headers replace the upstream's, because a browser rejects
+ * duplicates. Vary names every request header that the response depends on. */
+#include "node/proxy/filters/cors.h"
+
+#include "node/proxy/exchange/reply.h"
+
+#define ALLOW_ORIGIN    SLICE("access-control-allow-origin")
+#define REQUEST_METHOD  SLICE("access-control-request-method")
+#define REQUEST_HEADERS SLICE("access-control-request-headers")
+
+const struct plan *cors_preflight_plan(const struct snapshot *snapshot,
+                                       const struct route_query *query)
+{
+    const struct http_message *message = query->message;
+    uint32_t allowed = 0;
+
+    if (message->method != HTTP_METHOD_OPTIONS ||
+        message_header(message, HTTP_HEADER_ORIGIN) == NULL)
+        return NULL;
+    const struct http_header *method = message_find(message, REQUEST_METHOD, NULL);
+    if (method == NULL)
+        return NULL;
+    struct http_message asked = *message;
+    asked.method = (uint8_t)http_method_of(method->value);
+    asked.method_name = method->value;
+    struct route_query asked_query = *query;
+    asked_query.message = &asked;
+    const struct plan *plan = snapshot_plan(snapshot, &asked_query, &allowed);
+    return plan != NULL && plan->cors != NULL ? plan : NULL;
+}
+
+/* An empty value takes the header away. */
+static void change(struct exchange *exchange, struct slice name, struct slice value)
+{
+    if (value.size == 0)
+        value.data = NULL;
+    exchange_add_change(exchange, name, value, false);
+}
+
+/* A request header's value, copied because the response outlives the read buffer. */
+static struct slice echo(struct exchange *exchange, const struct http_message *message,
+                         struct slice name)
+{
+    const struct http_header *header = message_find(message, name, NULL);
+
+    return header == NULL ? SLICE("") : arena_copy(&exchange->arena, header->value);
+}
+
+/* To a browser "*" is no wildcard in a request with credentials, and it never covers
+ * Authorization (Fetch §3.2.4, §4.8). So the response names what the request asks for. */
+static void allow_preflight(struct exchange *exchange, const struct http_message *message)
+{
+    const struct cors_plan *cors = exchange->plan->cors;
+
+    change(exchange, SLICE("access-control-allow-methods"),
+           cors->any_method ? echo(exchange, message, REQUEST_METHOD) : cors->methods);
+    change(exchange, SLICE("access-control-allow-headers"),
+           cors->any_header ? echo(exchange, message, REQUEST_HEADERS) : cors->headers);
+    change(exchange, SLICE("access-control-max-age"), cors->max_age);
+}
+
+void cors_add(struct exchange *exchange, const struct http_message *message,
+              bool is_preflight)
+{
+    const struct cors_plan *cors = exchange->plan->cors;
+
+    if (cors == NULL)
+        return;
+    const struct slice none = {NULL, 0};
+    struct slice origin = cors_allowed(cors, message_value(message, HTTP_HEADER_ORIGIN));
+    if (origin.data != NULL)
+        origin = arena_copy(&exchange->arena, origin);
+    const bool is_allowed = origin.data != NULL;
+    change(exchange, ALLOW_ORIGIN, origin);
+    change(exchange, SLICE("access-control-allow-credentials"),
+           is_allowed && cors->credentials ? SLICE("true") : none);
+    if (!is_preflight)
+        change(exchange, SLICE("access-control-expose-headers"),
+               is_allowed ? cors->expose : none);
+    else if (is_allowed)
+        allow_preflight(exchange, message);
+    if (is_preflight && (cors->any_method || cors->any_header))
+        exchange_add_change(
+            exchange, SLICE("vary"),
+            SLICE("origin, access-control-request-method, access-control-request-headers"),
+            true);
+    else if (!cors->any_origin)
+        exchange_add_change(exchange, SLICE("vary"), SLICE("origin"), true);
+}
+
+static bool is_origin_allowed(const struct exchange *exchange)
+{
+    for (uint32_t i = 0; i < exchange->change_count; i++)
+        if (exchange->changes[i].value.data != NULL &&
+            slice_equal(exchange->changes[i].name, ALLOW_ORIGIN))
+            return true;
+    return false;
+}
+
+void cors_write_exposed(struct h1_write *out, const struct exchange *exchange,
+                        const struct http_message *response)
+{
+    const struct cors_plan *cors = exchange->plan->cors;
+
+    if (!cors->exposes_all || !cors->credentials || !is_origin_allowed(exchange))
+        return;
+    h1_write_literal(out, "access-control-expose-headers: x-request-id");
+    for (size_t i = 0; i < response->header_count; i++) {
+        h1_write_literal(out, ", ");
+        h1_write_bytes(out, response->headers[i].name.data, response->headers[i].name.size);
+    }
+    for (uint32_t i = 0; i < exchange->change_count; i++) {
+        h1_write_literal(out, ", ");
+        h1_write_bytes(out, exchange->changes[i].name.data, exchange->changes[i].name.size);
+    }
+    h1_write_literal(out, "\r\n");
+}
+
+void cors_answer(struct exchange *exchange)
+{
+    static const struct plan answer = {.action = PLAN_RESPOND, .status = 204};
+
+    exchange->reply = &answer;
+    reply_plan(exchange, NULL);
+}

@@ -1,0 +1,131 @@
+/* Sizes 32, 48, 64, 96, 128, 192 and so on to 128 KiB: a third is lost at worst. What
+ * is larger is malloc's. Before each run stands its size, in 16 bytes, for alignment. */
+#include "node/proxy/io/h2_memory.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* Kept at most; above that memory goes back. */
+#define KEPT_BYTES ((size_t)8 << 20)
+#define HEADER     16u
+#define LARGE      H2_MEMORY_SIZES /* the number of what has no size of its own */
+
+static size_t size_of(unsigned number)
+{
+    return (size_t)(number % 2 == 0 ? 32 : 48) << (number / 2);
+}
+
+/* The smallest size that holds it. */
+static unsigned number_of(size_t size)
+{
+    if (size <= 32)
+        return 0;
+    unsigned log2 =
+        63u - (unsigned)__builtin_clzll(size - 1); /* 2^log2 < size <= 2 of it */
+    unsigned number = 2 * (log2 - 5) + (size <= (size_t)3 << (log2 - 1) ? 1 : 2);
+    return number < H2_MEMORY_SIZES ? number : LARGE;
+}
+
+/* What a run takes, asked for `size` bytes. */
+static size_t taken_by(unsigned number, size_t size)
+{
+    return number == LARGE ? size + HEADER : size_of(number);
+}
+
+static void *take(size_t size, void *user_data)
+{
+    struct h2_memory *memory = user_data;
+    if (size > SIZE_MAX - HEADER)
+        return NULL;
+    unsigned number = number_of(size + HEADER);
+    char *run = NULL;
+    if (number != LARGE && memory->free[number] != NULL) {
+        run = memory->free[number];
+        memcpy(&memory->free[number], run + HEADER, sizeof(void *));
+        memory->kept_bytes -= size_of(number);
+    } else {
+        run = malloc(taken_by(number, size));
+        if (run == NULL)
+            return NULL;
+        memory->allocated++;
+    }
+    memory->used_bytes += taken_by(number, size);
+    memcpy(run, &number, sizeof number);
+    uint64_t asked = size;
+    memcpy(run + 8, &asked, sizeof asked);
+    return run + HEADER;
+}
+
+static void give(void *bytes, void *user_data)
+{
+    struct h2_memory *memory = user_data;
+    unsigned number;
+    uint64_t asked;
+    if (bytes == NULL)
+        return;
+    char *run = (char *)bytes - HEADER;
+    memcpy(&number, run, sizeof number);
+    memcpy(&asked, run + 8, sizeof asked);
+    memory->used_bytes -= taken_by(number, asked);
+    if (number == LARGE || memory->kept_bytes + size_of(number) > KEPT_BYTES) {
+        free(run);
+        return;
+    }
+    memcpy(run + HEADER, &memory->free[number], sizeof(void *));
+    memory->free[number] = run;
+    memory->kept_bytes += size_of(number);
+}
+
+static void *take_cleared(size_t count, size_t size, void *user_data)
+{
+    size_t all;
+    if (__builtin_mul_overflow(count, size, &all))
+        return NULL;
+    void *bytes = take(all, user_data);
+    if (bytes != NULL)
+        memset(bytes, 0, all);
+    return bytes;
+}
+
+static void *move(void *bytes, size_t size, void *user_data)
+{
+    unsigned number;
+    uint64_t before;
+    if (bytes == NULL)
+        return take(size, user_data);
+    char *run = (char *)bytes - HEADER;
+    memcpy(&number, run, sizeof number);
+    memcpy(&before, run + 8, sizeof before);
+    if (number != LARGE && size + HEADER <= size_of(number)) {
+        uint64_t asked = size;
+        memcpy(run + 8, &asked, sizeof asked);
+        return bytes;
+    }
+    void *moved = take(size, user_data);
+    if (moved == NULL)
+        return NULL;
+    memcpy(moved, bytes, before < size ? before : size);
+    give(bytes, user_data);
+    return moved;
+}
+
+void h2_memory_init(struct h2_memory *memory)
+{
+    *memory = (struct h2_memory){.calls = {.mem_user_data = memory,
+                                           .malloc = take,
+                                           .free = give,
+                                           .calloc = take_cleared,
+                                           .realloc = move}};
+}
+
+void h2_memory_deinit(struct h2_memory *memory)
+{
+    for (unsigned number = 0; number < H2_MEMORY_SIZES; number++) {
+        char *run;
+        while ((run = memory->free[number]) != NULL) {
+            memcpy(&memory->free[number], run + HEADER, sizeof(void *));
+            free(run);
+        }
+    }
+    memory->kept_bytes = 0;
+}

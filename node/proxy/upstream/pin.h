@@ -1,0 +1,46 @@
+/* Pins an upstream connection to one client connection, for NTLM and Negotiate. These
+ * schemes authenticate the connection, so another client that used it would be logged in.
+ *
+ * A connection is pinned when it carries such credentials or, over HTTP/1, receives such a
+ * challenge. It never returns to the shared pool. It stays in its client's list
+ * (peer->kept) until either side closes. The worker's thread only. */
+#ifndef GW_NODE_PROXY_UPSTREAM_PIN_H
+#define GW_NODE_PROXY_UPSTREAM_PIN_H
+
+#include "http/message.h"
+
+/* Idle pinned connections of one client connection; the least recently used is closed. */
+#define PIN_IDLE_MAX 32u
+
+struct endpoint;
+struct exchange;
+struct outlet;
+struct pool_call;
+struct serving_service;
+struct upstream;
+
+struct pin {
+    uint64_t client; /* see pool_call.client */
+    bool is_set;
+    bool is_challenged; /* the last response was 401, so the login is not complete */
+};
+
+/* Notes whether the request, as written for the upstream, has such credentials. */
+void pin_read_request(struct exchange *exchange, const struct http_message *message);
+/* Pins the connection of the current attempt if the response has such a challenge. */
+void pin_read_response(struct exchange *exchange, const struct http_message *message);
+
+/* Pins the connection to the client of the call. A mirrored request has no client, so its
+ * connection closes after the response. */
+void pin_set(struct outlet *outlet, const struct pool_call *call);
+/* Enforces PIN_IDLE_MAX for the client of this pinned connection. */
+void pin_keep(struct outlet *outlet);
+/* The client's pinned connection that can take the call now; NULL: there is none. */
+struct outlet *pin_find(const struct endpoint *endpoint, const struct pool_call *call,
+                        bool allows_http2);
+/* The index of the service's endpoint at which the request's client has a pinned
+ * connection, idle or busy; BALANCE_NONE: there is none. */
+uint32_t pin_endpoint(const struct exchange *exchange,
+                      const struct serving_service *service);
+
+#endif

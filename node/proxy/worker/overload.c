@@ -1,0 +1,121 @@
+/* How late the loop is costs nothing to know: a request's start is taken anyway, and the
+ * loop knows when its turn began. What that misses, a thread that waits for the processor
+ * before its turn, makes the next one longer. */
+#include "node/proxy/worker/overload.h"
+
+#include "node/proxy/attempt/detour.h"
+#include "node/proxy/exchange/exchange.h"
+
+#include <assert.h>
+
+static_assert(SHEDDING_TIERS == POLICY_TIERS, "a ration counts each tier");
+
+static const char *const names[POLICY_TIERS] = {"best-effort", "batch", "low",
+                                                "normal",      "high",  "critical"};
+
+void overload_init(struct worker *worker, struct metrics *metrics,
+                   uint64_t (*memory_used_bytes)(void))
+{
+    const struct slice none = {NULL, 0};
+    const int shard = (int)worker->number;
+    struct overload *overload = &worker->overload;
+    *overload = (struct overload){
+        .memory_used_bytes = memory_used_bytes,
+        .level = metrics_gauge(metrics, "gw_shedding_level",
+                               "Requests that are refused by importance: each tier has ten "
+                               "steps, best-effort first.",
+                               none, shard),
+    };
+    /* One for the node. */
+    if (shard == 0 && memory_used_bytes != NULL)
+        overload->memory =
+            metrics_gauge(metrics, "gw_memory_used_bytes",
+                          "Of the process, without files in memory.", none, shard);
+    for (unsigned i = 0; i < POLICY_TIERS; i++) {
+        struct buffer labels;
+        buffer_init(&labels, 0);
+        metric_label(&labels, "importance", slice_from_string(names[i]));
+        overload->shed[i] = metrics_counter(metrics, "gw_requests_shed_total",
+                                            "Requests refused as the node was busy.",
+                                            buffer_slice(&labels), shard);
+        buffer_deinit(&labels);
+    }
+}
+
+void overload_set(struct worker *worker)
+{
+    worker->overload.fine_us =
+        snapshot_settings(worker->serving->snapshot)->loop_lag_ms * UINT64_C(1000);
+}
+
+unsigned overload_buffers(const struct worker *worker)
+{
+    const uint64_t limit = worker->budget.limit_bytes;
+
+    return limit == 0 ? 0
+                      : (unsigned)(budget_used(worker) * 100 / limit * 100 /
+                                   OVERLOAD_BUFFERS_FINE);
+}
+
+void overload_update(struct worker *worker, uint64_t now_ms)
+{
+    struct overload *overload = &worker->overload;
+
+    if (overload->fine_us == 0)
+        return;
+    uint64_t load = overload->late_us * 100 / overload->fine_us;
+    unsigned buffers = overload_buffers(worker);
+    if (buffers > load)
+        load = buffers;
+    overload->update_ms = now_ms + SHEDDING_UPDATE_MS;
+    overload->late_us = 0;
+    overload->ration.excess = board_excess(worker->board);
+    shedding_update(&overload->shedding, load > 10000 ? 10000 : (uint32_t)load,
+                    POLICY_TIERS, now_ms);
+    metric_set(overload->level, overload->shedding.level);
+}
+
+void overload_sweep(struct worker *worker)
+{
+    struct overload *overload = &worker->overload;
+    const uint64_t memory_bytes = worker->budget.memory_bytes;
+
+    if (overload->memory_used_bytes == NULL || memory_bytes == 0 || worker->serving == NULL)
+        return;
+    const struct snapshot_settings *settings = snapshot_settings(worker->serving->snapshot);
+    uint64_t used_bytes = overload->memory_used_bytes();
+    uint64_t share = used_bytes / (memory_bytes / GW_SHARE_ALL + 1);
+    overload->keeps_no_connection = share >= settings->keep_alive_off;
+    overload->takes_nothing = share >= settings->reject;
+    if (overload->memory != NULL)
+        metric_set(overload->memory, used_bytes);
+}
+
+bool overload_has_ration(struct exchange *exchange)
+{
+    struct worker *worker = exchange->worker;
+    struct shedding_ration *ration = &worker->overload.ration;
+
+    if (ration->excess == 0 || shedding_ration_admits(ration, exchange->tier, &worker->rng))
+        return true;
+    overload_shed(exchange);
+    return false;
+}
+
+bool overload_decide(struct exchange *exchange)
+{
+    struct worker *worker = exchange->worker;
+
+    if (shedding_admits(&worker->overload.shedding, exchange->tier, &worker->rng))
+        return true;
+    exchange->is_surplus = detour_has_room(exchange);
+    if (!exchange->is_surplus)
+        overload_shed(exchange);
+    return exchange->is_surplus;
+}
+
+void overload_shed(struct exchange *exchange)
+{
+    metric_add(exchange->worker->overload.shed[exchange->tier], 1);
+    exchange->retry_after_s = 1;
+}

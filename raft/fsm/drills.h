@@ -1,0 +1,70 @@
+/* Drills in the state machine: one at a time, and what the last ones have shown.
+ *
+ *   "_drill/ID"  struct drill_record
+ *
+ * The entry that begins one also writes what it breaks: its faults ("_fault/ID-N",
+ * raft/fsm/fault.h) and the order to evacuate a region; the entry that ends it takes them
+ * back. So there is no moment in which something is broken that no drill answers for. While
+ * it runs the node that runs it writes marks, numbered: each renews its lease, and those
+ * that were acknowledged must be found afterwards. Written from stored format 3 on. */
+#ifndef GW_RAFT_FSM_DRILLS_H
+#define GW_RAFT_FSM_DRILLS_H
+
+#include "raft/fsm/command.h"
+#include "verdict/traffic/drill.h"
+#include "verdict/traffic/region.h"
+
+#define DRILL_PREFIX     SLICE("_drill/")
+#define DRILLS_KEPT      50
+#define DRILL_ID_LIMIT   31
+#define DRILL_NAME_LIMIT 255
+#define DRILL_MARK_BYTES 512 /* a bit for each mark */
+#define DRILL_MARKS_MAX  (8u * DRILL_MARK_BYTES)
+
+#define DRILL_FAULTS_MAX  256 /* the links between two halves of the largest cluster */
+#define DRILL_FAULTS_FEW  16  /* a program of before DRILL_MANY_FORMAT decodes no more */
+#define DRILL_MANY_FORMAT 6
+/* How many faults a drill may have under this stored format. */
+size_t drill_faults_limit(uint64_t format);
+
+struct drill_record {
+    enum drill_kind kind;
+    enum drill_end end;  /* GOES_ON: it runs */
+    struct slice region; /* may be empty */
+    struct slice target; /* what is broken, for people */
+    struct slice actor;
+    uint64_t runner;                         /* node id */
+    uint64_t for_ms, begun_wall_ms;          /* wall: of the leader */
+    uint64_t begun_ms, renewed_ms, ended_ms; /* log time */
+    uint64_t index;                          /* of the entry that began it */
+    struct slice marks;                      /* DRILL_MARK_BYTES */
+    bool has_report;
+    struct drill_report report;
+};
+/* Slices borrow the bytes. */
+bool drill_record_unpack(struct slice bytes, struct drill_record *ret_record);
+bool drill_has_mark(struct slice marks, uint32_t number);
+
+enum drill_act_type { DRILL_BEGIN = 1, DRILL_MARK, DRILL_END, DRILL_REPORT };
+struct drill_act {
+    enum drill_act_type type;
+    struct slice id;
+    struct drill_record begin; /* BEGIN: kind, region, target, actor, runner, for_ms */
+    size_t fault_count;        /* BEGIN */
+    struct slice faults[DRILL_FAULTS_MAX]; /* packed fault_record each */
+    struct slice evacuation;               /* BEGIN: a packed region_act, or empty */
+    uint32_t number;                       /* MARK */
+    enum drill_end end;                    /* END */
+    struct drill_report report;            /* REPORT */
+};
+void drill_act_pack(struct buffer *out, const struct drill_act *act);
+/* Slices borrow the bytes. */
+bool drill_act_unpack(struct slice bytes, struct drill_act *ret_act);
+
+bool drill_encode(struct buffer *out, const struct command_header *header,
+                  const struct drill_act *act);
+/* COMMAND_DRILL of the state machine's table. GW_CONFLICT: another one runs, or this one is
+ * over; GW_NOT_FOUND. */
+enum result drill_apply(struct command_call *call);
+
+#endif

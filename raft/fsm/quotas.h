@@ -1,0 +1,22 @@
+/* Who counts which shared rate, in the state machine: "_quotas" holds struct quota_record
+ * (verdict/quota/quota.h).
+ *
+ * An entry carries the whole record and names the version it follows by its own; on another
+ * one it is refused. Does not move the revision. Written from stored format 5 on. */
+#ifndef GW_RAFT_FSM_QUOTAS_H
+#define GW_RAFT_FSM_QUOTAS_H
+
+#include "raft/fsm/command.h"
+#include "verdict/quota/quota.h"
+
+#define QUOTAS_KEY    SLICE("_quotas")
+#define QUOTAS_FORMAT 5
+
+bool quotas_encode(struct buffer *out, const struct command_header *header,
+                   const struct quota_record *record);
+/* COMMAND_QUOTA of the state machine's table. */
+enum result quotas_apply(struct command_call *call);
+/* GW_OK, with version 0 where there is none. */
+enum result quotas_get(struct txn *txn, struct quota_record *ret_record);
+
+#endif

@@ -1,0 +1,9 @@
+/* COMMAND_TRANSACTION (raft/fsm/command.h), applied. */
+#ifndef GW_RAFT_FSM_TRANSACTION_H
+#define GW_RAFT_FSM_TRANSACTION_H
+
+#include "raft/fsm/fsm.h"
+
+enum result transaction_apply(struct command_call *call);
+
+#endif

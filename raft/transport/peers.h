@@ -1,0 +1,134 @@
+/* The links to all other nodes: dialling, accepting, choosing, sending.
+ *
+ * Two connections per pair, consensus and bulk. Both sides dial what is
+ * missing, the lower id at once, the higher a little later; where two of a
+ * class meet, the one that the lower id dialled stays, so both sides choose
+ * alike. Member thread only. */
+#ifndef GW_RAFT_TRANSPORT_PEERS_H
+#define GW_RAFT_TRANSPORT_PEERS_H
+
+#include "base/rng.h"
+#include "net/socket/listener.h"
+#include "net/stream/foyer.h"
+#include "raft/fsm/fault.h"
+#include "raft/member/member.h"
+#include "raft/rules/clones.h"
+#include "raft/transport/link.h"
+
+#define PEERS_TOLD 8
+
+struct peer {
+    uint64_t id; /* 0: a free place */
+    char address[MEMBER_ADDRESS];
+    char hints[2][MEMBER_ADDRESS]; /* by class: dialled once instead of `address` */
+    struct clones clones;
+    char clone_address[MEMBER_ADDRESS]; /* as the refused process advertises it */
+    bool is_known;                      /* among the node records */
+    struct link *links[2];              /* by class; ready ones */
+    struct link *dialling[2];
+    uint64_t redial_ms[2];
+    uint32_t backoff_ms[2];
+    uint64_t seen_ms;
+    char handshake_failure[MEMBER_FAILURE]; /* the last one of a dialled link */
+    uint64_t handshake_failure_until_ms;    /* how long it is reported */
+    struct buffer status;
+};
+
+struct peers_events {
+    /* GW_MALFORMED closes the link and is counted. */
+    enum result (*on_message)(void *owner, uint64_t from, struct slice message);
+    void (*on_forward)(void *owner, uint64_t from, uint64_t id, struct slice payload);
+    void (*on_reply)(void *owner, uint64_t from, uint64_t id, struct slice payload);
+    void (*on_status)(void *owner, uint64_t from); /* it changed */
+    void (*on_join)(void *owner, uint64_t id,
+                    struct slice request); /* answer: peers_join_answer */
+    void (*on_link)(void *owner, uint64_t peer, enum peer_class, bool up);
+    /* Takes the descriptor: a gateway wants to relay calls through this one. NULL: none
+     * may.
+     */
+    void (*on_relay)(void *owner, int fd);
+};
+
+struct peers {
+    struct loop *loop;
+    struct tls_context *server, *client; /* owned references */
+    struct hello ours;
+    struct rng rng;
+    struct listener listener;
+    struct foyer foyer; /* tells peers from those who relay */
+    const struct peers_events *events;
+    void *owner;
+    struct peer items[MEMBER_PEERS];
+    struct list_link strangers; /* accepted, no hello yet; joiners; and who is greeted */
+    size_t stranger_count;
+    struct buffer status; /* ours */
+    uint64_t nodes_visible, status_sent_ms;
+    uint64_t join_next, join_tokens, join_refilled_ms;
+    struct member_counters counters;
+    bool has_nodes, is_closing;
+    bool is_removed; /* so a peer says, and none has spoken of Raft since */
+    struct {         /* the newest refusals that were logged */
+        uint64_t hash, at_ms;
+    } told[PEERS_TOLD];
+    size_t link_count;       /* alive, closing ones too */
+    uint64_t clone_until_ms; /* until then this process is known to be a clone */
+    char seeds[MEMBER_SEEDS][MEMBER_ADDRESS];
+    size_t seed_count;
+    uint64_t searched_ms, seeds_probed_ms;
+    size_t cut_count;
+    struct fault_cut cuts[FAULTS_ARMED_MAX];
+};
+
+/* Takes `fd`, the peer port's listening socket. Contexts are shared. */
+enum result peers_open(struct peers *peers, struct loop *loop, int fd,
+                       struct tls_context *server, struct tls_context *client,
+                       const struct hello *ours, const struct peers_events *events,
+                       void *owner, struct error *err);
+/* Closes all links; peers_is_closed once the loop has let go of them. */
+void peers_close(struct peers *peers);
+bool peers_is_closed(const struct peers *peers);
+void peers_deinit(struct peers *peers);
+
+/* Dials what is missing, sends the status when it is due. Every 50 ms or so. */
+void peers_tick(struct peers *peers, uint64_t now_ms);
+/* Dials somebody who is no peer, only to exchange hellos that do not fit. */
+void peers_greet(struct peers *peers, uint64_t id, const char *address);
+/* Finds out which process answers at an address; `id` 0: any node of the cluster. */
+void peers_probe(struct peers *peers, uint64_t id, const char *address);
+/* Whether a peer has refused this process as a clone. It then sends and accepts no Raft
+ * messages, so that the identity cannot vote or acknowledge twice. */
+bool peers_is_clone(const struct peers *peers);
+void peers_nodes(struct peers *peers, const struct member_node *nodes, size_t count,
+                 uint64_t visible);
+void peers_status(struct peers *peers, struct slice status);
+/* For links from now on; shared. */
+void peers_credentials(struct peers *peers, struct tls_context *server,
+                       struct tls_context *client);
+
+/* Fault points: links to these are mute, and none is opened, until their time is over. */
+void peers_cut(struct peers *peers, const struct fault_cut *cuts, size_t count);
+
+/* A lost message is the protocol's to resend: dropped without a link, or with too much
+ * waiting. */
+void peers_send(struct peers *peers, uint64_t to, struct slice message, bool bulk);
+/* GW_UNREACHABLE without a bulk link. */
+enum result peers_forward(struct peers *peers, uint64_t to, uint64_t id,
+                          struct slice payload);
+void peers_reply(struct peers *peers, uint64_t to, uint64_t id, struct slice payload);
+void peers_join_answer(struct peers *peers, uint64_t id, struct slice answer);
+/* NULL when there is none. */
+struct peer *peers_find(struct peers *peers, uint64_t id);
+bool peer_is_connected(const struct peer *peer);
+/* When something was last heard of it, closed links included; 0: never. */
+uint64_t peer_seen_ms(const struct peer *peer);
+
+/* peers_address.c */
+/* Addresses to probe while a peer is missing; copied, MEMBER_SEEDS at most. */
+void peers_seeds(struct peers *peers, const struct slice *seeds, size_t count);
+/* Notes an address to try for a peer that is not connected. `peer` may be NULL. */
+void peers_hint(struct peer *peer, struct slice address);
+/* A PEER_ADDRESSES frame. GW_MALFORMED. */
+enum result peers_take_addresses(struct peers *peers, struct slice body);
+void peers_search(struct peers *peers, uint64_t now_ms);
+
+#endif
