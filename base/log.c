@@ -6,8 +6,8 @@
 #include "base/log.h"
 
 #include "base/escape.h"
-#include "base/instant.h"
 #include "base/log_queue.h"
+#include "base/time.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -148,7 +148,7 @@ void log_modules_set(const struct log_module *modules)
 enum log_level log_level_of(const char *module)
 {
     for (const struct log_module *at = modules_now; at != NULL && at->name != NULL; at++)
-        if (strcmp(at->name, module) == 0 && instant_monotonic_ms() < at->until_ms)
+        if (strcmp(at->name, module) == 0 && time_monotonic_ms() < at->until_ms)
             return (enum log_level)at->level;
     return (enum log_level)atomic_load_explicit(&level_now, memory_order_relaxed);
 }
@@ -158,10 +158,10 @@ struct slice log_format_line(char out[LOG_LINE_SIZE], enum log_level level,
                              const struct log_pair *pairs)
 {
     struct line line = {.data = out};
-    char time_text[INSTANT_TEXT_SIZE];
+    char time_text[TIME_TEXT_SIZE];
     bool truncated = false;
 
-    instant_format(instant_wall_ms(), time_text);
+    time_format(time_wall_ms(), time_text);
     put_slice(&line, "time", slice_from_string(time_text));
     put_slice(&line, "level", slice_from_string(level_words[level]));
     if (node_now[0] != '\0')

@@ -39,7 +39,7 @@ const char *log_level_word(enum log_level level);
 struct log_module {
     const char *name;
     _Atomic int level;
-    _Atomic uint64_t until_ms; /* instant_monotonic_ms; 0: never was */
+    _Atomic uint64_t until_ms; /* time_monotonic_ms; 0: never was */
 };
 /* Borrows them for good; they end with a NULL name. At any time. */
 void log_modules_set(const struct log_module *modules);

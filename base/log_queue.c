@@ -6,8 +6,8 @@
 #include "base/log_queue.h"
 
 #include "base/fd.h"
-#include "base/instant.h"
 #include "base/log.h"
+#include "base/time.h"
 
 #include <limits.h>
 #include <poll.h>
@@ -129,12 +129,12 @@ void log_queue_put(struct slice line)
 
 void log_queue_flush(void)
 {
-    const uint64_t started_ms = instant_monotonic_ms();
+    const uint64_t started_ms = time_monotonic_ms();
     uint64_t progress_ms = started_ms, before = queue.unwritten_bytes;
 
     while (queue.is_running && before > 0) {
         poll(NULL, 0, 1);
-        const uint64_t now_ms = instant_monotonic_ms(), left = queue.unwritten_bytes;
+        const uint64_t now_ms = time_monotonic_ms(), left = queue.unwritten_bytes;
         if (left < before)
             progress_ms = now_ms;
         before = left;

@@ -3,7 +3,7 @@
  * the checks makes the open fail. */
 #include "base/node_file.h"
 
-#include "base/off_limits.h"
+#include "base/path_denylist.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -170,7 +170,7 @@ enum result node_file_open(const char *path, enum node_file_use use, int *ret_fd
     if (!is_allowed(real))
         return error_set(err, GW_FORBIDDEN,
                          "'%s' is outside of nodeFiles.directories in gwd.yaml", path);
-    if (off_limits_check(path, real, err) != GW_OK ||
+    if (path_denylist_check(path, real, err) != GW_OK ||
         open_parent(path, real, use, &parent_fd, &name, err) != GW_OK)
         return err->code;
     const enum result result = unresolved != 0

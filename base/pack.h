@@ -2,7 +2,7 @@
  * the end whether all of it fitted.
  *
  * Numbers and lengths take their shortest form, so equal things have equal
- * bytes on every node. Reading is our own: store/unpack.h, model/formats/wire.h. */
+ * bytes on every node. Reading is our own: store/unpack.h, model/formats/msgpack_read.h. */
 #ifndef GW_BASE_PACK_H
 #define GW_BASE_PACK_H
 

@@ -4,8 +4,8 @@
 #ifndef GW_BASE_PROBLEM_HEAD_H
 #define GW_BASE_PROBLEM_HEAD_H
 
-#include "base/emit.h"
 #include "base/error.h"
+#include "base/json_write.h"
 
 /* Within an object that is open. */
 void problem_head_emit(struct emit *emit, struct slice title, unsigned status,

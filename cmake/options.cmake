@@ -34,7 +34,7 @@ endif()
 # a quarter less time (docs/PERFORMANCE.md). Their objects hold ordinary code too, so that no other program pays for such a link.
 set(gw_request_path "")
 if(CMAKE_BUILD_TYPE MATCHES "^Rel" AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND NOT GW_SANITIZE)
-  set(gw_request_path base http observe board policy balance snapshot proxy)
+  set(gw_request_path base http observe health_state policy balance runtime_config proxy)
   set(gw_request_path_options -O3 -flto -ffat-lto-objects -fno-plt)
   if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64")
     # `rep stos` takes longer to begin than the libc takes to clear a few hundred bytes.

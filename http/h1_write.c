@@ -1,7 +1,7 @@
 /* Writes heads: copies into place, one check of room for a line. */
 #include "http/h1_write.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "http/fields.h"
 
 /* `size` bytes at the end, to be filled; NULL, and failed, when they do not fit. */
@@ -113,8 +113,8 @@ struct slice http_date_at(struct http_date *date, uint64_t wall_ms)
     uint64_t second = wall_ms / 1000;
 
     if (!date->has_text || date->second != second) {
-        struct instant_civil c;
-        instant_civil(wall_ms, &c);
+        struct time_civil c;
+        time_civil(wall_ms, &c);
         /* RFC 9110 §5.6.7: "Sun, 06 Nov 1994 08:49:37 GMT". */
         char *place = copy(date->text, (struct slice){days + 3 * c.weekday, 3});
         place = copy(place, SLICE(", "));

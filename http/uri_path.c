@@ -2,7 +2,7 @@
  * its decoded bytes, so that no rule depends on how a byte is spelled. */
 #include "http/uri_path.h"
 
-#include "base/plant.h"
+#include "base/injected_bug.h"
 #include "http/fields.h"
 
 #define ONES  UINT64_C(0x0101010101010101)

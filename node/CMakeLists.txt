@@ -1,8 +1,8 @@
-foreach(folder board observe policy balance snapshot steer proxy health control setup)
+foreach(folder health_state observe policy balance runtime_config steer proxy health control setup)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()
 endforeach()
 
-add_executable(gwd main.c arguments.c bootstrap.c overrides.c ownership.c files_applier.c files_change.c files_record.c node_settings.c data_side.c dns_file.c life.c notify.c vitals.c crew.c handover.c settings.c cpus.c keys.c memory.c confine.c)
-target_link_libraries(gwd PRIVATE gw_setup gw_control gw_health gw_proxy gw_snapshot gw_raft)
+add_executable(gwd main.c arguments.c bootstrap.c overrides.c ownership.c files_applier.c files_change.c files_record.c node_settings.c proxy_bridge.c dns_file.c lifecycle.c notify.c health_bridge.c worker_pool.c hot_restart.c settings.c cpus.c keys.c memory.c sandbox.c)
+target_link_libraries(gwd PRIVATE gw_setup gw_control gw_health gw_proxy gw_runtime_config gw_raft)

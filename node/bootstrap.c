@@ -1,6 +1,6 @@
 #include "node/bootstrap.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "net/socket/listener.h"
 #include "node/overrides.h"
 #include "node/setup/defaults.h"
@@ -26,7 +26,7 @@
 static enum result read_token(const char *path, uint64_t wait_ms, struct buffer *text,
                               struct token *ret_token, struct error *err)
 {
-    const uint64_t deadline_ms = instant_monotonic_ms() + wait_ms;
+    const uint64_t deadline_ms = time_monotonic_ms() + wait_ms;
 
     for (;;) {
         *err = ERROR_NONE;
@@ -34,7 +34,7 @@ static enum result read_token(const char *path, uint64_t wait_ms, struct buffer 
         if (keyfile_read_text(path, TOKEN_FILE_MAX, text, err) == GW_OK &&
             token_parse(buffer_slice(text), ret_token, err) == GW_OK)
             return GW_OK;
-        if (instant_monotonic_ms() >= deadline_ms)
+        if (time_monotonic_ms() >= deadline_ms)
             return error_wrap(err, "cannot use the join token file '%s'", path);
         nanosleep(&(struct timespec){.tv_nsec = 100 * 1000000L}, NULL);
     }
@@ -105,7 +105,7 @@ static enum result check_cluster_name(const struct offline_options *options,
 }
 
 static enum result check_existing(const struct arguments *arguments,
-                                  const struct identity_file *identity, bool is_handover,
+                                  const struct identity_file *identity, bool is_hot_restart,
                                   struct error *err)
 {
     const struct offline_options *options = &arguments->node;
@@ -118,7 +118,7 @@ static enum result check_existing(const struct arguments *arguments,
     if (arguments->join_token_file != NULL &&
         check_token(arguments, identity, err) != GW_OK)
         return err->code;
-    if (options->cluster != NULL && !is_handover)
+    if (options->cluster != NULL && !is_hot_restart)
         return check_cluster_name(options, err);
     return GW_OK;
 }
@@ -135,12 +135,12 @@ static void take_setting(const char **option, struct arena *arena, struct slice 
 static enum result take_config(const char *path, struct offline_options *options,
                                struct arena *arena, struct error *err)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct settings settings;
 
-    problems_init(&problems);
-    enum result result = settings_load(path, true, NULL, &settings, &problems, err);
-    problems_deinit(&problems);
+    diagnostics_init(&diagnostics);
+    enum result result = settings_load(path, true, NULL, &settings, &diagnostics, err);
+    diagnostics_deinit(&diagnostics);
     if (result != GW_OK)
         return add_next(err, GW_INVALID, "next: correct the file of --config");
     overrides_apply(options, &settings);
@@ -275,11 +275,11 @@ static enum result fail_no_node(const struct arguments *arguments, struct error 
 }
 
 enum result bootstrap_run(struct bootstrap *bootstrap, const struct arguments *arguments,
-                          bool is_handover, struct error *err)
+                          bool is_hot_restart, struct error *err)
 {
     const char *data_dir = arguments->node.data_dir;
     const bool may_create =
-        !is_handover && (arguments->init || arguments->join_token_file != NULL);
+        !is_hot_restart && (arguments->init || arguments->join_token_file != NULL);
     struct identity_file identity;
     char path[DIRECTORY_PATH];
     struct arena arena;
@@ -291,7 +291,8 @@ enum result bootstrap_run(struct bootstrap *bootstrap, const struct arguments *a
         return fail_no_node(arguments, err);
     /* An existing node starts even where a directory cannot be locked: the store has a
      * lock of its own. */
-    if (!is_handover && claim_open(&bootstrap->claim, data_dir, may_create, err) != GW_OK &&
+    if (!is_hot_restart &&
+        claim_open(&bootstrap->claim, data_dir, may_create, err) != GW_OK &&
         (!has_identity || err->code == GW_LOCKED))
         return err->code;
     *err = ERROR_NONE;
@@ -299,7 +300,7 @@ enum result bootstrap_run(struct bootstrap *bootstrap, const struct arguments *a
     if (result == GW_OK) {
         if (bootstrap->claim.fd >= 0)
             claim_commit(&bootstrap->claim);
-        return check_existing(arguments, &identity, is_handover, err);
+        return check_existing(arguments, &identity, is_hot_restart, err);
     }
     if (result != GW_NOT_FOUND)
         return result;

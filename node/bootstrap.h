@@ -17,7 +17,7 @@ struct bootstrap {
  * follow even after an error. In a handover the previous process still owns the directory,
  * so nothing is locked or created. */
 enum result bootstrap_run(struct bootstrap *bootstrap, const struct arguments *arguments,
-                          bool is_handover, struct error *err);
+                          bool is_hot_restart, struct error *err);
 /* The node has started. */
 void bootstrap_finish(struct bootstrap *bootstrap);
 /* Deletes a cluster that this start founded. A joined node stays, because its cluster

@@ -1,7 +1,7 @@
 /* Connects net/dns/dns_known.h to a state file. */
 #include "node/dns_file.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "net/dns/dns_known.h"
 
 #define SAVE_INTERVAL_MS 1000
@@ -32,7 +32,7 @@ void dns_file_open(struct dns_file *dns, uv_loop_t *loop, const char *data_dir)
     dns->file = state_file_open(loop, data_dir, DNS_FILE_NAME, DNS_KNOWN_BYTES_MAX);
     if (dns->file == NULL)
         return;
-    dns_known_import(state_file_content(dns->file), instant_wall_ms());
+    dns_known_import(state_file_content(dns->file), time_wall_ms());
     dns->saved_version = dns_known_version();
     uv_timer_init(loop, &dns->timer);
     dns->timer.data = dns;

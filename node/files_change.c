@@ -1,7 +1,7 @@
 #include "node/files_change.h"
 
-#include "base/instant.h"
 #include "base/log.h"
+#include "base/time.h"
 #include "model/source/source_files.h"
 #include "model/source/source_walk.h"
 #include "net/http/admin_call.h"
@@ -13,23 +13,23 @@
 #include <openssl/sha.h>
 #include <sys/stat.h>
 
-#define CALL_TIMEOUT_MS     30000
-#define LOGGED_PROBLEMS_MAX 20
-#define LISTENER_WAIT_MS    "1000" /* for the nodes to report Listeners that failed */
+#define CALL_TIMEOUT_MS        30000
+#define LOGGED_DIAGNOSTICS_MAX 20
+#define LISTENER_WAIT_MS       "1000" /* for the nodes to report Listeners that failed */
 
 void files_change_init(struct files_change *change, const struct files_options *options)
 {
     memset(change, 0, sizeof *change);
     change->options = options;
     source_init(&change->source);
-    problems_init(&change->problems);
+    diagnostics_init(&change->diagnostics);
     buffer_init(&change->body, 0);
 }
 
 void files_change_deinit(struct files_change *change)
 {
     buffer_deinit(&change->body);
-    problems_deinit(&change->problems);
+    diagnostics_deinit(&change->diagnostics);
     source_deinit(&change->source);
 }
 
@@ -37,7 +37,7 @@ void files_change_deinit(struct files_change *change)
 static enum result call_node(const struct files_options *options, const struct call *call,
                              struct answer *ret_response, struct error *err)
 {
-    const uint64_t deadline_ms = instant_monotonic_ms() + CALL_TIMEOUT_MS;
+    const uint64_t deadline_ms = time_monotonic_ms() + CALL_TIMEOUT_MS;
     const struct call_deadlines deadlines = {deadline_ms, deadline_ms, deadline_ms};
     struct error ignored = ERROR_NONE;
     char endpoint[4200];
@@ -54,14 +54,14 @@ static enum result call_node(const struct files_options *options, const struct c
 }
 
 /* Logs the problems with their file and line. Returns GW_INVALID if one is an error. */
-static enum result report_problems(struct files_change *change, struct error *err)
+static enum result report_diagnostics(struct files_change *change, struct error *err)
 {
     enum result result = GW_OK;
 
-    source_locate(&change->source, &change->problems);
-    for (size_t i = 0; i < change->problems.count; i++) {
-        const struct problem *problem = &change->problems.items[i];
-        if (i < LOGGED_PROBLEMS_MAX)
+    source_locate(&change->source, &change->diagnostics);
+    for (size_t i = 0; i < change->diagnostics.count; i++) {
+        const struct problem *problem = &change->diagnostics.items[i];
+        if (i < LOGGED_DIAGNOSTICS_MAX)
             log_event(problem->is_warning ? LOG_WARN : LOG_ERROR, "main",
                       "problem in a resource file", LOG_SLICE("file", problem->file),
                       LOG_U64("line", problem->line), LOG_U64("column", problem->column),
@@ -133,14 +133,14 @@ static enum result resolve(struct files_change *change, struct error *err)
 
     buffer_init(&sealing.content, 0);
     buffer_init(&sealing.key, 1024);
-    source_substitute(&change->source, &environment, &change->problems);
+    source_substitute(&change->source, &environment, &change->diagnostics);
     source_load_content(&change->source, source_files_read, NULL, &environment,
-                        &change->problems);
+                        &change->diagnostics);
     buffer_printf(&sealing.content, "%s", change->options->cluster_id);
     emit_init(&emit, &sealing.content, false);
     source_emit_objects(&emit, &change->source);
     source_seal_secrets(&change->source, source_files_read, seal, &sealing, &environment,
-                        &change->problems);
+                        &change->diagnostics);
     SHA256((const unsigned char *)sealing.content.data, sealing.content.size, hash);
     slice_to_hex(slice_of(hash, sizeof hash), change->digest);
     *err = sealing.key_err;
@@ -153,11 +153,11 @@ static enum result resolve(struct files_change *change, struct error *err)
 
 static void log_skipped(struct source_walk *walk)
 {
-    struct problems ignored;
+    struct diagnostics ignored;
 
-    problems_init(&ignored);
+    diagnostics_init(&ignored);
     source_walk_inspect(walk, NULL, &ignored);
-    problems_deinit(&ignored);
+    diagnostics_deinit(&ignored);
     for (size_t i = 0; i < walk->skipped_count; i++)
         if (source_walk_is_broken_link(walk->skipped[i]))
             log_event(LOG_WARN, "main", "a broken symbolic link was skipped",
@@ -180,7 +180,7 @@ static enum result read_paths(struct files_change *change, struct error *err)
         /* A pipe could block, and cannot be read again on SIGHUP. */
         if (stat(path, &info) == 0 && !S_ISREG(info.st_mode) && !S_ISDIR(info.st_mode))
             error_set(err, GW_INVALID, "%s: not a regular file or a directory", path);
-        else if (source_walk_add(&walk, path, &change->source, &change->problems, err) !=
+        else if (source_walk_add(&walk, path, &change->source, &change->diagnostics, err) !=
                  GW_OK)
             err->code = GW_INVALID;
     }
@@ -193,18 +193,18 @@ static enum result read_paths(struct files_change *change, struct error *err)
 /* The admin API checks everything else, but it cannot name the file of the first copy. */
 static void check_duplicates(struct files_change *change)
 {
-    struct problems found;
+    struct diagnostics found;
     struct change decoded;
 
-    problems_init(&found);
+    diagnostics_init(&found);
     change_init(&decoded);
     source_decode(&change->source, &decoded, &found);
     for (size_t i = 0; i < found.count; i++)
         if (slice_equal(found.items[i].code, SLICE("duplicate_object")))
-            problems_add(&change->problems, &found.items[i], "duplicate_object", "%.*s",
-                         SLICE_ARG(found.items[i].message));
+            diagnostics_add(&change->diagnostics, &found.items[i], "duplicate_object",
+                            "%.*s", SLICE_ARG(found.items[i].message));
     change_deinit(&decoded);
-    problems_deinit(&found);
+    diagnostics_deinit(&found);
 }
 
 enum result files_change_load(struct files_change *change, struct error *err)
@@ -213,12 +213,12 @@ enum result files_change_load(struct files_change *change, struct error *err)
     char message[128];
 
     if (read_paths(change, err) != GW_OK ||
-        (!problems_failed(&change->problems) && resolve(change, err) != GW_OK))
+        (!diagnostics_failed(&change->diagnostics) && resolve(change, err) != GW_OK))
         return err->code;
-    if (!problems_failed(&change->problems))
+    if (!diagnostics_failed(&change->diagnostics))
         check_duplicates(change);
-    if (problems_failed(&change->problems))
-        return report_problems(change, err);
+    if (diagnostics_failed(&change->diagnostics))
+        return report_diagnostics(change, err);
     snprintf(message, sizeof message, "gwd -f on %s", change->options->node_name);
     emit_init(&emit, &change->body, false);
     source_emit_objects(&emit, &change->source);
@@ -255,8 +255,8 @@ static enum result read_response(struct files_change *change, const struct answe
     const struct slice detail = value_text(response->root, "detail");
 
     if (response->status == 200) {
-        problems_read(&change->problems, value_get(response->root, "warnings"), true);
-        report_problems(change, err);
+        diagnostics_read(&change->diagnostics, value_get(response->root, "warnings"), true);
+        report_diagnostics(change, err);
         const size_t failed =
             log_failed_listeners(value_get(response->root, "failedListeners"));
         log_event(failed == 0 ? LOG_INFO : LOG_WARN, "main", "resource files applied",
@@ -267,8 +267,8 @@ static enum result read_response(struct files_change *change, const struct answe
     }
     if (response->status == 408 || response->status == 429 || response->status >= 500)
         return error_set(err, GW_AGAIN, "%.*s", SLICE_ARG(detail));
-    problems_read(&change->problems, value_get(response->root, "errors"), false);
-    if (report_problems(change, err) != GW_OK)
+    diagnostics_read(&change->diagnostics, value_get(response->root, "errors"), false);
+    if (report_diagnostics(change, err) != GW_OK)
         return GW_INVALID;
     return error_set(err, GW_INVALID, "%.*s", SLICE_ARG(detail));
 }

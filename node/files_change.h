@@ -18,7 +18,7 @@ struct files_options {
 struct files_change {
     const struct files_options *options; /* borrowed */
     struct source source;
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct buffer body; /* of POST /v1/apply */
     char digest[FILES_DIGEST_SIZE];
 };

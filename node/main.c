@@ -6,10 +6,10 @@
  * ones that see both the control side and the data side. */
 #include "base/log.h"
 #include "base/log_queue.h"
-#include "net/tls/tls_spares.h"
-#include "node/confine.h"
+#include "net/tls/tls_alloc_cache.h"
 #include "node/node.h"
 #include "node/ownership.h"
+#include "node/sandbox.h"
 
 #include <malloc.h>
 #include <signal.h>
@@ -135,7 +135,7 @@ static int run(struct node *node, struct error *err)
         return 0;
     }
     if (node->inherited_fd >= 0 &&
-        handover_take(node->inherited_fd, &node->kept, &node->kept_count, err) != GW_OK)
+        hot_restart_take(node->inherited_fd, &node->kept, &node->kept_count, err) != GW_OK)
         return 1;
     tune_allocator();
     raise_descriptor_limit();
@@ -147,15 +147,15 @@ int main(int argc, char **argv)
     static struct node node;
     struct error err = ERROR_NONE;
 
-    tls_spares_install();
+    tls_alloc_cache_install();
     int code = arguments_parse(argc, argv, &node.arguments);
     if (code != ARGUMENTS_RUN)
         return code;
     set_paths(&node);
     set_early_signals();
-    confine_process();
+    sandbox_process();
     find_program(&node, argv);
-    node.inherited_fd = handover_inherited();
+    node.inherited_fd = hot_restart_inherited();
     code = run(&node, &err);
     if (code != 0)
         ownership_explain(node.data_dir, &err);

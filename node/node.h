@@ -4,12 +4,12 @@
 
 #include "node/bootstrap.h"
 #include "node/control/core/control.h"
-#include "node/crew.h"
 #include "node/dns_file.h"
 #include "node/files_applier.h"
-#include "node/handover.h"
+#include "node/health_bridge.h"
+#include "node/hot_restart.h"
 #include "node/settings.h"
-#include "node/vitals.h"
+#include "node/worker_pool.h"
 
 /* Something may still borrow from them. */
 struct older_settings {
@@ -23,8 +23,8 @@ struct node {
     struct bootstrap bootstrap;
     unsigned overridden; /* settings that the command line changed: overrides.h */
     char data_dir[4096], config[4096], admin_socket[4096];
-    char backup_dir[4096];     /* empty: none */
-    const char *off_limits[5]; /* of those above */
+    char backup_dir[4096];        /* empty: none */
+    const char *path_denylist[5]; /* of those above */
     char peer_listen[300], peer_advertise[300], admin_listen[300], health_listen[300];
     char admin_advertise[600];
     char dns_listen[300], agent_listen[300];                    /* empty: none */
@@ -36,22 +36,22 @@ struct node {
     struct older_settings *older; /* owned: of before each HUP */
     uv_loop_t loop;
     struct metrics *metrics;
-    struct crew crew;
+    struct worker_pool worker_pool;
     struct control *control;
-    struct vitals vitals;
+    struct health_bridge health_bridge;
     struct dns_file dns_file;
     struct files_applier *files; /* owned; NULL without -f, or while control is down */
 
     char program[4096]; /* what USR2 starts */
     char **argv;
-    struct handover handover;
+    struct hot_restart hot_restart;
     int inherited_fd; /* from the process before; -1: none, or done with */
     enum { NODE_WHOLE, NODE_LET_GO, NODE_LEAVING } phase;
     struct control_listener *kept; /* sockets on their way to the next control; owned */
     size_t kept_count;
     struct control **before; /* that were let go: snapshots may lean on them; owned */
     size_t before_count;
-    bool is_told_to_end, is_crew_gone, is_over;
+    bool is_told_to_end, is_worker_pool_gone, is_over;
     uint32_t end_delay_ms;
     uv_signal_t signals[4];
     uv_timer_t limit;
@@ -67,13 +67,13 @@ struct control_options node_control_options(struct node *node);
 /* "READY=1"; nothing without a service manager. */
 void node_notify(const char *state);
 
-/* data_side.c */
+/* proxy_bridge.c */
 /* The workers, once; and control gets to know them. */
 enum result node_side_open(struct node *node, struct error *err);
 /* HUP: more serve once they have sockets; fewer go once the others have theirs. */
 void node_workers_change(struct node *node, unsigned count);
 
-/* life.c */
+/* lifecycle.c */
 /* Until the node has ended, or another process serves. */
 enum result node_run(struct node *node, struct error *err);
 

@@ -1,8 +1,8 @@
 /* What a node is told by its own files, and what of it control is to know. */
-#include "base/instant.h"
 #include "base/log.h"
 #include "base/node_file.h"
-#include "base/off_limits.h"
+#include "base/path_denylist.h"
+#include "base/time.h"
 #include "model/formats/units.h"
 #include "model/kinds/kind_cluster.h"
 #include "node/cpus.h"
@@ -29,12 +29,12 @@ static unsigned within_share(unsigned workers)
     return most;
 }
 
-static void print_problems(const struct problems *problems)
+static void print_diagnostics(const struct diagnostics *diagnostics)
 {
     struct buffer out;
 
     buffer_init(&out, 1u << 20);
-    problems_print(problems, &out, NULL, NULL);
+    diagnostics_print(diagnostics, &out, NULL, NULL);
     fwrite(out.data, 1, out.size, stderr);
     buffer_deinit(&out);
 }
@@ -110,20 +110,20 @@ static void list_certificate_names(struct node *node)
 enum result node_settings_load(struct node *node, struct error *err)
 {
     char path[4200];
-    struct problems problems;
+    struct diagnostics diagnostics;
 
     snprintf(path, sizeof path, "%s/identity", node->data_dir);
     enum result result = identity_file_read(path, &node->identity, err);
     if (result != GW_OK)
         return result;
-    problems_init(&problems);
-    result =
-        settings_load(node->config, true, &node->identity, &node->settings, &problems, err);
-    if (problems.errors + problems.warnings != 0)
-        print_problems(&problems);
-    if (problems.errors != 0)
+    diagnostics_init(&diagnostics);
+    result = settings_load(node->config, true, &node->identity, &node->settings,
+                           &diagnostics, err);
+    if (diagnostics.errors + diagnostics.warnings != 0)
+        print_diagnostics(&diagnostics);
+    if (diagnostics.errors != 0)
         err->text[0] = '\0'; /* all is said */
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     if (result == GW_NOT_FOUND)
         return error_set(
             err, GW_INVALID,
@@ -143,11 +143,11 @@ enum result node_settings_load(struct node *node, struct error *err)
     list_certificate_names(node);
     place_socket(node);
     place_backups(node);
-    node->off_limits[0] = node->data_dir;
-    node->off_limits[1] = node->config;
-    node->off_limits[2] = node->backup_dir;
-    node->off_limits[3] = node->admin_socket;
-    off_limits_set(node->off_limits);
+    node->path_denylist[0] = node->data_dir;
+    node->path_denylist[1] = node->config;
+    node->path_denylist[2] = node->backup_dir;
+    node->path_denylist[3] = node->admin_socket;
+    path_denylist_set(node->path_denylist);
     if (field_is_set(&document->node_files, SETTINGS_NODE_FILES_DIRECTORIES))
         node_file_limit(document->node_files.directories.items,
                         document->node_files.directories.count);
@@ -160,7 +160,7 @@ enum result node_settings_load(struct node *node, struct error *err)
     node->settings.workers = within_share(node->settings.workers);
     if (!make_binds(&node->settings, &node->binds))
         return error_set(err, GW_NO_MEMORY, "read the settings");
-    return keys_check(node->data_dir, &node->identity, instant_wall_ms(), err);
+    return keys_check(node->data_dir, &node->identity, time_wall_ms(), err);
 }
 
 void node_settings_free(struct node *node)
@@ -220,16 +220,16 @@ static bool reload(void *owner, struct control_reload *ret_reload)
     struct node *node = owner;
     struct settings fresh;
     struct bind_override *binds;
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct error err = ERROR_NONE;
 
     start_files(node);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     enum result result =
-        settings_load(node->config, true, &node->identity, &fresh, &problems, &err);
-    if (problems.errors + problems.warnings != 0)
-        print_problems(&problems);
-    problems_deinit(&problems);
+        settings_load(node->config, true, &node->identity, &fresh, &diagnostics, &err);
+    if (diagnostics.errors + diagnostics.warnings != 0)
+        print_diagnostics(&diagnostics);
+    diagnostics_deinit(&diagnostics);
     struct older_settings *older = malloc(sizeof *older);
     if (result != GW_OK || older == NULL || !make_binds(&fresh, &binds)) {
         log_event(LOG_ERROR, "main", "settings kept as they were",
@@ -282,7 +282,7 @@ static void started(void *owner)
     save_overrides(node);
     bootstrap_finish(&node->bootstrap);
     node_notify("READY=1");
-    handover_ready(node->inherited_fd);
+    hot_restart_ready(node->inherited_fd);
     node->inherited_fd = -1;
     start_files(node);
 }

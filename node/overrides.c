@@ -115,38 +115,38 @@ static void append_edited(struct buffer *out, struct slice text, const struct va
 static bool has_value(struct slice text, const struct setting *setting, struct slice value)
 {
     struct error ignored = ERROR_NONE;
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct settings parsed;
     bool has = false;
 
-    problems_init(&problems);
-    if (settings_read(SLICE("gwd.yaml"), text, NULL, &parsed, &problems, &ignored) ==
+    diagnostics_init(&diagnostics);
+    if (settings_read(SLICE("gwd.yaml"), text, NULL, &parsed, &diagnostics, &ignored) ==
         GW_OK) {
         has = slice_equal(value_of(&parsed, setting), value);
         settings_deinit(&parsed);
     }
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     return has;
 }
 
 static bool edit(struct buffer *text, const struct setting *setting, struct slice value)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct buffer edited;
     struct arena arena;
 
     arena_init(&arena, 0, 0);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     buffer_init(&edited, FILE_MAX);
     const struct value *documents =
-        yaml_read(&arena, SLICE("gwd.yaml"), buffer_slice(text), &problems);
+        yaml_read(&arena, SLICE("gwd.yaml"), buffer_slice(text), &diagnostics);
     if (documents != NULL)
         append_edited(&edited, buffer_slice(text), documents->first, setting, value);
     const bool is_done = documents != NULL && !edited.failed &&
                          has_value(buffer_slice(&edited), setting, value);
     buffer_deinit(text);
     *text = edited;
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     arena_deinit(&arena);
     return is_done;
 }

@@ -1,6 +1,6 @@
 #include "node/ownership.h"
 
-#include "base/folder.h"
+#include "base/dir.h"
 #include "base/log.h"
 
 #include <fcntl.h>
@@ -33,7 +33,7 @@ void ownership_explain(const char *data_dir, struct error *err)
 
     if (strstr(cause.text, "ermission denied") == NULL)
         return;
-    DIR *folder = folder_open(data_dir);
+    DIR *folder = dir_open(data_dir);
     if (folder == NULL)
         return;
     char *next = strstr(cause.text, "; next: ");

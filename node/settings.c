@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "model/formats/units.h"
 #include "model/kinds/kind_cluster.h"
-#include "model/schema/rows.h"
+#include "model/schema/schema_macros.h"
 #include "node/cpus.h"
 #include "pki/certificate.h"
 #include "pki/keyfile.h"
@@ -279,34 +279,34 @@ static void place_file(struct problem *place, struct slice file)
 
 enum result settings_read(struct slice file, struct slice text,
                           const struct identity_file *identity,
-                          struct settings *ret_settings, struct problems *problems,
+                          struct settings *ret_settings, struct diagnostics *diagnostics,
                           struct error *err)
 {
     struct settings settings = {.socket_mode = 0660};
     arena_init(&settings.arena, 0, 0);
 
-    struct value *documents = yaml_read(&settings.arena, file, text, problems);
+    struct value *documents = yaml_read(&settings.arena, file, text, diagnostics);
     if (documents == NULL)
         goto invalid;
     if (documents->count > 1) {
         struct problem place;
         place_file(&place, file);
         place.line = documents->first->next->line;
-        problems_add(problems, &place, "many_documents",
-                     "gwd.yaml is one document; a second one begins here");
+        diagnostics_add(diagnostics, &place, "many_documents",
+                        "gwd.yaml is one document; a second one begins here");
         goto invalid;
     }
 
     struct value empty = {.type = VALUE_MAP};
     const struct value *root = documents->first != NULL ? documents->first : &empty;
     struct decode decode = {.arena = &settings.arena,
-                            .problems = problems,
+                            .diagnostics = diagnostics,
                             .file = file,
                             .object = SLICE("gwd.yaml")};
     if (!schema_decode(&decode, &settings_schema, root, &settings.document))
         goto invalid;
     check_document(&decode, root, &settings.document, identity);
-    if (problems_failed(problems))
+    if (diagnostics_failed(diagnostics))
         goto invalid;
 
     uint64_t workers;
@@ -326,12 +326,12 @@ enum result settings_read(struct slice file, struct slice text,
 invalid:
     arena_deinit(&settings.arena);
     return error_set(err, GW_INVALID, "read '%.*s': %.*s", SLICE_ARG(file),
-                     SLICE_ARG(problems_first(problems)));
+                     SLICE_ARG(diagnostics_first(diagnostics)));
 }
 
 enum result settings_load(const char *path, bool required,
                           const struct identity_file *identity,
-                          struct settings *ret_settings, struct problems *problems,
+                          struct settings *ret_settings, struct diagnostics *diagnostics,
                           struct error *err)
 {
     struct buffer text;
@@ -344,7 +344,7 @@ enum result settings_load(const char *path, bool required,
     }
     if (result == GW_OK)
         result = settings_read(slice_from_string(path), buffer_slice(&text), identity,
-                               ret_settings, problems, err);
+                               ret_settings, diagnostics, err);
     buffer_deinit(&text);
     return result;
 }

@@ -9,7 +9,7 @@
 
 #include "model/formats/types.h"
 #include "model/schema/schema.h"
-#include "model/value/problems.h"
+#include "model/value/diagnostics.h"
 #include "pki/identity.h"
 
 #define SETTINGS_WORKERS_MAX 256
@@ -107,12 +107,12 @@ struct settings {
  * against. The caller owns what comes back: settings_deinit. */
 enum result settings_load(const char *path, bool required,
                           const struct identity_file *identity,
-                          struct settings *ret_settings, struct problems *problems,
+                          struct settings *ret_settings, struct diagnostics *diagnostics,
                           struct error *err);
 /* From a text, for tests and tools. */
 enum result settings_read(struct slice file, struct slice text,
                           const struct identity_file *identity,
-                          struct settings *ret_settings, struct problems *problems,
+                          struct settings *ret_settings, struct diagnostics *diagnostics,
                           struct error *err);
 void settings_deinit(struct settings *settings);
 

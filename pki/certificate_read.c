@@ -1,7 +1,7 @@
 /* What a certificate says, for people and for the decision whether it must go. */
 #include "pki/certificate.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "pki/pem.h"
 
 #include <arpa/inet.h>
@@ -24,15 +24,15 @@ bool certificate_is_signed_by(X509 *certificate, X509 *ca)
 
 enum result certificate_check_dates(X509 *certificate, uint64_t now_ms, struct error *err)
 {
-    char from[INSTANT_TEXT_SIZE], until[INSTANT_TEXT_SIZE], now[INSTANT_TEXT_SIZE];
+    char from[TIME_TEXT_SIZE], until[TIME_TEXT_SIZE], now[TIME_TEXT_SIZE];
     uint64_t from_ms, until_ms;
 
     certificate_validity(certificate, &from_ms, &until_ms);
     if (now_ms >= from_ms && now_ms <= until_ms)
         return GW_OK;
-    instant_format(from_ms, from);
-    instant_format(until_ms, until);
-    instant_format(now_ms, now);
+    time_format(from_ms, from);
+    time_format(until_ms, until);
+    time_format(now_ms, now);
     return error_set(err, GW_INVALID,
                      "it is %s, and the certificate is valid from %s to %s; next: check "
                      "the clocks of the nodes",

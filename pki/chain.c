@@ -3,7 +3,7 @@
  */
 #include "pki/chain.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "pki/base64.h"
 #include "pki/certificate.h"
 #include "pki/key.h"

@@ -8,7 +8,7 @@
 #ifndef GW_PKI_JWT_H
 #define GW_PKI_JWT_H
 
-#include "base/scan.h"
+#include "base/json_scan.h"
 #include "pki/jwks.h"
 
 #define JWT_BYTES_MAX ((size_t)16 << 10)

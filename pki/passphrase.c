@@ -12,7 +12,7 @@
  * associated data. */
 #include "pki/passphrase.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "pki/base64.h"
 #include "pki/key.h"
 #include "pki/random.h"
@@ -53,7 +53,7 @@ enum result passphrase_wrap(struct slice passphrase, const struct seal_key *key,
                             struct error *err)
 {
     uint8_t salt[SALT_SIZE];
-    char salt_text[2 * SALT_SIZE + 1], when[INSTANT_TEXT_SIZE], name[SEAL_NAME_SIZE],
+    char salt_text[2 * SALT_SIZE + 1], when[TIME_TEXT_SIZE], name[SEAL_NAME_SIZE],
         check[17];
     struct seal_key stretched;
     struct buffer text, blob;
@@ -66,7 +66,7 @@ enum result passphrase_wrap(struct slice passphrase, const struct seal_key *key,
         return error_set(err, GW_NO_MEMORY, "stretch the passphrase: %s",
                          key_openssl_error());
     slice_to_hex(slice_of(salt, sizeof salt), salt_text);
-    instant_format(now_ms, when);
+    time_format(now_ms, when);
     seal_key_name(key, name);
     buffer_init(&text, PASSPHRASE_FILE_MAX);
     buffer_init(&blob, PASSPHRASE_FILE_MAX);

@@ -6,7 +6,7 @@
 #include "store/meta.h"
 #include "store/records.h"
 
-#include "base/plant.h"
+#include "base/injected_bug.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -8,7 +8,7 @@
  *   clean      written at a clean end: size and time of data.mdb
  *
  * A start without a matching `clean`, or of a file small enough to be walked in
- * no time, reads everything in a forked child first (env_walk.c): a damaged
+ * no time, reads everything in a forked child first (env_verify.c): a damaged
  * page can make LMDB crash, and then it is the child that dies.
  *
  * A full disk is told from a broken one, since it mends by itself. LMDB calls a write
@@ -19,11 +19,11 @@
  * the state, and everything below was flushed before.
  *
  * The price of the checksums: 8 bytes and some 30 ns a value. */
-#include "store/env_inner.h"
+#include "store/env_internal.h"
 
-#include "store/env_walk.h"
+#include "store/env_verify.h"
 
-#include "base/plant.h"
+#include "base/injected_bug.h"
 #include "store/format.h"
 
 #include <errno.h>

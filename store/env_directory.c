@@ -1,5 +1,5 @@
 /* The files beside LMDB's data: the lock, the mark of a clean end, the reader table. */
-#include "store/env_inner.h"
+#include "store/env_internal.h"
 
 #include <errno.h>
 #include <fcntl.h>

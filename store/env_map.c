@@ -6,7 +6,7 @@
  *
  * No second process has the map open: the directory's lock excludes it, and during a hot
  * restart the old process closes the environment before the new one opens it. */
-#include "store/env_inner.h"
+#include "store/env_internal.h"
 
 #include <sys/mman.h>
 #include <sys/statvfs.h>

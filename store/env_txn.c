@@ -1,7 +1,7 @@
 /* Transactions, values behind their checksums, and walks. */
-#include "store/env_inner.h"
+#include "store/env_internal.h"
 
-#include "store/env_walk.h"
+#include "store/env_verify.h"
 
 #include "base/hash.h"
 

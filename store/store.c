@@ -16,8 +16,8 @@
 #include "store/meta.h"
 #include "store/records.h"
 
-#include "base/instant.h"
-#include "base/plant.h"
+#include "base/injected_bug.h"
+#include "base/time.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -598,12 +598,12 @@ static bool is_stopping(struct store *store)
  * the node waits for the delay. */
 static void be_slow(struct store *store)
 {
-    uint64_t begun_ms = instant_monotonic_ms(), now_ms = begun_ms;
+    uint64_t begun_ms = time_monotonic_ms(), now_ms = begun_ms;
 
     while (now_ms < atomic_load(&store->slow_until_ms) &&
            now_ms - begun_ms < atomic_load(&store->slow_delay_ms) && !is_stopping(store)) {
         nanosleep(&(struct timespec){.tv_nsec = 5000000}, NULL);
-        now_ms = instant_monotonic_ms();
+        now_ms = time_monotonic_ms();
     }
 }
 
@@ -617,7 +617,7 @@ static void *store_main(void *owner)
         if (atomic_load(&store->slow_until_ms) != 0)
             be_slow(store);
 
-        store_step(store, instant_monotonic_us(), &next_us);
+        store_step(store, time_monotonic_us(), &next_us);
         pthread_mutex_lock(&store->lock);
         while (list_is_empty(&store->queue) && !store->stopping && !store->want_visible) {
             if (next_us == UINT64_MAX) {
@@ -625,7 +625,7 @@ static void *store_main(void *owner)
             } else {
                 struct timespec until = {.tv_sec = (time_t)(next_us / 1000000),
                                          .tv_nsec = (long)(next_us % 1000000) * 1000};
-                if (instant_monotonic_us() >= next_us ||
+                if (time_monotonic_us() >= next_us ||
                     pthread_cond_timedwait(&store->pushed, &store->lock, &until) != 0)
                     break;
             }

@@ -89,9 +89,8 @@ static void emit_until(struct emit *emit, const struct value *key, const char *u
 {
     struct slice expires = value_text(key, "expires");
     uint64_t own_ms, until_ms;
-    bool is_sooner = expires.size > 0 && instant_parse(expires, &own_ms) &&
-                     instant_parse(slice_from_string(until), &until_ms) &&
-                     own_ms < until_ms;
+    bool is_sooner = expires.size > 0 && time_parse(expires, &own_ms) &&
+                     time_parse(slice_from_string(until), &until_ms) && own_ms < until_ms;
 
     emit_object(emit);
     for (const struct value *field = key->first; field != NULL; field = field->next) {
@@ -109,14 +108,13 @@ static bool is_over(const struct value *key)
 {
     uint64_t until_ms;
 
-    return instant_parse(value_text(key, "expires"), &until_ms) &&
-           until_ms <= instant_wall_ms();
+    return time_parse(value_text(key, "expires"), &until_ms) && until_ms <= time_wall_ms();
 }
 
 int run_consumers_rotate(struct invocation *invocation)
 {
     const char *name = invocation->arguments[0];
-    char until[INSTANT_TEXT_SIZE];
+    char until[TIME_TEXT_SIZE];
     struct credential_made made;
     struct answer before;
     struct buffer spec;
@@ -129,7 +127,7 @@ int run_consumers_rotate(struct invocation *invocation)
     exit_code = credential_get(invocation, KIND_CONSUMER, name, &before);
     if (exit_code != EXIT_OK)
         return exit_code;
-    instant_format(instant_wall_ms() + overlap_ms, until);
+    time_format(time_wall_ms() + overlap_ms, until);
     credential_make(&made, KEY_PREFIX, 0);
     buffer_init(&spec, 0);
     emit_init(&emit, &spec, false);

@@ -1,5 +1,5 @@
 /* cluster status, members, leader, wait, tokens; ready. */
-#include "base/instant.h"
+#include "base/time.h"
 #include "cli/core/client.h"
 #include "cli/core/findings.h"
 #include "cli/core/output.h"
@@ -205,7 +205,7 @@ int run_cluster_wait(struct invocation *invocation)
     bool healthy = option_value(invocation, "--healthy") != NULL;
     uint64_t voters = 0, revision = 0;
     uint64_t deadline_ms =
-        instant_monotonic_ms() + (invocation->has_timeout ? invocation->timeout_ms : 60000);
+        time_monotonic_ms() + (invocation->has_timeout ? invocation->timeout_ms : 60000);
     char why[160] = "no answer";
     bool was_reached = false;
     struct client *client;
@@ -243,7 +243,7 @@ int run_cluster_wait(struct invocation *invocation)
         } else {
             snprintf(why, sizeof why, "%.150s", err.text);
         }
-        if (instant_monotonic_ms() >= deadline_ms) {
+        if (time_monotonic_ms() >= deadline_ms) {
             /* Seen, and not as wished: degraded. Never seen: unreachable. */
             exit_code =
                 fail(GW_UNREACHABLE, "gwctl cluster status", "still not there: %s", why);
@@ -431,9 +431,9 @@ int run_ready(struct invocation *invocation)
     const char *node = invocation->argument_count > 0 ? invocation->arguments[0] : NULL;
     bool waits = option_value(invocation, "--wait") != NULL;
     uint64_t deadline_ms =
-        instant_monotonic_ms() + (invocation->has_timeout ? invocation->timeout_ms
-                                  : waits                 ? 60000
-                                                          : 10000);
+        time_monotonic_ms() + (invocation->has_timeout ? invocation->timeout_ms
+                               : waits                 ? 60000
+                                                       : 10000);
     struct client *client;
     /* On stderr, because scripts compare the output with "ready". */
     const bool shows_findings = !invocation->quiet && invocation->output != OUTPUT_JSON &&
@@ -468,7 +468,7 @@ int run_ready(struct invocation *invocation)
         }
         if (exit_code == EXIT_OK || !waits)
             break;
-        if (instant_monotonic_ms() >= deadline_ms)
+        if (time_monotonic_ms() >= deadline_ms)
             break;
         progress_pause(50 * 1000, "%s", why);
     }

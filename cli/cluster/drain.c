@@ -1,5 +1,5 @@
 /* drain, undrain: a node is taken out of traffic while it runs, and put back. */
-#include "base/instant.h"
+#include "base/time.h"
 #include "cli/core/client.h"
 #include "cli/core/output.h"
 #include "cli/core/progress.h"
@@ -17,8 +17,7 @@ static bool is_done(const struct value *root, bool is_drain)
 static int await(const struct invocation *invocation, bool is_drain, struct answer *answer)
 {
     const uint64_t deadline_ms =
-        instant_monotonic_ms() +
-        (invocation->has_timeout ? invocation->timeout_ms : WAIT_MS);
+        time_monotonic_ms() + (invocation->has_timeout ? invocation->timeout_ms : WAIT_MS);
     int exit_code = EXIT_OK;
     struct buffer target;
     char node[64], why[160];
@@ -39,7 +38,7 @@ static int await(const struct invocation *invocation, bool is_drain, struct answ
         if (is_reversed) {
             exit_code = fail(GW_CONFLICT, "gwctl events",
                              "somebody has taken the order for %s back", node);
-        } else if (instant_monotonic_ms() >= deadline_ms) {
+        } else if (time_monotonic_ms() >= deadline_ms) {
             exit_code = fail(GW_TIMEOUT, is_drain ? "gwctl top" : "gwctl doctor",
                              "%s; the order stands", why);
         } else {

@@ -1,7 +1,7 @@
 /* cluster keys export, import and rotate. */
 #include "cli/offline/keys.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "cli/core/client.h"
 #include "cli/core/output.h"
 #include "cli/core/passphrase.h"
@@ -102,7 +102,7 @@ int run_keys_export(struct invocation *invocation)
                                      "directory");
     if (exit_code == EXIT_OK) {
         seal_key_name(&key, name);
-        if (passphrase_wrap(buffer_slice(&passphrase), &key, cluster_id, instant_wall_ms(),
+        if (passphrase_wrap(buffer_slice(&passphrase), &key, cluster_id, time_wall_ms(),
                             &text, &err) != GW_OK ||
             keyfile_write(file, buffer_slice(&text), 0600, &err) != GW_OK)
             exit_code = fail_error(&err, "choose another file");
@@ -178,7 +178,7 @@ int run_keys_rotate(struct invocation *invocation)
 {
     const uint64_t wait_ms =
         invocation->has_timeout ? invocation->timeout_ms : (uint64_t)ROTATE_WAIT_MS;
-    const uint64_t deadline_ms = instant_monotonic_ms() + wait_ms;
+    const uint64_t deadline_ms = time_monotonic_ms() + wait_ms;
     uint64_t blocked_ms = 0;
     char down[512];
     struct answer answer;
@@ -191,7 +191,7 @@ int run_keys_rotate(struct invocation *invocation)
         exit_code = client_get(invocation, SLICE("/v1/cluster/keys"), &answer);
         if (exit_code != EXIT_OK)
             break;
-        uint64_t now_ms = instant_monotonic_ms();
+        uint64_t now_ms = time_monotonic_ms();
         bool is_done = value_text(answer.root, "rotation").size == 0;
         size_t away = name_down(answer.root, down, sizeof down);
         blocked_ms = away == 0 ? 0 : blocked_ms == 0 ? now_ms : blocked_ms;

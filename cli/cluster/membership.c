@@ -1,6 +1,6 @@
 /* cluster role, promote, demote, transfer, remove: each says what shall be, and asks
  * again until it is, or until the time is over. */
-#include "base/instant.h"
+#include "base/time.h"
 #include "cli/core/client.h"
 #include "cli/core/confirm.h"
 #include "cli/core/output.h"
@@ -22,7 +22,7 @@ static bool is_true(const struct value *root, const char *key)
 static int insist(struct invocation *invocation, const struct call *call, uint64_t wait_ms,
                   struct answer *ret_answer, bool *ret_changed)
 {
-    const uint64_t deadline_ms = instant_monotonic_ms() + wait_ms;
+    const uint64_t deadline_ms = time_monotonic_ms() + wait_ms;
     struct client *client;
     struct error err = ERROR_NONE;
     int exit_code = client_open(invocation, &client);
@@ -41,7 +41,7 @@ static int insist(struct invocation *invocation, const struct call *call, uint64
             break;
         }
         *ret_changed |= is_true(ret_answer->root, "changed");
-        if (is_true(ret_answer->root, "done") || instant_monotonic_ms() >= deadline_ms)
+        if (is_true(ret_answer->root, "done") || time_monotonic_ms() >= deadline_ms)
             break;
         answer_free(ret_answer);
         progress_pause(PAUSE_US, "waiting for the members to follow");

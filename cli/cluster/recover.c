@@ -1,7 +1,7 @@
 /* cluster recover. */
 #include "cli/offline/recover.h"
 
-#include "base/emit.h"
+#include "base/json_write.h"
 #include "cli/core/confirm.h"
 #include "cli/core/output.h"
 #include "model/value/value.h"

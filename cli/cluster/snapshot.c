@@ -2,7 +2,7 @@
 #include "cli/offline/snapshot.h"
 
 #include "base/fd.h"
-#include "base/instant.h"
+#include "base/time.h"
 #include "cli/core/client.h"
 #include "cli/core/credential_file.h"
 #include "cli/core/node_options.h"
@@ -48,9 +48,9 @@ static bool save_piece(void *owner, struct slice piece, struct error *err)
 
 static void emit_facts(struct emit *emit, const struct snapshot_facts *facts)
 {
-    char when[INSTANT_TEXT_SIZE], checksum[17];
+    char when[TIME_TEXT_SIZE], checksum[17];
 
-    instant_format(facts->made_ms, when);
+    time_format(facts->made_ms, when);
     snprintf(checksum, sizeof checksum, "%016llx", (unsigned long long)facts->checksum);
     emit_key(emit, "clusterId");
     emit_cstring(emit, facts->cluster_id);
@@ -212,13 +212,13 @@ int run_snapshot_inspect(struct invocation *invocation)
     const char *file = invocation->arguments[0];
     struct snapshot_facts facts;
     struct error err = ERROR_NONE;
-    char when[INSTANT_TEXT_SIZE];
+    char when[TIME_TEXT_SIZE];
 
     if (offline_snapshot_inspect(file, &facts, &err) != GW_OK)
         return fail_error(&err, next_of_file(err.code));
     if (print_facts(invocation, &facts, file))
         return EXIT_OK;
-    instant_format(facts.made_ms, when);
+    time_format(facts.made_ms, when);
     printf("cluster   %s (%s)\n", facts.cluster_id, facts.cluster_name);
     printf("taken     %s by %s, gwd %s\n", when, facts.node, facts.version);
     printf("revision  %llu (index %llu, term %llu)\n", (unsigned long long)facts.revision,

@@ -3,7 +3,7 @@
 #include "cli/config/prune.h"
 #include "cli/core/pages.h"
 #include "cli/core/progress.h"
-#include "cli/core/send.h"
+#include "cli/core/submit.h"
 
 #include <stdio.h>
 
@@ -22,7 +22,7 @@ int run_validate(struct invocation *invocation)
     if (exit_code == EXIT_OK) {
         files_check(&files, has_server ? &known : NULL);
         if (option_value(invocation, "--strict") != NULL)
-            problems_promote_warnings(&files.problems);
+            diagnostics_promote_warnings(&files.diagnostics);
         if (files_complain(&files, invocation))
             exit_code = EXIT_INVALID;
         else if (!invocation->quiet)
@@ -75,7 +75,7 @@ static bool apply_whole(const struct invocation *invocation, struct files *files
         fits = answer.status != HTTP_CONTENT_TOO_LARGE;
         if (fits) {
             /* What the files warn of, the server says too. */
-            files->problems.count = files->problems.warnings = 0;
+            files->diagnostics.count = files->diagnostics.warnings = 0;
             *ret_exit = send_tell(&send, &answer);
         } else {
             answer_free(&answer);
@@ -96,7 +96,7 @@ int run_apply(struct invocation *invocation)
     if (exit_code != EXIT_OK)
         return exit_code;
     exit_code = files_open_sealing(&files, invocation);
-    if (exit_code == EXIT_OK && problems_failed(&files.problems)) {
+    if (exit_code == EXIT_OK && diagnostics_failed(&files.diagnostics)) {
         files_check_alone(&files);
         files_complain(&files, invocation);
         exit_code = EXIT_INVALID;

@@ -60,15 +60,15 @@ int apply_check(const struct invocation *invocation, struct files *files,
         !change_prune(&files->change, stored, slice_from_string(selector)))
         return fail(GW_NO_MEMORY, NULL, "out of memory");
     change_validate(&files->change, stored, NULL, 0, 0, SLICE(""), &after, &changed,
-                    &files->problems);
+                    &files->diagnostics);
     /* The lower limits of an older stored format are left to the leader. */
     config_limits_check(&after, &files->change, CONFIG_LIMITS_RAISED_FORMAT,
-                        &files->problems);
+                        &files->diagnostics);
     catalog_deinit(&after);
     progress_clear();
     if (option_value(invocation, "--strict") != NULL)
-        problems_promote_warnings(&files->problems);
-    if (problems_failed(&files->problems)) {
+        diagnostics_promote_warnings(&files->diagnostics);
+    if (diagnostics_failed(&files->diagnostics)) {
         files_complain(files, invocation);
         return EXIT_INVALID;
     }

@@ -2,11 +2,11 @@
  * failure. An allocation that fails ends gwctl (main.c), so none is checked here. */
 #include "cli/config/apply_parts.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "cli/config/apply_check.h"
 #include "cli/core/pages.h"
 #include "cli/core/progress.h"
-#include "cli/core/send.h"
+#include "cli/core/submit.h"
 #include "model/source/rollout.h"
 
 #include <openssl/sha.h>
@@ -250,25 +250,26 @@ static bool is_lasting(struct slice code)
     return false;
 }
 
-static bool is_known(const struct problems *problems, const struct problem *problem)
+static bool is_known(const struct diagnostics *diagnostics, const struct problem *problem)
 {
-    for (size_t i = 0; i < problems->count; i++)
-        if (problems->items[i].is_warning == problem->is_warning &&
-            slice_equal(problems->items[i].message, problem->message))
+    for (size_t i = 0; i < diagnostics->count; i++)
+        if (diagnostics->items[i].is_warning == problem->is_warning &&
+            slice_equal(diagnostics->items[i].message, problem->message))
             return true;
     return false;
 }
 
 /* Adds the response's problems to those of the files, at the places of their objects.
  * Without `takes_all`, only those that do not depend on the other parts. */
-static void take_problems(struct parts *parts, const struct answer *answer, bool takes_all)
+static void take_diagnostics(struct parts *parts, const struct answer *answer,
+                             bool takes_all)
 {
-    struct problems *into = &parts->files->problems, found;
+    struct diagnostics *into = &parts->files->diagnostics, found;
     char code[64];
 
-    problems_init(&found);
-    problems_read(&found, value_get(answer->root, "errors"), false);
-    problems_read(&found, value_get(answer->root, "warnings"), true);
+    diagnostics_init(&found);
+    diagnostics_read(&found, value_get(answer->root, "errors"), false);
+    diagnostics_read(&found, value_get(answer->root, "warnings"), true);
     for (size_t i = 0; i < found.count; i++) {
         struct problem problem = found.items[i];
         if ((!takes_all && !is_lasting(problem.code)) || is_known(into, &problem))
@@ -276,9 +277,9 @@ static void take_problems(struct parts *parts, const struct answer *answer, bool
         if (problem.item > 0 && (size_t)problem.item <= parts->sent_count)
             problem.item = parts->files->change.items[parts->sent[problem.item - 1]].place;
         snprintf(code, sizeof code, "%.*s", SLICE_ARG(problem.code));
-        problems_add(into, &problem, code, "%.*s", SLICE_ARG(problem.message));
+        diagnostics_add(into, &problem, code, "%.*s", SLICE_ARG(problem.message));
     }
-    problems_deinit(&found);
+    diagnostics_deinit(&found);
 }
 
 /* Only the leader can tell that a sealed secret is unchanged. */
@@ -310,8 +311,8 @@ static int report_rejection(struct parts *parts, const struct answer *answer, si
 
     if (answer->status != 422 || errors == NULL || errors->count == 0)
         return answer_fail(parts->invocation, answer);
-    take_problems(parts, answer, part == 0);
-    if (part > 0 && !problems_failed(&parts->files->problems))
+    take_diagnostics(parts, answer, part == 0);
+    if (part > 0 && !diagnostics_failed(&parts->files->diagnostics))
         return EXIT_OK;
     files_complain(parts->files, parts->invocation);
     return EXIT_INVALID;
@@ -346,7 +347,7 @@ static int check_parts(struct parts *parts, struct client *client,
         if (answer.status >= 300)
             exit_code = report_rejection(parts, &answer, part);
         else
-            take_problems(parts, &answer, parts->rollout.part_count == 1);
+            take_diagnostics(parts, &answer, parts->rollout.part_count == 1);
         if (answer.status < 300 && option_value(parts->invocation, "--dry-run") != NULL)
             take_actions(parts, &answer, false);
         answer_free(part == 0 ? ret_answer : &answer);
@@ -376,7 +377,7 @@ static int take_response(struct parts *parts, const struct answer *answer, size_
                     "and its objects have changed since",
                     part + 1, parts->rollout.part_count, (unsigned long long)revision);
     parts->revision = revision;
-    take_problems(parts, answer, parts->rollout.part_count == 1);
+    take_diagnostics(parts, answer, parts->rollout.part_count == 1);
     take_actions(parts, answer, part > 0 && part + 1 == parts->rollout.part_count);
     for (size_t i = 0; i < parts->sent_count; i++)
         if (parts->files->change.items[parts->sent[i]].action != CHANGE_UNCHANGED)
@@ -430,7 +431,7 @@ static void summarise(struct parts *parts, struct answer *answer)
     emit_key(&emit, "changed");
     emit_bool(&emit, has_changed);
     emit_key(&emit, "warnings");
-    problems_emit(&parts->files->problems, &emit, true);
+    diagnostics_emit(&parts->files->diagnostics, &emit, true);
     emit_key(&emit, "parts");
     emit_u64(&emit, parts->rollout.part_count);
     emit_object_end(&emit);
@@ -504,8 +505,8 @@ static int execute(struct parts *parts, struct client *client, struct answer *re
     if (exit_code != EXIT_OK)
         return exit_code;
     /* The parts are sent without ?strict, because a later part may resolve a warning. */
-    if (is_strict && parts->files->problems.warnings > 0) {
-        problems_promote_warnings(&parts->files->problems);
+    if (is_strict && parts->files->diagnostics.warnings > 0) {
+        diagnostics_promote_warnings(&parts->files->diagnostics);
         files_complain(parts->files, invocation);
         return EXIT_INVALID;
     }
@@ -520,7 +521,7 @@ static int execute(struct parts *parts, struct client *client, struct answer *re
 int apply_parts(const struct invocation *invocation, struct files *files,
                 const char *selector)
 {
-    const uint64_t started_ms = instant_monotonic_ms();
+    const uint64_t started_ms = time_monotonic_ms();
     struct parts parts = {.invocation = invocation, .files = files};
     struct client *client = NULL;
     struct answer answer;
@@ -536,8 +537,9 @@ int apply_parts(const struct invocation *invocation, struct files *files,
         exit_code = execute(&parts, client, &answer);
     if (exit_code == EXIT_OK) {
         summarise(&parts, &answer);
-        answer.elapsed_ms = instant_monotonic_ms() - started_ms;
-        files->problems.count = files->problems.warnings = 0; /* the summary has them */
+        answer.elapsed_ms = time_monotonic_ms() - started_ms;
+        files->diagnostics.count = files->diagnostics.warnings =
+            0; /* the summary has them */
         send_init(&send, &parts.plain, "POST", SLICE("/v1/apply"));
         send.files = files;
         exit_code = send_tell(&send, &answer);

@@ -120,7 +120,7 @@ static int compare(struct invocation *invocation, struct files *files, const cha
         ((selector != NULL &&
           !change_prune(&files->change, &stored, slice_from_string(selector))) ||
          !change_compare(&files->change, &stored, 0, SLICE(""), &changed,
-                         &files->problems)))
+                         &files->diagnostics)))
         exit_code = fail(GW_NO_MEMORY, NULL, "out of memory");
     catalog_deinit(&stored);
     return exit_code == EXIT_OK && has_sealed(&files->change)

@@ -1,7 +1,7 @@
 /* history, rollback: what was changed, and back again. */
 #include "cli/core/output.h"
 #include "cli/core/pages.h"
-#include "cli/core/send.h"
+#include "cli/core/submit.h"
 
 #include <stdio.h>
 
@@ -136,8 +136,8 @@ int run_history(struct invocation *invocation)
     return EXIT_OK;
 }
 
-static void write_wish(struct buffer *body, const struct invocation *invocation,
-                       enum kind kind)
+static void write_request(struct buffer *body, const struct invocation *invocation,
+                          enum kind kind)
 {
     const char *to = option_value(invocation, "--to");
     const char *message = option_value(invocation, "--message");
@@ -180,7 +180,7 @@ int run_rollback(struct invocation *invocation)
     if (exit_code != EXIT_OK)
         return exit_code;
     send_init(&send, invocation, "POST", SLICE("/v1/rollback"));
-    write_wish(&send.body, invocation, kind);
+    write_request(&send.body, invocation, kind);
     exit_code = send_run(&send);
     send_deinit(&send);
     return exit_code;

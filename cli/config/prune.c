@@ -95,7 +95,7 @@ int prune_check_empty(const struct invocation *invocation, const struct files *f
 int prune_check_skipped(const struct invocation *invocation, const struct files *files,
                         const char *selector)
 {
-    const struct problems *problems = &files->skipped_problems;
+    const struct diagnostics *diagnostics = &files->skipped_diagnostics;
     struct guard guard = {.files = files};
     struct arena arena;
 
@@ -103,8 +103,8 @@ int prune_check_skipped(const struct invocation *invocation, const struct files 
         return EXIT_OK;
     arena_init(&arena, 0, 0);
     table_init(&guard.defined);
-    for (size_t i = 0; i < problems->count && guard.doubt.size == 0; i++) {
-        const struct problem *problem = &problems->items[i];
+    for (size_t i = 0; i < diagnostics->count && guard.doubt.size == 0; i++) {
+        const struct problem *problem = &diagnostics->items[i];
         if (!problem->is_warning)
             guard.doubt = arena_printf(&arena, "%.*s%s%.*s", SLICE_ARG(problem->file),
                                        problem->file.size > 0 ? ": " : "",

@@ -2,7 +2,7 @@
 #include "cli/config/describe.h"
 #include "cli/core/output.h"
 #include "cli/core/pages.h"
-#include "cli/core/send.h"
+#include "cli/core/submit.h"
 #include "model/catalog/resource.h"
 
 #include <stdio.h>

@@ -3,9 +3,9 @@
  *
  * What has come of a revision is kept until its id, which the last event carries, and
  * printed then: so nothing is printed twice, nor by halves, over any number of cuts. */
-#include "base/instant.h"
+#include "base/time.h"
 #include "cli/core/output.h"
-#include "cli/core/send.h"
+#include "cli/core/submit.h"
 #include "cli/core/terminal.h"
 
 #include <stdio.h>
@@ -141,7 +141,7 @@ static int follow(struct watching *watching, struct client *client, const struct
     for (;;) {
         struct answer answer;
         struct error err = ERROR_NONE;
-        uint64_t began_ms = instant_monotonic_ms();
+        uint64_t began_ms = time_monotonic_ms();
         enum result result = client_follow(client, call, &answer, &err);
         if (ferror(stdout) || err.code == GW_TOO_LARGE)
             return fail_error(&err, NULL);
@@ -158,7 +158,7 @@ static int follow(struct watching *watching, struct client *client, const struct
             fprintf(stderr, "connection lost behind revision %s: trying again\n",
                     watching->id);
         watching->is_lost = true;
-        pause_ms = instant_monotonic_ms() - began_ms > PAUSE_MAX ? PAUSE_MS : pause_ms;
+        pause_ms = time_monotonic_ms() - began_ms > PAUSE_MAX ? PAUSE_MS : pause_ms;
         usleep(pause_ms * 1000);
         pause_ms = pause_ms * 2 < PAUSE_MAX ? pause_ms * 2 : PAUSE_MAX;
     }

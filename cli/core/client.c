@@ -1,8 +1,8 @@
 /* Selects endpoints and credentials, and retries requests to the admin API. */
 #include "cli/core/client.h"
 
-#include "base/instant.h"
 #include "base/text.h"
+#include "base/time.h"
 #include "cli/core/context.h"
 #include "cli/core/endpoints.h"
 #include "cli/core/local_node.h"
@@ -354,8 +354,8 @@ static enum result call_any_endpoint(struct client *client, const struct call *c
 
     for (;;) {
         for (size_t i = 0; i < client->endpoint_count; i++) {
-            const struct call_deadlines by = share(call, instant_monotonic_ms(),
-                                                   deadline_ms, client->endpoint_count - i);
+            const struct call_deadlines by =
+                share(call, time_monotonic_ms(), deadline_ms, client->endpoint_count - i);
             bool was_sent;
             err->code = GW_OK;
             answer_init(ret_answer);
@@ -374,7 +374,7 @@ static enum result call_any_endpoint(struct client *client, const struct call *c
         }
         /* Nobody reached and nothing sent: at once an error. Sent and no answer: the same
          * request id is asked again until there is one. */
-        if (!may_have_run || instant_monotonic_ms() + 100 >= deadline_ms)
+        if (!may_have_run || time_monotonic_ms() + 100 >= deadline_ms)
             break;
         progress_pause(100 * 1000, "no answer yet: asking again");
     }
@@ -396,7 +396,7 @@ enum result client_call(struct client *client, const struct call *asked,
                         struct answer *ret_answer, struct error *err)
 {
     const struct call call = by_whom(client, asked);
-    const uint64_t deadline_ms = instant_monotonic_ms() + client->timeout_ms;
+    const uint64_t deadline_ms = time_monotonic_ms() + client->timeout_ms;
     const bool is_write =
         strcmp(call.method, "GET") != 0 && strcmp(call.method, "HEAD") != 0;
     const char *request_id = is_write ? call.request_id : NULL;
@@ -413,7 +413,7 @@ enum result client_call(struct client *client, const struct call *asked,
             call_any_endpoint(client, &call, request_id, deadline_ms, ret_answer, err);
         /* The last attempt gets enough time to report the missing quorum. */
         if (result != GW_OK || !client->retries_no_quorum || !is_no_quorum(ret_answer) ||
-            instant_monotonic_ms() + 2 * (uint64_t)SHARE_LEAST_MS >= deadline_ms)
+            time_monotonic_ms() + 2 * (uint64_t)SHARE_LEAST_MS >= deadline_ms)
             return result;
         answer_free(ret_answer);
         progress_pause(200 * 1000, "no quorum: retrying");
@@ -444,7 +444,7 @@ enum result client_follow(struct client *client, const struct call *asked,
 
     for (size_t i = 0; i < client->endpoint_count; i++) {
         struct slice endpoint = client->endpoints[client->first];
-        const uint64_t by_ms = instant_monotonic_ms() + client->timeout_ms;
+        const uint64_t by_ms = time_monotonic_ms() + client->timeout_ms;
         const struct call_deadlines by = {by_ms, by_ms, by_ms};
         bool was_sent;
         *err = ERROR_NONE;

@@ -1,7 +1,7 @@
 /* Turns an error response of the admin API into a message, a next step and an exit code. */
 #include "cli/core/client.h"
 
-#include "model/value/problems.h"
+#include "model/value/diagnostics.h"
 
 /* What is not there is listed by another command than that for objects. */
 static const char *list_of(const char *words)
@@ -117,19 +117,19 @@ int answer_fail(const struct invocation *invocation, const struct answer *answer
     if (detail.size == 0)
         detail = value_text(answer->root, "title");
 
-    struct problems problems;
-    problems_init(&problems);
-    problems_read(&problems, value_get(answer->root, "errors"), false);
-    if (problems.count > 0) {
+    struct diagnostics diagnostics;
+    diagnostics_init(&diagnostics);
+    diagnostics_read(&diagnostics, value_get(answer->root, "errors"), false);
+    if (diagnostics.count > 0) {
         struct buffer text;
         buffer_init(&text, 0);
-        problems_print(&problems, &text, NULL, NULL);
+        diagnostics_print(&diagnostics, &text, NULL, NULL);
         fwrite(text.data, 1, text.size, stderr);
         buffer_deinit(&text);
     } else {
         failure_print(detail.size > 0 ? detail : SLICE("the server gave no reason"));
     }
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
 
     const struct value *changed = value_get(answer->root, "changed");
     if (changed != NULL && changed->type == VALUE_LIST && changed->count > 0) {

@@ -1,10 +1,10 @@
 #include "cli/core/context.h"
 
 #include "base/buffer.h"
-#include "base/emit.h"
+#include "base/json_write.h"
 #include "cli/core/command.h"
 #include "cli/core/endpoints.h"
-#include "model/value/problems.h"
+#include "model/value/diagnostics.h"
 #include "model/value/value.h"
 #include "pki/certificate.h"
 #include "pki/key.h"
@@ -103,16 +103,16 @@ static enum result set_current(const char *name, struct error *err)
 enum result context_parse(struct slice text, const char *path, struct arena *arena,
                           struct context *ret_context, struct error *err)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct buffer endpoints;
 
-    problems_init(&problems);
-    struct value *list = yaml_read(arena, slice_from_string(path), text, &problems);
+    diagnostics_init(&diagnostics);
+    struct value *list = yaml_read(arena, slice_from_string(path), text, &diagnostics);
     if (list == NULL)
         error_set(err, GW_MALFORMED, "%s:%u: %.*s", path,
-                  problems.count > 0 ? problems.items[0].line : 0,
-                  SLICE_ARG(problems_first(&problems)));
-    problems_deinit(&problems);
+                  diagnostics.count > 0 ? diagnostics.items[0].line : 0,
+                  SLICE_ARG(diagnostics_first(&diagnostics)));
+    diagnostics_deinit(&diagnostics);
     if (list == NULL)
         return GW_MALFORMED;
     const struct value *root = list->first;

@@ -2,7 +2,7 @@
 #include "cli/core/credential.h"
 
 #include "cli/core/output.h"
-#include "cli/core/send.h"
+#include "cli/core/submit.h"
 #include "model/formats/units.h"
 #include "pki/base64.h"
 #include "pki/random.h"
@@ -25,7 +25,7 @@ void credential_make(struct credential_made *made, const char *prefix, uint64_t 
     slice_to_hex(slice_of(hash, sizeof hash), made->sha256);
     random_hex(made->id, (sizeof made->id - 1) / 2);
     if (ttl_ms > 0)
-        instant_format(instant_wall_ms() + ttl_ms, made->expires);
+        time_format(time_wall_ms() + ttl_ms, made->expires);
     random_wipe(bytes, sizeof bytes);
     random_wipe(text.data, text.size);
     buffer_deinit(&text);

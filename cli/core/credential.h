@@ -3,15 +3,15 @@
 #ifndef GW_CLI_CORE_CREDENTIAL_H
 #define GW_CLI_CORE_CREDENTIAL_H
 
-#include "base/emit.h"
-#include "base/instant.h"
+#include "base/json_write.h"
+#include "base/time.h"
 #include "cli/core/client.h"
 
 struct credential_made {
     char text[64]; /* itself */
     char id[9];
     char sha256[65];
-    char expires[INSTANT_TEXT_SIZE]; /* empty: never */
+    char expires[TIME_TEXT_SIZE]; /* empty: never */
 };
 
 /* `prefix` tells people and scanners what they found. `ttl_ms` 0: it is good for ever. */

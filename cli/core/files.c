@@ -16,11 +16,11 @@ static int add_path(struct files *files, const char *path)
     struct error err = ERROR_NONE;
 
     if (strcmp(path, "-") == 0) {
-        source_files_add_stream(&files->source, stdin, path, &files->problems, &err);
+        source_files_add_stream(&files->source, stdin, path, &files->diagnostics, &err);
         if (files->source.object_count == before)
             source_walk_note_empty(&files->walk, path);
     } else {
-        source_walk_add(&files->walk, path, &files->source, &files->problems, &err);
+        source_walk_add(&files->walk, path, &files->source, &files->diagnostics, &err);
     }
     return err.code == GW_OK ? EXIT_OK : fail_error(&err, "gwctl … -f FILE");
 }
@@ -37,12 +37,12 @@ static const char **allowed_names(struct arena *arena, const char *names)
     return list;
 }
 
-static bool is_told_on_line(const struct problems *problems, size_t count,
+static bool is_told_on_line(const struct diagnostics *diagnostics, size_t count,
                             const struct problem *problem)
 {
     for (size_t i = 0; i < count; i++) {
-        if (problems->items[i].line == problem->line &&
-            slice_equal(problems->items[i].file, problem->file))
+        if (diagnostics->items[i].line == problem->line &&
+            slice_equal(diagnostics->items[i].file, problem->file))
             return true;
     }
     return false;
@@ -51,24 +51,25 @@ static bool is_told_on_line(const struct problems *problems, size_t count,
 /* A value whose variable is not set is of no type either: once is enough to say so. */
 static void decode(struct files *files)
 {
-    struct problems found;
-    size_t told = files->problems.count;
+    struct diagnostics found;
+    size_t told = files->diagnostics.count;
     char code[64];
 
     if (told == 0) {
-        source_decode(&files->source, &files->change, &files->problems);
+        source_decode(&files->source, &files->change, &files->diagnostics);
         return;
     }
-    problems_init(&found);
+    diagnostics_init(&found);
     source_decode(&files->source, &files->change, &found);
     for (size_t i = 0; i < found.count; i++) {
         const struct problem *problem = &found.items[i];
-        if (is_told_on_line(&files->problems, told, problem))
+        if (is_told_on_line(&files->diagnostics, told, problem))
             continue;
         snprintf(code, sizeof code, "%.*s", SLICE_ARG(problem->code));
-        problems_add(&files->problems, problem, code, "%.*s", SLICE_ARG(problem->message));
+        diagnostics_add(&files->diagnostics, problem, code, "%.*s",
+                        SLICE_ARG(problem->message));
     }
-    problems_deinit(&found);
+    diagnostics_deinit(&found);
 }
 
 /* --- secrets -------------------------------------------------------------- */
@@ -132,10 +133,10 @@ static void init(struct files *files, bool is_recursive)
     memset(files, 0, sizeof *files);
     source_init(&files->source);
     change_init(&files->change);
-    problems_init(&files->problems);
+    diagnostics_init(&files->diagnostics);
     source_walk_init(&files->walk, is_recursive);
     source_init(&files->skipped);
-    problems_init(&files->skipped_problems);
+    diagnostics_init(&files->skipped_diagnostics);
 }
 
 static int open_files(struct files *files, const struct invocation *invocation,
@@ -155,7 +156,7 @@ static int open_files(struct files *files, const struct invocation *invocation,
         return exit_code;
     source_walk_inspect(
         &files->walk, option_value(invocation, "--prune") != NULL ? &files->skipped : NULL,
-        &files->skipped_problems);
+        &files->skipped_diagnostics);
     const bool rejects_skipped =
         files->walk.skipped_count > 0 && option_value(invocation, "--strict") != NULL;
     if (rejects_skipped && source_walk_is_broken_link(files->walk.skipped[0]))
@@ -171,22 +172,22 @@ static int open_files(struct files *files, const struct invocation *invocation,
         .get = source_files_getenv,
         .allowed = names != NULL ? allowed_names(&files->source.arena, names) : NULL,
     };
-    bool is_read = !problems_failed(&files->problems);
+    bool is_read = !diagnostics_failed(&files->diagnostics);
     progress_show("checking %zu objects", files->source.object_count);
     if (is_read && option_value(invocation, "--no-env") == NULL) {
-        struct problems ignored; /* only the names of skipped objects matter */
-        source_substitute(&files->source, &environment, &files->problems);
-        problems_init(&ignored);
+        struct diagnostics ignored; /* only the names of skipped objects matter */
+        source_substitute(&files->source, &environment, &files->diagnostics);
+        diagnostics_init(&ignored);
         source_substitute(&files->skipped, &environment, &ignored);
-        problems_deinit(&ignored);
+        diagnostics_deinit(&ignored);
     }
     if (is_read)
         source_load_content(&files->source, source_files_read, NULL, &environment,
-                            &files->problems);
+                            &files->diagnostics);
     struct sealing sealing = {.invocation = invocation};
     if (is_read)
         source_seal_secrets(&files->source, source_files_read, is_sealing ? seal : NULL,
-                            &sealing, &environment, &files->problems);
+                            &sealing, &environment, &files->diagnostics);
     if (is_read && sealing.exit_code == EXIT_OK)
         decode(files);
     progress_clear();
@@ -209,10 +210,10 @@ int files_open_one(struct files *files, const char *path)
     init(files, false);
     struct error err = ERROR_NONE;
     int exit_code =
-        source_files_add_file(&files->source, path, &files->problems, &err) == GW_OK
+        source_files_add_file(&files->source, path, &files->diagnostics, &err) == GW_OK
             ? EXIT_OK
             : fail_error(&err, "gwctl … -f FILE");
-    files->is_decoded = exit_code == EXIT_OK && !problems_failed(&files->problems);
+    files->is_decoded = exit_code == EXIT_OK && !diagnostics_failed(&files->diagnostics);
     if (files->is_decoded)
         decode(files);
     return exit_code;
@@ -221,11 +222,11 @@ int files_open_one(struct files *files, const char *path)
 void files_close(struct files *files)
 {
     change_deinit(&files->change);
-    problems_deinit(&files->problems);
+    diagnostics_deinit(&files->diagnostics);
     source_deinit(&files->source);
     source_walk_deinit(&files->walk);
     source_deinit(&files->skipped);
-    problems_deinit(&files->skipped_problems);
+    diagnostics_deinit(&files->skipped_diagnostics);
 }
 
 int files_finish(struct files *files, int exit_code)
@@ -243,7 +244,7 @@ int files_finish(struct files *files, int exit_code)
                     "warning: skipped the directory '%s', which %s resource files; -R "
                     "reads it\n",
                     files->walk.skipped[i],
-                    problems_failed(&files->skipped_problems) ? "may hold" : "holds");
+                    diagnostics_failed(&files->skipped_diagnostics) ? "may hold" : "holds");
     files_close(files);
     return exit_code;
 }
@@ -260,7 +261,7 @@ struct change_item *files_find_item(struct files *files, const struct value *ent
 
 /* References to names that nobody defines may be to what the cluster holds, or to what
  * stands in a text that could not be read, so only near misses are told of them. */
-static void keep_sure(struct problems *into, const struct problems *from)
+static void keep_sure(struct diagnostics *into, const struct diagnostics *from)
 {
     char code[64];
 
@@ -269,14 +270,14 @@ static void keep_sure(struct problems *into, const struct problems *from)
         if (slice_equal(problem->code, SLICE("not_defined")) && problem->hint.size == 0)
             continue;
         snprintf(code, sizeof code, "%.*s", SLICE_ARG(problem->code));
-        problems_add(into, problem, code, "%.*s", SLICE_ARG(problem->message));
+        diagnostics_add(into, problem, code, "%.*s", SLICE_ARG(problem->message));
     }
 }
 
 static void check(struct files *files, const struct catalog *known, bool is_all)
 {
     struct catalog catalog;
-    struct problems found;
+    struct diagnostics found;
 
     if (known != NULL)
         catalog_clone(known, &catalog);
@@ -285,15 +286,15 @@ static void check(struct files *files, const struct catalog *known, bool is_all)
     catalog_apply(&catalog, &files->change, NULL, NULL);
     if (known != NULL) { /* so that the review knows which objects are unchanged */
         size_t changed;
-        problems_init(&found);
+        diagnostics_init(&found);
         change_compare(&files->change, known, 0, SLICE(""), &changed, &found);
-        problems_deinit(&found);
+        diagnostics_deinit(&found);
     }
-    problems_init(&found);
-    catalog_check(&catalog, &files->change, NULL, 0, is_all ? &files->problems : &found);
+    diagnostics_init(&found);
+    catalog_check(&catalog, &files->change, NULL, 0, is_all ? &files->diagnostics : &found);
     if (!is_all)
-        keep_sure(&files->problems, &found);
-    problems_deinit(&found);
+        keep_sure(&files->diagnostics, &found);
+    diagnostics_deinit(&found);
     catalog_deinit(&catalog);
 }
 
@@ -309,20 +310,22 @@ void files_check_alone(struct files *files)
 
 bool files_complain(struct files *files, const struct invocation *invocation)
 {
-    bool has_errors = problems_failed(&files->problems);
+    bool has_errors = diagnostics_failed(&files->diagnostics);
     struct buffer text;
 
-    if (files->problems.count == 0 || (invocation->quiet && !has_errors))
+    if (files->diagnostics.count == 0 || (invocation->quiet && !has_errors))
         return has_errors;
     buffer_init(&text, 0);
-    source_locate(&files->source, &files->problems);
+    source_locate(&files->source, &files->diagnostics);
     if (invocation->output == OUTPUT_JSON && has_errors) {
         struct error err;
-        error_set(&err, GW_INVALID, "%.*s", SLICE_ARG(problems_first(&files->problems)));
-        problem_write(&text, &err, &(struct problem_extra){.problems = &files->problems});
+        error_set(&err, GW_INVALID, "%.*s",
+                  SLICE_ARG(diagnostics_first(&files->diagnostics)));
+        problem_write(&text, &err,
+                      &(struct problem_extra){.diagnostics = &files->diagnostics});
         buffer_append_byte(&text, '\n');
     } else {
-        source_print(&files->source, &files->problems, &text);
+        source_print(&files->source, &files->diagnostics, &text);
     }
     if (text.size > 0)
         fwrite(text.data, 1, text.size, stderr);

@@ -19,13 +19,13 @@ bool files_seal_key(const struct invocation *invocation, struct seal_target *ret
 struct files {
     struct source source;
     struct change change; /* decoded objects */
-    struct problems problems;
+    struct diagnostics diagnostics;
     bool is_decoded; /* every text could be read: nothing is missing from `change` */
     struct source_walk walk;
     /* With --prune: the objects of the skipped directories, and what was unreadable there.
      */
     struct source skipped;
-    struct problems skipped_problems;
+    struct diagnostics skipped_diagnostics;
 };
 
 /* Reads every -f. Returns EXIT_OK, or the exit code after a sentence (a file that

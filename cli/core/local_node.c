@@ -1,9 +1,9 @@
 #include "cli/core/local_node.h"
 
 #include "base/data_dir.h"
-#include "base/instant.h"
+#include "base/time.h"
 #include "cli/core/progress.h"
-#include "model/value/problems.h"
+#include "model/value/diagnostics.h"
 #include "model/value/value.h"
 #include "net/http/admin_call.h"
 #include "net/socket/listener.h"
@@ -26,15 +26,15 @@ static struct slice configured_socket(struct arena *arena, const char *data_dir)
     const struct slice path = arena_printf(arena, "%s/gwd.yaml", data_dir);
     const struct value *documents = NULL;
     struct error ignored = ERROR_NONE;
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct buffer text;
 
     buffer_init(&text, 0);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     if (path.size > 0 &&
         keyfile_read(arena_string(arena, path), SETTINGS_MAX, &text, &ignored) == GW_OK)
-        documents = yaml_read(arena, path, buffer_slice(&text), &problems);
-    problems_deinit(&problems);
+        documents = yaml_read(arena, path, buffer_slice(&text), &diagnostics);
+    diagnostics_deinit(&diagnostics);
     buffer_deinit(&text);
     return value_text(value_get(documents != NULL ? documents->first : NULL, "admin"),
                       "socket");
@@ -120,14 +120,14 @@ static bool is_socket_new(const char *path)
         return false;
     const uint64_t created_ms =
         (uint64_t)info.st_mtim.tv_sec * 1000 + (uint64_t)info.st_mtim.tv_nsec / 1000000;
-    return instant_wall_ms() - created_ms < FIRST_LEADER_MS;
+    return time_wall_ms() - created_ms < FIRST_LEADER_MS;
 }
 
 /* Locates the socket on every call, because a first start writes gwd.yaml. */
 static bool should_wait(struct arena *arena, struct local_node_wait wait,
                         uint64_t started_ms)
 {
-    const uint64_t waited_ms = instant_monotonic_ms() - started_ms;
+    const uint64_t waited_ms = time_monotonic_ms() - started_ms;
     struct error err = ERROR_NONE;
     struct slice endpoint;
     const char *path = NULL;
@@ -151,7 +151,7 @@ static bool should_wait(struct arena *arena, struct local_node_wait wait,
 enum result local_node_find(struct arena *arena, struct local_node_wait wait,
                             struct slice *ret_endpoint, struct error *err)
 {
-    const uint64_t started_ms = instant_monotonic_ms();
+    const uint64_t started_ms = time_monotonic_ms();
 
     for (;;) {
         struct arena scratch;

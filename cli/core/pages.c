@@ -189,19 +189,19 @@ int pages_decode(const struct answer *page, pages_resource_fn take, void *owner)
 
     for (const struct value *item = value_get(page->root, "items")->first;
          item != NULL && exit_code == EXIT_OK; item = item->next) {
-        struct problems problems;
-        problems_init(&problems);
-        struct resource *resource = resource_decode(item, SLICE(""), 0, &problems);
+        struct diagnostics diagnostics;
+        diagnostics_init(&diagnostics);
+        struct resource *resource = resource_decode(item, SLICE(""), 0, &diagnostics);
         if (resource == NULL)
             exit_code = fail(GW_FAILED, "use a gwctl that is as new as the nodes",
                              "cannot decode the cluster's '%.*s/%.*s': %.*s",
                              SLICE_ARG(value_text(item, "kind")),
                              SLICE_ARG(value_text(value_get(item, "metadata"), "name")),
-                             SLICE_ARG(problems_first(&problems)));
+                             SLICE_ARG(diagnostics_first(&diagnostics)));
         else
             exit_code = take(owner, item, resource);
         resource_unref(resource);
-        problems_deinit(&problems);
+        diagnostics_deinit(&diagnostics);
     }
     return exit_code;
 }

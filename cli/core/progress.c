@@ -1,7 +1,7 @@
 /* A line that wraps could not be taken away, so it is cut to the terminal's width. */
 #include "cli/core/progress.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "cli/core/terminal.h"
 
 #include <stdarg.h>
@@ -23,12 +23,12 @@ void progress_init(const struct invocation *invocation)
 
     is_wanted = !invocation->quiet && isatty(STDERR_FILENO) &&
                 (terminal == NULL || strcmp(terminal, "dumb") != 0);
-    begun_ms = instant_monotonic_ms();
+    begun_ms = time_monotonic_ms();
 }
 
 __attribute__((format(printf, 1, 0))) static void show(const char *format, va_list args)
 {
-    const uint64_t now_ms = instant_monotonic_ms();
+    const uint64_t now_ms = time_monotonic_ms();
     struct winsize window;
     char line[256];
 

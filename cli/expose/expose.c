@@ -6,7 +6,7 @@
  * change that redirects or moves requests opens its Listeners in an earlier transaction. */
 #include "cli/core/internal_root.h"
 #include "cli/core/output.h"
-#include "cli/core/send.h"
+#include "cli/core/submit.h"
 #include "cli/expose/expose_curl.h"
 #include "model/catalog/resource.h"
 #include "model/formats/units.h"

@@ -1,5 +1,5 @@
 /* gwctl unexpose: removes what `gwctl expose` created for a host, in one transaction. */
-#include "cli/core/send.h"
+#include "cli/core/submit.h"
 #include "cli/expose/expose_plan.h"
 #include "model/catalog/resource.h"
 

@@ -4,7 +4,7 @@
  * is hidden than what is declared secret: people put tokens into headers, URLs and matches
  * too. A part that cannot be had says why in its place, since a bundle is wanted when
  * things are bad. */
-#include "base/instant.h"
+#include "base/time.h"
 #include "cli/core/client.h"
 #include "cli/core/credential_file.h"
 #include "cli/core/progress.h"
@@ -82,10 +82,10 @@ static void emit_part(struct emit *emit, struct client *client, const char *name
 
 static void emit_bundle(struct buffer *out, struct client *client)
 {
-    char now[INSTANT_TEXT_SIZE], path[64];
+    char now[TIME_TEXT_SIZE], path[64];
     struct emit emit;
 
-    instant_format(instant_wall_ms(), now);
+    time_format(time_wall_ms(), now);
     emit_init(&emit, out, true);
     emit_object(&emit);
     emit_text(&emit, "at", slice_from_string(now));

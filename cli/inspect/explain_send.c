@@ -3,7 +3,7 @@
  */
 #include "cli/inspect/explain_send.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "http/http_url.h"
 #include "http/uri.h"
 #include "model/formats/units.h"
@@ -72,7 +72,7 @@ static enum result add_sent(struct answer *explained, const struct answer *answe
 enum result explain_send(const struct invocation *invocation, struct answer *explained,
                          struct error *err)
 {
-    const uint64_t begun_ms = instant_monotonic_ms();
+    const uint64_t begun_ms = time_monotonic_ms();
     const uint64_t deadline_ms = begun_ms + invocation->timeout_ms;
     struct blocking *connection = NULL;
     struct answer answer;
@@ -103,7 +103,7 @@ enum result explain_send(const struct invocation *invocation, struct answer *exp
     is_done =
         is_done && dial(&url, invocation->timeout_ms, &connection, err) == GW_OK &&
         answer_request_head(&answer, connection, &request, deadline_ms, err) == GW_OK &&
-        add_sent(explained, &answer, instant_monotonic_ms() - begun_ms, err) == GW_OK;
+        add_sent(explained, &answer, time_monotonic_ms() - begun_ms, err) == GW_OK;
     blocking_close(connection);
     buffer_deinit(&headers);
     answer_free(&answer);

@@ -10,12 +10,12 @@
  * a write that is repeated with its request id is known if the snapshot has it.
  *
  * The log begins empty behind a label, as after the install of a dump. */
-#include "base/instant.h"
+#include "base/time.h"
 #include "cli/offline/restore_review.h"
 #include "cli/offline/snapshot.h"
 #include "cli/offline/snapshot_file.h"
-#include "node/setup/founding.h"
-#include "raft/fsm/keeping.h"
+#include "node/setup/new_cluster.h"
+#include "raft/fsm/retention.h"
 #include "raft/replica/conf.h"
 #include "store/format.h"
 #include "store/history.h"
@@ -33,7 +33,7 @@
 #define CLOCK_BEGAN_MS   1767225600000ull /* 2026 */
 
 struct restoring {
-    struct founding founding;
+    struct new_cluster new_cluster;
     struct snapshot_file file;
     uint64_t index;     /* of the restore: applied, and the revision */
     struct buffer keys; /* of all records, packed */
@@ -86,10 +86,10 @@ static enum result turn_records(struct restoring *restoring, struct txn *txn)
 }
 
 static enum result put_records(struct restoring *restoring, struct txn *txn,
-                               const struct founding_records *records)
+                               const struct new_cluster_records *records)
 {
     char node_key[NODE_KEY_SIZE], token_key[TOKEN_ID_LIMIT + 8];
-    const bool has_token = restoring->founding.has_token;
+    const bool has_token = restoring->new_cluster.has_token;
     struct buffer out;
     enum result result = GW_OK;
 
@@ -121,7 +121,7 @@ static enum result begin_history(struct restoring *restoring, struct txn *txn,
                                  const struct record_state *state)
 {
     const struct history_header header = {.stamp_ms = state->now_ms,
-                                          .wall_ms = restoring->founding.now_ms,
+                                          .wall_ms = restoring->new_cluster.now_ms,
                                           .actor = SLICE("restore")};
     struct buffer entry;
     enum result result = txn_clear(txn, ENV_HISTORY);
@@ -136,13 +136,13 @@ static enum result begin_history(struct restoring *restoring, struct txn *txn,
         result = GW_NO_MEMORY;
     if (result == GW_OK)
         result =
-            history_append(txn, restoring->index, buffer_slice(&entry), KEEPING_HISTORY);
+            history_append(txn, restoring->index, buffer_slice(&entry), RETENTION_HISTORY);
     buffer_deinit(&entry);
     return result;
 }
 
 static enum result write_state(struct restoring *restoring, struct txn *txn,
-                               const struct founding_records *records, struct slice conf)
+                               const struct new_cluster_records *records, struct slice conf)
 {
     const struct backup *backup = &restoring->file.backup;
     const uint64_t term = backup->header.label.term + 1;
@@ -179,21 +179,21 @@ static enum result write_state(struct restoring *restoring, struct txn *txn,
 
 static enum result make_store(struct restoring *restoring, struct error *err)
 {
-    const struct offline_options *options = restoring->founding.options;
+    const struct offline_options *options = restoring->new_cluster.options;
     const struct env_options env_options = {
         .dir = options->data_dir,
         .create = true,
         .maps_limit_at_once = true,
         /* Pages of one large transaction are written twice over, at most. */
         .map_size_bytes = (8ull << 30) + 4 * restoring->file.size};
-    struct founding_records records;
+    struct new_cluster_records records;
     struct slice conf = conf_encode_founder(FOUNDER_ID);
     struct env *env = NULL;
     struct txn *txn;
 
     if (conf.data == NULL)
         return error_set(err, GW_NO_MEMORY, "make the first configuration");
-    if (founding_records(&restoring->founding, &records, err) != GW_OK ||
+    if (new_cluster_records(&restoring->new_cluster, &records, err) != GW_OK ||
         env_open(&env_options, &env, err) != GW_OK)
         goto out;
     enum result result = env_begin_write(env, &txn);
@@ -366,23 +366,23 @@ enum result offline_snapshot_restore(const struct offline_options *options,
     filled.if_needed = false;
     if (directory_open(&filled, &restored.made, &was_there, err) == GW_OK &&
         check_region(&restoring, filled.region, err) == GW_OK) {
-        founding_init(&restoring.founding, &filled, &restored.made, instant_wall_ms());
+        new_cluster_init(&restoring.new_cluster, &filled, &restored.made, time_wall_ms());
         if (key != NULL) {
-            restoring.founding.key = *key;
-            restoring.founding.has_key = true;
+            restoring.new_cluster.key = *key;
+            restoring.new_cluster.has_key = true;
         }
-        restoring.index = revision_after(backup->header.label.index, instant_wall_ms());
+        restoring.index = revision_after(backup->header.label.index, time_wall_ms());
         restored.revision = restoring.index;
         restored.from_revision = backup->header.state.revision;
         snprintf(restored.from_cluster, sizeof restored.from_cluster, "%.*s",
                  SLICE_ARG(backup->about.cluster_id));
-        if (founding_make(&restoring.founding, err) == GW_OK &&
+        if (new_cluster_make(&restoring.new_cluster, err) == GW_OK &&
             make_store(&restoring, err) == GW_OK &&
-            founding_write(&restoring.founding, err) == GW_OK)
+            new_cluster_write(&restoring.new_cluster, err) == GW_OK)
             *ret_restored = restored;
         else
-            founding_remove_half(&filled);
-        founding_deinit(&restoring.founding);
+            new_cluster_remove_half(&filled);
+        new_cluster_deinit(&restoring.new_cluster);
     }
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
         free(texts[i]);

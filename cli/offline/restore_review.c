@@ -13,19 +13,19 @@ static bool take_resource(void *owner, struct slice key, const struct record *re
 
 void restore_review(struct txn *txn, struct buffer *out)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct catalog catalog;
     struct change change;
 
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     catalog_init(&catalog);
     change_init(&change);
     change.is_restore = true;
     if (record_walk(txn, SLICE(""), take_resource, &change) == GW_OK &&
         catalog_apply(&catalog, &change, NULL, NULL))
-        review_change(&catalog, &change, &problems);
-    problems_print(&problems, out, NULL, NULL);
+        review_change(&catalog, &change, &diagnostics);
+    diagnostics_print(&diagnostics, out, NULL, NULL);
     change_deinit(&change);
     catalog_deinit(&catalog);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
 }

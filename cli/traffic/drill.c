@@ -1,6 +1,6 @@
 /* drill list, run, abort, report. Who runs one waits for it, and the node that runs it
  * notices when they are gone: then everything is taken back. --detach lets it be. */
-#include "base/instant.h"
+#include "base/time.h"
 #include "cli/core/client.h"
 #include "cli/core/output.h"
 #include "cli/core/progress.h"
@@ -149,12 +149,12 @@ int run_drill_report(struct invocation *invocation)
 
 static int wait_for(struct invocation *invocation, const char *id)
 {
-    uint64_t heard_ms = instant_monotonic_ms();
+    uint64_t heard_ms = time_monotonic_ms();
 
     for (;;) {
         struct answer answer;
         int exit_code = get(invocation, id, true, &answer);
-        uint64_t now_ms = instant_monotonic_ms();
+        uint64_t now_ms = time_monotonic_ms();
         if (exit_code == EXIT_OK) {
             heard_ms = now_ms;
             struct slice state = value_text(answer.root, "state");

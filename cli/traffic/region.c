@@ -1,6 +1,6 @@
 /* region list, drain, evacuate, restore. Before a verb does anything it says what the
  * regions that receive the traffic bear and could bear. */
-#include "base/instant.h"
+#include "base/time.h"
 #include "cli/core/client.h"
 #include "cli/core/output.h"
 #include "cli/core/progress.h"
@@ -133,12 +133,12 @@ static int wait_for(struct invocation *invocation, const char *name, const char 
                     struct answer *answer)
 {
     const uint64_t deadline_ms =
-        instant_monotonic_ms() +
+        time_monotonic_ms() +
         (invocation->has_timeout ? invocation->timeout_ms : (uint64_t)WAIT_MS);
 
     while (!slice_equal(value_text(region_in(answer, name), "state"),
                         slice_from_string(state))) {
-        if (instant_monotonic_ms() >= deadline_ms)
+        if (time_monotonic_ms() >= deadline_ms)
             return fail(GW_TIMEOUT, "gwctl region list",
                         "region '%s' is still %.*s; the order stands", name,
                         SLICE_ARG(value_text(region_in(answer, name), "state")));

@@ -14,8 +14,8 @@ void catalog_init(struct catalog *catalog)
 static void drop_index(struct catalog *catalog)
 {
     catalog->is_indexed = false;
-    shelf_deinit(&catalog->referrers);
-    shelf_deinit(&catalog->matches);
+    cow_set_deinit(&catalog->referrers);
+    cow_set_deinit(&catalog->matches);
 }
 
 void catalog_deinit(struct catalog *catalog)
@@ -23,7 +23,7 @@ void catalog_deinit(struct catalog *catalog)
     if (catalog == NULL)
         return;
     for (int kind = 0; kind < KIND_COUNT; kind++)
-        shelf_deinit(&catalog->shelves[kind]);
+        cow_set_deinit(&catalog->shelves[kind]);
     drop_index(catalog);
     catalog_init(catalog);
 }
@@ -33,10 +33,10 @@ void catalog_clone(const struct catalog *catalog, struct catalog *ret_copy)
     catalog_init(ret_copy);
     ret_copy->revision = catalog->revision;
     for (int kind = 0; kind < KIND_COUNT; kind++)
-        shelf_share(&catalog->shelves[kind], &ret_copy->shelves[kind]);
+        cow_set_share(&catalog->shelves[kind], &ret_copy->shelves[kind]);
     ret_copy->is_indexed = catalog->is_indexed;
-    shelf_share(&catalog->referrers, &ret_copy->referrers);
-    shelf_share(&catalog->matches, &ret_copy->matches);
+    cow_set_share(&catalog->referrers, &ret_copy->referrers);
+    cow_set_share(&catalog->matches, &ret_copy->matches);
 }
 
 bool catalog_index(struct catalog *catalog)
@@ -59,14 +59,15 @@ bool catalog_index(struct catalog *catalog)
 
 static bool put(struct catalog *catalog, const struct resource *resource)
 {
-    struct shelf *shelf = &catalog->shelves[resource->kind];
-    uint64_t order = shelf_name_order(resource->name);
+    struct cow_set *cow_set = &catalog->shelves[resource->kind];
+    uint64_t order = cow_set_name_order(resource->name);
 
     if (!catalog->is_indexed)
-        return shelf_put(shelf, order, resource);
-    const struct resource *old = shelf_get(shelf, order, resource->kind, resource->name);
+        return cow_set_put(cow_set, order, resource);
+    const struct resource *old =
+        cow_set_get(cow_set, order, resource->kind, resource->name);
     return (old == NULL || catalog_index_remove(catalog, old)) &&
-           shelf_put(shelf, order, resource) && catalog_index_put(catalog, resource);
+           cow_set_put(cow_set, order, resource) && catalog_index_put(catalog, resource);
 }
 
 bool catalog_put(struct catalog *catalog, const struct resource *resource)
@@ -93,15 +94,15 @@ bool catalog_with_broken(const struct catalog *after, const struct change *chang
 static bool remove_named(struct catalog *catalog, enum kind kind, struct slice name,
                          bool *ret_found)
 {
-    struct shelf *shelf = &catalog->shelves[kind];
-    uint64_t order = shelf_name_order(name);
-    const struct resource *old = shelf_get(shelf, order, kind, name);
+    struct cow_set *cow_set = &catalog->shelves[kind];
+    uint64_t order = cow_set_name_order(name);
+    const struct resource *old = cow_set_get(cow_set, order, kind, name);
 
     *ret_found = old != NULL;
     if (old == NULL)
         return true;
     return (!catalog->is_indexed || catalog_index_remove(catalog, old)) &&
-           shelf_remove(shelf, order, kind, name, ret_found);
+           cow_set_remove(cow_set, order, kind, name, ret_found);
 }
 
 bool catalog_delete(struct catalog *catalog, enum kind kind, struct slice name)
@@ -162,14 +163,14 @@ const struct resource *catalog_get(const struct catalog *catalog, enum kind kind
 {
     if (kind >= KIND_COUNT)
         return NULL;
-    return shelf_get(&catalog->shelves[kind], shelf_name_order(name), kind, name);
+    return cow_set_get(&catalog->shelves[kind], cow_set_name_order(name), kind, name);
 }
 
 const struct resource *catalog_any(const struct catalog *catalog, enum kind kind)
 {
-    struct shelf_cursor cursor = shelf_first(&catalog->shelves[kind]);
+    struct cow_set_cursor cursor = cow_set_first(&catalog->shelves[kind]);
 
-    return shelf_next(&cursor);
+    return cow_set_next(&cursor);
 }
 
 const struct cluster_spec *catalog_cluster(const struct catalog *catalog)

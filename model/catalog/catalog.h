@@ -7,15 +7,15 @@
 #ifndef GW_MODEL_CATALOG_CATALOG_H
 #define GW_MODEL_CATALOG_CATALOG_H
 
+#include "model/catalog/cow_set.h"
 #include "model/catalog/resource.h"
-#include "model/catalog/shelf.h"
 
 struct catalog {
     uint64_t revision;
-    struct shelf shelves[KIND_COUNT]; /* by name */
+    struct cow_set shelves[KIND_COUNT]; /* by name */
     bool is_indexed;
-    struct shelf referrers; /* who refers to something, by the hash of that: its own */
-    struct shelf matches;   /* routes, by the hashes of what they match */
+    struct cow_set referrers; /* who refers to something, by the hash of that: its own */
+    struct cow_set matches;   /* routes, by the hashes of what they match */
 };
 
 struct change;
@@ -58,12 +58,12 @@ bool catalog_with_broken(const struct catalog *after, const struct change *chang
 const struct resource *catalog_get(const struct catalog *catalog, enum kind kind,
                                    struct slice name);
 /* All of a kind in order of name. */
-#define catalog_each(catalog, kind, resource)                                        \
-    for (struct shelf_cursor resource##_at = shelf_first(&(catalog)->shelves[kind]); \
-         ((resource) = shelf_next(&resource##_at)) != NULL;)
+#define catalog_each(catalog, kind, resource)                                            \
+    for (struct cow_set_cursor resource##_at = cow_set_first(&(catalog)->shelves[kind]); \
+         ((resource) = cow_set_next(&resource##_at)) != NULL;)
 static inline size_t catalog_count(const struct catalog *catalog, enum kind kind)
 {
-    return shelf_count(&catalog->shelves[kind]);
+    return cow_set_count(&catalog->shelves[kind]);
 }
 /* The only or first one of a kind, borrowed, or NULL. */
 const struct resource *catalog_any(const struct catalog *catalog, enum kind kind);
@@ -89,7 +89,7 @@ bool catalog_lacks_witness(const struct member_region *members, size_t count);
  * `change` NULL: everything. `members` may be NULL: not known (gwctl). */
 bool catalog_check(const struct catalog *after, const struct change *change,
                    const struct member_region *members, size_t member_count,
-                   struct problems *problems);
+                   struct diagnostics *diagnostics);
 
 /* catalog_index.c, for catalog.c and the checks. */
 bool catalog_index_put(struct catalog *catalog, const struct resource *resource);

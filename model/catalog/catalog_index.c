@@ -15,7 +15,7 @@ uint64_t catalog_reference_order(enum kind kind, struct slice name)
 }
 
 struct visit {
-    struct shelf *shelf;
+    struct cow_set *cow_set;
     const struct resource *resource;
     bool is_removal, failed;
 };
@@ -28,9 +28,9 @@ static void change_item(void *context, uint64_t order)
 
     if (visit->is_removal)
         visit->failed |=
-            !shelf_remove(visit->shelf, order, resource->kind, resource->name, &found);
+            !cow_set_remove(visit->cow_set, order, resource->kind, resource->name, &found);
     else
-        visit->failed |= !shelf_put(visit->shelf, order, resource);
+        visit->failed |= !cow_set_put(visit->cow_set, order, resource);
 }
 
 static void visit_reference(void *context, const char *path, const char *label,
@@ -46,7 +46,7 @@ static bool change_index(struct catalog *catalog, const struct resource *resourc
 {
     struct visit visit = {.resource = resource, .is_removal = is_removal};
 
-    visit.shelf = &catalog->referrers;
+    visit.cow_set = &catalog->referrers;
     schema_references(kind_schema(resource->kind), resource->spec, "", visit_reference,
                       &visit);
     const struct policy_spec *policy = review_match_policy(resource);
@@ -57,7 +57,7 @@ static bool change_index(struct catalog *catalog, const struct resource *resourc
     if (resource->kind != KIND_ROUTE || resource->has_holes)
         return !visit.failed;
     const struct route_match *match = &resource->route->match;
-    visit.shelf = &catalog->matches;
+    visit.cow_set = &catalog->matches;
     for (size_t i = 0; i < route_clash_hosts(match); i++)
         change_item(&visit, route_clash_order(resource, i));
     return route_shadow_orders(resource, change_item, &visit) && !visit.failed;

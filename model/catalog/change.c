@@ -131,9 +131,9 @@ static bool keep_broken(struct change *change, struct resource *resource, int32_
 const struct resource *change_decode_object(struct change *change, const struct value *root,
                                             struct slice file, int32_t place,
                                             const struct change_item **ret_twin,
-                                            struct problems *problems)
+                                            struct diagnostics *diagnostics)
 {
-    struct resource *resource = resource_decode_broken(root, file, place, problems);
+    struct resource *resource = resource_decode_broken(root, file, place, diagnostics);
     *ret_twin = NULL;
     if (resource == NULL) {
         change_note_failed(change, root);
@@ -147,25 +147,25 @@ const struct resource *change_decode_object(struct change *change, const struct 
     bool ok = resource->is_broken ? keep_broken(change, resource, place)
                                   : change_put(change, resource, place);
     if (!ok)
-        problems_add(problems, NULL, "no_memory", "out of memory");
+        diagnostics_add(diagnostics, NULL, "no_memory", "out of memory");
     return ok ? resource : NULL;
 }
 
 static void decode_object(struct change *change, const struct value *root, int32_t place,
-                          struct problems *problems)
+                          struct diagnostics *diagnostics)
 {
     const struct change_item *twin;
-    change_decode_object(change, root, SLICE(""), place, &twin, problems);
+    change_decode_object(change, root, SLICE(""), place, &twin, diagnostics);
     if (twin == NULL)
         return;
     struct problem at = {.item = place, .path = SLICE("metadata.name")};
-    problems_add(problems, &at, "duplicate_object",
-                 "%s/%.*s is given twice, first as objects[%d]", kind_name(twin->kind),
-                 SLICE_ARG(twin->name), twin->place - 1);
+    diagnostics_add(diagnostics, &at, "duplicate_object",
+                    "%s/%.*s is given twice, first as objects[%d]", kind_name(twin->kind),
+                    SLICE_ARG(twin->name), twin->place - 1);
 }
 
 static void decode_delete(struct change *change, const struct value *value, size_t index,
-                          struct problems *problems)
+                          struct diagnostics *diagnostics)
 {
     struct slice word = value_text(value, "kind"), name = value_text(value, "name");
     enum kind kind = kind_by_name(word);
@@ -173,33 +173,33 @@ static void decode_delete(struct change *change, const struct value *value, size
     snprintf(path, sizeof path, "delete[%zu]", index);
     struct problem at = {.path = slice_from_string(path)};
     if (kind == KIND_NONE || name.size == 0)
-        problems_add(problems, &at, "bad_value", "a delete needs a kind and a name");
+        diagnostics_add(diagnostics, &at, "bad_value", "a delete needs a kind and a name");
     else if (change_given(change, kind, name) != NULL)
-        problems_add(problems, &at, "duplicate_object", "%s/%.*s is given twice",
-                     kind_name(kind), SLICE_ARG(name));
+        diagnostics_add(diagnostics, &at, "duplicate_object", "%s/%.*s is given twice",
+                        kind_name(kind), SLICE_ARG(name));
     else if (!change_delete(change, kind, name))
-        problems_add(problems, &at, "not_found", "%s/%.*s: not found", kind_name(kind),
-                     SLICE_ARG(name));
+        diagnostics_add(diagnostics, &at, "not_found", "%s/%.*s: not found",
+                        kind_name(kind), SLICE_ARG(name));
 }
 
 bool change_decode(struct change *change, const struct value *body,
-                   struct problems *problems)
+                   struct diagnostics *diagnostics)
 {
-    size_t errors = problems->errors;
+    size_t errors = diagnostics->errors;
     const struct value *objects = value_get(body, "objects");
     const struct value *deletes = value_get(body, "delete");
     if (body == NULL || body->type != VALUE_MAP ||
         (objects != NULL && objects->type != VALUE_LIST) ||
         (deletes != NULL && deletes->type != VALUE_LIST)) {
-        problems_add(problems, NULL, "bad_type",
-                     "the body needs a list 'objects' or 'delete'");
+        diagnostics_add(diagnostics, NULL, "bad_type",
+                        "the body needs a list 'objects' or 'delete'");
         return false;
     }
     size_t count =
         (objects == NULL ? 0 : objects->count) + (deletes == NULL ? 0 : deletes->count);
     if (count > CHANGE_ITEMS_MAX) {
-        problems_add(problems, NULL, "too_many", "more than %d objects in one transaction",
-                     CHANGE_ITEMS_MAX);
+        diagnostics_add(diagnostics, NULL, "too_many",
+                        "more than %d objects in one transaction", CHANGE_ITEMS_MAX);
         return false;
     }
     for (const struct value *v = body->first; v != NULL; v = v->next)
@@ -207,19 +207,19 @@ bool change_decode(struct change *change, const struct value *body,
             !slice_equal(v->key, SLICE("delete")) &&
             !slice_equal(v->key, SLICE("message")) &&
             !slice_equal(v->key, SLICE("preconditions")))
-            problems_add(problems, &(struct problem){.path = v->key}, "unknown_field",
-                         "unknown field '%.*s' in the body",
-                         v->key.size > 80 ? 80 : (int)v->key.size, v->key.data);
+            diagnostics_add(diagnostics, &(struct problem){.path = v->key}, "unknown_field",
+                            "unknown field '%.*s' in the body",
+                            v->key.size > 80 ? 80 : (int)v->key.size, v->key.data);
     change->message = arena_copy(&change->arena, value_text(body, "message"));
     int32_t place = 1;
     for (const struct value *v = objects == NULL ? NULL : objects->first; v != NULL;
          v = v->next)
-        decode_object(change, v, place++, problems);
+        decode_object(change, v, place++, diagnostics);
     size_t index = 0;
     for (const struct value *v = deletes == NULL ? NULL : deletes->first; v != NULL;
          v = v->next)
-        decode_delete(change, v, index++, problems);
-    return problems->errors == errors;
+        decode_delete(change, v, index++, diagnostics);
+    return diagnostics->errors == errors;
 }
 
 void change_emit(struct emit *emit, const struct change *change)
@@ -285,9 +285,9 @@ static bool keep_keys(struct resource *resource, const struct resource *old)
 }
 
 bool change_compare(struct change *change, const struct catalog *before, uint64_t now_ms,
-                    struct slice by, size_t *ret_changed, struct problems *problems)
+                    struct slice by, size_t *ret_changed, struct diagnostics *diagnostics)
 {
-    size_t changed = 0, errors = problems->errors;
+    size_t changed = 0, errors = diagnostics->errors;
     for (size_t i = 0; i < change->count; i++) {
         struct change_item *item = &change->items[i];
         const struct resource *old = catalog_get(before, item->kind, item->name);
@@ -297,12 +297,12 @@ bool change_compare(struct change *change, const struct catalog *before, uint64_
             item->action = CHANGE_DELETED;
             changed++;
             if (old == NULL)
-                problems_add(problems, NULL, "not_found", "%s/%.*s: not found",
-                             kind_name(item->kind), SLICE_ARG(item->name));
+                diagnostics_add(diagnostics, NULL, "not_found", "%s/%.*s: not found",
+                                kind_name(item->kind), SLICE_ARG(item->name));
             continue;
         }
         if (!change->is_merged && !keep_keys(item->resource, old))
-            problems_add(problems, NULL, "no_memory", "out of memory");
+            diagnostics_add(diagnostics, NULL, "no_memory", "out of memory");
         resource_stamp(item->resource, old, now_ms, by);
         item->action = old == NULL                           ? CHANGE_CREATED
                        : resource_equal(old, item->resource) ? CHANGE_UNCHANGED
@@ -313,22 +313,22 @@ bool change_compare(struct change *change, const struct catalog *before, uint64_
             changed++;
     }
     *ret_changed = changed;
-    return problems->errors == errors;
+    return diagnostics->errors == errors;
 }
 
 bool change_validate(struct change *change, const struct catalog *before,
                      const struct member_region *members, size_t member_count,
                      uint64_t now_ms, struct slice by, struct catalog *ret_after,
-                     size_t *ret_changed, struct problems *problems)
+                     size_t *ret_changed, struct diagnostics *diagnostics)
 {
     catalog_clone(before, ret_after);
     if (!catalog_apply(ret_after, change, NULL, NULL)) {
-        problems_add(problems, NULL, "no_memory", "out of memory");
+        diagnostics_add(diagnostics, NULL, "no_memory", "out of memory");
         return false;
     }
-    change_compare(change, before, now_ms, by, ret_changed, problems);
-    catalog_check(ret_after, change, members, member_count, problems);
-    return !problems_failed(problems);
+    change_compare(change, before, now_ms, by, ret_changed, diagnostics);
+    catalog_check(ret_after, change, members, member_count, diagnostics);
+    return !diagnostics_failed(diagnostics);
 }
 
 const char *change_action_word(enum change_action action)

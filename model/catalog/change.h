@@ -47,7 +47,7 @@ bool change_put(struct change *change, struct resource *resource, int32_t place)
 const struct resource *change_decode_object(struct change *change, const struct value *root,
                                             struct slice file, int32_t place,
                                             const struct change_item **ret_twin,
-                                            struct problems *problems);
+                                            struct diagnostics *diagnostics);
 bool change_delete(struct change *change, enum kind kind, struct slice name);
 
 /* The body of POST /v1/apply: {"objects": [...], "delete": [{kind, name}],
@@ -55,7 +55,7 @@ bool change_delete(struct change *change, enum kind kind, struct slice name);
  * reported, with `path` "objects[3].spec..." and the item; an object given twice is an
  * error. False if there was an error. */
 bool change_decode(struct change *change, const struct value *body,
-                   struct problems *problems);
+                   struct diagnostics *diagnostics);
 /* The reverse. */
 void change_emit(struct emit *emit, const struct change *change);
 /* A delete for each resource of `before` that `selector` matches and that the
@@ -66,7 +66,7 @@ bool change_prune(struct change *change, const struct catalog *before,
  * A delete of what is not there is an error. The number of items that change
  * something goes to *ret_changed. False if there was an error. */
 bool change_compare(struct change *change, const struct catalog *before, uint64_t now_ms,
-                    struct slice by, size_t *ret_changed, struct problems *problems);
+                    struct slice by, size_t *ret_changed, struct diagnostics *diagnostics);
 /* The whole check of a change before it is proposed: compares, applies it to a
  * copy of `before`, checks the copy. *ret_after is the copy, to be ended by the
  * caller, also on failure. May be called after a failed change_decode, to find
@@ -74,7 +74,7 @@ bool change_compare(struct change *change, const struct catalog *before, uint64_
 bool change_validate(struct change *change, const struct catalog *before,
                      const struct member_region *members, size_t member_count,
                      uint64_t now_ms, struct slice by, struct catalog *ret_after,
-                     size_t *ret_changed, struct problems *problems);
+                     size_t *ret_changed, struct diagnostics *diagnostics);
 /* Remembers an object that did not decode, so that no reference to it is
  * reported as missing. */
 void change_note_failed(struct change *change, const struct value *root);

@@ -251,7 +251,7 @@ struct check {
     const struct catalog *after;
     const struct change *change;
     uint64_t format;
-    struct problems *problems;
+    struct diagnostics *diagnostics;
     struct catalog before; /* valid if `has_before` */
     bool has_before;
 };
@@ -288,16 +288,17 @@ static void report(struct check *check, const struct limit *limit,
                             .item = item->place,
                             .is_warning = limit->is_warning || check->change->is_restore};
     if (is_for_format) {
-        problems_add(check->problems, &place, "format",
-                     "%s: %zu %s exceed the limit of %zu before stored format %d: upgrade "
-                     "every node, then run gwctl cluster upgrade finalize",
-                     object, count, limit->what, limit->format_6_max,
-                     CONFIG_LIMITS_RAISED_FORMAT);
+        diagnostics_add(
+            check->diagnostics, &place, "format",
+            "%s: %zu %s exceed the limit of %zu before stored format %d: upgrade "
+            "every node, then run gwctl cluster upgrade finalize",
+            object, count, limit->what, limit->format_6_max, CONFIG_LIMITS_RAISED_FORMAT);
         return;
     }
     place.hint = slice_from_string(limit->hint);
-    problems_add(check->problems, &place, "too_many", "%s: %zu %s exceed the limit of %zu",
-                 object, count, limit->what, limit->max);
+    diagnostics_add(check->diagnostics, &place, "too_many",
+                    "%s: %zu %s exceed the limit of %zu", object, count, limit->what,
+                    limit->max);
 }
 
 /* Returns false if it reported a problem. */
@@ -312,8 +313,8 @@ static bool check_count(struct check *check, const struct limit *limit,
                               ? limit->count(&check->before, region)
                               : COUNT_FAILED;
     if (before == COUNT_FAILED)
-        problems_add(check->problems, &(struct problem){.item = item->place}, "no_memory",
-                     "count the %s: out of memory", limit->what);
+        diagnostics_add(check->diagnostics, &(struct problem){.item = item->place},
+                        "no_memory", "count the %s: out of memory", limit->what);
     else if (count > before)
         report(check, limit, item, count);
     else
@@ -360,10 +361,10 @@ static void check_limit(struct check *check, const struct limit *limit)
 }
 
 void config_limits_check(const struct catalog *after, const struct change *change,
-                         uint64_t format, struct problems *problems)
+                         uint64_t format, struct diagnostics *diagnostics)
 {
     struct check check = {
-        .after = after, .change = change, .format = format, .problems = problems};
+        .after = after, .change = change, .format = format, .diagnostics = diagnostics};
 
     for (size_t i = 0; i < sizeof limits / sizeof *limits; i++)
         check_limit(&check, &limits[i]);

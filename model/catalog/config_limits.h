@@ -35,7 +35,7 @@
 /* Reports each count that `change` raises above its limit. `after` has the change applied,
  * and change_compare() has run. `format` is the cluster's stored format. */
 void config_limits_check(const struct catalog *after, const struct change *change,
-                         uint64_t format, struct problems *problems);
+                         uint64_t format, struct diagnostics *diagnostics);
 
 /* If the catalog has more than `max` objects of the kind, the oldest `max` are in effect.
  * Returns the oldest of the others, borrowed. NULL: all fit, or out of memory. */

@@ -4,11 +4,11 @@
  * More elements, of a newer version, are passed over. */
 #include "model/catalog/resource.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "model/catalog/resource_emit.h"
+#include "model/formats/msgpack_read.h"
 #include "model/formats/units.h"
-#include "model/formats/wire.h"
-#include "model/schema/rows.h"
+#include "model/schema/schema_macros.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -116,7 +116,7 @@ static bool set_name(struct resource *resource, struct slice name)
  */
 
 static bool root_error(const struct value *at, bool at_key, struct slice file, int32_t item,
-                       struct problems *problems, const char *code, const char *hint,
+                       struct diagnostics *diagnostics, const char *code, const char *hint,
                        const char *path, const char *text)
 {
     struct problem place = {
@@ -128,12 +128,12 @@ static bool root_error(const struct value *at, bool at_key, struct slice file, i
         .hint = slice_from_string(hint),
         .item = item,
     };
-    problems_add(problems, &place, code, "%s", text);
+    diagnostics_add(diagnostics, &place, code, "%s", text);
     return false;
 }
 
 static bool check_root(const struct value *root, struct slice file, int32_t item,
-                       struct problems *problems)
+                       struct diagnostics *diagnostics)
 {
     static const char *const known[] = {"apiVersion", "kind",   "metadata", "spec",
                                         "status",     "source", NULL};
@@ -158,26 +158,26 @@ static bool check_root(const struct value *root, struct slice file, int32_t item
         snprintf(text, sizeof text, "unknown field '%.*s' in the object",
                  v->key.size > 80 ? 80 : (int)v->key.size, v->key.data);
         snprintf(hint, sizeof hint, "did you mean '%s'?", best == NULL ? "" : best);
-        ok = root_error(v, true, file, item, problems, "unknown_field",
+        ok = root_error(v, true, file, item, diagnostics, "unknown_field",
                         best == NULL ? NULL : hint, "", text);
     }
     const struct value *version = value_get(root, "apiVersion");
     if (version == NULL)
-        ok = root_error(root, false, file, item, problems, "required", NULL, "apiVersion",
-                        "apiVersion is required (gw/v1)");
+        ok = root_error(root, false, file, item, diagnostics, "required", NULL,
+                        "apiVersion", "apiVersion is required (gw/v1)");
     else if (!slice_equal(version->text, SLICE(GW_API_VERSION)))
-        ok = root_error(version, false, file, item, problems, "bad_value", NULL,
+        ok = root_error(version, false, file, item, diagnostics, "bad_value", NULL,
                         "apiVersion", "apiVersion must be gw/v1");
     return ok;
 }
 
 static enum kind read_kind(const struct value *root, struct slice file, int32_t item,
-                           struct problems *problems)
+                           struct diagnostics *diagnostics)
 {
     const struct value *value = value_get(root, "kind");
     char text[160], hint[64];
     if (value == NULL || value->type != VALUE_SCALAR) {
-        root_error(root, false, file, item, problems, "required", NULL, "kind",
+        root_error(root, false, file, item, diagnostics, "required", NULL, "kind",
                    "kind is required");
         return KIND_NONE;
     }
@@ -188,7 +188,7 @@ static enum kind read_kind(const struct value *root, struct slice file, int32_t 
             return (enum kind)i;
         snprintf(text, sizeof text, "kind %s is not supported yet",
                  kind_name((enum kind)i));
-        root_error(value, false, file, item, problems, "unsupported_kind", NULL, "kind",
+        root_error(value, false, file, item, diagnostics, "unsupported_kind", NULL, "kind",
                    text);
         return KIND_NONE;
     }
@@ -196,7 +196,7 @@ static enum kind read_kind(const struct value *root, struct slice file, int32_t 
     snprintf(hint, sizeof hint, "did you mean '%s'?", nearest == NULL ? "" : nearest);
     snprintf(text, sizeof text, "unknown kind '%.*s'",
              value->text.size > 80 ? 80 : (int)value->text.size, value->text.data);
-    root_error(value, false, file, item, problems, "unknown_kind",
+    root_error(value, false, file, item, diagnostics, "unknown_kind",
                nearest == NULL ? NULL : hint, "kind", text);
     return KIND_NONE;
 }
@@ -219,22 +219,22 @@ static bool decode_part(struct decode *decode, const struct schema *schema,
 }
 
 struct resource *resource_decode_broken(const struct value *root, struct slice file,
-                                        int32_t item, struct problems *problems)
+                                        int32_t item, struct diagnostics *diagnostics)
 {
     if (root->type != VALUE_MAP) {
-        root_error(root, false, file, item, problems, "bad_type", NULL, "",
+        root_error(root, false, file, item, diagnostics, "bad_type", NULL, "",
                    "an object must be a map with apiVersion, kind, metadata and spec");
         return NULL;
     }
-    bool ok = check_root(root, file, item, problems);
-    enum kind kind = read_kind(root, file, item, problems);
+    bool ok = check_root(root, file, item, diagnostics);
+    enum kind kind = read_kind(root, file, item, diagnostics);
     if (kind == KIND_NONE)
         return NULL;
     const struct schema *schema = kind_schema(kind);
     struct resource *resource = resource_new(kind);
     void *spec = resource == NULL ? NULL : arena_alloc(&resource->arena, schema->size);
     if (spec == NULL) {
-        root_error(root, false, file, item, problems, "no_memory", NULL, "",
+        root_error(root, false, file, item, diagnostics, "no_memory", NULL, "",
                    "out of memory");
         resource_unref(resource);
         return NULL;
@@ -247,7 +247,7 @@ struct resource *resource_decode_broken(const struct value *root, struct slice f
         snprintf(object, sizeof object, "%s", kind_name(kind));
     struct decode decode = {
         .arena = &resource->arena,
-        .problems = problems,
+        .diagnostics = diagnostics,
         .file = file,
         .object = slice_from_string(object),
         .item = item,
@@ -259,7 +259,7 @@ struct resource *resource_decode_broken(const struct value *root, struct slice f
     if (metadata.name.size == 0) /* invalid: for messages alone */
         metadata.name = slice_sub(name, 0, 80);
     if (!set_name(resource, metadata.name)) {
-        root_error(root, false, file, item, problems, "no_memory", NULL, "",
+        root_error(root, false, file, item, diagnostics, "no_memory", NULL, "",
                    "out of memory");
         resource_unref(resource);
         return NULL;
@@ -275,9 +275,9 @@ struct resource *resource_decode_broken(const struct value *root, struct slice f
 }
 
 struct resource *resource_decode(const struct value *root, struct slice file, int32_t item,
-                                 struct problems *problems)
+                                 struct diagnostics *diagnostics)
 {
-    struct resource *resource = resource_decode_broken(root, file, item, problems);
+    struct resource *resource = resource_decode_broken(root, file, item, diagnostics);
     if (resource == NULL || !resource->is_broken)
         return resource;
     resource_unref(resource);
@@ -458,8 +458,8 @@ static void emit_pairs(struct emit *emit, const char *key, const struct pair *pa
 
 static void emit_time(struct emit *emit, const char *key, uint64_t wall_ms)
 {
-    char text[INSTANT_TEXT_SIZE];
-    instant_format(wall_ms, text);
+    char text[TIME_TEXT_SIZE];
+    time_format(wall_ms, text);
     emit_key(emit, key);
     emit_cstring(emit, text);
 }

@@ -19,7 +19,7 @@
 #include "model/kinds/kind_webhook.h"
 #include "model/schema/kind.h"
 #include "model/schema/schema.h"
-#include "model/value/problems.h"
+#include "model/value/diagnostics.h"
 #include "model/value/value.h"
 
 #define GW_API_VERSION      "gw/v1"
@@ -66,11 +66,11 @@ struct slice resource_packed_spec(struct slice value);
  * reported; NULL if one was an error. `item` as in struct problem, or 0. The
  * caller owns the one reference. */
 struct resource *resource_decode(const struct value *root, struct slice file, int32_t item,
-                                 struct problems *problems);
+                                 struct diagnostics *diagnostics);
 /* The same, but what had errors is given too, broken: with the fields that did
  * decode, and its name as it was written, valid or not. NULL: no kind, or no memory. */
 struct resource *resource_decode_broken(const struct value *root, struct slice file,
-                                        int32_t item, struct problems *problems);
+                                        int32_t item, struct diagnostics *diagnostics);
 struct resource *resource_ref(const struct resource *resource);
 void resource_unref(const struct resource *resource);
 

@@ -1,6 +1,6 @@
 #include "model/catalog/resource_list.h"
 
-#include "model/schema/schema_private.h"
+#include "model/schema/schema_internal.h"
 
 static void drop_extension_keys(struct value *map)
 {
@@ -29,10 +29,10 @@ static bool is_list_map(const struct value *map)
 }
 
 static bool check_list_map(const struct value *map, struct slice file,
-                           struct problems *problems)
+                           struct diagnostics *diagnostics)
 {
     const struct value *items = value_get(map, "items");
-    const size_t errors = problems->errors;
+    const size_t errors = diagnostics->errors;
 
     for (const struct value *entry = map->first; entry != NULL; entry = entry->next) {
         const struct problem place = {.file = file,
@@ -41,35 +41,36 @@ static bool check_list_map(const struct value *map, struct slice file,
                                       .width = (uint32_t)entry->key.size};
         /* With --prune, the resources of the other pages would be deleted. */
         if (slice_equal(entry->key, SLICE("continue")))
-            problems_add(problems, &place, "partial_list",
-                         "this is one page of a longer list: use gwctl export, or remove "
-                         "'continue' to apply only these items");
+            diagnostics_add(
+                diagnostics, &place, "partial_list",
+                "this is one page of a longer list: use gwctl export, or remove "
+                "'continue' to apply only these items");
         else if (slice_equal(entry->key, SLICE("kind")) && !is_list_kind(entry))
-            problems_add(problems, &place, "unknown_kind",
-                         "kind '%.*s' cannot have 'items': expected kind: List",
-                         SLICE_ARG(slice_sub(entry->text, 0, 80)));
+            diagnostics_add(diagnostics, &place, "unknown_kind",
+                            "kind '%.*s' cannot have 'items': expected kind: List",
+                            SLICE_ARG(slice_sub(entry->text, 0, 80)));
         else if (!has_word("apiVersion kind metadata items revision stale", entry->key))
-            problems_add(problems, &place, "unknown_field",
-                         "unknown field '%.*s' in a List: its resources go in 'items'",
-                         SLICE_ARG(slice_sub(entry->key, 0, 80)));
+            diagnostics_add(diagnostics, &place, "unknown_field",
+                            "unknown field '%.*s' in a List: its resources go in 'items'",
+                            SLICE_ARG(slice_sub(entry->key, 0, 80)));
     }
-    if (problems->errors == errors && (items == NULL || items->type != VALUE_LIST))
-        problems_add(
-            problems,
+    if (diagnostics->errors == errors && (items == NULL || items->type != VALUE_LIST))
+        diagnostics_add(
+            diagnostics,
             &(struct problem){.file = file, .line = map->line, .column = map->column},
             "bad_type", "a List needs 'items', a list of resources");
-    return problems->errors == errors;
+    return diagnostics->errors == errors;
 }
 
 bool resource_list_flatten(struct value *list, struct value *document, struct slice file,
-                           struct problems *problems)
+                           struct diagnostics *diagnostics)
 {
     if (document->type == VALUE_MAP) {
         drop_extension_keys(document);
         if (is_list_map(document))
-            return check_list_map(document, file, problems) &&
+            return check_list_map(document, file, diagnostics) &&
                    resource_list_flatten(list, value_get(document, "items"), file,
-                                         problems);
+                                         diagnostics);
     }
     if (document->type != VALUE_LIST) {
         value_append(list, document);
@@ -78,13 +79,13 @@ bool resource_list_flatten(struct value *list, struct value *document, struct sl
     bool ok = true;
     for (struct value *item = document->first, *next; item != NULL; item = next) {
         next = item->next;
-        ok = resource_list_flatten(list, item, file, problems) && ok;
+        ok = resource_list_flatten(list, item, file, diagnostics) && ok;
     }
     return ok;
 }
 
 struct value *resource_list_to_apply_body(struct arena *arena, struct value *body,
-                                          struct problems *problems)
+                                          struct diagnostics *diagnostics)
 {
     if (body->type != VALUE_LIST &&
         (value_get(body, "objects") != NULL ||
@@ -92,9 +93,9 @@ struct value *resource_list_to_apply_body(struct arena *arena, struct value *bod
         return body;
     struct value *map = value_new(arena, VALUE_MAP), *list = value_new(arena, VALUE_LIST);
     if (map == NULL || list == NULL) {
-        problems_add(problems, NULL, "no_memory", "out of memory");
+        diagnostics_add(diagnostics, NULL, "no_memory", "out of memory");
         return NULL;
     }
     value_set(map, SLICE("objects"), list);
-    return resource_list_flatten(list, body, SLICE(""), problems) ? map : NULL;
+    return resource_list_flatten(list, body, SLICE(""), diagnostics) ? map : NULL;
 }

@@ -3,8 +3,8 @@
 #include "model/catalog/schema_json.h"
 
 #include "model/catalog/resource_emit.h"
-#include "model/catalog/schema_json_private.h"
-#include "model/schema/schema_private.h"
+#include "model/catalog/schema_json_internal.h"
+#include "model/schema/schema_internal.h"
 
 #include <ctype.h>
 

@@ -4,7 +4,7 @@
  * first. So in a file, a number may be quoted, a string may look like a number, and any
  * value may contain ${NAME}. The patterns are ECMA-262 regular expressions. They may accept
  * more than the parsers in units.c and quantity.c, but never less. */
-#include "model/catalog/schema_json_private.h"
+#include "model/catalog/schema_json_internal.h"
 
 #include "model/formats/units.h"
 

@@ -2,7 +2,7 @@
 #include "model/formats/match_form.h"
 
 #include "base/buffer.h"
-#include "base/plant.h"
+#include "base/injected_bug.h"
 #include "http/uri.h"
 #include "http/uri_path.h"
 #include "model/formats/regex_token.h"

@@ -2,7 +2,7 @@
  * later ones (RFC 8536 §3.3). Times here are seconds since 1970. */
 #include "model/formats/time_zone.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -49,11 +49,11 @@ static int64_t days_to_month(int64_t year, int month)
            719468;
 }
 
-static struct instant_civil civil_of(int64_t time_s)
+static struct time_civil civil_of(int64_t time_s)
 {
-    struct instant_civil civil;
+    struct time_civil civil;
 
-    instant_civil(time_s < 0 ? 0 : (uint64_t)time_s * 1000, &civil);
+    time_civil(time_s < 0 ? 0 : (uint64_t)time_s * 1000, &civil);
     return civil;
 }
 
@@ -126,7 +126,7 @@ uint64_t time_zone_day_end_ms(const struct time_zone *zone, uint64_t wall_ms)
 uint64_t time_zone_month_end_ms(const struct time_zone *zone, uint64_t wall_ms)
 {
     const int64_t now_s = (int64_t)(wall_ms / 1000);
-    const struct instant_civil local = civil_of(now_s + offset_at(zone, now_s));
+    const struct time_civil local = civil_of(now_s + offset_at(zone, now_s));
 
     return reach_ms(zone, days_to_month((int64_t)local.year, (int)local.month + 1) * DAY_S,
                     now_s);

@@ -3,7 +3,7 @@
 #include "model/formats/units.h"
 #include "model/formats/url_format.h"
 #include "model/review/review.h"
-#include "model/schema/schema_private.h"
+#include "model/schema/schema_internal.h"
 
 #define HTTP  SLICE("http://")
 #define HTTPS SLICE("https://")

@@ -2,8 +2,8 @@
  * backup cannot come as him. */
 #include "model/kinds/kind_admin.h"
 
-#include "base/instant.h"
-#include "model/schema/rows.h"
+#include "base/time.h"
+#include "model/schema/schema_macros.h"
 
 static const char *const roles[] = {"viewer", "operator", "admin", NULL};
 
@@ -63,7 +63,7 @@ bool admin_token_is_good(const struct admin_token *token, uint64_t wall_ms)
     uint64_t until_ms;
 
     return token->expires.size == 0 ||
-           (instant_parse(token->expires, &until_ms) && wall_ms < until_ms);
+           (time_parse(token->expires, &until_ms) && wall_ms < until_ms);
 }
 
 bool admin_is_usable(const struct admin_spec *spec, uint64_t wall_ms)

@@ -4,8 +4,8 @@
  * files, there. */
 #include "model/kinds/kind_certificate.h"
 
-#include "base/instant.h"
-#include "model/schema/rows.h"
+#include "base/time.h"
+#include "model/schema/schema_macros.h"
 #include "model/schema/schema_url.h"
 #include "pki/certificate.h"
 #include "pki/chain.h"

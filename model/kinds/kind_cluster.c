@@ -3,7 +3,7 @@
 
 #include "model/formats/units.h"
 #include "model/formats/url_format.h"
-#include "model/schema/rows.h"
+#include "model/schema/schema_macros.h"
 
 static const char *const profiles[] = {"lan", "wan", NULL};
 static const char *const voters[] = {"auto", "1", "3", "5", "7", NULL};
@@ -116,8 +116,8 @@ static const struct field verdicts_fields[] = {
     DURATION(2, struct cluster_verdicts, confirm_ms, "confirm", .initial = "2s", .min = 0,
              .max = 600000, HONOURED,
              .help = "An older bad vote counts only if that node finds the same again."),
-    DURATION(3, struct cluster_verdicts, overlay_ms, "overlay", .initial = "10s", .min = 0,
-             .max = 600000, HONOURED,
+    DURATION(3, struct cluster_verdicts, local_eject_ms, "overlay", .initial = "10s",
+             .min = 0, .max = 600000, HONOURED,
              .help = "How long a node acts on its own view; 0s: it only votes."),
     RATE(4, struct cluster_verdicts, node_rate, "nodeRate", .initial = "20/1s", HONOURED,
          .help = "Batches of up to 64 votes per node."),

@@ -47,7 +47,7 @@ struct cluster_relay {
 
 struct cluster_verdicts {
     uint64_t set;
-    uint64_t evidence_ms, confirm_ms, overlay_ms;
+    uint64_t evidence_ms, confirm_ms, local_eject_ms;
     struct rate node_rate, rate;
     int64_t burst;
     uint32_t region_path, client_share;

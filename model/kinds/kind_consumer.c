@@ -3,7 +3,7 @@
 #include "model/kinds/kind_consumer.h"
 
 #include "model/formats/time_zone.h"
-#include "model/schema/rows.h"
+#include "model/schema/schema_macros.h"
 #include "pki/password.h"
 
 static const char *const importances[] = {"normal", "critical",    "high", "low",

@@ -6,7 +6,7 @@
 
 #include "model/formats/units.h"
 #include "model/formats/url_format.h"
-#include "model/schema/rows.h"
+#include "model/schema/schema_macros.h"
 #include "pki/jwks.h"
 
 static bool is_algorithm(struct slice text)

@@ -3,7 +3,7 @@
 #include "model/kinds/ca_bundle.h"
 
 #include "base/table.h"
-#include "model/schema/rows.h"
+#include "model/schema/schema_macros.h"
 #include "pki/certificate.h"
 
 static const char *const modes[] = {"http", "tcp", "tls-passthrough", NULL};

@@ -4,8 +4,8 @@
 
 #include "model/formats/units.h"
 #include "model/schema/content.h"
-#include "model/schema/rows.h"
-#include "model/schema/schema_private.h"
+#include "model/schema/schema_internal.h"
+#include "model/schema/schema_macros.h"
 
 extern const struct schema policy_auth_schema, policy_authorize_schema;
 

@@ -3,8 +3,8 @@
 
 #include "model/formats/claim_format.h"
 #include "model/formats/units.h"
-#include "model/schema/rows.h"
-#include "model/schema/schema_private.h"
+#include "model/schema/schema_internal.h"
+#include "model/schema/schema_macros.h"
 #include "model/schema/schema_url.h"
 
 #include <stdio.h>

@@ -2,7 +2,7 @@
  * regions, and with `clients` who is told by DNS of which region's nodes. */
 #include "model/kinds/kind_region.h"
 
-#include "model/schema/rows.h"
+#include "model/schema/schema_macros.h"
 
 static const char *const failbacks[] = {"auto", "manual", NULL};
 

@@ -3,7 +3,7 @@
 
 #include "model/formats/idn.h"
 #include "model/formats/units.h"
-#include "model/schema/rows.h"
+#include "model/schema/schema_macros.h"
 #include "model/schema/schema_url.h"
 
 static const char *const split_bys[] = {"request", "consumer", "client-ip", "cookie", NULL};

@@ -5,7 +5,7 @@
 
 #include "model/formats/endpoint_address.h"
 #include "model/kinds/endpoint_url.h"
-#include "model/schema/rows.h"
+#include "model/schema/schema_macros.h"
 #include "pki/certificate.h"
 
 extern const struct schema service_health_schema, service_breaker_schema,

@@ -1,9 +1,9 @@
 /* The fields of Service that judge endpoints: health, breaker, outlier, panic, and
- * the bulkhead. verdict/breaker/rules.h and the health thread go by them. */
+ * the bulkhead. resilience/breaker/rules.h and the health thread go by them. */
 #include "model/kinds/kind_service.h"
 
 #include "model/formats/units.h"
-#include "model/schema/rows.h"
+#include "model/schema/schema_macros.h"
 #include "model/schema/schema_url.h"
 
 extern const struct schema service_health_schema, service_breaker_schema,

@@ -3,7 +3,7 @@
 #include "model/kinds/kind_webhook.h"
 
 #include "model/formats/url_format.h"
-#include "model/schema/rows.h"
+#include "model/schema/schema_macros.h"
 
 static bool is_event(struct slice name)
 {

@@ -20,7 +20,7 @@
 struct check {
     const struct catalog *after;
     const struct change *change; /* NULL: everything is new */
-    struct problems *problems;
+    struct diagnostics *diagnostics;
     const struct resource *resource; /* whose references are walked */
     int32_t place;                   /* of `resource` if it is broken, else 0 */
     bool regions_only;
@@ -52,7 +52,7 @@ static const char *nearest(const struct check *check, enum kind kind, struct sli
 {
     const struct resource *resource, *best = NULL;
     size_t found = 3;
-    if (check->problems->errors > 100)
+    if (check->diagnostics->errors > 100)
         return NULL; /* a linear search; not for thousands of mistakes */
     catalog_each(check->after, kind, resource)
     {
@@ -101,9 +101,9 @@ static void visit_reference(void *context, const char *path, const char *label,
             return; /* was missing before: not this change's */
         place.item = 0;
         place.object = SLICE("");
-        problems_add(check->problems, &place, "in_use",
-                     "%s/%.*s cannot be deleted: %s refers to it (%s)", kind_name(kind),
-                     SLICE_ARG(name), object, path);
+        diagnostics_add(check->diagnostics, &place, "in_use",
+                        "%s/%.*s cannot be deleted: %s refers to it (%s)", kind_name(kind),
+                        SLICE_ARG(name), object, path);
         return;
     }
     const char *meant = nearest(check, kind, name);
@@ -112,11 +112,13 @@ static void visit_reference(void *context, const char *path, const char *label,
         place.hint = slice_from_string(hint);
     }
     if (label[0] != '\0')
-        problems_add(check->problems, &place, "not_defined", "%s %s: %s '%.*s' not defined",
-                     object, label, kind_word(kind), SLICE_ARG(name));
+        diagnostics_add(check->diagnostics, &place, "not_defined",
+                        "%s %s: %s '%.*s' not defined", object, label, kind_word(kind),
+                        SLICE_ARG(name));
     else
-        problems_add(check->problems, &place, "not_defined", "%s %s: %s '%.*s' not defined",
-                     object, path, kind_word(kind), SLICE_ARG(name));
+        diagnostics_add(check->diagnostics, &place, "not_defined",
+                        "%s %s: %s '%.*s' not defined", object, path, kind_word(kind),
+                        SLICE_ARG(name));
 }
 
 static void check_references(struct check *check, const struct resource *resource)
@@ -170,8 +172,8 @@ static bool check_referrers(struct check *check)
         if (item->resource != NULL)
             continue;
         uint64_t order = catalog_reference_order(item->kind, item->name);
-        struct shelf_cursor cursor = shelf_seek(&check->after->referrers, order);
-        while ((resource = shelf_next_of(&cursor, order)) != NULL) {
+        struct cow_set_cursor cursor = cow_set_seek(&check->after->referrers, order);
+        while ((resource = cow_set_next_of(&cursor, order)) != NULL) {
             const struct resource **place =
                 is_in_change(check, resource)
                     ? NULL
@@ -201,8 +203,8 @@ static bool is_told(const struct check *check, const struct resource *resource,
     char region[80];
     struct slice item = slice_from_string(path);
     snprintf(region, sizeof region, "%s.region", path);
-    for (size_t i = 0; resource->is_broken && i < check->problems->count; i++) {
-        const struct problem *problem = &check->problems->items[i];
+    for (size_t i = 0; resource->is_broken && i < check->diagnostics->count; i++) {
+        const struct problem *problem = &check->diagnostics->items[i];
         if (!problem->is_warning && problem->item == check->place &&
             (slice_equal(problem->path, slice_from_string(region)) ||
              (slice_equal(problem->path, item) &&
@@ -223,9 +225,9 @@ static void check_region_given(struct check *check, const struct resource *resou
     if (region.size > 0 || is_told(check, resource, path))
         return;
     struct problem place = place_of(check, resource, path, object, sizeof object);
-    problems_add(check->problems, &place, "required",
-                 "%s %s %.*s: region is required, since %zu Regions exist", object, word,
-                 SLICE_ARG(name), catalog_count(check->after, KIND_REGION));
+    diagnostics_add(check->diagnostics, &place, "required",
+                    "%s %s %.*s: region is required, since %zu Regions exist", object, word,
+                    SLICE_ARG(name), catalog_count(check->after, KIND_REGION));
 }
 
 static void check_endpoint_regions(struct check *check, const struct resource *resource)
@@ -263,12 +265,12 @@ static void check_cluster(struct check *check)
         struct problem place =
             place_of(check, resource, "metadata.name", object, sizeof object);
         if (other != NULL)
-            problems_add(check->problems, &place, "other_cluster",
-                         "%s: this cluster is '%.*s'; another cluster's file is refused",
-                         object, SLICE_ARG(other->name));
+            diagnostics_add(check->diagnostics, &place, "other_cluster",
+                            "%s: this cluster is '%.*s'; another cluster's file is refused",
+                            object, SLICE_ARG(other->name));
         else
-            problems_add(check->problems, &place, "other_cluster",
-                         "%s: there may be only one Cluster", object);
+            diagnostics_add(check->diagnostics, &place, "other_cluster",
+                            "%s: there may be only one Cluster", object);
     }
 }
 
@@ -305,10 +307,10 @@ static void check_bind(struct check *check, const struct resource *listener)
             continue;
         struct problem place =
             place_of(check, listener, "spec.bind", object, sizeof object);
-        problems_add(check->problems, &place, "bind_clash",
-                     "%s spec.bind: '%.*s' clashes with Listener/%.*s ('%.*s')", object,
-                     SLICE_ARG(listener->listener->bind), SLICE_ARG(other->name),
-                     SLICE_ARG(other->listener->bind));
+        diagnostics_add(check->diagnostics, &place, "bind_clash",
+                        "%s spec.bind: '%.*s' clashes with Listener/%.*s ('%.*s')", object,
+                        SLICE_ARG(listener->listener->bind), SLICE_ARG(other->name),
+                        SLICE_ARG(other->listener->bind));
     }
 }
 
@@ -340,9 +342,9 @@ static void check_redirect_targets(struct check *check)
                 continue;
             struct problem place =
                 place_of(check, resource, "spec.httpsRedirects", object, sizeof object);
-            problems_add(check->problems, &place, "not_allowed",
-                         "%s spec.httpsRedirects: the target Listener '%.*s' has no tls",
-                         object, SLICE_ARG(target->name));
+            diagnostics_add(check->diagnostics, &place, "not_allowed",
+                            "%s spec.httpsRedirects: the target Listener '%.*s' has no tls",
+                            object, SLICE_ARG(target->name));
         }
     }
 }
@@ -368,9 +370,9 @@ static void check_members(struct check *check, const struct member_region *membe
         if (members[i].region.size > 0 &&
             catalog_get(check->after, KIND_REGION, members[i].region) == NULL &&
             !is_failed(check, KIND_REGION, members[i].region))
-            problems_add(check->problems, &place, "member_region",
-                         "the Regions leave region '%.*s' of node '%.*s' undefined",
-                         SLICE_ARG(members[i].region), SLICE_ARG(members[i].node));
+            diagnostics_add(check->diagnostics, &place, "member_region",
+                            "the Regions leave region '%.*s' of node '%.*s' undefined",
+                            SLICE_ARG(members[i].region), SLICE_ARG(members[i].node));
 }
 
 static void check_quota_shares(struct check *check)
@@ -389,9 +391,9 @@ static void check_quota_shares(struct check *check)
             place = place_of(check, resource, "spec.quotaShare", object, sizeof object);
     }
     if (sum > 10000)
-        problems_add(check->problems, &place, "out_of_range",
-                     "quotaShare of all Regions together is %g%%, more than the whole",
-                     (double)sum / 100);
+        diagnostics_add(check->diagnostics, &place, "out_of_range",
+                        "quotaShare of all Regions together is %g%%, more than the whole",
+                        (double)sum / 100);
 }
 
 /* A machine without tzdata leaves the check to the node, which must have it. */
@@ -411,7 +413,7 @@ static void check_time_zone(struct check *check, const struct resource *consumer
         (is_node || err.code == GW_NOT_FOUND)) {
         const struct problem place =
             place_of(check, consumer, "spec.quota.timeZone", object, sizeof object);
-        problems_add(check->problems, &place, "bad_value", "%s", err.text);
+        diagnostics_add(check->diagnostics, &place, "bad_value", "%s", err.text);
     }
     arena_deinit(&arena);
 }
@@ -441,10 +443,11 @@ static void refuse_auto_failover(struct check *check)
             continue;
         struct problem place =
             place_of(check, resource, "spec.failover.mode", object, sizeof object);
-        problems_add(check->problems, &place, "no_witness",
-                     "%s: failover.mode 'auto' with voters in two regions; join a witness "
-                     "at a third site first",
-                     object);
+        diagnostics_add(
+            check->diagnostics, &place, "no_witness",
+            "%s: failover.mode 'auto' with voters in two regions; join a witness "
+            "at a third site first",
+            object);
     }
 }
 
@@ -456,17 +459,17 @@ struct touched {
 
 bool catalog_check(const struct catalog *after, const struct change *change,
                    const struct member_region *members, size_t member_count,
-                   struct problems *problems)
+                   struct diagnostics *diagnostics)
 {
-    size_t errors = problems->errors;
-    struct check check = {.after = after, .change = change, .problems = problems};
+    size_t errors = diagnostics->errors;
+    struct check check = {.after = after, .change = change, .diagnostics = diagnostics};
     struct touched touched = {.deleted = false};
     size_t broken = change == NULL ? 0 : change->broken_count;
     struct catalog scratch = {.revision = 0};
     const struct resource *resource;
     if (broken > 0) {
         if (!catalog_with_broken(after, change, &scratch)) {
-            problems_add(problems, NULL, "no_memory", "out of memory");
+            diagnostics_add(diagnostics, NULL, "no_memory", "out of memory");
             return false;
         }
         check.after = after = &scratch;
@@ -508,7 +511,7 @@ bool catalog_check(const struct catalog *after, const struct change *change,
         if (!after->is_indexed)
             check_others(&check, false, true);
         else if (!check_referrers(&check))
-            problems_add(problems, NULL, "no_memory", "out of memory");
+            diagnostics_add(diagnostics, NULL, "no_memory", "out of memory");
     }
     if (change != NULL && touched.kinds[KIND_REGION]) {
         if (touched.put_region)
@@ -533,11 +536,11 @@ bool catalog_check(const struct catalog *after, const struct change *change,
         check_redirect_targets(&check);
     }
     if (touched.kinds[KIND_ROUTE])
-        route_clash_check(after, change, problems);
+        route_clash_check(after, change, diagnostics);
     if (touched.kinds[KIND_ROUTE] || touched.kinds[KIND_LISTENER])
-        route_passthrough_check(after, change, problems);
+        route_passthrough_check(after, change, diagnostics);
     if (change != NULL)
-        review_change(after, change, problems);
+        review_change(after, change, diagnostics);
     catalog_deinit(&scratch);
-    return broken == 0 && problems->errors == errors;
+    return broken == 0 && diagnostics->errors == errors;
 }

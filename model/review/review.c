@@ -7,7 +7,7 @@
 
 static bool is_tolerated(const struct review *review, struct slice message)
 {
-    const struct problems *tolerated = review->tolerated;
+    const struct diagnostics *tolerated = review->tolerated;
 
     for (size_t i = 0; tolerated != NULL && i < tolerated->count; i++)
         if (slice_equal(tolerated->items[i].message, message))
@@ -35,7 +35,7 @@ __attribute__((format(printf, 6, 0))) static void report(struct review *review,
         .item = review->place,
         .is_warning = is_warning || is_tolerated(review, slice_from_string(message)),
     };
-    problems_add(review->problems, &place, code, "%s", message);
+    diagnostics_add(review->diagnostics, &place, code, "%s", message);
 }
 
 void review_error(struct review *review, const char *path, const char *code,
@@ -79,7 +79,7 @@ static void run_checks(struct review *review)
 }
 
 void review_stored(const struct catalog *catalog, const struct resource *resource,
-                   struct problems *problems)
+                   struct diagnostics *diagnostics)
 {
     struct arena scratch;
 
@@ -88,7 +88,7 @@ void review_stored(const struct catalog *catalog, const struct resource *resourc
                                 .resource = resource,
                                 .stored = resource,
                                 .scratch = &scratch,
-                                .problems = problems});
+                                .diagnostics = diagnostics});
     arena_deinit(&scratch);
 }
 
@@ -96,18 +96,18 @@ void review_stored(const struct catalog *catalog, const struct resource *resourc
  * such as turning on maintenance or disabling a consumer. */
 static void review_patched(struct review *review)
 {
-    struct problems earlier;
+    struct diagnostics earlier;
 
-    problems_init(&earlier);
+    diagnostics_init(&earlier);
     review_stored(review->catalog, review->stored, &earlier);
     review->tolerated = &earlier;
     run_checks(review);
     review->tolerated = NULL;
-    problems_deinit(&earlier);
+    diagnostics_deinit(&earlier);
 }
 
 void review_change(const struct catalog *after, const struct change *change,
-                   struct problems *problems)
+                   struct diagnostics *diagnostics)
 {
     struct catalog indexed;
     struct arena scratch;
@@ -115,7 +115,7 @@ void review_change(const struct catalog *after, const struct change *change,
     if (!after->is_indexed) {
         catalog_clone(after, &indexed);
         if (!catalog_index(&indexed)) {
-            problems_add(problems, NULL, "no_memory", "out of memory");
+            diagnostics_add(diagnostics, NULL, "no_memory", "out of memory");
             catalog_deinit(&indexed);
             return;
         }
@@ -129,7 +129,7 @@ void review_change(const struct catalog *after, const struct change *change,
             .resource = item->resource,
             .stored = item->stored,
             .scratch = &scratch,
-            .problems = problems,
+            .diagnostics = diagnostics,
             .place = item->place,
             .is_lenient = change->is_restore || item->action == CHANGE_UNCHANGED,
         };

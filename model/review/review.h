@@ -17,8 +17,8 @@ struct review {
     const struct resource *stored;   /* its version before the change; NULL: it is new */
     struct arena *scratch;           /* reset after each resource */
     /* private */
-    struct problems *problems;
-    const struct problems *tolerated; /* errors that count as warnings; may be NULL */
+    struct diagnostics *diagnostics;
+    const struct diagnostics *tolerated; /* errors that count as warnings; may be NULL */
     int32_t place;
     bool is_lenient; /* every error counts as a warning */
 };
@@ -38,10 +38,10 @@ const char *review_text(struct review *review, const char *format, ...)
 /* Reviews the objects that `change` puts. `after` has the change applied. Without
  * change_compare(), every object counts as new. */
 void review_change(const struct catalog *after, const struct change *change,
-                   struct problems *problems);
+                   struct diagnostics *diagnostics);
 /* Reviews one resource of `catalog`. Errors are reported as errors. */
 void review_stored(const struct catalog *catalog, const struct resource *resource,
-                   struct problems *problems);
+                   struct diagnostics *diagnostics);
 
 #define REVIEW_CHECK(function) void function(struct review *review);
 #include "model/review/review_checks.h"

@@ -132,8 +132,8 @@ void review_consumer_limit(struct review *review)
         catalog_count(catalog, KIND_ROUTE) == 0)
         return;
     const uint64_t order = REVIEW_ORDER_CONSUMER_LIMITS;
-    struct shelf_cursor cursor = shelf_seek(&catalog->referrers, order);
-    if (shelf_next_of(&cursor, order) == NULL)
+    struct cow_set_cursor cursor = cow_set_seek(&catalog->referrers, order);
+    if (cow_set_next_of(&cursor, order) == NULL)
         review_warning(review, "spec.rateLimit", "no_effect",
                        "add a rateLimit with 'key: consumer' to a Route or a Policy",
                        "it only replaces the rate of limits with 'key: consumer', and "

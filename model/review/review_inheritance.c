@@ -401,8 +401,8 @@ static void check_other_routes(struct walk *walk)
         }
     } else if (resource->kind == KIND_POLICY) {
         const uint64_t order = catalog_reference_order(KIND_POLICY, resource->name);
-        struct shelf_cursor cursor = shelf_seek(&review->catalog->referrers, order);
-        while ((route = shelf_next_of(&cursor, order)) != NULL)
+        struct cow_set_cursor cursor = cow_set_seek(&review->catalog->referrers, order);
+        while ((route = cow_set_next_of(&cursor, order)) != NULL)
             if (route->kind == KIND_ROUTE)
                 check_route(walk, route);
     }

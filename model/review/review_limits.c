@@ -191,8 +191,8 @@ static void check_policy_headers(struct review *review)
     if (!check_uses(review, uses, NULL) || review->stored == NULL ||
         !has_grown(uses, uses_of_policy(review->stored->policy)))
         return;
-    struct shelf_cursor cursor = shelf_seek(&review->catalog->referrers, order);
-    while ((user = shelf_next_of(&cursor, order)) != NULL) {
+    struct cow_set_cursor cursor = cow_set_seek(&review->catalog->referrers, order);
+    while ((user = cow_set_next_of(&cursor, order)) != NULL) {
         if (user->kind == KIND_CLUSTER) {
             check_all_stacks(review);
             return;

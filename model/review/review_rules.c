@@ -3,7 +3,7 @@
 #include "model/review/review_match.h"
 
 #include "model/formats/match_form.h"
-#include "model/schema/schema_private.h"
+#include "model/schema/schema_internal.h"
 
 #define COMPARED_MAX 64 /* rules, and paths of a rule, that are compared in pairs */
 

@@ -3,7 +3,7 @@
  */
 #include "model/review/review_match.h"
 
-#include "model/schema/schema_private.h"
+#include "model/schema/schema_internal.h"
 
 #include <ctype.h>
 

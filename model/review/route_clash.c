@@ -191,7 +191,7 @@ static void describe_overlap(struct buffer *out, const struct route_match *a,
 }
 
 static void report(const struct resource *a, const struct resource *b, struct slice host,
-                   const struct change *change, struct problems *problems)
+                   const struct change *change, struct diagnostics *diagnostics)
 {
     const struct change_item *item =
         change == NULL ? NULL : change_given(change, KIND_ROUTE, b->name);
@@ -210,17 +210,17 @@ static void report(const struct resource *a, const struct resource *b, struct sl
 
     describe_overlap(&overlap, &b->route->match, &a->route->match);
     if (overlap.size == 0) {
-        problems_add(
-            problems, &place, "ambiguous_route",
+        diagnostics_add(
+            diagnostics, &place, "ambiguous_route",
             "%s and Route/%.*s match the same requests%s%.*s with the same precedence",
             object, SLICE_ARG(a->name), of_host, SLICE_ARG(host));
     } else {
         place.hint = SLICE(HINT_OVERLAP);
-        problems_add(problems, &place, "ambiguous_route",
-                     "%s and Route/%.*s overlap: a request%s%.*s with %.*s can match "
-                     "both, and they have the same precedence",
-                     object, SLICE_ARG(a->name), of_host, SLICE_ARG(host),
-                     SLICE_ARG(buffer_slice(&overlap)));
+        diagnostics_add(diagnostics, &place, "ambiguous_route",
+                        "%s and Route/%.*s overlap: a request%s%.*s with %.*s can match "
+                        "both, and they have the same precedence",
+                        object, SLICE_ARG(a->name), of_host, SLICE_ARG(host),
+                        SLICE_ARG(buffer_slice(&overlap)));
     }
     buffer_deinit(&overlap);
 }
@@ -357,7 +357,7 @@ static bool is_changed(const struct change *change, const struct resource *route
 
 /* False: out of memory. */
 static bool check_by_index(const struct catalog *after, const struct change *change,
-                           struct problems *problems)
+                           struct diagnostics *diagnostics)
 {
     struct arena arena;
     struct ties found = {.arena = &arena};
@@ -369,8 +369,8 @@ static bool check_by_index(const struct catalog *after, const struct change *cha
             continue;
         for (size_t host = 0; host < route_clash_hosts(&route->route->match); host++) {
             uint64_t order = route_clash_order(route, host);
-            struct shelf_cursor cursor = shelf_seek(&after->matches, order);
-            while ((other = shelf_next_of(&cursor, order)) != NULL)
+            struct cow_set_cursor cursor = cow_set_seek(&after->matches, order);
+            while ((other = cow_set_next_of(&cursor, order)) != NULL)
                 if (other != route)
                     note_ties(&found, route, host, other);
         }
@@ -383,9 +383,9 @@ static bool check_by_index(const struct catalog *after, const struct change *cha
             continue; /* found from both sides */
         struct slice host = bucket_of(&arena, tie->later->route, tie->later_host).host;
         if (is_changed(change, tie->later))
-            report(tie->earlier, tie->later, host, change, problems);
+            report(tie->earlier, tie->later, host, change, diagnostics);
         else
-            report(tie->later, tie->earlier, host, change, problems);
+            report(tie->later, tie->earlier, host, change, diagnostics);
     }
     arena_deinit(&arena);
     return !found.no_memory;
@@ -402,8 +402,8 @@ void review_tied_routes(struct review *review)
         return;
     for (size_t host = 0; host < route_clash_hosts(&route->route->match); host++) {
         const uint64_t order = route_clash_order(route, host);
-        struct shelf_cursor cursor = shelf_seek(&review->catalog->matches, order);
-        while (found.count == 0 && (other = shelf_next_of(&cursor, order)) != NULL)
+        struct cow_set_cursor cursor = cow_set_seek(&review->catalog->matches, order);
+        while (found.count == 0 && (other = cow_set_next_of(&cursor, order)) != NULL)
             if (slice_compare(other->name, route->name) < 0)
                 note_ties(&found, route, host, other);
     }
@@ -429,7 +429,7 @@ void review_tied_routes(struct review *review)
 /* --- by one pass ---------------------------------------------------------------------- */
 
 static bool check_all(const struct catalog *after, const struct change *change,
-                      struct problems *problems)
+                      struct diagnostics *diagnostics)
 {
     struct arena arena;
     struct table buckets;
@@ -457,9 +457,9 @@ static bool check_all(const struct catalog *after, const struct change *change,
                     !ties(&e->route->route->match, match))
                     continue;
                 if (is_new)
-                    report(e->route, route, bucket.host, change, problems);
+                    report(e->route, route, bucket.host, change, diagnostics);
                 else
-                    report(route, e->route, bucket.host, change, problems);
+                    report(route, e->route, bucket.host, change, diagnostics);
             }
             *entry = (struct entry){.route = route, .next = first, .is_changed = is_new};
             no_memory = !table_put(&buckets, key, entry);
@@ -471,11 +471,12 @@ static bool check_all(const struct catalog *after, const struct change *change,
 }
 
 void route_clash_check(const struct catalog *after, const struct change *change,
-                       struct problems *problems)
+                       struct diagnostics *diagnostics)
 {
-    bool ok = after->is_indexed && change != NULL ? check_by_index(after, change, problems)
-                                                  : check_all(after, change, problems);
+    bool ok = after->is_indexed && change != NULL
+                  ? check_by_index(after, change, diagnostics)
+                  : check_all(after, change, diagnostics);
 
     if (!ok)
-        problems_add(problems, NULL, "no_memory", "out of memory");
+        diagnostics_add(diagnostics, NULL, "no_memory", "out of memory");
 }

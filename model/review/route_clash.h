@@ -8,7 +8,7 @@
 
 /* Reports pairs with at least one route of the change (NULL: all pairs). */
 void route_clash_check(const struct catalog *after, const struct change *change,
-                       struct problems *problems);
+                       struct diagnostics *diagnostics);
 
 /* For the index: how many places of a route may tie, one a host, and the hash of what
  * must be equal there. */

@@ -32,7 +32,7 @@ static bool passes_through(const struct catalog *after, struct slice listener)
 }
 
 static void check_route(const struct catalog *after, const struct change *change,
-                        const struct resource *route, struct problems *problems)
+                        const struct resource *route, struct diagnostics *diagnostics)
 {
     const struct route_match *match = &route->route->match;
     const struct change_item *item;
@@ -53,10 +53,10 @@ static void check_route(const struct catalog *after, const struct change *change
             .item = item == NULL ? 0 : item->place,
             .hint = SLICE("match by hosts alone, and lead to a service or a split"),
         };
-        problems_add(problems, &place, "not_allowed",
-                     "%s %s: Listener/%.*s passes TLS through and sees a name alone; %s "
-                     "cannot be done there",
-                     object, path, SLICE_ARG(match->listeners.items[i]), fault);
+        diagnostics_add(diagnostics, &place, "not_allowed",
+                        "%s %s: Listener/%.*s passes TLS through and sees a name alone; %s "
+                        "cannot be done there",
+                        object, path, SLICE_ARG(match->listeners.items[i]), fault);
     }
 }
 
@@ -73,7 +73,7 @@ static bool puts_one(const struct change *change)
 }
 
 void route_passthrough_check(const struct catalog *after, const struct change *change,
-                             struct problems *problems)
+                             struct diagnostics *diagnostics)
 {
     const struct resource *route;
 
@@ -81,13 +81,13 @@ void route_passthrough_check(const struct catalog *after, const struct change *c
         catalog_each(after, KIND_ROUTE, route)
         {
             if (!route->has_holes)
-                check_route(after, change, route, problems);
+                check_route(after, change, route, diagnostics);
         }
         return;
     }
     for (size_t i = 0; i < change->count; i++) {
         const struct change_item *item = &change->items[i];
         if (item->kind == KIND_ROUTE && item->resource != NULL)
-            check_route(after, change, item->resource, problems);
+            check_route(after, change, item->resource, diagnostics);
     }
 }

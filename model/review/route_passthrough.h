@@ -11,6 +11,6 @@
 const char *route_passthrough_fault(const struct route_spec *route);
 /* Reports Routes of the change (NULL: all), and those that name a Listener of it. */
 void route_passthrough_check(const struct catalog *after, const struct change *change,
-                             struct problems *problems);
+                             struct diagnostics *diagnostics);
 
 #endif

@@ -201,9 +201,9 @@ static const struct resource *find_at(const struct search *search, struct slice 
     const bool wins_tie = search->path.type == PATH_REGEX && path.type == PATH_PREFIX &&
                           slice_equal(host, search->host);
     const uint64_t order = order_of(host, path);
-    struct shelf_cursor cursor = shelf_seek(&search->review->catalog->matches, order);
+    struct cow_set_cursor cursor = cow_set_seek(&search->review->catalog->matches, order);
 
-    for (const struct resource *other; (other = shelf_next_of(&cursor, order)) != NULL;) {
+    for (const struct resource *other; (other = cow_set_next_of(&cursor, order)) != NULL;) {
         const struct route_spec *wide = other->route;
         if (wide->priority + wins_tie > search->route->priority && !other->has_holes &&
             includes_rest(&wide->match, &search->route->match) &&
@@ -325,9 +325,9 @@ static void review_stored_routes(struct review *review)
     const struct catalog *catalog = review->catalog;
     const struct route_match *match = &review->resource->route->match;
     const bool is_raised = review->resource->route->priority > 0;
-    struct shelf_cursor cursor = is_raised
-                                     ? shelf_first(&catalog->shelves[KIND_ROUTE])
-                                     : shelf_seek(&catalog->matches, ORDER_OUTRANKABLE);
+    struct cow_set_cursor cursor = is_raised
+                                       ? cow_set_first(&catalog->shelves[KIND_ROUTE])
+                                       : cow_set_seek(&catalog->matches, ORDER_OUTRANKABLE);
     struct table hosts;
 
     table_init(&hosts);
@@ -336,7 +336,7 @@ static void review_stored_routes(struct review *review)
             review_error(review, "spec.match.hosts", "no_memory", NULL, "out of memory");
     for (size_t left = COMPARISONS_MAX / review->change->count; left > 0; left--) {
         const struct resource *other =
-            is_raised ? shelf_next(&cursor) : shelf_next_of(&cursor, ORDER_OUTRANKABLE);
+            is_raised ? cow_set_next(&cursor) : cow_set_next_of(&cursor, ORDER_OUTRANKABLE);
         if (other == NULL)
             break;
         if (!other->has_holes &&

@@ -5,7 +5,7 @@
  * the process: they are as constant as the tables. */
 #include "model/schema/schema.h"
 
-#include "model/schema/schema_private.h"
+#include "model/schema/schema_internal.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -38,23 +38,24 @@ static void absent(const struct field *field, void *slot)
 /* Decodes `initial`, which is ours: a failure is a wrong table. */
 static void set_initial(struct arena *arena, const struct field *field, void *slot)
 {
-    struct problems problems;
-    problems_init(&problems);
+    struct diagnostics diagnostics;
+    diagnostics_init(&diagnostics);
     struct value *value;
     if (field->shape == FIELD_ONE) {
         value = value_scalar(arena, slice_from_string(field->initial), true);
     } else {
-        value = yaml_read(arena, SLICE(""), slice_from_string(field->initial), &problems);
+        value =
+            yaml_read(arena, SLICE(""), slice_from_string(field->initial), &diagnostics);
         value = value == NULL ? NULL : value->first;
     }
     if (value == NULL)
         abort();
-    struct decode decode = {.arena = arena, .problems = &problems, .quiet = true};
+    struct decode decode = {.arena = arena, .diagnostics = &diagnostics, .quiet = true};
     if (!decode_field(&decode, field, value, slot)) {
         fprintf(stderr, "schema: bad default of '%s'\n", field->name);
         abort();
     }
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
 }
 
 static void *make_image(const struct schema *schema)

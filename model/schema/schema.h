@@ -11,10 +11,10 @@
 #ifndef GW_MODEL_SCHEMA_SCHEMA_H
 #define GW_MODEL_SCHEMA_SCHEMA_H
 
-#include "base/emit.h"
+#include "base/json_write.h"
 #include "model/formats/types.h"
 #include "model/schema/kind.h"
-#include "model/value/problems.h"
+#include "model/value/diagnostics.h"
 #include "model/value/value.h"
 
 enum field_type {
@@ -134,8 +134,8 @@ static inline bool field_is_set(const void *object, unsigned number)
 /* --- from a document ------------------------------------------------------ */
 
 struct decode {
-    struct arena *arena;       /* takes what the struct points at */
-    struct problems *problems; /* takes every problem */
+    struct arena *arena;             /* takes what the struct points at */
+    struct diagnostics *diagnostics; /* takes every problem */
     struct slice file;
     struct slice object; /* "Route/catalog" */
     int32_t item;        /* as in struct problem */

@@ -9,7 +9,7 @@
 #include "model/formats/units.h"
 #include "model/schema/content.h"
 #include "model/schema/schema_empty.h"
-#include "model/schema/schema_private.h"
+#include "model/schema/schema_internal.h"
 #include "model/schema/schema_url.h"
 
 #include <stdio.h>
@@ -308,18 +308,18 @@ static void decode_meant(struct decode *decode, const struct schema *schema,
     if (field == NULL || field->type == FIELD_RESERVED ||
         field_is_set(object, field->number))
         return;
-    struct problems *problems = decode->problems, unsaid;
+    struct diagnostics *diagnostics = decode->diagnostics, unsaid;
     bool was_quiet = decode->quiet;
-    problems_init(&unsaid);
-    decode->problems = &unsaid;
+    diagnostics_init(&unsaid);
+    decode->diagnostics = &unsaid;
     decode->quiet = true;
     if (decode_field(decode, field, entry, object + field->offset))
         *(uint64_t *)(void *)object |= (uint64_t)1 << field->number;
     else
         decode->holes++;
     decode->quiet = was_quiet;
-    decode->problems = problems;
-    problems_deinit(&unsaid);
+    decode->diagnostics = diagnostics;
+    diagnostics_deinit(&unsaid);
 }
 
 static bool unknown_field(struct decode *decode, const struct schema *schema,
@@ -333,8 +333,9 @@ static bool unknown_field(struct decode *decode, const struct schema *schema,
     size_t before = decode_path_push(decode, ".", entry->key);
     struct problem place = decode_place(decode, entry, true);
     place.hint = slice_from_string(decode_suggestion(best, hint, sizeof hint));
-    problems_add(decode->problems, &place, "unknown_field", "unknown field '%.*s' in %s",
-                 entry->key.size > 80 ? 80 : (int)entry->key.size, entry->key.data, whole);
+    diagnostics_add(
+        decode->diagnostics, &place, "unknown_field", "unknown field '%.*s' in %s",
+        entry->key.size > 80 ? 80 : (int)entry->key.size, entry->key.data, whole);
     decode_meant(decode, schema, map, entry, best, object);
     decode_path_pop(decode, before);
     return false;
@@ -427,14 +428,14 @@ static bool decode_struct(struct decode *decode, const struct schema *schema,
                                "%s needs at least one item", field->name);
     }
     bool is_known = decode->holes == holes; /* else what is missing may be what is wrong */
-    size_t errors = decode->problems->errors;
+    size_t errors = decode->diagnostics->errors;
     holes = decode->holes;
     if (schema->one_of && (given > 1 || (given == 0 && is_known)))
         decode_report(decode, value, value->key_line > 0, "one_of", NULL,
                       "needs exactly one of its fields");
     else if (schema->check != NULL && is_known)
         schema->check(decode, object, value);
-    ok = ok && decode->problems->errors == errors;
+    ok = ok && decode->diagnostics->errors == errors;
     decode->holes = holes; /* the values are known, though they do not agree */
     if (schema->noun != NULL)
         decode->label[0] = '\0';

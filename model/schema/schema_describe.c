@@ -2,7 +2,7 @@
 #include "model/schema/schema.h"
 
 #include "model/formats/units.h"
-#include "model/schema/schema_private.h"
+#include "model/schema/schema_internal.h"
 
 #include <stdio.h>
 

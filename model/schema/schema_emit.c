@@ -4,7 +4,7 @@
 
 #include "model/formats/units.h"
 #include "model/schema/content.h"
-#include "model/schema/schema_private.h"
+#include "model/schema/schema_internal.h"
 
 struct slice scalar_text(const struct field *field, const void *slot, char *out)
 {

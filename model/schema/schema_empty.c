@@ -1,6 +1,6 @@
 #include "model/schema/schema_empty.h"
 
-#include "model/schema/schema_private.h"
+#include "model/schema/schema_internal.h"
 
 static const char *null_hint(const struct field *field)
 {

@@ -6,9 +6,9 @@
  * version: it is skipped and counted, and the field keeps its default. */
 #include "model/schema/schema.h"
 
+#include "model/formats/msgpack_read.h"
 #include "model/formats/units.h"
-#include "model/formats/wire.h"
-#include "model/schema/schema_private.h"
+#include "model/schema/schema_internal.h"
 
 /* --- pack ------------------------------------------------------------------------ */
 

@@ -1,6 +1,6 @@
 /* Where a decoder stands, and telling what is wrong there: paths, labels, places,
  * errors and warnings. For the decoders of schema_*.c. */
-#include "model/schema/schema_private.h"
+#include "model/schema/schema_internal.h"
 
 #include <stdio.h>
 
@@ -133,8 +133,8 @@ bool decode_report(struct decode *decode, const struct value *value, bool at_key
     struct problem place = decode_place(decode, value, at_key);
     place.hint = slice_from_string(hint);
     decode->holes++;
-    problems_add(decode->problems, &place, code, "%s%s%s", whole,
-                 *whole != '\0' ? ": " : "", text);
+    diagnostics_add(decode->diagnostics, &place, code, "%s%s%s", whole,
+                    *whole != '\0' ? ": " : "", text);
     return false;
 }
 
@@ -167,7 +167,7 @@ void decode_warning(struct decode *decode, const struct value *value, const char
     struct problem place = decode_place(decode, entry, true);
     place.is_warning = true;
     decode_where(decode, whole, sizeof whole);
-    problems_add(decode->problems, &place, code, "%s: %s", whole, text);
+    diagnostics_add(decode->diagnostics, &place, code, "%s: %s", whole, text);
     decode_path_pop(decode, before);
 }
 
@@ -194,11 +194,11 @@ void decode_warn(struct decode *decode, const struct value *value, bool at_key,
     decode_where(decode, whole, sizeof whole);
     struct problem place = decode_place(decode, value, at_key);
     if (word.size > 0)
-        problems_warn_once(decode->problems, &place, slice_of(key, size), "no_effect",
-                           "%s: '%.*s' has no effect yet", whole, SLICE_ARG(word));
+        diagnostics_warn_once(decode->diagnostics, &place, slice_of(key, size), "no_effect",
+                              "%s: '%.*s' has no effect yet", whole, SLICE_ARG(word));
     else
-        problems_warn_once(decode->problems, &place, slice_of(key, size), "no_effect",
-                           "%s has no effect yet", whole);
+        diagnostics_warn_once(decode->diagnostics, &place, slice_of(key, size), "no_effect",
+                              "%s has no effect yet", whole);
 }
 
 const char *decode_suggestion(const char *name, char *out, size_t size)

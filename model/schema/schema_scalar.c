@@ -2,9 +2,9 @@
  *
  * A value with an error leaves its slot as it was. */
 #define PCRE2_CODE_UNIT_WIDTH 8
-#include "model/schema/schema_private.h"
+#include "model/schema/schema_internal.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "model/formats/password_mask.h"
 #include "model/formats/units.h"
 #include "model/formats/variables.h"
@@ -259,7 +259,7 @@ static bool check_text(struct decode *decode, const struct field *field,
         ok = url_is_valid(text);
         break;
     case FIELD_TIME:
-        ok = instant_parse(text, &time);
+        ok = time_parse(text, &time);
         break;
     case FIELD_PATH:
         ok = text.size > 0 && text.data[0] == '/' && header_value_is_valid(text);

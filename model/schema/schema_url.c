@@ -5,7 +5,7 @@
 #include "model/formats/idn.h"
 #include "model/formats/password_mask.h"
 #include "model/formats/units.h"
-#include "model/schema/schema_private.h"
+#include "model/schema/schema_internal.h"
 
 #include <stdio.h>
 

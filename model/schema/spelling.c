@@ -2,7 +2,7 @@
 
 #include "model/formats/units.h"
 #include "model/kinds/endpoint_url.h"
-#include "model/schema/schema_private.h"
+#include "model/schema/schema_internal.h"
 
 #include <inttypes.h>
 #include <stdio.h>

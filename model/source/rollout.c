@@ -99,21 +99,21 @@ static enum result rehearse(const struct rollout_input *input,
     if (!catalog_index(&state))
         error_set(err, GW_NO_MEMORY, "out of memory");
     for (size_t part = 0; part + 1 < rollout->part_count && err->code == GW_OK; part++) {
-        struct problems problems;
+        struct diagnostics diagnostics;
         struct change change;
-        problems_init(&problems);
+        diagnostics_init(&diagnostics);
         change_init(&change);
         change.is_restore = true; /* the whole change has been reviewed */
         if (!rollout_part_change(rollout, input->change, part, &change) ||
             !catalog_apply(&state, &change, NULL, NULL))
             error_set(err, GW_NO_MEMORY, "out of memory");
-        else if (!catalog_check(&state, &change, NULL, 0, &problems))
+        else if (!catalog_check(&state, &change, NULL, 0, &diagnostics))
             error_set(err, GW_TOO_LARGE,
                       "the change exceeds one transaction, and would be invalid after its "
                       "part %zu: %.*s" SPLIT_ADVICE,
-                      part + 1, SLICE_ARG(problems_first(&problems)));
+                      part + 1, SLICE_ARG(diagnostics_first(&diagnostics)));
         change_deinit(&change);
-        problems_deinit(&problems);
+        diagnostics_deinit(&diagnostics);
     }
     catalog_deinit(&state);
     return err->code;

@@ -43,7 +43,7 @@ static struct slice copy_normalized(struct arena *arena, struct slice text)
 }
 
 bool source_add(struct source *source, struct slice file, struct slice text,
-                struct problems *problems)
+                struct diagnostics *diagnostics)
 {
     struct source_file *entry =
         arena_grow(&source->arena, (void **)&source->files, &source->file_count,
@@ -55,9 +55,9 @@ bool source_add(struct source *source, struct slice file, struct slice text,
     if (entry->text.data == NULL)
         return false;
     struct slice name = entry->name;
-    struct value *documents = yaml_read(&source->arena, name, entry->text, problems);
+    struct value *documents = yaml_read(&source->arena, name, entry->text, diagnostics);
     struct value roots = {.type = VALUE_LIST};
-    if (documents == NULL || !resource_list_flatten(&roots, documents, name, problems))
+    if (documents == NULL || !resource_list_flatten(&roots, documents, name, diagnostics))
         return false;
     for (struct value *v = roots.first; v != NULL; v = v->next) {
         struct source_object *object =
@@ -76,13 +76,13 @@ bool source_add(struct source *source, struct slice file, struct slice text,
 }
 
 bool source_substitute(struct source *source, const struct environment *environment,
-                       struct problems *problems)
+                       struct diagnostics *diagnostics)
 {
     bool ok = true;
     for (size_t i = 0; i < source->object_count; i++) {
         struct source_object *object = &source->objects[i];
         ok = environment_substitute(environment, &source->arena, object->file, object->root,
-                                    problems) &&
+                                    diagnostics) &&
              ok;
         object->name = value_text(value_get(object->root, "metadata"), "name");
     }
@@ -97,7 +97,7 @@ struct loading {
     source_read_fn read;
     void *context;
     const struct environment *environment;
-    struct problems *problems;
+    struct diagnostics *diagnostics;
     bool is_secrets; /* those are loaded, else the rest */
     source_seal_fn seal;
     bool failed;
@@ -111,7 +111,7 @@ static void load_error(struct loading *loading, const struct value *at, const ch
         .column = at->column,
         .width = (uint32_t)at->text.size,
     };
-    problems_add(loading->problems, &place, "bad_content", "%s", text);
+    diagnostics_add(loading->diagnostics, &place, "bad_content", "%s", text);
     loading->failed = true;
 }
 
@@ -277,24 +277,25 @@ static bool load_all(struct loading *loading)
 }
 
 bool source_load_content(struct source *source, source_read_fn read, void *context,
-                         const struct environment *environment, struct problems *problems)
+                         const struct environment *environment,
+                         struct diagnostics *diagnostics)
 {
     return load_all(&(struct loading){.source = source,
                                       .read = read,
                                       .context = context,
                                       .environment = environment,
-                                      .problems = problems});
+                                      .diagnostics = diagnostics});
 }
 
 bool source_seal_secrets(struct source *source, source_read_fn read, source_seal_fn seal,
                          void *context, const struct environment *environment,
-                         struct problems *problems)
+                         struct diagnostics *diagnostics)
 {
     return load_all(&(struct loading){.source = source,
                                       .read = read,
                                       .context = context,
                                       .environment = environment,
-                                      .problems = problems,
+                                      .diagnostics = diagnostics,
                                       .is_secrets = true,
                                       .seal = seal});
 }
@@ -302,27 +303,28 @@ bool source_seal_secrets(struct source *source, source_read_fn read, source_seal
 /* --- decoding and places -----------------------------------------------------------------
  */
 
-bool source_decode(struct source *source, struct change *change, struct problems *problems)
+bool source_decode(struct source *source, struct change *change,
+                   struct diagnostics *diagnostics)
 {
-    size_t errors = problems->errors;
+    size_t errors = diagnostics->errors;
     for (size_t i = 0; i < source->object_count; i++) {
         struct source_object *object = &source->objects[i];
         int32_t place = (int32_t)i + 1;
         const struct change_item *twin;
-        change_decode_object(change, object->root, object->file, place, &twin, problems);
+        change_decode_object(change, object->root, object->file, place, &twin, diagnostics);
         if (twin == NULL)
             continue;
         const struct source_object *first = &source->objects[twin->place - 1];
         struct problem at = {.item = place, .path = SLICE("metadata.name")};
-        problems_add(problems, &at, "duplicate_object",
-                     "%s/%.*s is given twice, first at %.*s:%u", kind_name(twin->kind),
-                     SLICE_ARG(twin->name), SLICE_ARG(first->file), first->root->line);
+        diagnostics_add(diagnostics, &at, "duplicate_object",
+                        "%s/%.*s is given twice, first at %.*s:%u", kind_name(twin->kind),
+                        SLICE_ARG(twin->name), SLICE_ARG(first->file), first->root->line);
     }
-    source_locate(source, problems);
+    source_locate(source, diagnostics);
     for (size_t i = 0; i < source->object_count; i++)
         spelling_canonicalize(&source->arena, kind_schema(source->objects[i].kind),
                               value_get(source->objects[i].root, "spec"));
-    return problems->errors == errors;
+    return diagnostics->errors == errors;
 }
 
 void source_emit_objects(struct emit *emit, const struct source *source)
@@ -385,22 +387,23 @@ static bool stands_after(const struct source *source, const struct problem *a,
 }
 
 /* In place, stable; mostly in order already. */
-static void sort(const struct source *source, struct problems *problems)
+static void sort(const struct source *source, struct diagnostics *diagnostics)
 {
-    for (size_t i = 1; i < problems->count; i++) {
-        struct problem problem = problems->items[i];
+    for (size_t i = 1; i < diagnostics->count; i++) {
+        struct problem problem = diagnostics->items[i];
         size_t at = i;
-        while (at > 0 && stands_after(source, &problems->items[at - 1], &problem))
+        while (at > 0 && stands_after(source, &diagnostics->items[at - 1], &problem))
             at--;
-        memmove(&problems->items[at + 1], &problems->items[at], (i - at) * sizeof problem);
-        problems->items[at] = problem;
+        memmove(&diagnostics->items[at + 1], &diagnostics->items[at],
+                (i - at) * sizeof problem);
+        diagnostics->items[at] = problem;
     }
 }
 
-void source_locate(const struct source *source, struct problems *problems)
+void source_locate(const struct source *source, struct diagnostics *diagnostics)
 {
-    for (size_t i = 0; i < problems->count; i++) {
-        struct problem *problem = &problems->items[i];
+    for (size_t i = 0; i < diagnostics->count; i++) {
+        struct problem *problem = &diagnostics->items[i];
         const struct source_object *object =
             problem->line > 0 ? NULL : object_of(source, problem);
         if (object == NULL)
@@ -414,7 +417,7 @@ void source_locate(const struct source *source, struct problems *problems)
         problem->width = (uint32_t)(at_key ? value->key.size
                                            : value->text.size + (value->quoted ? 2 : 0));
     }
-    sort(source, problems);
+    sort(source, diagnostics);
 }
 
 static struct slice text_of(void *context, struct slice file)
@@ -426,11 +429,11 @@ static struct slice text_of(void *context, struct slice file)
     return (struct slice){NULL, 0};
 }
 
-void source_print(const struct source *source, const struct problems *problems,
+void source_print(const struct source *source, const struct diagnostics *diagnostics,
                   struct buffer *out)
 {
-    problems_print(problems, out, text_of, (void *)(uintptr_t)source);
-    if (problems->errors > 0)
-        buffer_printf(out, "%zu error%s; nothing applied\n", problems->errors,
-                      problems->errors == 1 ? "" : "s");
+    diagnostics_print(diagnostics, out, text_of, (void *)(uintptr_t)source);
+    if (diagnostics->errors > 0)
+        buffer_printf(out, "%zu error%s; nothing applied\n", diagnostics->errors,
+                      diagnostics->errors == 1 ? "" : "s");
 }

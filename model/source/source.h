@@ -31,10 +31,10 @@ void source_init(struct source *source);
 void source_deinit(struct source *source);
 /* Reads the documents of one file (copied). Problems are reported. */
 bool source_add(struct source *source, struct slice file, struct slice text,
-                struct problems *problems);
+                struct diagnostics *diagnostics);
 /* Replaces ${GW_NAME} in all objects. */
 bool source_substitute(struct source *source, const struct environment *environment,
-                       struct problems *problems);
+                       struct diagnostics *diagnostics);
 
 /* Reads {file: P} and {env: N} of content fields into {inline: ...}. `read` gives
  * the bytes of a path relative to `file`, in `arena`; false with a sentence. */
@@ -42,7 +42,8 @@ typedef bool (*source_read_fn)(void *context, struct arena *arena, struct slice 
                                struct slice path, struct slice *ret_content,
                                struct error *err);
 bool source_load_content(struct source *source, source_read_fn read, void *context,
-                         const struct environment *environment, struct problems *problems);
+                         const struct environment *environment,
+                         struct diagnostics *diagnostics);
 /* The same for secrets, afterwards: those of a Certificate are looked at beside its chain,
  * then `seal` makes the text of {sealed: ...}, in `arena`; false with a sentence. NULL:
  * they are looked at only, and stand as sealed to nobody. */
@@ -50,18 +51,19 @@ typedef bool (*source_seal_fn)(void *context, struct arena *arena, struct slice 
                                struct slice *ret_sealed, struct error *err);
 bool source_seal_secrets(struct source *source, source_read_fn read, source_seal_fn seal,
                          void *context, const struct environment *environment,
-                         struct problems *problems);
+                         struct diagnostics *diagnostics);
 
 /* Decodes every object into `change`. False if there was an error. */
-bool source_decode(struct source *source, struct change *change, struct problems *problems);
+bool source_decode(struct source *source, struct change *change,
+                   struct diagnostics *diagnostics);
 /* The body of POST /v1/apply, without deletes: {"objects": [...]} is left open
  * after the list, so that the caller may add members before the end. */
 void source_emit_objects(struct emit *emit, const struct source *source);
 /* Gives file, line, column and width to problems that have an item or an object
  * but no line yet, and puts them in order of place. */
-void source_locate(const struct source *source, struct problems *problems);
+void source_locate(const struct source *source, struct diagnostics *diagnostics);
 /* Problems with their source lines, and "2 errors; nothing applied" if any. */
-void source_print(const struct source *source, const struct problems *problems,
+void source_print(const struct source *source, const struct diagnostics *diagnostics,
                   struct buffer *out);
 
 #endif

@@ -67,7 +67,7 @@ enum result source_files_load(const char *path, struct buffer *text, struct erro
 
 /* Reads `stream`, or the file `name` if that is NULL. */
 static enum result add(struct source *source, FILE *stream, const char *name,
-                       struct problems *problems, struct error *err)
+                       struct diagnostics *diagnostics, struct error *err)
 {
     struct buffer text;
 
@@ -75,21 +75,21 @@ static enum result add(struct source *source, FILE *stream, const char *name,
     enum result result = stream != NULL ? read_stream(stream, name, &text, err)
                                         : source_files_load(name, &text, err);
     if (result == GW_OK &&
-        !source_add(source, slice_from_string(name), buffer_slice(&text), problems) &&
-        !problems_failed(problems))
+        !source_add(source, slice_from_string(name), buffer_slice(&text), diagnostics) &&
+        !diagnostics_failed(diagnostics))
         result = error_set(err, GW_NO_MEMORY, "%s: out of memory", name);
     buffer_deinit(&text);
     return result;
 }
 
 enum result source_files_add_stream(struct source *source, FILE *stream, const char *name,
-                                    struct problems *problems, struct error *err)
+                                    struct diagnostics *diagnostics, struct error *err)
 {
-    return add(source, stream, name, problems, err);
+    return add(source, stream, name, diagnostics, err);
 }
 
 enum result source_files_add_file(struct source *source, const char *path,
-                                  struct problems *problems, struct error *err)
+                                  struct diagnostics *diagnostics, struct error *err)
 {
-    return add(source, NULL, path, problems, err);
+    return add(source, NULL, path, diagnostics, err);
 }

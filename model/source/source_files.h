@@ -10,9 +10,9 @@
 /* These three fail if a file cannot be read (GW_FAILED) or is too large (GW_INVALID).
  * Syntax errors go to `problems` and are not a failure. */
 enum result source_files_add_stream(struct source *source, FILE *stream, const char *name,
-                                    struct problems *problems, struct error *err);
+                                    struct diagnostics *diagnostics, struct error *err);
 enum result source_files_add_file(struct source *source, const char *path,
-                                  struct problems *problems, struct error *err);
+                                  struct diagnostics *diagnostics, struct error *err);
 /* Appends the text of a file to `text`. */
 enum result source_files_load(const char *path, struct buffer *text, struct error *err);
 

@@ -12,7 +12,7 @@
 struct visit {
     struct source_walk *walk;
     struct source *source;
-    struct problems *problems;
+    struct diagnostics *diagnostics;
     struct error *err;
     bool is_inspection;
     bool has_resources; /* inspection: a resource file was found */
@@ -101,7 +101,7 @@ static enum result inspect_file(struct visit *visit, const char *path)
         visit->has_resources = true;
         if (visit->source != NULL)
             source_add(visit->source, slice_from_string(path), buffer_slice(&text),
-                       visit->problems);
+                       visit->diagnostics);
     }
     buffer_deinit(&text);
     return result;
@@ -121,7 +121,7 @@ static enum result visit_file(struct visit *visit, const char *path,
         return GW_OK;
     const size_t before = visit->source->object_count;
     const enum result result =
-        source_files_add_file(visit->source, path, visit->problems, visit->err);
+        source_files_add_file(visit->source, path, visit->diagnostics, visit->err);
     if (info->st_size == 0 && visit->source->object_count == before)
         source_walk_note_empty(visit->walk, path);
     return result;
@@ -211,10 +211,11 @@ static enum result visit_path(struct visit *visit, const char *path)
 }
 
 enum result source_walk_add(struct source_walk *walk, const char *path,
-                            struct source *source, struct problems *problems,
+                            struct source *source, struct diagnostics *diagnostics,
                             struct error *err)
 {
-    struct visit visit = {.walk = walk, .source = source, .problems = problems, .err = err};
+    struct visit visit = {
+        .walk = walk, .source = source, .diagnostics = diagnostics, .err = err};
     const size_t before = source->object_count;
     const enum result result = visit_path(&visit, path);
 
@@ -224,7 +225,7 @@ enum result source_walk_add(struct source_walk *walk, const char *path,
 }
 
 void source_walk_inspect(struct source_walk *walk, struct source *source,
-                         struct problems *problems)
+                         struct diagnostics *diagnostics)
 {
     size_t kept = 0;
 
@@ -232,11 +233,11 @@ void source_walk_inspect(struct source_walk *walk, struct source *source,
         struct error err = ERROR_NONE;
         struct visit visit = {.walk = walk,
                               .source = source,
-                              .problems = problems,
+                              .diagnostics = diagnostics,
                               .err = &err,
                               .is_inspection = true};
         if (visit_path(&visit, walk->skipped[i]) != GW_OK)
-            problems_add(problems, NULL, "unreadable", "%s", err.text);
+            diagnostics_add(diagnostics, NULL, "unreadable", "%s", err.text);
         if (visit.has_resources || err.code != GW_OK)
             walk->skipped[kept++] = walk->skipped[i];
     }

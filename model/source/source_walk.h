@@ -30,13 +30,13 @@ void source_walk_deinit(struct source_walk *walk);
 /* Reads a file or a directory into `source`. Borrows `path`. Fails as
  * source_files_add_file() does. */
 enum result source_walk_add(struct source_walk *walk, const char *path,
-                            struct source *source, struct problems *problems,
+                            struct source *source, struct diagnostics *diagnostics,
                             struct error *err);
 /* Call it once, after the last source_walk_add(). Looks for resource files at any depth of
  * the skipped directories, and reads them into `source` unless that is NULL. What cannot be
  * read or parsed is an error in `problems`. */
 void source_walk_inspect(struct source_walk *walk, struct source *source,
-                         struct problems *problems);
+                         struct diagnostics *diagnostics);
 /* For an input that the caller reads itself. Borrows `path`. */
 void source_walk_note_empty(struct source_walk *walk, const char *path);
 bool source_walk_is_broken_link(const char *path);

@@ -2,7 +2,7 @@
  * is one with nothing in it. */
 #include "model/value/assign.h"
 
-#include "model/value/problems.h"
+#include "model/value/diagnostics.h"
 
 enum step_type { STEP_KEY, STEP_ELEMENT };
 
@@ -160,21 +160,21 @@ static enum result walk(struct arena *arena, struct value *at, struct slice path
 static enum result read_value(struct arena *arena, struct slice text, struct slice whole,
                               struct value **ret_value, struct error *err)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
 
     if (text.size == 0) {
         *ret_value = value_scalar(arena, SLICE(""), true);
         return GW_OK;
     }
-    problems_init(&problems);
-    struct value *roots = yaml_read(arena, SLICE("value"), text, &problems);
+    diagnostics_init(&diagnostics);
+    struct value *roots = yaml_read(arena, SLICE("value"), text, &diagnostics);
     if (roots == NULL || roots->count > 1)
         error_set(err, GW_USAGE, "'%.*s' is not one YAML value: put it in quotes",
                   SLICE_ARG(whole));
     else
         *ret_value =
             roots->count == 0 || roots->first->type == VALUE_NULL ? NULL : roots->first;
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     return err->code;
 }
 

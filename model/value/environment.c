@@ -3,13 +3,13 @@
  * other variables. */
 #include "model/value/environment.h"
 
-#include "model/value/problems.h"
+#include "model/value/diagnostics.h"
 
 struct pass {
     const struct environment *environment;
     struct arena *arena;
     struct slice file;
-    struct problems *problems;
+    struct diagnostics *diagnostics;
     bool failed;
 };
 
@@ -45,7 +45,8 @@ static void report(struct pass *pass, const struct value *value, size_t offset, 
         .width = (uint32_t)size,
         .hint = slice_from_string(hint),
     };
-    problems_add(pass->problems, &place, code, "variable '%.*s' %s", SLICE_ARG(name), what);
+    diagnostics_add(pass->diagnostics, &place, code, "variable '%.*s' %s", SLICE_ARG(name),
+                    what);
     pass->failed = true;
 }
 
@@ -128,9 +129,9 @@ static void walk(struct pass *pass, struct value *value)
 
 bool environment_substitute(const struct environment *environment, struct arena *arena,
                             struct slice file, struct value *root,
-                            struct problems *problems)
+                            struct diagnostics *diagnostics)
 {
-    struct pass pass = {environment, arena, file, problems, false};
+    struct pass pass = {environment, arena, file, diagnostics, false};
     walk(&pass, root);
     return !pass.failed;
 }

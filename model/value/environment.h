@@ -21,6 +21,6 @@ struct environment {
 /* Replaces in place; problems carry line and column. False if there were errors. */
 bool environment_substitute(const struct environment *environment, struct arena *arena,
                             struct slice file, struct value *root,
-                            struct problems *problems);
+                            struct diagnostics *diagnostics);
 
 #endif

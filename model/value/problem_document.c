@@ -23,8 +23,8 @@ unsigned problem_write(struct buffer *out, const struct error *err,
     problem_head_emit(&emit, slice_from_string(title), status, code,
                       err->text[0] != '\0' ? err->text : result_text(code));
     emit_key(&emit, "errors");
-    if (extra != NULL && extra->problems != NULL) {
-        problems_emit(extra->problems, &emit, false);
+    if (extra != NULL && extra->diagnostics != NULL) {
+        diagnostics_emit(extra->diagnostics, &emit, false);
     } else {
         emit_array(&emit);
         emit_array_end(&emit);

@@ -5,12 +5,12 @@
 
 #include "base/buffer.h"
 #include "base/error.h"
-#include "model/value/problems.h"
+#include "model/value/diagnostics.h"
 
 struct problem_extra {
-    const struct problems *problems; /* NULL: no errors */
-    uint64_t revision;               /* 0: null */
-    const struct slice *changed;     /* keys, of a conflict */
+    const struct diagnostics *diagnostics; /* NULL: no errors */
+    uint64_t revision;                     /* 0: null */
+    const struct slice *changed;           /* keys, of a conflict */
     size_t changed_count;
 };
 

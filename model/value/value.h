@@ -7,14 +7,14 @@
 #define GW_MODEL_VALUE_VALUE_H
 
 #include "base/arena.h"
-#include "base/emit.h"
 #include "base/error.h"
+#include "base/json_write.h"
 
 #define VALUE_DEPTH_MAX      64
 #define VALUE_ALIAS_NODE_MAX 10000
 #define VALUE_DOCUMENT_MAX   (16u << 20)
 
-struct problems;
+struct diagnostics;
 
 enum value_type { VALUE_NULL, VALUE_SCALAR, VALUE_LIST, VALUE_MAP };
 
@@ -36,7 +36,7 @@ struct value {
  * empty documents left out. Problems get `file`, line and column. NULL when
  * there was an error; what was wrong is in `problems`. */
 struct value *yaml_read(struct arena *arena, struct slice file, struct slice text,
-                        struct problems *problems);
+                        struct diagnostics *diagnostics);
 
 /* Reads one JSON text, without positions: duplicate keys, depth and size are
  * refused. NULL on error. */

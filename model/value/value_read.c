@@ -1,5 +1,5 @@
 /* Reads files and request bodies: converts the text to UTF-8 and chooses the parser. */
-#include "model/value/problems.h"
+#include "model/value/diagnostics.h"
 #include "model/value/syntax.h"
 
 #include <math.h>
@@ -47,7 +47,7 @@ static struct value *parse_file(struct arena *arena, struct slice file, struct s
 }
 
 struct value *yaml_read(struct arena *arena, struct slice file, struct slice text,
-                        struct problems *problems)
+                        struct diagnostics *diagnostics)
 {
     struct value *documents = NULL;
     struct syntax_error error;
@@ -65,7 +65,7 @@ struct value *yaml_read(struct arena *arena, struct slice file, struct slice tex
                                       .line = error.at.line,
                                       .column = error.at.column,
                                       .width = error.width};
-        problems_add(problems, &place, error.code, "%s", error.text);
+        diagnostics_add(diagnostics, &place, error.code, "%s", error.text);
     }
     return documents;
 }

@@ -3,9 +3,9 @@
 #include "net/dns/dns_cache.h"
 
 #include "base/buffer.h"
-#include "base/instant.h"
 #include "base/log.h"
 #include "base/table.h"
+#include "base/time.h"
 #include "net/dns/dns_failures.h"
 #include "net/dns/dns_known.h"
 #include "net/dns/dns_search.h"
@@ -281,7 +281,7 @@ static void on_result(void *owner, struct dns_found *found, bool is_final)
         entry->found = result;
         entry->is_restored = false;
         note_failure(entry, has_records(entry) ? DNS_OK : result->result);
-        dns_known_put(entry->key, result, instant_wall_ms());
+        dns_known_put(entry->key, result, time_wall_ms());
         entry->expires_ms = uv_now(entry->cache->loop) + lifetime_ms(found, is_final);
     }
     list_each (&entry->waiters, link) {

@@ -3,7 +3,7 @@
  * millisecond. */
 #include "net/http/admin_call.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "net/http/http_blocking.h"
 #include "pki/key.h"
 
@@ -81,8 +81,7 @@ static enum result exchange(struct blocking *connection, const struct http_reque
             result = err->code;
             break;
         }
-        deadline_ms =
-            is_ok && idle_ms != 0 ? instant_monotonic_ms() + idle_ms : by->whole_ms;
+        deadline_ms = is_ok && idle_ms != 0 ? time_monotonic_ms() + idle_ms : by->whole_ms;
     }
     buffer_deinit(&answer->body);
     answer->body = response->body;
@@ -143,7 +142,7 @@ enum result call_run(const struct call *call, struct slice endpoint,
     bool is_tls = slice_starts_with(endpoint, SLICE("https://"));
     struct slice target = is_tls ? slice_from(endpoint, 8) : endpoint;
     struct tls_expect expect = {.kind = IDENTITY_NODE};
-    uint64_t now_ms = instant_monotonic_ms();
+    uint64_t now_ms = time_monotonic_ms();
     struct blocking *connection;
 
     *ret_was_sent = false;

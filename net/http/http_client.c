@@ -4,7 +4,7 @@
  * valid through the callback that ends it. */
 #include "net/http/http_client.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "http/retry_after.h"
 #include "net/http/http_exchange.h"
 #include "net/http/http_redirect.h"
@@ -174,7 +174,7 @@ static void finish(struct http_transfer *transfer, const struct error *failure)
     }
     if (response->has_head) {
         outcome.content_type = message_value(&response->head, HTTP_HEADER_CONTENT_TYPE);
-        outcome.retry_after_ms = retry_after_read(&response->head, instant_wall_ms(),
+        outcome.retry_after_ms = retry_after_read(&response->head, time_wall_ms(),
                                                   HTTP_CLIENT_RETRY_AFTER_MAX_MS);
     }
     http_client_cancel(transfer);

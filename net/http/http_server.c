@@ -11,7 +11,7 @@
  *
  * A call lives until it is answered, the connection perhaps not so long: then
  * call->connection is NULL and the answer goes nowhere. */
-#include "net/http/http_server_private.h"
+#include "net/http/http_server_internal.h"
 
 #include <stdlib.h>
 #include <unistd.h>

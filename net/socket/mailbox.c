@@ -31,9 +31,9 @@ static void deliver_all(struct mailbox *mailbox, struct mail *newest)
     }
 }
 
-static void on_rung(struct bell *bell)
+static void on_rung(struct wakeup *wakeup)
 {
-    struct mailbox *mailbox = container_of(bell, struct mailbox, bell);
+    struct mailbox *mailbox = container_of(wakeup, struct mailbox, wakeup);
 
     if (mailbox->is_open)
         deliver_all(mailbox,
@@ -43,7 +43,7 @@ static void on_rung(struct bell *bell)
 enum result mailbox_open(struct mailbox *mailbox, uv_loop_t *loop, mailbox_fn deliver,
                          void *owner, struct error *err)
 {
-    if (bell_open(&mailbox->bell, loop, on_rung, err) != GW_OK)
+    if (wakeup_open(&mailbox->wakeup, loop, on_rung, err) != GW_OK)
         return error_wrap(err, "open a mailbox");
     atomic_init(&mailbox->head, NULL);
     atomic_init(&mailbox->sender_count, 0);
@@ -56,7 +56,7 @@ enum result mailbox_open(struct mailbox *mailbox, uv_loop_t *loop, mailbox_fn de
 
 void mailbox_unref(struct mailbox *mailbox)
 {
-    uv_unref((uv_handle_t *)&mailbox->bell.poll);
+    uv_unref((uv_handle_t *)&mailbox->wakeup.poll);
 }
 
 bool mailbox_post(struct mailbox *mailbox, struct mail *mail)
@@ -72,14 +72,14 @@ bool mailbox_post(struct mailbox *mailbox, struct mail *mail)
     } while (!atomic_compare_exchange_weak(&mailbox->head, &head, mail));
     /* Whoever found mail in the box need not ring: the bell for that rings yet. */
     if (head == NULL)
-        bell_ring(&mailbox->bell);
+        wakeup_ring(&mailbox->wakeup);
     atomic_fetch_sub(&mailbox->sender_count, 1);
     return true;
 }
 
-static void on_closed(struct bell *bell)
+static void on_closed(struct wakeup *wakeup)
 {
-    struct mailbox *mailbox = container_of(bell, struct mailbox, bell);
+    struct mailbox *mailbox = container_of(wakeup, struct mailbox, wakeup);
 
     if (mailbox->closed != NULL)
         mailbox->closed(mailbox, mailbox->owner);
@@ -94,6 +94,6 @@ void mailbox_close(struct mailbox *mailbox, mailbox_close_cb closed)
     struct mail *rest = atomic_exchange(&mailbox->head, &closed_mark);
     while (atomic_load(&mailbox->sender_count) != 0)
         sched_yield();
-    bell_close(&mailbox->bell, on_closed);
+    wakeup_close(&mailbox->wakeup, on_closed);
     deliver_all(mailbox, rest);
 }

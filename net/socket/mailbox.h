@@ -7,7 +7,7 @@
 #ifndef GW_NET_SOCKET_MAILBOX_H
 #define GW_NET_SOCKET_MAILBOX_H
 
-#include "net/socket/bell.h"
+#include "net/socket/wakeup.h"
 
 /* Embedded in what is sent; found again with container_of. */
 struct mail {
@@ -20,7 +20,7 @@ typedef void (*mailbox_fn)(struct mail *mail, void *owner);
 typedef void (*mailbox_close_cb)(struct mailbox *mailbox, void *owner);
 
 struct mailbox {
-    struct bell bell;
+    struct wakeup wakeup;
     _Atomic(struct mail *) head;   /* newest first; the closed mark once closed */
     _Atomic unsigned sender_count; /* inside mailbox_post */
     mailbox_fn deliver;

@@ -6,7 +6,7 @@
  * not a signal. */
 #include "net/stream/blocking.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "net/socket/address.h"
 #include "net/socket/listener.h"
 #include "net/stream/connector.h"
@@ -37,7 +37,7 @@ static enum result wait_for(struct blocking *connection, short events, uint64_t 
                             struct error *err)
 {
     for (;;) {
-        uint64_t now_ms = instant_monotonic_ms();
+        uint64_t now_ms = time_monotonic_ms();
         if (now_ms >= deadline_ms)
             return error_set(err, GW_TIMEOUT, "'%s': timed out", connection->target);
         uint64_t left_ms = deadline_ms - now_ms;
@@ -210,7 +210,7 @@ static enum result dial_name(struct blocking *connection, struct slice target,
                                      (char[ADDRESS_TEXT_SIZE]){0}, ADDRESS_TEXT_SIZE)),
                                  addresses, &count, err) != GW_OK)
         return err->code;
-    const uint64_t now_ms = instant_monotonic_ms();
+    const uint64_t now_ms = time_monotonic_ms();
     const uint64_t left_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 1;
     dialing.error = -uv_loop_init(&loop);
     if (dialing.error == 0) {
@@ -236,7 +236,7 @@ enum result blocking_connect(struct slice target, struct tls_context *tls,
                              const struct tls_expect *expect, uint64_t timeout_ms,
                              struct blocking **ret_connection, struct error *err)
 {
-    uint64_t deadline_ms = instant_monotonic_ms() + timeout_ms;
+    uint64_t deadline_ms = time_monotonic_ms() + timeout_ms;
     struct blocking *connection = calloc(1, sizeof *connection);
     enum result result;
 

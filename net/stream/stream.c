@@ -12,10 +12,10 @@
  * Reading goes to buffers of the thread, not of the stream: an idle stream holds
  * none. That is why data may not be kept past on_data, and why TLS data is never
  * given from inside another stream's callback (resume waits for the timer). */
-#include "net/stream/stream_private.h"
+#include "net/stream/stream_internal.h"
 
 #include "net/socket/round_trip.h"
-#include "net/tls/tls_dial.h"
+#include "net/tls/tls_upstream.h"
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -38,7 +38,7 @@ void stream_part_done(struct stream *stream)
 
     tls_session_free(stream->ssl);
     tls_context_unref(stream->tls);
-    tls_dial_unref(stream->dial);
+    tls_upstream_unref(stream->dial);
     buffer_deinit(&stream->preamble);
     buffer_deinit(&stream->waiting);
     free(stream->flight);
@@ -225,15 +225,16 @@ static bool handshake(struct stream *stream)
         }
         return false;
     }
-    /* A tls_dial verifies the server inside the handshake. */
+    /* A tls_upstream verifies the server inside the handshake. */
     if (stream->dial == NULL &&
         tls_session_check(stream->ssl, &stream->identity, &err) != GW_OK) {
         stream_fail(stream, &err);
         return false;
     }
-    /* Only health checks use a tls_dial here, and their timeout bounds renegotiation. */
+    /* Only health checks use a tls_upstream here, and their timeout bounds renegotiation.
+     */
     if (stream->dial != NULL)
-        tls_dial_allow_renegotiation(stream->ssl);
+        tls_upstream_allow_renegotiation(stream->ssl);
     stream_open_now(stream);
     return !stream->closing;
 }

@@ -21,7 +21,7 @@
 #define STREAM_TEXT_SIZE 128
 
 struct stream;
-struct tls_dial;
+struct tls_upstream;
 
 enum stream_transport { STREAM_PLAIN, STREAM_UNIX, STREAM_TLS };
 
@@ -46,8 +46,8 @@ struct stream_options {
     uint64_t open_timeout_ms;        /* lookup, connect and handshake; 0: 10 s */
     size_t write_limit;              /* bytes queued at most; 0: 8 MiB */
     /* Instead of `tls`: a Service's upstream TLS settings, and the endpoint's host as
-     * tls_dial_session takes it. Shared. The stream has no identity. */
-    struct tls_dial *dial;
+     * tls_upstream_session takes it. Shared. The stream has no identity. */
+    struct tls_upstream *dial;
     struct slice dial_host;
     bool dial_needs_h2; /* offers only h2 by ALPN, whatever the Service offers */
     /* Sent first, before any TLS handshake: a PROXY protocol header. Copied. */

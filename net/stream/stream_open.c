@@ -1,9 +1,9 @@
 /* How a stream begins: accepted or dialled, address by address, up to its TLS session; and
  * its timer (see stream.c). */
-#include "net/stream/stream_private.h"
+#include "net/stream/stream_internal.h"
 
-#include "base/off_limits.h"
-#include "net/tls/tls_dial.h"
+#include "base/path_denylist.h"
+#include "net/tls/tls_upstream.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -108,8 +108,8 @@ static enum result stream_new(uv_loop_t *loop, const struct stream_options *opti
         stream->tls = tls_context_ref(options->tls);
         stream->transport = STREAM_TLS;
     } else if (options->dial != NULL) {
-        const char *failure = tls_dial_failure(options->dial);
-        stream->ssl = tls_dial_session(options->dial, options->dial_host);
+        const char *failure = tls_upstream_failure(options->dial);
+        stream->ssl = tls_upstream_session(options->dial, options->dial_host);
         if (stream->ssl == NULL ||
             (options->dial_needs_h2 &&
              SSL_set_alpn_protos(stream->ssl, (const uint8_t *)"\2h2", 3) != 0)) {
@@ -118,7 +118,7 @@ static enum result stream_new(uv_loop_t *loop, const struct stream_options *opti
             return error_set(err, GW_INVALID, "%s",
                              failure != NULL ? failure : "cannot begin a TLS session");
         }
-        stream->dial = tls_dial_ref(options->dial);
+        stream->dial = tls_upstream_ref(options->dial);
         stream->transport = STREAM_TLS;
     }
     stream->reads_after_write_error = options->reads_after_write_error;
@@ -234,7 +234,7 @@ static void connect_unix(struct stream *stream, struct slice path)
     const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     const int error = fd < 0           ? errno
                       : string == NULL ? ENOMEM
-                                       : off_limits_connect(fd, string);
+                                       : path_denylist_connect(fd, string);
 
     free(string);
     if (error == 0) {

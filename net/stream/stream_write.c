@@ -1,5 +1,5 @@
 /* Writing to a stream: the socket first, then one queue (see stream.c). */
-#include "net/stream/stream_private.h"
+#include "net/stream/stream_internal.h"
 
 #include <assert.h>
 #include <stdlib.h>

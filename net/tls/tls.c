@@ -463,7 +463,7 @@ void tls_session_free(SSL *ssl)
         return;
     struct session *session = session_of(ssl);
     SSL_free(ssl);
-    if (session != NULL) /* a session of a tls_dial has none */
+    if (session != NULL) /* a session of a tls_upstream has none */
         tls_context_unref(session->tls);
     free(session);
     ERR_clear_error();

@@ -2,7 +2,7 @@
  * that it used last, as a busy listener seals some thousand tickets a second. */
 #include "net/tls/tls_ticket.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "pki/random.h"
 
 #include <openssl/core_names.h>
@@ -82,7 +82,7 @@ static bool begin(const struct tls_ticket_keys *keys, unsigned char *iv,
 int tls_ticket_use(const struct tls_tickets *tickets, unsigned char *name,
                    unsigned char *iv, EVP_CIPHER_CTX *cipher, EVP_MAC_CTX *mac, int seals)
 {
-    uint64_t now_ms = tickets->wall_ms != NULL ? tickets->wall_ms() : instant_wall_ms();
+    uint64_t now_ms = tickets->wall_ms != NULL ? tickets->wall_ms() : time_wall_ms();
     uint64_t period = now_ms / TLS_TICKET_PERIOD_MS;
 
     pthread_once(&aes_once, fetch_aes);

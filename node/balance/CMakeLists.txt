@@ -1,1 +1,1 @@
-gw_library(balance gw_board gw_model gw_http m)
+gw_library(balance gw_health_state gw_model gw_http m)

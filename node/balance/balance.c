@@ -46,11 +46,12 @@ static struct endpoint_live *live_of(const struct balance_call *call,
 }
 
 static bool takes_state(const struct balance_call *call,
-                        const struct balance_member *member, enum board_state state)
+                        const struct balance_member *member, enum health_status state)
 {
-    return state == BOARD_UP ||
-           (call->takes_down && state == BOARD_DOWN &&
-            !(call->spares_held && board_slot_by(member->board) == BOARD_BY_OPERATOR));
+    return state == HEALTH_STATE_UP ||
+           (call->takes_down && state == HEALTH_STATE_DOWN &&
+            !(call->spares_held &&
+              health_slot_by(member->health_state) == HEALTH_STATE_BY_OPERATOR));
 }
 
 /* Notes who is down, so that who comes back starts slowly. Nobody tells a worker of
@@ -58,15 +59,16 @@ static bool takes_state(const struct balance_call *call,
 static bool is_up(const struct balance_call *call, const struct balance_member *member,
                   struct endpoint_live *live)
 {
-    enum board_state state =
-        member->board == NULL ? BOARD_UP : board_slot_state(member->board);
+    enum health_status state = member->health_state == NULL
+                                   ? HEALTH_STATE_UP
+                                   : health_slot_state(member->health_state);
 
-    if (live != NULL && state == BOARD_DOWN) {
+    if (live != NULL && state == HEALTH_STATE_DOWN) {
         live->was_down = true;
-    } else if (live != NULL && live->was_down && state == BOARD_UP) {
+    } else if (live != NULL && live->was_down && state == HEALTH_STATE_UP) {
         live->was_down = false;
         /* Unless the board brings it back by steps. */
-        if (board_slot_share(member->board) == BOARD_ALL)
+        if (health_slot_share(member->health_state) == HEALTH_STATE_ALL)
             live->since_us = call->now_us;
     }
     return takes_state(call, member, state);
@@ -76,8 +78,9 @@ static bool is_up(const struct balance_call *call, const struct balance_member *
 static uint32_t allowed_of(const struct balance_call *call,
                            const struct balance_member *member)
 {
-    return member->board == NULL || call->takes_down ? BOARD_ALL
-                                                     : board_slot_share(member->board);
+    return member->health_state == NULL || call->takes_down
+               ? HEALTH_STATE_ALL
+               : health_slot_share(member->health_state);
 }
 
 static bool is_tried(const struct balance_member *member, const uint32_t *tried,
@@ -128,7 +131,7 @@ static bool is_eligible(const struct balance_call *call,
 {
     struct endpoint_live *live = live_of(call, member);
 
-    if (!is_up(call, member, live) || (member->region & call->shunned) != 0 ||
+    if (!is_up(call, member, live) || (member->region & call->avoided) != 0 ||
         is_tried(member, call->tried, call->tried_count) || is_avoided(call, live))
         return false;
     return live == NULL || !endpoint_live_is_full(live, call->in_flight_max);
@@ -150,7 +153,8 @@ static bool may_keep(const struct balance_call *call, const struct balance_membe
 {
     uint32_t allowed = allowed_of(call, member);
 
-    return allowed == BOARD_ALL || ring_affinity(key, member->id) % BOARD_ALL < allowed;
+    return allowed == HEALTH_STATE_ALL ||
+           ring_affinity(key, member->id) % HEALTH_STATE_ALL < allowed;
 }
 
 /* Any member, by weight. */
@@ -543,8 +547,8 @@ static bool is_let(const struct balance_call *call, const struct balance_member 
 {
     uint32_t allowed = allowed_of(call, member);
 
-    return allowed == BOARD_ALL || (call->method == BALANCE_HASH && call->has_key) ||
-           rng_below(call->rng, BOARD_ALL) < allowed;
+    return allowed == HEALTH_STATE_ALL || (call->method == BALANCE_HASH && call->has_key) ||
+           rng_below(call->rng, HEALTH_STATE_ALL) < allowed;
 }
 
 /* Another one than `first`, which is passed over this time; itself if there is none. */
@@ -577,15 +581,16 @@ static bool is_kept(const struct balance_call *call, uint32_t tier)
         return true;
     uint32_t stays =
         spill_stays(call->spill, call->set, tier, call->spill_factor, call->now_us);
-    if (stays == BOARD_ALL)
+    if (stays == HEALTH_STATE_ALL)
         return true;
     uint64_t draw = call->has_key ? ring_affinity(call->key, tier) : rng_next(call->rng);
-    return draw % BOARD_ALL < stays;
+    return draw % HEALTH_STATE_ALL < stays;
 }
 
 static bool is_available(const struct balance_member *member)
 {
-    return member->board == NULL || board_slot_state(member->board) == BOARD_UP;
+    return member->health_state == NULL ||
+           health_slot_state(member->health_state) == HEALTH_STATE_UP;
 }
 
 /* Two regions in panic would otherwise swap their traffic. */
@@ -593,17 +598,17 @@ static bool can_help_out(const struct balance_call *call, const struct balance_t
 {
     uint64_t up = 0;
 
-    for (uint32_t i = tier->begin; tier->is_abroad && i < tier->end; i++)
+    for (uint32_t i = tier->begin; tier->is_remote && i < tier->end; i++)
         up += is_available(&call->set->members[i]);
     return up > 0 &&
-           up * BOARD_ALL >= (uint64_t)(tier->end - tier->begin) * call->panic_below;
+           up * HEALTH_STATE_ALL >= (uint64_t)(tier->end - tier->begin) * call->panic_below;
 }
 
 static uint32_t pick_by_tier(const struct balance_call *call, bool may_spill)
 {
     for (uint32_t i = 0; i < call->set->tier_count; i++) {
         const struct balance_tier *tier = &call->set->tiers[i];
-        if ((call->only_abroad && !can_help_out(call, tier)) ||
+        if ((call->only_remote && !can_help_out(call, tier)) ||
             (may_spill && !is_kept(call, i)))
             continue;
         const struct balance_member *member = pick_in(call, tier);
@@ -634,13 +639,13 @@ uint32_t balance_pick(const struct balance_call *call)
 {
     uint32_t index = pick(call);
 
-    if (index != BALANCE_NONE || (call->shunned & call->set->regions) == 0)
+    if (index != BALANCE_NONE || (call->avoided & call->set->regions) == 0)
         return index;
     struct balance_call again = *call;
-    again.only_abroad = false;
-    if (call->only_abroad && (index = pick(&again)) != BALANCE_NONE)
+    again.only_remote = false;
+    if (call->only_remote && (index = pick(&again)) != BALANCE_NONE)
         return index;
-    again.shunned = 0;
+    again.avoided = 0;
     return pick(&again);
 }
 
@@ -648,8 +653,8 @@ bool balance_has_candidate(const struct balance_call *call)
 {
     for (uint32_t i = 0; i < call->set->member_count; i++) {
         const struct balance_member *member = &call->set->members[i];
-        if ((member->board == NULL ||
-             takes_state(call, member, board_slot_state(member->board))) &&
+        if ((member->health_state == NULL ||
+             takes_state(call, member, health_slot_state(member->health_state))) &&
             !is_tried(member, call->tried, call->tried_count) &&
             !is_avoided(call, live_of(call, member)))
             return true;
@@ -673,7 +678,7 @@ bool balance_is_down(const struct balance_set *set)
     for (uint32_t i = 0; i < set->member_count; i++) {
         if (is_available(&set->members[i]))
             return false;
-        is_any_down |= board_slot_state(set->members[i].board) == BOARD_DOWN;
+        is_any_down |= health_slot_state(set->members[i].health_state) == HEALTH_STATE_DOWN;
     }
     return is_any_down;
 }

@@ -15,27 +15,27 @@
 #include "base/rng.h"
 #include "model/kinds/kind_service.h"
 #include "node/balance/endpoint_live.h"
-#include "node/balance/ring.h"
+#include "node/balance/hash_ring.h"
 #include "node/balance/spill.h"
-#include "node/board/board.h"
+#include "node/health_state/health_state.h"
 
 #define BALANCE_NONE      UINT32_MAX
 #define BALANCE_TRIED_MAX 16u
-#define BALANCE_ABROAD    128u /* ranks from here on are of other regions */
+#define BALANCE_REMOTE    128u /* ranks from here on are of other regions */
 
 struct balance_member {
-    const struct board_slot *board; /* borrowed; NULL: up */
-    uint32_t index;                 /* of the endpoint within its service */
-    uint32_t weight;                /* above 0 */
-    uint64_t weight_upto;           /* of the members of this tier up to this one */
-    uint64_t id;                    /* of the endpoint, the same everywhere */
-    uint64_t region;                /* its bit on the board; 0: none */
+    const struct health_slot *health_state; /* borrowed; NULL: up */
+    uint32_t index;                         /* of the endpoint within its service */
+    uint32_t weight;                        /* above 0 */
+    uint64_t weight_upto;                   /* of the members of this tier up to this one */
+    uint64_t id;                            /* of the endpoint, the same everywhere */
+    uint64_t region;                        /* its bit on the board; 0: none */
 };
 
 struct balance_tier {
     uint32_t begin, end; /* of members */
     uint64_t weight;     /* of all */
-    bool same_weights, is_abroad;
+    bool same_weights, is_remote;
     struct ring ring; /* for hash; owners count from `begin` */
 };
 
@@ -54,7 +54,7 @@ struct balance_set {
 
 /* An endpoint as the set is built from it. */
 struct balance_input {
-    const struct board_slot *board;
+    const struct health_slot *health_state;
     uint32_t weight;
     uint32_t rank;   /* of locality: 0 is nearest; UINT32_MAX: never */
     uint64_t id;     /* for hashes and cookies; 0: none */
@@ -93,8 +93,8 @@ struct balance_call {
     uint32_t bound;        /* of load, for hash, in 1/10,000 of the average; 0: none */
     struct spill *spill;   /* NULL: nothing is spilled */
     uint32_t spill_factor; /* of the healthy share that stays near, in 1/10,000 */
-    uint64_t shunned;      /* bits of regions that are called only when nobody else is up */
-    bool only_abroad;      /* and only tiers that are not in panic themselves */
+    uint64_t avoided;      /* bits of regions that are called only when nobody else is up */
+    bool only_remote;      /* and only tiers that are not in panic themselves */
     uint32_t panic_below;  /* their share of members that are up, in 1/10,000 */
     bool takes_down;       /* members that are down too, but never draining ones */
     bool spares_held;      /* nor those that an operator holds down */

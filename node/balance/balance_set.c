@@ -53,14 +53,14 @@ bool balance_set_build(struct arena *arena, const struct balance_input *inputs,
         uint32_t next = UINT32_MAX;
         struct balance_tier tier = {.begin = member_count,
                                     .same_weights = true,
-                                    .is_abroad = rank >= BALANCE_ABROAD};
+                                    .is_remote = rank >= BALANCE_REMOTE};
         for (uint32_t i = 0; i < count; i++) {
             if (inputs[i].weight == 0)
                 continue;
             if (inputs[i].rank == rank) {
                 tier.weight += inputs[i].weight;
                 members[member_count] = (struct balance_member){
-                    inputs[i].board, i, inputs[i].weight, tier.weight, inputs[i].id,
+                    inputs[i].health_state, i, inputs[i].weight, tier.weight, inputs[i].id,
                     inputs[i].region};
                 regions |= inputs[i].region;
                 if (members[member_count].weight != members[tier.begin].weight)

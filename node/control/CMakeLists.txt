@@ -1,4 +1,4 @@
-gw_library(control gw_raft gw_snapshot gw_steer gw_observe)
+gw_library(control gw_raft gw_runtime_config gw_steer gw_observe)
 if(TARGET gw_control)
   # The dashboard is part of the program: nothing to install beside it, nothing that could be of another version.
   file(GLOB page CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/ui/*.*")

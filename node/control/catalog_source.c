@@ -20,18 +20,18 @@ static void read_run(struct job *job)
 {
     struct control *control = job->owner;
 
-    edition_read(control->env, control->visible, control->read_index, &control->read,
-                 &control->read_err);
+    catalog_version_read(control->env, control->visible, control->read_index,
+                         &control->read, &control->read_err);
 }
 
 static void take_read(struct control *control)
 {
     if (control->read != NULL) {
-        edition_unref(control->visible);
+        catalog_version_unref(control->visible);
         control->visible = control->read;
         control->read = NULL;
         publish_start(control);
-        shape_follow(control);
+        raft_settings_follow(control);
         steering_follow(control);
         told(control);
     } else {
@@ -53,7 +53,7 @@ static void read_done(struct job *job)
 
 void catalog_source_refresh(struct control *control)
 {
-    struct edition *visible = control->visible;
+    struct catalog_version *visible = control->visible;
 
     bool wants_index = control_is_leader(control);
 
@@ -70,8 +70,8 @@ void catalog_source_refresh(struct control *control)
     }
     control->read_again = false;
     control->read_err = ERROR_NONE;
-    if (edition_read_few(control->env, visible, wants_index, &control->read,
-                         &control->read_err) != GW_LIMIT) {
+    if (catalog_version_read_few(control->env, visible, wants_index, &control->read,
+                                 &control->read_err) != GW_LIMIT) {
         take_read(control);
         return;
     }

@@ -1,8 +1,8 @@
 /* The loop: its turns, and the beginning and end of it all. What comes from the member is
- * news.c's. The order of the start is the promise of static stability: the last
+ * raft_events.c's. The order of the start is the promise of static stability: the last
  * configuration is served before anything is said to a peer. */
-#include "base/instant.h"
 #include "base/log.h"
+#include "base/time.h"
 #include "node/control/api/admin.h"
 #include "node/control/cluster/quarantine.h"
 #include "node/control/core/request.h"
@@ -10,12 +10,12 @@
 #include "node/control/drill/faults.h"
 #include "node/control/events/webhook.h"
 #include "node/control/inspect/traces.h"
-#include "node/control/keys/authority.h"
+#include "node/control/keys/cert_renew.h"
+#include "node/control/keys/cluster_ca.h"
 #include "node/control/keys/expiry.h"
 #include "node/control/keys/keyring.h"
-#include "node/control/keys/upkeep.h"
 #include "node/control/ports.h"
-#include "node/control/storage/schedule.h"
+#include "node/control/storage/backup_schedule.h"
 #include "node/control/traffic/steering.h"
 #include "store/meta.h"
 
@@ -30,7 +30,7 @@
 uint64_t control_now_ms(const struct control *control)
 {
     (void)control;
-    return instant_monotonic_ms();
+    return time_monotonic_ms();
 }
 
 bool control_is_leader(const struct control *control)
@@ -119,7 +119,7 @@ void control_end(struct control *control, enum result result, const char *why)
 void control_served(struct control *control)
 {
     control_status_send(control);
-    laggards_check(control);
+    propagation_wait_check(control);
 }
 
 void control_drained(struct control *control)
@@ -161,9 +161,9 @@ static void on_tick(uv_timer_t *timer)
 
     control->ticked_ms = age_ms;
     expire_waits(control);
-    laggards_check(control);
+    propagation_wait_check(control);
     faults_tick(control);
-    leave_tick(control);
+    cordon_tick(control);
     map_space_tick(control);
     doctor_services_tick(control);
     doctor_review_tick(control);
@@ -171,25 +171,25 @@ static void on_tick(uv_timer_t *timer)
     drills_tick(control, now_ms);
     resolver_tick(control);
     bans_tick_node(control, now_ms);
-    upkeep_tick(control->upkeep, now_ms);
+    cert_renew_tick(control->cert_renew, now_ms);
     webhooks_tick(control->webhooks, now_ms);
     traces_tick(control->traces, now_ms);
     if (age_ms / 1000 != before_ms / 1000) {
         disk_tick(control, now_ms);
         member_problems_tick(control);
         control_status_send(control);
-        self_tell_record(control);
-        self_warn_no_contact(control, age_ms);
+        node_status_tell_record(control);
+        node_status_warn_no_contact(control, age_ms);
         backup_tick(control, now_ms);
         watch_tick(control, now_ms);
-        live_tick(control, now_ms);
+        status_stream_tick(control, now_ms);
         quarantine_tick(control, now_ms);
         region_tick(control);
-        fleet_tick(control);
+        autoscale_tick(control);
         anomalies_tick(control, now_ms);
-        schedule_tick(control->schedule, now_ms);
+        backup_schedule_tick(control->schedule, now_ms);
         expiry_tick(control, now_ms);
-        lookout_tick(control, now_ms);
+        alert_monitor_tick(control, now_ms);
         publish_alone(control);
     }
     if (age_ms / CONTROL_REDIAL_MS != before_ms / CONTROL_REDIAL_MS) {
@@ -230,7 +230,7 @@ static enum result open_handles(struct control *control, struct error *err)
 {
     uv_loop_t *loop = control->loop;
 
-    if (mailbox_open(&control->mailbox, loop, news_deliver, control, err) != GW_OK ||
+    if (mailbox_open(&control->mailbox, loop, raft_events_deliver, control, err) != GW_OK ||
         publish_open(control, err) != GW_OK)
         return err->code;
     uv_timer_init(loop, &control->second);
@@ -257,19 +257,20 @@ static enum result read_state(struct control *control, struct error *err)
         err->code = GW_DAMAGED; /* there is an identity, so there was data */
     if (err->code != GW_OK)
         return err->code;
-    if (check_cluster(control, err) != GW_OK || authority_check_key(control, err) != GW_OK)
+    if (check_cluster(control, err) != GW_OK || cluster_ca_check_key(control, err) != GW_OK)
         return err->code;
     enum result result = nodes_read(control->env, &control->nodes);
     if (result != GW_OK)
         return error_set(err, result, "read the node records: %s", result_text(result));
     /* The time that the node was away is not known: what was to end ends later. */
-    control->moment = (struct moment){control->nodes.state.now_ms, control_now_ms(control)};
+    control->moment =
+        (struct log_clock){control->nodes.state.now_ms, control_now_ms(control)};
     control->visible_index = control->nodes.state.applied;
     control->visible_revision = control->nodes.state.revision;
     control_place(control);
     faults_follow(control, true);
-    leave_recall(control);
-    return edition_read(control->env, NULL, false, &control->visible, err);
+    cordon_recall(control);
+    return catalog_version_read(control->env, NULL, false, &control->visible, err);
 }
 
 enum result control_open(uv_loop_t *loop, const struct control_options *options,
@@ -282,16 +283,16 @@ enum result control_open(uv_loop_t *loop, const struct control_options *options,
     control->loop = loop;
     control->options = *options;
     rng_init_random(&control->rng);
-    control->started_ms = instant_monotonic_ms();
+    control->started_ms = time_monotonic_ms();
     list_init(&control->waiting);
     list_init(&control->laggards);
     list_init(&control->requests);
     list_init(&control->backup_streams);
     watches_init(&control->watches);
-    lives_init(&control->lives);
+    status_streams_init(&control->status_streams);
     hooks_init(control);
-    control->board = board_new();
-    if (control->board == NULL)
+    control->health_state = health_state_new();
+    if (control->health_state == NULL)
         error_set(err, GW_NO_MEMORY, "open control");
     else if (open_handles(control, err) == GW_OK && read_state(control, err) == GW_OK) {
         *ret_control = control;
@@ -321,8 +322,9 @@ static void start_health(struct control *control)
 
     if (!control->has_health)
         return;
-    control->is_health_up = control->health.open(control->health.owner, control->board,
-                                                 control->env, &err) == GW_OK;
+    control->is_health_up =
+        control->health.open(control->health.owner, control->health_state, control->env,
+                             &err) == GW_OK;
     if (control->is_health_up)
         return;
     log_event(LOG_ERROR, "control", "no health: all upstreams are taken for well",
@@ -362,7 +364,7 @@ enum result control_start_member(struct control *control, struct error *err)
                                      .is_disk_low = control->disk.is_low,
                                      .life = control->disk.life,
                                      .control = &control->mailbox};
-    options.shape = control->shape = shape_wanted(control);
+    options.shape = control->shape = raft_settings_wanted(control);
     options.applying = members_stopwatch(control);
     member_open(&options, &control->member, err);
     tls_context_unref(server);
@@ -399,13 +401,13 @@ static enum result start_all(struct control *control, struct error *err)
     start_health(control);
     if (credentials_open(control, &control->credentials, err) != GW_OK)
         return err->code;
-    relays_renew(control);
+    relay_peers_renew(control);
     if (!serves_last)
         serve_first(control, err);
-    control->upkeep = upkeep_new(control);
+    control->cert_renew = cert_renew_new(control);
     control->webhooks = webhooks_new(control);
     control->traces = traces_new(control);
-    if (control->upkeep == NULL || control->webhooks == NULL || control->traces == NULL)
+    if (control->cert_renew == NULL || control->webhooks == NULL || control->traces == NULL)
         return error_set(err, GW_NO_MEMORY, "start");
     disk_tick(control, control_now_ms(control));
     map_space_tick(control);
@@ -413,7 +415,7 @@ static enum result start_all(struct control *control, struct error *err)
             GW_OK ||
         control_start_member(control, err) != GW_OK || admin_open(control, err) != GW_OK ||
         status_open(control, err) != GW_OK ||
-        schedule_open(control, &control->schedule, err) != GW_OK) {
+        backup_schedule_open(control, &control->schedule, err) != GW_OK) {
         /* The data directory is ours by now: what is in use is a port. */
         if (err->code == GW_LOCKED)
             err->code = GW_FAILED;
@@ -431,7 +433,7 @@ static enum result start_all(struct control *control, struct error *err)
     control_status_send(control);
     log_event(LOG_INFO, "control", "started", LOG_STR("region", control->region),
               LOG_U64("revision", control->visible->catalog.revision),
-              LOG_U64("took_ms", instant_monotonic_ms() - control->started_ms));
+              LOG_U64("took_ms", time_monotonic_ms() - control->started_ms));
     if (control->options.started != NULL)
         control->options.started(control->options.owner);
     return GW_OK;
@@ -495,8 +497,8 @@ void control_let_go(struct control *control)
     }
     control->admin = control->status = NULL;
     publish_close(control);
-    schedule_free(control->schedule);
-    upkeep_free(control->upkeep);
+    backup_schedule_free(control->schedule);
+    cert_renew_free(control->cert_renew);
     webhooks_free(control->webhooks);
     traces_free(control->traces);
     steering_free(control);
@@ -505,11 +507,11 @@ void control_let_go(struct control *control)
     anomalies_close(control);
     credentials_free(control->credentials);
     proposer_deinit(&control->proposer);
-    edition_unref(control->visible);
-    edition_unref(control->read);
+    catalog_version_unref(control->visible);
+    catalog_version_unref(control->read);
     member_view_free(control->view);
     control->schedule = NULL;
-    control->upkeep = NULL;
+    control->cert_renew = NULL;
     control->webhooks = NULL;
     control->traces = NULL;
     control->credentials = NULL;
@@ -533,10 +535,10 @@ void control_close(struct control *control)
     control_forget_listeners(control);
     ports_close_all();
     free(control->publish.listeners);
-    lives_deinit(&control->lives);
+    status_streams_deinit(&control->status_streams);
     free(control->findings.own);
     free(control->findings.review.findings);
     findings_scan_deinit(&control->findings.services);
-    board_free(control->board);
+    health_state_free(control->health_state);
     free(control);
 }

@@ -2,7 +2,7 @@
  * settings read again. Draining: not ready, leadership handed over, the workers
  * finish what is in flight; then the loop ends. */
 #include "base/log.h"
-#include "node/control/core/room.h"
+#include "node/control/core/control_internal.h"
 #include "node/control/restart.h"
 #include "node/control/traffic/steering.h"
 

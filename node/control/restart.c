@@ -2,10 +2,10 @@
  * id and its status. Another version of the program may read it. */
 #include "node/control/restart.h"
 
-#include "base/instant.h"
-#include "model/formats/wire.h"
+#include "base/time.h"
+#include "model/formats/msgpack_read.h"
 #include "node/control/api/admin.h"
-#include "node/control/traffic/steering_inner.h"
+#include "node/control/traffic/steering_internal.h"
 
 #include <sys/mman.h>
 #include <unistd.h>
@@ -89,7 +89,7 @@ void restart_import(int fd)
 
 void restart_resume(void)
 {
-    saved.until_ms = saved.is_resumed ? instant_monotonic_ms() + RESUME_MS : 0;
+    saved.until_ms = saved.is_resumed ? time_monotonic_ms() + RESUME_MS : 0;
 }
 
 bool restart_is_resumed(void)
@@ -105,7 +105,7 @@ bool restart_keeps_serving(const struct control *control)
 bool restart_suspends_fence(const struct control *control)
 {
     return saved.was_ready &&
-           (control->is_handing_over || instant_monotonic_ms() < saved.until_ms);
+           (control->is_handing_over || time_monotonic_ms() < saved.until_ms);
 }
 
 uint64_t restart_slow_start_ms(void)
@@ -124,7 +124,7 @@ struct slice restart_peer_status(uint64_t id)
     struct wire wire;
     uint64_t found;
 
-    if (saved.peers.size == 0 || instant_monotonic_ms() >= saved.until_ms)
+    if (saved.peers.size == 0 || time_monotonic_ms() >= saved.until_ms)
         return SLICE("");
     wire_init(&wire, saved.peers);
     while (wire_read_u64(&wire, &found) && wire_read_string(&wire, &status))
@@ -136,7 +136,7 @@ struct slice restart_peer_status(uint64_t id)
 bool restart_is_under_way(const struct control *control)
 {
     return control->is_handing_over ||
-           (!control->is_draining && instant_monotonic_ms() < saved.until_ms);
+           (!control->is_draining && time_monotonic_ms() < saved.until_ms);
 }
 
 bool restart_is_peer_restarting(const struct control *control, uint64_t id)

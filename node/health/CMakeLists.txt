@@ -1,1 +1,1 @@
-gw_library(health gw_raft gw_snapshot)
+gw_library(health gw_raft gw_runtime_config)

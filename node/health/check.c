@@ -7,14 +7,14 @@
 #include "node/health/check.h"
 
 #include "base/hash.h"
-#include "base/instant.h"
+#include "base/time.h"
 #include "http/proxy_header.h"
 #include "model/formats/units.h"
 #include "net/http/http_exchange.h"
 #include "net/stream/stream.h"
-#include "node/board/symptom.h"
 #include "node/health/grpc_health.h"
-#include "node/snapshot/endpoint_name.h"
+#include "node/health_state/symptom.h"
+#include "node/runtime_config/endpoint_name.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -31,7 +31,7 @@ static _Atomic uint64_t plain_targets[PLAIN_TARGETS];
 
 struct check {
     struct loop *loop;
-    struct snapshot *snapshot; /* owned reference */
+    struct runtime_config *runtime; /* owned reference */
     const struct target_service *service;
     const struct target_endpoint *endpoint;
     check_done_fn done;
@@ -61,7 +61,7 @@ void check_cancel(struct check *check)
     loop_stop_timer(check->loop, &check->timer);
     stream_close(check->stream, NULL);
     http_exchange_deinit(&check->exchange);
-    snapshot_unref(check->snapshot);
+    runtime_config_unref(check->runtime);
     free(check);
 }
 
@@ -141,7 +141,7 @@ static enum symptom symptom_of_check(const struct check *check, const struct err
 
 static void note_pause(struct check *check)
 {
-    const uint64_t now_ms = instant_monotonic_ms();
+    const uint64_t now_ms = time_monotonic_ms();
 
     if (now_ms > check->tick_ms + LATE_MS) {
         check->paused_ms += now_ms - check->tick_ms;
@@ -183,9 +183,9 @@ static void report(struct check *check, struct error err)
     void *owner = check->owner;
     const enum check_result result = result_of(check, &err);
 
-    if (check->endpoint->board != NULL && result != CHECK_RESULT_VOID)
-        symptom_record_check(check->endpoint->board, symptom_of_check(check, &err),
-                             instant_monotonic_ms());
+    if (check->endpoint->health_state != NULL && result != CHECK_RESULT_VOID)
+        symptom_record_check(check->endpoint->health_state, symptom_of_check(check, &err),
+                             time_monotonic_ms());
     check_cancel(check);
     done(owner, result, err.text);
 }
@@ -229,7 +229,7 @@ static void finish(struct check *check, const struct error *failure)
 /* Returns false if the time is up. */
 static bool start_tick(struct check *check)
 {
-    const uint64_t now_ms = instant_monotonic_ms();
+    const uint64_t now_ms = time_monotonic_ms();
     const uint64_t end_ms = check->begun_ms + timeout_of(check);
 
     if (now_ms >= end_ms)
@@ -282,7 +282,7 @@ static void fail(struct check *check, const struct error *failure)
 /* ---- the request ---- */
 
 /* NULL: the check does not use TLS. */
-static struct tls_dial *dial_of(const struct target_service *service)
+static struct tls_upstream *dial_of(const struct target_service *service)
 {
     if (service->watch->type == HEALTH_HTTP || only_connects(service->watch))
         return NULL;
@@ -340,8 +340,8 @@ static enum result send_request(struct check *check, struct error *err)
 /* A fault point: the network to the endpoint drops everything, so no check connects. */
 static bool is_hole(const struct check *check)
 {
-    return check->endpoint->board != NULL &&
-           board_slot_is_hole(check->endpoint->board, instant_monotonic_ms());
+    return check->endpoint->health_state != NULL &&
+           health_slot_is_hole(check->endpoint->health_state, time_monotonic_ms());
 }
 
 static void on_open(struct stream *stream, void *owner)
@@ -427,7 +427,7 @@ void check_limit_connect(struct check *check, uint32_t connect_ms)
     check->connect_ms = connect_ms;
 }
 
-struct check *check_start(struct loop *loop, struct snapshot *snapshot,
+struct check *check_start(struct loop *loop, struct runtime_config *runtime,
                           const struct target_service *service,
                           const struct target_endpoint *endpoint, check_done_fn done,
                           void *owner)
@@ -439,7 +439,7 @@ struct check *check_start(struct loop *loop, struct snapshot *snapshot,
     if (check == NULL)
         return NULL;
     check->loop = loop;
-    check->snapshot = snapshot_ref(snapshot);
+    check->runtime = runtime_config_ref(runtime);
     check->service = service;
     check->endpoint = endpoint;
     check->done = done;
@@ -451,7 +451,7 @@ struct check *check_start(struct loop *loop, struct snapshot *snapshot,
     check->omits_header =
         is_header_optional(check) &&
         plain_targets[target_hash(check) % PLAIN_TARGETS] == target_hash(check);
-    check->begun_ms = check->tick_ms = instant_monotonic_ms();
+    check->begun_ms = check->tick_ms = time_monotonic_ms();
     if (!start_tick(check))
         loop_start_timer(loop, &check->timer, 0);
     if (connect_to_endpoint(check, &err) != GW_OK) {

@@ -6,7 +6,7 @@
 #define GW_NODE_HEALTH_CHECK_H
 
 #include "net/socket/loop.h"
-#include "node/snapshot/snapshot.h"
+#include "node/runtime_config/runtime_config.h"
 
 struct check;
 
@@ -24,7 +24,7 @@ typedef void (*check_done_fn)(void *owner, enum check_result result, const char 
 /* The Service and its endpoint are of `snapshot`, which is shared until the end. NULL: out
  * of memory or of descriptors. `done` runs in a later turn of the loop, once, unless it is
  * cancelled. */
-struct check *check_start(struct loop *loop, struct snapshot *snapshot,
+struct check *check_start(struct loop *loop, struct runtime_config *runtime,
                           const struct target_service *service,
                           const struct target_endpoint *endpoint, check_done_fn done,
                           void *owner);

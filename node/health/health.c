@@ -5,11 +5,11 @@
  * brought mail, and, since the votes of a cluster wait for the slowest, a hundred times a
  * second for a while once a call has failed. The price of an idle node is 20 wake-ups a
  * second. */
-#include "node/health/health_inner.h"
+#include "node/health/health_internal.h"
 
-#include "base/instant.h"
 #include "base/log.h"
-#include "verdict/quota/quota_message.h"
+#include "base/time.h"
+#include "resilience/quota/quota_message.h"
 
 #include <stdlib.h>
 #include <sys/prctl.h>
@@ -22,8 +22,8 @@
 /* Mail of our own; calls come back as themselves. */
 enum order_type { ORDER_SNAPSHOT = 200, ORDER_VIEW, ORDER_VISIBLE, ORDER_CLOSE };
 struct order {
-    struct member_mail head;   /* type: enum order_type */
-    struct snapshot *snapshot; /* owned reference */
+    struct member_mail head;        /* type: enum order_type */
+    struct runtime_config *runtime; /* owned reference */
     struct {
         uint64_t at_ms, leader, term, log_ms;
         bool is_leading;
@@ -36,10 +36,10 @@ struct order {
 
 struct observer_time health_time(const struct health *health)
 {
-    uint64_t now_ms = instant_monotonic_ms();
+    uint64_t now_ms = time_monotonic_ms();
 
     return (struct observer_time){.now_ms = now_ms,
-                                  .boot_ms = instant_boot_ms(),
+                                  .boot_ms = time_boot_ms(),
                                   .log_ms = health->log_ms + now_ms - health->log_at_ms};
 }
 
@@ -51,17 +51,17 @@ static void turn(struct health *health)
 
     health->is_due = false;
     if (health->is_stale)
-        scene_read(health, false);
+        cluster_view_read(health, false);
     if (health->observer != NULL) {
-        hands_look(health); /* first: it tells how a trial failed */
-        hands_probes(health);
+        observer_io_look(health); /* first: it tells how a trial failed */
+        observer_io_probes(health);
         time = health_time(health);
         observer_turn(health->observer, &time);
     }
-    tell_turn(health);
-    lead_turn(health);
+    report_turn(health);
+    leader_turn(health);
     quotas_turn(health);
-    figures_tick(health, instant_monotonic_ms());
+    health_metrics_tick(health, time_monotonic_ms());
 }
 
 static void on_tick(uv_timer_t *timer)
@@ -69,9 +69,9 @@ static void on_tick(uv_timer_t *timer)
     struct health *health = container_of(timer, struct health, tick);
 
     if (uv_timer_get_repeat(timer) == EAGER_MS &&
-        instant_monotonic_ms() >= health->eager_until_ms) {
+        time_monotonic_ms() >= health->eager_until_ms) {
         uv_timer_set_repeat(timer, TICK_MS);
-        board_alarm_arm(health->options.board);
+        health_state_wakeup_arm(health->options.health_state);
     }
     turn(health);
 }
@@ -84,10 +84,11 @@ static void on_alarm(uv_poll_t *poll, int status, int events)
 
     (void)status;
     (void)events;
-    while (read(board_alarm_fd(health->options.board), &count, sizeof count) < 0 &&
+    while (read(health_state_wakeup_fd(health->options.health_state), &count,
+                sizeof count) < 0 &&
            errno == EINTR) {
     }
-    health->eager_until_ms = instant_monotonic_ms() + EAGER_FOR;
+    health->eager_until_ms = time_monotonic_ms() + EAGER_FOR;
     uv_timer_start(&health->tick, on_tick, EAGER_MS, EAGER_MS);
     health_soon(health);
 }
@@ -105,16 +106,17 @@ static void on_turn_end(uv_check_t *check)
 /* Cluster.verdicts: what a node may tell, and what all may decide. */
 static void follow_pace(struct health *health)
 {
-    const struct snapshot_settings *settings = snapshot_settings(health->snapshot);
+    const struct runtime_config_settings *settings =
+        runtime_config_settings(health->runtime);
 
     if (health->observer != NULL)
         observer_pace(health->observer, settings->vote_rate);
-    judge_pace(health->judge, settings->verdict_rate, settings->verdict_burst);
+    arbiter_pace(health->arbiter, settings->verdict_rate, settings->verdict_burst);
 }
 
 static void follow_snapshot(struct health *health)
 {
-    struct slice region = snapshot_node_region(health->snapshot);
+    struct slice region = runtime_config_node_region(health->runtime);
     struct observer_time time = health_time(health);
 
     if (health->observer != NULL &&
@@ -125,7 +127,7 @@ static void follow_snapshot(struct health *health)
     if (health->observer != NULL) {
         observer_configured(health->observer);
     } else if (!health->is_witness && region.size < sizeof health->region) {
-        struct observer_hooks hooks = hands_hooks;
+        struct observer_hooks hooks = observer_io_hooks;
         hooks.owner = health;
         memcpy(health->region, region.data, region.size);
         health->region[region.size] = '\0';
@@ -135,21 +137,21 @@ static void follow_snapshot(struct health *health)
             observer_led(health->observer, health->leader, health->term, &time);
     }
     follow_pace(health);
-    judge_revise(health->judge);
-    bool are_others = figures_forget(health);
-    scene_read(health, true);
+    arbiter_revise(health->arbiter);
+    bool are_others = health_metrics_forget(health);
+    cluster_view_read(health, true);
     if (are_others && !health->is_witness)
-        figures_calm(health);
-    rounds_follow(health);
+        health_metrics_calm(health);
+    scheduler_follow(health);
 }
 
-static void take_snapshot(struct health *health, struct snapshot *snapshot)
+static void take_snapshot(struct health *health, struct runtime_config *runtime)
 {
-    struct snapshot *old = health->snapshot;
+    struct runtime_config *old = health->runtime;
 
-    health->snapshot = snapshot;
+    health->runtime = runtime;
     follow_snapshot(health);
-    snapshot_unref(old);
+    runtime_config_unref(old);
 }
 
 static void take_view(struct health *health, const struct order *order)
@@ -157,7 +159,7 @@ static void take_view(struct health *health, const struct order *order)
     struct observer_time time;
     bool was_witness = health->is_witness;
 
-    scene_read_nodes(health);
+    cluster_view_read_nodes(health);
     health->view_at_ms = order->view.at_ms;
     for (size_t i = 0; i < health->node_count; i++) {
         struct health_node *node = &health->nodes[i];
@@ -168,14 +170,14 @@ static void take_view(struct health *health, const struct order *order)
     }
     uint64_t guess_ms = health->log_ms + order->view.at_ms - health->log_at_ms;
     if (order->view.is_leading || order->view.log_ms > guess_ms)
-        scene_log_time(health, order->view.log_ms, order->view.at_ms);
+        cluster_view_log_time(health, order->view.log_ms, order->view.at_ms);
     health->leader = order->view.leader;
     health->term = order->view.term;
     health->is_leading = order->view.is_leading;
     time = health_time(health);
     if (health->observer != NULL)
         observer_led(health->observer, health->leader, health->term, &time);
-    if (was_witness != health->is_witness && health->snapshot != NULL)
+    if (was_witness != health->is_witness && health->runtime != NULL)
         follow_snapshot(health);
 }
 
@@ -187,14 +189,14 @@ static void close_handle(void *handle)
 static void close_all(struct health *health)
 {
     health->is_closing = true;
-    rounds_close(health);
+    scheduler_close(health);
     observer_free(health->observer); /* says on the board that all may pass */
     health->observer = NULL;
-    lead_close(health);
+    leader_close(health);
     quotas_close(health);
-    scene_close(health);
-    snapshot_unref(health->snapshot);
-    health->snapshot = NULL;
+    cluster_view_close(health);
+    runtime_config_unref(health->runtime);
+    health->runtime = NULL;
     loop_close(&health->loop, NULL, NULL);
     close_handle(&health->tick);
     close_handle(&health->turn_end);
@@ -206,14 +208,14 @@ static void call_returned(struct health *health, struct health_call *call)
 {
     if (!health->is_closing) {
         if (call->type == CALL_PROPOSE)
-            lead_returned(health, call);
+            leader_returned(health, call);
         else if (call->type >= CALL_STANDING)
             quotas_returned(health, call);
         else
-            tell_returned(health, call);
+            report_returned(health, call);
     }
     if (call->forwarded != NULL)
-        tell_answer(health, call->forwarded, (struct slice){NULL, 0});
+        report_answer(health, call->forwarded, (struct slice){NULL, 0});
     member_call_deinit(&call->member);
     free(call);
 }
@@ -247,16 +249,16 @@ static void on_mail(struct mail *mail, void *owner)
         if (forwarded->payload.size > 0 && forwarded->payload.data[0] == QUOTA_FIRST_BYTE)
             quotas_heard(health, forwarded);
         else
-            tell_heard(health, forwarded);
+            report_heard(health, forwarded);
         return;
     }
     struct order *order = container_of(head, struct order, head);
     switch ((enum order_type)head->type) {
     case ORDER_SNAPSHOT:
         if (health->is_closing)
-            snapshot_unref(order->snapshot);
+            runtime_config_unref(order->runtime);
         else
-            take_snapshot(health, order->snapshot);
+            take_snapshot(health, order->runtime);
         break;
     case ORDER_VIEW:
         if (!health->is_closing)
@@ -288,18 +290,18 @@ static void order_post(struct health *health, struct order *order)
 {
     if (order == NULL || mailbox_post(&health->mailbox, &order->head.mail))
         return;
-    snapshot_unref(order->snapshot);
+    runtime_config_unref(order->runtime);
     free(order);
 }
 
-void health_snapshot(struct health *health, struct snapshot *snapshot)
+void health_snapshot(struct health *health, struct runtime_config *runtime)
 {
     struct order *order = order_new(ORDER_SNAPSHOT);
 
     if (order == NULL)
-        snapshot_unref(snapshot);
+        runtime_config_unref(runtime);
     else
-        order->snapshot = snapshot;
+        order->runtime = runtime;
     order_post(health, order);
 }
 
@@ -391,13 +393,14 @@ static enum result open_rooms(struct health *health, struct error *err)
     }
     uv_timer_init(&health->uv, &health->tick);
     uv_check_init(&health->uv, &health->turn_end);
-    scene_open(health);
-    bool has_alarm = uv_poll_init(&health->uv, &health->alarm,
-                                  board_alarm_fd(health->options.board)) == 0;
-    if (has_alarm && lead_open(health) && rounds_open(health) && quotas_open(health))
+    cluster_view_open(health);
+    bool has_alarm =
+        uv_poll_init(&health->uv, &health->alarm,
+                     health_state_wakeup_fd(health->options.health_state)) == 0;
+    if (has_alarm && leader_open(health) && scheduler_open(health) && quotas_open(health))
         return GW_OK;
-    lead_close(health);
-    scene_close(health);
+    leader_close(health);
+    cluster_view_close(health);
     loop_close(&health->loop, NULL, NULL);
     mailbox_close(&health->mailbox, NULL);
     close_handle(&health->tick);
@@ -427,7 +430,7 @@ enum result health_open(const struct health_options *options, struct health **re
         uv_timer_start(&health->tick, on_tick, TICK_MS, TICK_MS);
         uv_check_start(&health->turn_end, on_turn_end);
         uv_poll_start(&health->alarm, UV_READABLE, on_alarm);
-        board_alarm_arm(options->board);
+        health_state_wakeup_arm(options->health_state);
         if (uv_thread_create(&health->thread, run, health) == 0) {
             *ret_health = health;
             return GW_OK;

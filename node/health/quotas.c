@@ -1,20 +1,20 @@
 /* Owners of shared rate limits: confirms this node's ranges of keys, and assigns ranges
- * while the node leads (verdict/quota/quota.h). Until the stored format is 7, it also asks
- * for and grants parts of limits, as the previous release does. Usage itself is counted by
- * usage_inner.h.
+ * while the node leads (resilience/quota/quota.h). Until the stored format is 7, it also
+ * asks for and grants parts of limits, as the previous release does. Usage itself is
+ * counted by usage_internal.h.
  *
  * Where no configured limit is shared, or the node is the only one, no owners are chosen.
  */
-#include "node/health/usage_inner.h"
+#include "node/health/usage_internal.h"
 
 #include "base/hash.h"
-#include "base/instant.h"
-#include "node/policy/limits/ledger.h"
-#include "node/policy/limits/quota_asker.h"
+#include "base/time.h"
+#include "node/policy/limits/quota_client.h"
+#include "node/policy/limits/shared_counters.h"
 #include "raft/fsm/quotas.h"
 #include "raft/fsm/usage.h"
+#include "resilience/quota/quota_message.h"
 #include "store/format.h"
-#include "verdict/quota/quota_message.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -25,10 +25,10 @@
 #define FAILURES_MAX 3
 
 struct quotas {
-    struct ledger *ledger; /* borrowed */
+    struct shared_counters *shared_counters; /* borrowed */
     struct usage *usage;
     uint64_t format, format_index;
-    struct quota_asker *asker;
+    struct quota_client *asker;
     struct quota_owner *owner;
     struct quota_lead lead;
     struct quota_record record; /* as of the last look */
@@ -39,16 +39,16 @@ struct quotas {
     unsigned failures;      /* in a row */
     uint64_t dealt_version; /* proposed; it may happen as long as this node leads */
     bool is_wanted, is_dealing;
-    struct uv_poll_s bell;
+    struct uv_poll_s wakeup;
     struct metric_cell *keys, *owned, *turned_away, *asks;
 };
 
-static void on_bell(uv_poll_t *poll, int status, int events)
+static void on_wakeup(uv_poll_t *poll, int status, int events)
 {
-    struct quotas *quotas = container_of(poll, struct quotas, bell);
+    struct quotas *quotas = container_of(poll, struct quotas, wakeup);
     struct health *health = poll->data;
     uint64_t count;
-    ssize_t size = read(quotas->ledger->quotas.bell, &count, sizeof count);
+    ssize_t size = read(quotas->shared_counters->quotas.wakeup, &count, sizeof count);
 
     (void)size;
     (void)status;
@@ -63,28 +63,28 @@ static struct metric_cell *gauge(struct health *health, const char *name, const 
 
 bool quotas_open(struct health *health)
 {
-    struct ledger *ledger = health->options.ledger;
+    struct shared_counters *shared_counters = health->options.shared_counters;
 
-    if (ledger == NULL)
+    if (shared_counters == NULL)
         return true;
     struct quotas *quotas = calloc(1, sizeof *quotas);
     if (quotas == NULL)
         return false;
-    quotas->ledger = ledger;
-    quotas->asker = quota_asker_new(&ledger->quotas, health->options.node);
+    quotas->shared_counters = shared_counters;
+    quotas->asker = quota_client_new(&shared_counters->quotas, health->options.node);
     quotas->owner = quota_owner_new(rng_next(&health->rng), QUOTA_KEYS);
-    quotas->start_ms = instant_boot_ms();
+    quotas->start_ms = time_boot_ms();
     quotas->usage = usage_open(health);
     if (quotas->asker == NULL || quotas->owner == NULL || quotas->usage == NULL ||
-        uv_poll_init(&health->uv, &quotas->bell, ledger->quotas.bell) != 0) {
+        uv_poll_init(&health->uv, &quotas->wakeup, shared_counters->quotas.wakeup) != 0) {
         usage_close(quotas->usage);
-        quota_asker_free(quotas->asker);
+        quota_client_free(quotas->asker);
         quota_owner_free(quotas->owner);
         free(quotas);
         return false;
     }
-    quotas->bell.data = health;
-    uv_poll_start(&quotas->bell, UV_READABLE, on_bell);
+    quotas->wakeup.data = health;
+    uv_poll_start(&quotas->wakeup, UV_READABLE, on_wakeup);
     quotas->keys = gauge(health, "gw_shared_rate_keys",
                          "Keys of strict limits for which this node asks an owner.");
     quotas->owned = gauge(health, "gw_shared_rate_owned_keys",
@@ -96,14 +96,14 @@ bool quotas_open(struct health *health)
         health->options.metrics, "gw_shared_rate_overflows_total",
         "Requests that an owner had no room to track.", (struct slice){NULL, 0}, -1);
     health->quotas = quotas;
-    scene_read_nodes(health);
-    scene_read(health, false); /* before a worker has to know */
+    cluster_view_read_nodes(health);
+    cluster_view_read(health, false); /* before a worker has to know */
     return true;
 }
 
-static void bell_closed(uv_handle_t *handle)
+static void wakeup_closed(uv_handle_t *handle)
 {
-    free(container_of((uv_poll_t *)handle, struct quotas, bell));
+    free(container_of((uv_poll_t *)handle, struct quotas, wakeup));
 }
 
 /* Workers go on with what they have: a grant runs out, the floor stays. */
@@ -115,9 +115,9 @@ void quotas_close(struct health *health)
         return;
     health->quotas = NULL;
     usage_close(quotas->usage);
-    quota_asker_free(quotas->asker);
+    quota_client_free(quotas->asker);
     quota_owner_free(quotas->owner);
-    uv_close((uv_handle_t *)&quotas->bell, bell_closed);
+    uv_close((uv_handle_t *)&quotas->wakeup, wakeup_closed);
 }
 
 /* ---- what is in force ---- */
@@ -129,8 +129,8 @@ static uint64_t region_of(const char *name)
 
 static uint32_t share_of(const struct health *health, const char *region)
 {
-    const struct snapshot_settings *settings =
-        health->snapshot == NULL ? NULL : snapshot_settings(health->snapshot);
+    const struct runtime_config_settings *settings =
+        health->runtime == NULL ? NULL : runtime_config_settings(health->runtime);
 
     for (uint32_t i = 0; settings != NULL && i < settings->quota_share_count; i++) {
         if (slice_equal(settings->quota_shares[i].region, slice_from_string(region)))
@@ -143,7 +143,7 @@ static uint32_t gather(const struct health *health, struct quota_node nodes[QUOT
 {
     /* A node's id is the index of the entry that added it. */
     const uint64_t configured =
-        health->quotas->is_wanted ? snapshot_revision(health->snapshot) : UINT64_MAX;
+        health->quotas->is_wanted ? runtime_config_revision(health->runtime) : UINT64_MAX;
     uint32_t count = 0;
 
     for (size_t i = 0; i < health->node_count && count < QUOTA_NODES; i++) {
@@ -160,7 +160,7 @@ static uint32_t gather(const struct health *health, struct quota_node nodes[QUOT
 static void set_parts(struct health *health, const struct quota_node *nodes, uint32_t count)
 {
     struct quotas *quotas = health->quotas;
-    struct quota_table *table = &quotas->ledger->quotas;
+    struct quota_table *table = &quotas->shared_counters->quotas;
     const struct quota_seat *seat = quota_seat_of(&quotas->record, health->options.node);
     uint32_t floor = seat == NULL ? 0 : seat->shared.used;
     uint32_t regional = seat == NULL ? 0 : seat->regional.used;
@@ -178,7 +178,7 @@ static void set_parts(struct health *health, const struct quota_node *nodes, uin
     atomic_store(&table->start_ms, quotas->record.version == 0 ? 0 : quotas->start_ms);
     atomic_store(&table->floor, floor);
     atomic_store(&table->regional, regional);
-    quota_asker_region(quotas->asker, region);
+    quota_client_region(quotas->asker, region);
 }
 
 static void follow_cluster(struct health *health)
@@ -189,9 +189,9 @@ static void follow_cluster(struct health *health)
         .ranges = quotas->owner,
         .format = quotas->format,
         .format_index = quotas->format_index,
-        .is_shared = health->snapshot != NULL &&
-                     (snapshot_shares_rates(health->snapshot) ||
-                      snapshot_settings(health->snapshot)->has_calendar_quotas)};
+        .is_shared = health->runtime != NULL &&
+                     (runtime_config_shares_rates(health->runtime) ||
+                      runtime_config_settings(health->runtime)->has_calendar_quotas)};
     struct quota_node nodes[QUOTA_NODES];
     const uint32_t count = gather(health, nodes);
 
@@ -209,12 +209,12 @@ void quotas_read(struct health *health, struct txn *txn)
     if (quotas == NULL || format_get(txn, &format) != GW_OK ||
         quotas_get(txn, &record) != GW_OK)
         return;
-    quotas->is_wanted = format >= QUOTAS_FORMAT && health->snapshot != NULL &&
-                        snapshot_shares_rates(health->snapshot);
-    quotas->ledger->quotas.times = quota_times_of(&record);
+    quotas->is_wanted = format >= QUOTAS_FORMAT && health->runtime != NULL &&
+                        runtime_config_shares_rates(health->runtime);
+    quotas->shared_counters->quotas.times = quota_times_of(&record);
     if (quotas->record.version == 0 && record.version != 0) {
-        quotas->start_ms += quotas->ledger->quotas.times.floor_ms;
-        atomic_store(&quotas->ledger->quotas.has_owner, true);
+        quotas->start_ms += quotas->shared_counters->quotas.times.floor_ms;
+        atomic_store(&quotas->shared_counters->quotas.has_owner, true);
     }
     if (record.version != quotas->record.version)
         quotas->standing_ms = 0; /* a new owner has its ranges confirmed at once */
@@ -241,7 +241,7 @@ static struct health_call *call_new(struct health *health, enum member_call_type
     call->type = what;
     call->member.to = to;
     call->member.timeout_ms = TIMEOUT_MS;
-    call->asked_ms = instant_boot_ms();
+    call->asked_ms = time_boot_ms();
     return call;
 }
 
@@ -259,12 +259,12 @@ static void confirm(struct health *health, uint64_t node, uint64_t version,
 
     if (health->is_leading && quotas->led_term == health->term &&
         (call = call_new(health, MEMBER_BARRIER, CALL_CONFIRM, 0)) != NULL) {
-        quota_lead_heard(&quotas->lead, node, version, instant_monotonic_ms());
+        quota_lead_heard(&quotas->lead, node, version, time_monotonic_ms());
         call->term = quotas->led_term;
         call->forwarded = forwarded;
         post(health, call);
     } else if (forwarded != NULL) {
-        tell_answer(health, forwarded, (struct slice){NULL, 0});
+        report_answer(health, forwarded, (struct slice){NULL, 0});
     }
 }
 
@@ -284,7 +284,7 @@ static bool read_checkpoint_index(const struct health *health, uint64_t *ret_ind
 static void take_confirmation(struct quotas *quotas, uint64_t version, uint64_t ranges,
                               uint64_t checkpoint, uint64_t asked_ms)
 {
-    const uint64_t now_ms = instant_boot_ms();
+    const uint64_t now_ms = time_boot_ms();
 
     quota_owner_confirmed(quotas->owner, version, ranges, asked_ms, now_ms);
     quota_owner_checkpoint(quotas->owner, checkpoint, now_ms);
@@ -303,7 +303,7 @@ static void confirmed(struct health *health, struct health_call *call)
         !read_checkpoint_index(health, &checkpoint))
         return;
     uint64_t ranges =
-        quota_lead_answer(&quotas->lead, &quotas->record, node, instant_monotonic_ms());
+        quota_lead_answer(&quotas->lead, &quotas->record, node, time_monotonic_ms());
     if (call->forwarded == NULL) {
         take_confirmation(quotas, quotas->record.version, ranges, checkpoint,
                           call->asked_ms);
@@ -311,7 +311,7 @@ static void confirmed(struct health *health, struct health_call *call)
     }
     buffer_init(&reply, 64);
     quota_confirmed_pack(&reply, quotas->record.version, ranges, checkpoint);
-    tell_answer(health, call->forwarded, buffer_slice(&reply));
+    report_answer(health, call->forwarded, buffer_slice(&reply));
     call->forwarded = NULL;
     buffer_deinit(&reply);
 }
@@ -320,7 +320,7 @@ static void stand(struct health *health, uint64_t now_ms)
 {
     struct quotas *quotas = health->quotas;
 
-    if (now_ms < quotas->standing_ms + quotas->ledger->quotas.times.stand_ms ||
+    if (now_ms < quotas->standing_ms + quotas->shared_counters->quotas.times.stand_ms ||
         health->leader == 0 || health->is_witness)
         return;
     quotas->standing_ms = now_ms;
@@ -341,7 +341,8 @@ static void stand(struct health *health, uint64_t now_ms)
 static void note_owner(struct quotas *quotas, bool has_answered)
 {
     quotas->failures = has_answered ? 0 : quotas->failures + 1;
-    atomic_store(&quotas->ledger->quotas.has_owner, quotas->failures < FAILURES_MAX);
+    atomic_store(&quotas->shared_counters->quotas.has_owner,
+                 quotas->failures < FAILURES_MAX);
 }
 
 static void take_grants(struct health *health, const struct quota_grant *grants,
@@ -350,25 +351,25 @@ static void take_grants(struct health *health, const struct quota_grant *grants,
     struct quotas *quotas = health->quotas;
 
     for (uint32_t i = 0; i < count; i++)
-        quota_asker_granted(quotas->asker, &grants[i], asked_ms, instant_boot_ms());
-    if (count > 0 && atomic_load(&quotas->ledger->quota_waiting) > 0)
-        commons_call(&quotas->ledger->commons, NULL);
+        quota_client_granted(quotas->asker, &grants[i], asked_ms, time_boot_ms());
+    if (count > 0 && atomic_load(&quotas->shared_counters->quota_waiting) > 0)
+        shared_zone_call(&quotas->shared_counters->shared_zone, NULL);
 }
 
-static void plead(struct health *health, const struct quota_plea *plea)
+static void plead(struct health *health, const struct quota_lease_request *lease_request)
 {
     struct quotas *quotas = health->quotas;
 
-    if (plea->node == health->options.node) {
-        quota_asker_pleaded(quotas->asker, &plea->ask, instant_boot_ms());
+    if (lease_request->node == health->options.node) {
+        quota_client_pleaded(quotas->asker, &lease_request->ask, time_boot_ms());
         return;
     }
     struct health_call *call =
         quotas->calls_out >= CALLS_MAX
             ? NULL
-            : call_new(health, MEMBER_FORWARD, CALL_PLEAS, plea->node);
+            : call_new(health, MEMBER_FORWARD, CALL_PLEAS, lease_request->node);
     if (call != NULL) {
-        quota_asks_pack(&call->member.payload, QUOTA_PLEAS, &plea->ask, 1);
+        quota_asks_pack(&call->member.payload, QUOTA_PLEAS, &lease_request->ask, 1);
         post(health, call);
     }
 }
@@ -377,17 +378,17 @@ static uint32_t grant(struct health *health, const struct quota_ask *asks, uint3
                       struct quota_grant *grants)
 {
     struct quotas *quotas = health->quotas;
-    struct quota_plea pleas[QUOTA_NODES];
-    uint64_t now_ms = instant_boot_ms();
+    struct quota_lease_request pleas[QUOTA_NODES];
+    uint64_t now_ms = time_boot_ms();
     uint32_t granted = 0;
 
     for (uint32_t i = 0; i < count && quotas->format < USAGE_FORMAT; i++) {
         if (!quota_owner_ask(quotas->owner, &asks[i], now_ms, &grants[granted]))
             continue;
         granted++;
-        uint32_t plea_count =
+        uint32_t lease_request_count =
             quota_owner_pleas(quotas->owner, asks[i].key, now_ms, pleas, QUOTA_NODES);
-        for (uint32_t k = 0; k < plea_count; k++)
+        for (uint32_t k = 0; k < lease_request_count; k++)
             plead(health, &pleas[k]);
     }
     return granted;
@@ -424,13 +425,13 @@ static void ask_all(struct health *health)
 {
     struct quotas *quotas = health->quotas;
     struct quota_ask asks[QUOTA_ITEMS], same[QUOTA_ITEMS];
-    uint64_t asked_ms = instant_boot_ms();
+    uint64_t asked_ms = time_boot_ms();
     uint32_t count;
 
     do {
         count = quotas->calls_out >= CALLS_MAX
                     ? 0
-                    : quota_asker_take(quotas->asker, asked_ms, asks, QUOTA_ITEMS);
+                    : quota_client_take(quotas->asker, asked_ms, asks, QUOTA_ITEMS);
         quotas->part_asks += count;
         for (uint32_t left = count; left > 0;) {
             uint64_t owner = owner_of(&quotas->record, &asks[0]);
@@ -452,11 +453,11 @@ static void ask_all(struct health *health)
 
 static void deal(struct health *health)
 {
-    const struct command_header header = {.wall_ms = instant_wall_ms()};
+    const struct command_header header = {.wall_ms = time_wall_ms()};
     struct quotas *quotas = health->quotas;
     struct quota_node nodes[QUOTA_NODES];
     struct quota_record next;
-    uint64_t now_ms = instant_monotonic_ms();
+    uint64_t now_ms = time_monotonic_ms();
 
     if (!health->is_leading) {
         quotas->led_term = 0;
@@ -477,7 +478,8 @@ static void deal(struct health *health)
         return;
     quotas->dealt_ms = now_ms;
     if (!quota_lead_next(&quotas->lead, &quotas->record, nodes, count,
-                         snapshot_settings(health->snapshot)->quota_leases, now_ms, &next))
+                         runtime_config_settings(health->runtime)->quota_leases, now_ms,
+                         &next))
         return;
     struct health_call *call = call_new(health, MEMBER_PROPOSE, CALL_DEAL, 0);
     if (call != NULL && quotas_encode(&call->member.payload, &header, &next)) {
@@ -511,20 +513,20 @@ void quotas_turn(struct health *health)
         uint32_t count = gather(health, nodes);
         set_parts(health, nodes, count);
         /* Who is let go rings again with his next call that is refused. */
-        if (instant_monotonic_ms() >= quotas->rested_ms + DEAL_MS) {
-            quotas->rested_ms = instant_monotonic_ms();
-            quota_asker_rest(quotas->asker);
+        if (time_monotonic_ms() >= quotas->rested_ms + DEAL_MS) {
+            quotas->rested_ms = time_monotonic_ms();
+            quota_client_rest(quotas->asker);
         }
         if (count > 1)
-            stand(health, instant_monotonic_ms());
+            stand(health, time_monotonic_ms());
     } else {
-        stand(health, instant_monotonic_ms());
+        stand(health, time_monotonic_ms());
         ask_all(health);
     }
     const struct usage *usage = quotas->usage;
     metric_set(quotas->asks, quotas->part_asks + usage->token_asks);
-    metric_set(quotas->keys,
-               quota_asker_count(quotas->asker) + quotas->ledger->tokens.active_count);
+    metric_set(quotas->keys, quota_client_count(quotas->asker) +
+                                 quotas->shared_counters->tokens.active_count);
     metric_set(quotas->owned,
                quota_owner_count(quotas->owner) + token_owner_count(usage->tokens));
     metric_set(quotas->turned_away, quota_owner_turned_away(quotas->owner) +
@@ -547,7 +549,7 @@ void quotas_heard(struct health *health, struct member_forwarded *forwarded)
     if (quotas == NULL || health->is_closing ||
         !quota_message_unpack(buffer_slice(&forwarded->payload), forwarded->from, &type,
                               &version, asks, &count)) {
-        tell_answer(health, forwarded, (struct slice){NULL, 0});
+        report_answer(health, forwarded, (struct slice){NULL, 0});
         return;
     }
     if (type == QUOTA_STANDING) {
@@ -558,8 +560,8 @@ void quotas_heard(struct health *health, struct member_forwarded *forwarded)
     if (type == QUOTA_ASKS)
         quota_grants_pack(&reply, grants, grant(health, asks, count, grants));
     for (uint32_t i = 0; type == QUOTA_PLEAS && i < count; i++)
-        quota_asker_pleaded(quotas->asker, &asks[i], instant_boot_ms());
-    tell_answer(health, forwarded, buffer_slice(&reply));
+        quota_client_pleaded(quotas->asker, &asks[i], time_boot_ms());
+    report_answer(health, forwarded, buffer_slice(&reply));
     buffer_deinit(&reply);
 }
 
@@ -591,7 +593,7 @@ void quotas_returned(struct health *health, struct health_call *call)
             take_grants(health, grants, count, call->asked_ms);
     }
     if (call->type == CALL_DEAL && call->term == quotas->led_term) {
-        scene_read(health, false);
+        cluster_view_read(health, false);
         /* What may still happen is waited for: nobody hears meanwhile that he owns what he
          * may lose. */
         if (call->member.result == GW_CONFLICT || call->member.result == GW_MALFORMED)

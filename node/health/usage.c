@@ -1,9 +1,9 @@
 /* Drives node/policy/limits/usage_sync.h. Workers ring a bell when usage should be reported
  * at once or a request waits for tokens. That runs only this module, not the thread's whole
  * turn. */
-#include "node/health/usage_inner.h"
+#include "node/health/usage_internal.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -13,7 +13,7 @@
 
 struct usage_time usage_now(void)
 {
-    return (struct usage_time){usage_clock_ns(), instant_wall_ms()};
+    return (struct usage_time){usage_clock_ns(), time_wall_ms()};
 }
 
 struct usage_call *usage_call_new(struct usage *usage, int type, uint64_t to,
@@ -48,11 +48,11 @@ static void on_timer(uv_timer_t *timer)
     usage_turn(container_of(timer, struct usage, timer));
 }
 
-static void on_bell(uv_poll_t *poll, int status, int events)
+static void on_wakeup(uv_poll_t *poll, int status, int events)
 {
-    struct usage *usage = container_of(poll, struct usage, bell);
+    struct usage *usage = container_of(poll, struct usage, wakeup);
     uint64_t count;
-    ssize_t size = read(usage->ledger->usage.bell, &count, sizeof count);
+    ssize_t size = read(usage->shared_counters->usage.wakeup, &count, sizeof count);
 
     (void)size;
     (void)status;
@@ -79,7 +79,8 @@ void usage_turn(struct usage *usage)
     tokens_turn(usage);
     checkpoints_turn(usage);
     show_counts(usage);
-    uint64_t wait_ms = usage->ledger->tokens.active_count > 0 ? TOKEN_TURN_MS : UINT64_MAX;
+    uint64_t wait_ms =
+        usage->shared_counters->tokens.active_count > 0 ? TOKEN_TURN_MS : UINT64_MAX;
     if (due_ns != 0) {
         const uint64_t due_ms =
             due_ns > time.now_ns ? (due_ns - time.now_ns) / NS_IN_MS + 1 : 1;
@@ -104,10 +105,10 @@ void usage_follow(struct usage *usage, const struct usage_cluster *cluster,
             usage->region = nodes[i].region;
     }
     usage_sync_members(usage->sync, members, count);
-    if (health->snapshot != NULL &&
-        snapshot_revision(health->snapshot) != usage->revision) {
-        usage->revision = snapshot_revision(health->snapshot);
-        usage_table_configured(&usage->ledger->usage, usage_clock_ns());
+    if (health->runtime != NULL &&
+        runtime_config_revision(health->runtime) != usage->revision) {
+        usage->revision = runtime_config_revision(health->runtime);
+        usage_table_configured(&usage->shared_counters->usage, usage_clock_ns());
     }
     tokens_follow(usage, nodes, count);
 }
@@ -124,7 +125,7 @@ bool usage_heard(struct usage *usage, struct member_forwarded *forwarded)
     } else if (slice_starts_with(payload, USAGE_REPORT_PREFIX)) {
         buffer_init(&answer, 64);
         usage_sync_heard(usage->sync, forwarded->from, payload, usage_now(), &answer);
-        tell_answer(usage->health, forwarded, buffer_slice(&answer));
+        report_answer(usage->health, forwarded, buffer_slice(&answer));
         buffer_deinit(&answer);
     } else {
         return false;
@@ -162,24 +163,25 @@ struct usage *usage_open(struct health *health)
     if (usage == NULL)
         return NULL;
     usage->health = health;
-    usage->ledger = health->options.ledger;
+    usage->shared_counters = health->options.shared_counters;
     usage->cluster.record = &none;
     usage->nodes = 1;
     usage->sync =
-        usage_sync_new(&(struct usage_sync_options){.table = &usage->ledger->usage,
+        usage_sync_new(&(struct usage_sync_options){.table = &usage->shared_counters->usage,
                                                     .node = health->options.node,
                                                     .life = rng_next(&health->rng),
-                                                    .sequence = instant_wall_ms() * 1000,
+                                                    .sequence = time_wall_ms() * 1000,
                                                     .send = send_report,
                                                     .owner = usage});
     if (usage->sync == NULL || !tokens_open(usage) ||
-        uv_poll_init(&health->uv, &usage->bell, usage->ledger->usage.bell) != 0) {
+        uv_poll_init(&health->uv, &usage->wakeup, usage->shared_counters->usage.wakeup) !=
+            0) {
         tokens_close(usage);
         usage_sync_free(usage->sync);
         free(usage);
         return NULL;
     }
-    uv_poll_start(&usage->bell, UV_READABLE, on_bell);
+    uv_poll_start(&usage->wakeup, UV_READABLE, on_wakeup);
     uv_timer_init(&health->uv, &usage->timer);
     usage->reports = counter(health, "gw_usage_reports_total",
                              "Reports of rate limit and quota usage sent to other nodes.");
@@ -199,9 +201,9 @@ static void on_timer_closed(uv_handle_t *handle)
     free(container_of((uv_timer_t *)handle, struct usage, timer));
 }
 
-static void on_bell_closed(uv_handle_t *handle)
+static void on_wakeup_closed(uv_handle_t *handle)
 {
-    struct usage *usage = container_of((uv_poll_t *)handle, struct usage, bell);
+    struct usage *usage = container_of((uv_poll_t *)handle, struct usage, wakeup);
 
     uv_close((uv_handle_t *)&usage->timer, on_timer_closed);
 }
@@ -214,5 +216,5 @@ void usage_close(struct usage *usage)
     tokens_close(usage);
     usage_sync_free(usage->sync);
     uv_timer_stop(&usage->timer);
-    uv_close((uv_handle_t *)&usage->bell, on_bell_closed);
+    uv_close((uv_handle_t *)&usage->wakeup, on_wakeup_closed);
 }

@@ -3,10 +3,10 @@
  *
  * A node that stops cannot count on a quorum, since all nodes may stop together. It writes
  * what the log lacks to a file instead, and its next process sends that. */
-#include "node/health/usage_inner.h"
+#include "node/health/usage_internal.h"
 
-#include "base/instant.h"
 #include "base/log.h"
+#include "base/time.h"
 #include "pki/keyfile.h"
 #include "raft/fsm/usage.h"
 
@@ -133,7 +133,7 @@ void checkpoints_read(struct usage *usage, struct txn *txn)
 static bool propose(struct usage *usage, struct slice body,
                     struct member_forwarded *forwarded)
 {
-    const struct command_header header = {.wall_ms = instant_wall_ms()};
+    const struct command_header header = {.wall_ms = time_wall_ms()};
     struct usage_call *call = usage_call_new(usage, CALL_CHECKPOINT, 0, 0);
 
     if (call == NULL)
@@ -201,7 +201,7 @@ void checkpoints_heard(struct usage *usage, struct member_forwarded *forwarded)
 
     if (usage->cluster.format < USAGE_FORMAT || usage_body_node(body) != forwarded->from ||
         !propose(usage, body, forwarded))
-        tell_answer(usage->health, forwarded, SLICE(""));
+        report_answer(usage->health, forwarded, SLICE(""));
 }
 
 static void acknowledge(struct usage *usage)
@@ -223,8 +223,8 @@ void checkpoints_returned(struct usage *usage, struct usage_call *call)
     const struct member_call *member = &call->call.member;
 
     if (call->call.forwarded != NULL) {
-        tell_answer(usage->health, call->call.forwarded,
-                    member->result == GW_OK ? SLICE("y") : SLICE(""));
+        report_answer(usage->health, call->call.forwarded,
+                      member->result == GW_OK ? SLICE("y") : SLICE(""));
         call->call.forwarded = NULL;
         return;
     }

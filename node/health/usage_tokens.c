@@ -1,10 +1,10 @@
 /* Strict limits: asks owners for the tokens that requests wait for, and grants those of the
- * keys that this node owns. What decides is in verdict/quota/token_owner.h and
+ * keys that this node owns. What decides is in resilience/quota/token_owner.h and
  * node/policy/limits/token_stock.h.
  *
  * Requests wait only while an answer is likely. Once an owner has not answered for a
  * second, its keys are refused at once, until it answers an empty message again. */
-#include "node/health/usage_inner.h"
+#include "node/health/usage_internal.h"
 
 #include "raft/fsm/quotas.h"
 #include "raft/fsm/usage.h"
@@ -45,7 +45,7 @@ static struct bucket_change find_change(void *owner, uint64_t touched_ns)
 {
     const struct usage *usage = owner;
 
-    return usage_table_change(&usage->ledger->usage, touched_ns, usage_clock_ns());
+    return usage_table_change(&usage->shared_counters->usage, touched_ns, usage_clock_ns());
 }
 
 bool tokens_open(struct usage *usage)
@@ -56,20 +56,20 @@ bool tokens_open(struct usage *usage)
     usage->tokens =
         token_owner_new(&hooks, rng_next(&usage->health->rng), TOKEN_OWNER_KEYS);
     usage->led_ns = usage_clock_ns();
-    atomic_store(&usage->ledger->tokens.is_unattended, false);
+    atomic_store(&usage->shared_counters->tokens.is_unattended, false);
     return usage->tokens != NULL;
 }
 
 static void wake(struct usage *usage)
 {
-    token_stock_wake(&usage->ledger->tokens);
-    commons_call(&usage->ledger->commons, NULL);
+    token_stock_wake(&usage->shared_counters->tokens);
+    shared_zone_call(&usage->shared_counters->shared_zone, NULL);
 }
 
 void tokens_close(struct usage *usage)
 {
-    token_stock_abandon(&usage->ledger->tokens, usage_clock_ns());
-    atomic_store(&usage->ledger->tokens.is_unattended, true);
+    token_stock_abandon(&usage->shared_counters->tokens, usage_clock_ns());
+    atomic_store(&usage->shared_counters->tokens.is_unattended, true);
     wake(usage);
     token_owner_free(usage->tokens);
 }
@@ -77,7 +77,7 @@ void tokens_close(struct usage *usage)
 void tokens_follow(struct usage *usage, const struct quota_node *nodes, uint32_t count)
 {
     const struct usage_cluster *cluster = &usage->cluster;
-    struct token_stock *stock = &usage->ledger->tokens;
+    struct token_stock *stock = &usage->shared_counters->tokens;
     const bool is_alone = count < 2 && cluster->record->version == 0;
     const enum token_mode mode = cluster->format < QUOTAS_FORMAT || is_alone ? TOKENS_LOCAL
                                  : cluster->format < USAGE_FORMAT            ? TOKENS_PARTS
@@ -151,7 +151,7 @@ void tokens_heard(struct usage *usage, struct member_forwarded *forwarded)
             grants[i] = grant_one(usage, &asks[i]);
         token_grants_pack(&answer, grants, count);
     }
-    tell_answer(usage->health, forwarded, buffer_slice(&answer));
+    report_answer(usage->health, forwarded, buffer_slice(&answer));
     buffer_deinit(&answer);
     checkpoints_turn(usage);
 }
@@ -209,7 +209,7 @@ static bool ask_owner(struct usage *usage, uint64_t owner, const struct batch *b
             is_here      ? grant_one(usage, &batch->asks[i])
             : owner == 0 ? without_owner(usage)
                          : wait_or_refuse(state_of(usage, owner)->down_ns);
-        token_stock_granted(&usage->ledger->tokens, batch->slots[i], &grant,
+        token_stock_granted(&usage->shared_counters->tokens, batch->slots[i], &grant,
                             usage_clock_ns());
     }
     return true;
@@ -260,9 +260,9 @@ static void probe_owners(struct usage *usage)
 
 void tokens_turn(struct usage *usage)
 {
-    struct token_stock *stock = &usage->ledger->tokens;
+    struct token_stock *stock = &usage->shared_counters->tokens;
     const struct token_context context = {
-        .usage = &usage->ledger->usage,
+        .usage = &usage->shared_counters->usage,
         .region = usage->region,
         .share = usage_sync_domain(usage->sync, USAGE_SHARE),
         .grant_ns = quota_times_of(usage->cluster.record).grant_ms * NS_IN_MS,
@@ -303,7 +303,7 @@ void tokens_returned(struct usage *usage, struct usage_call *call)
     }
     const struct token_grant unanswered = wait_or_refuse(state->down_ns);
     for (uint32_t i = 0; i < call->count; i++)
-        token_stock_granted(&usage->ledger->tokens, call->slots[i],
+        token_stock_granted(&usage->shared_counters->tokens, call->slots[i],
                             state->is_down ? &unanswered : &grants[i], usage_clock_ns());
     wake(usage);
 }

@@ -1,4 +1,4 @@
-/* One ring per worker (spool.h), one thread for all.
+/* One ring per worker (byte_ring.h), one thread for all.
  *
  * The thread sleeps until a worker finds its ring empty and says so; then it rests
  * for a moment, so that lines gather, and writes what there is.
@@ -9,10 +9,10 @@
  * shared pipe. Therefore no other thread waits for this one without a time limit. */
 #include "node/observe/access_log.h"
 
-#include "base/instant.h"
 #include "base/log.h"
-#include "base/off_limits.h"
-#include "node/observe/spool.h"
+#include "base/path_denylist.h"
+#include "base/time.h"
+#include "node/observe/byte_ring.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -37,7 +37,7 @@
 #define PATH_SIZE     4096u
 
 struct ring {
-    struct spool spool;
+    struct byte_ring byte_ring;
     _Atomic uint64_t lost; /* both sides'; rarely */
 };
 
@@ -68,7 +68,7 @@ struct access_log {
 
 static void complain(struct access_log *log, const char *what, const char *why)
 {
-    uint64_t now_ms = instant_monotonic_ms();
+    uint64_t now_ms = time_monotonic_ms();
     if (log->complained_ms != 0 && now_ms - log->complained_ms < COMPLAIN_MS)
         return;
     log->complained_ms = now_ms;
@@ -91,8 +91,8 @@ static void open_target(struct access_log *log)
     struct error err;
     if (log->path[0] == '\0') {
         log->fd = STDOUT_FILENO;
-    } else if (off_limits_open(log->path, O_WRONLY | O_APPEND | O_CREAT, 0640, &log->fd,
-                               &err) != GW_OK) {
+    } else if (path_denylist_open(log->path, O_WRONLY | O_APPEND | O_CREAT, 0640, &log->fd,
+                                  &err) != GW_OK) {
         complain(log, "access log not opened", err.text);
         return;
     }
@@ -110,7 +110,7 @@ static bool is_moved(const struct access_log *log)
 
 static void find_target(struct access_log *log)
 {
-    uint64_t now_ms = instant_monotonic_ms();
+    uint64_t now_ms = time_monotonic_ms();
     pthread_mutex_lock(&log->lock);
     const bool is_changed = log->number != log->wanted_number;
     if (is_changed) {
@@ -141,7 +141,7 @@ static bool wait_room(struct access_log *log)
             return true;
         if (!atomic_load(&log->is_over))
             continue;
-        uint64_t now_ms = instant_monotonic_ms();
+        uint64_t now_ms = time_monotonic_ms();
         if (log->over_ms == 0)
             log->over_ms = now_ms;
         if (now_ms - log->over_ms >= LAST_MS)
@@ -185,26 +185,26 @@ static uint64_t write_out(struct access_log *log, struct slice bytes)
         is_within = bytes.data[written - 1] != '\n';
         bytes = slice_from(bytes, (size_t)written);
     }
-    return spool_count(bytes);
+    return byte_ring_count(bytes);
 }
 
 /* What is there now, and no more: the others have their turn. */
 static void drain(struct access_log *log, struct ring *ring)
 {
-    uint64_t head = spool_head(&ring->spool), end;
+    uint64_t head = byte_ring_head(&ring->byte_ring), end;
     struct slice lines;
-    while ((lines = spool_lines(&ring->spool, head, &end)).size > 0) {
+    while ((lines = byte_ring_lines(&ring->byte_ring, head, &end)).size > 0) {
         uint64_t lost = write_out(log, lines);
         if (lost > 0)
             atomic_fetch_add(&ring->lost, lost);
-        spool_free(&ring->spool, end);
+        byte_ring_free(&ring->byte_ring, end);
     }
 }
 
 static bool is_empty(struct access_log *log)
 {
     for (unsigned i = 0; i < log->ring_count; i++)
-        if (!spool_is_empty(&log->rings[i].spool))
+        if (!byte_ring_is_empty(&log->rings[i].byte_ring))
             return false;
     return true;
 }
@@ -247,7 +247,7 @@ static void wake(struct access_log *log)
 static void log_free(struct access_log *log)
 {
     for (unsigned i = 0; log->rings != NULL && i < log->ring_max; i++)
-        spool_close(&log->rings[i].spool);
+        byte_ring_close(&log->rings[i].byte_ring);
     free(log->rings);
     if (log->wake_fd >= 0)
         close(log->wake_fd);
@@ -288,7 +288,7 @@ bool access_log_add(struct access_log *log, unsigned writer)
 {
     if (writer >= log->ring_max)
         return false;
-    if (!spool_open(&log->rings[writer].spool, RING_BYTES))
+    if (!byte_ring_open(&log->rings[writer].byte_ring, RING_BYTES))
         return false;
     if (writer >= atomic_load(&log->ring_count))
         atomic_store(&log->ring_count, writer + 1);
@@ -340,13 +340,14 @@ void access_log_target(struct access_log *log, struct slice file)
 bool access_log_put(struct access_log *log, unsigned writer, struct slice line)
 {
     struct ring *ring = &log->rings[writer];
-    enum spool_result result =
-        line.size > ACCESS_LOG_LINE_MAX ? SPOOL_FULL : spool_put(&ring->spool, line);
-    if (result == SPOOL_FULL)
+    enum byte_ring_result result = line.size > ACCESS_LOG_LINE_MAX
+                                       ? BYTE_RING_FULL
+                                       : byte_ring_put(&ring->byte_ring, line);
+    if (result == BYTE_RING_FULL)
         atomic_fetch_add(&ring->lost, 1);
-    if (result == SPOOL_WAKE)
+    if (result == BYTE_RING_WAKE)
         wake(log);
-    return result != SPOOL_FULL;
+    return result != BYTE_RING_FULL;
 }
 
 uint64_t access_log_take_lost(struct access_log *log, unsigned writer)

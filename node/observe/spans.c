@@ -1,7 +1,7 @@
 /* The reader comes five times a second: a ring holds some thousand spans until then. */
 #include "node/observe/spans.h"
 
-#include "node/observe/spool.h"
+#include "node/observe/byte_ring.h"
 
 #include <stdlib.h>
 
@@ -10,12 +10,12 @@
 struct spans {
     unsigned writers;
     unsigned next; /* whose turn it is: none fares better than others */
-    struct spool spools[];
+    struct byte_ring spools[];
 };
 
 struct spans *spans_new(unsigned writers)
 {
-    size_t size = sizeof(struct spans) + writers * sizeof(struct spool);
+    size_t size = sizeof(struct spans) + writers * sizeof(struct byte_ring);
     size += (64 - size % 64) % 64;
     struct spans *spans = aligned_alloc(64, size);
 
@@ -29,31 +29,31 @@ struct spans *spans_new(unsigned writers)
 void spans_free(struct spans *spans)
 {
     for (unsigned i = 0; spans != NULL && i < spans->writers; i++)
-        spool_close(&spans->spools[i]);
+        byte_ring_close(&spans->spools[i]);
     free(spans);
 }
 
 bool spans_add(struct spans *spans, unsigned writer)
 {
-    return writer < spans->writers && spool_open(&spans->spools[writer], RING_BYTES);
+    return writer < spans->writers && byte_ring_open(&spans->spools[writer], RING_BYTES);
 }
 
 bool spans_put(struct spans *spans, unsigned writer, struct slice span)
 {
-    return spool_put(&spans->spools[writer], span) != SPOOL_FULL;
+    return byte_ring_put(&spans->spools[writer], span) != BYTE_RING_FULL;
 }
 
 size_t spans_take(struct spans *spans, struct buffer *out)
 {
     for (unsigned i = 0; i < spans->writers; i++) {
-        struct spool *spool = &spans->spools[spans->next++ % spans->writers];
+        struct byte_ring *byte_ring = &spans->spools[spans->next++ % spans->writers];
         uint64_t end;
-        struct slice lines = spool_lines(spool, spool_head(spool), &end);
+        struct slice lines = byte_ring_lines(byte_ring, byte_ring_head(byte_ring), &end);
         if (lines.size == 0)
             continue;
         buffer_append_slice(out, lines);
-        spool_free(spool, end);
-        return spool_count(lines);
+        byte_ring_free(byte_ring, end);
+        return byte_ring_count(lines);
     }
     return 0;
 }

@@ -1,1 +1,1 @@
-gw_library(policy gw_board gw_model gw_http gw_verdict)
+gw_library(policy gw_health_state gw_model gw_http gw_resilience)

@@ -1,8 +1,8 @@
 /* Whether a route is watched for anomalies, and what befalls who floods it: the anomaly
- * section, compiled into the steps that verdict/traffic/anomaly.h counts in. */
+ * section, compiled into the steps that resilience/traffic/anomaly.h counts in. */
 #include "node/policy/policy.h"
 
-#include "verdict/traffic/anomaly.h"
+#include "resilience/traffic/anomaly.h"
 
 static enum result compile_anomaly(struct policy_compile *compile,
                                    const struct effective *effective,

@@ -7,7 +7,7 @@
 #include "node/policy/consumers.h"
 
 #include "base/hash.h"
-#include "base/instant.h"
+#include "base/time.h"
 #include "node/policy/limits/calendar_quota.h"
 #include "node/policy/policy.h"
 
@@ -63,7 +63,7 @@ static uint64_t time_of(struct slice text, uint64_t otherwise)
 {
     uint64_t wall_ms;
 
-    return text.size > 0 && instant_parse(text, &wall_ms) ? wall_ms : otherwise;
+    return text.size > 0 && time_parse(text, &wall_ms) ? wall_ms : otherwise;
 }
 
 static bool add_keys(struct building *building, const struct consumer_spec *spec,

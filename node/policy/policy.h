@@ -13,9 +13,9 @@
 #include "model/catalog/effective.h"
 #include "model/formats/units.h"
 #include "node/policy/cidr_set.h"
+#include "node/policy/limits/failure_table.h"
 #include "node/policy/limits/quota_table.h"
 #include "node/policy/limits/rate_table.h"
-#include "node/policy/limits/strikes.h"
 #include "node/policy/limits/usage_table.h"
 #include "node/policy/principal.h"
 #include "node/policy/template.h"
@@ -113,13 +113,13 @@ struct rate_limit_plan {
  * With `quotas`, which knows the node's region, it is the key that owners use; with NULL,
  * that of the usage table. Any thread. */
 uint64_t rate_limit_key(const struct rate_limit_plan *limit, enum limit_key by,
-                        struct slice caller, const struct quota_table *quotas);
+                        struct slice downstream, const struct quota_table *quotas);
 
 /* The limit for a client; `own` is its Consumer's, or NULL. */
 struct usage_rule rate_limit_usage_rule(const struct rate_limit_plan *limit,
                                         const struct consumer_rate *own);
 
-/* One inFlight section; counted in a struct crowd. */
+/* One inFlight section; counted in a struct in_flight_table. */
 struct in_flight_plan {
     struct rate_limit_plan who; /* of it: name, id, key, header, ipv6_prefix */
     uint32_t most;              /* on the node */
@@ -177,7 +177,7 @@ struct cert_plan {
     uint8_t names; /* enum cert_consumer: what of it names the Consumer */
 };
 
-/* The auth section: who calls. Asked by node/proxy/filters/guard.c. */
+/* The auth section: who calls. Asked by node/proxy/filters/auth.c. */
 struct auth_plan {
     struct slice name; /* "Policy/partners" */
     const struct consumers *consumers;

@@ -47,10 +47,10 @@ static uint64_t address_key(const struct rate_limit_plan *limit, struct slice ip
 /* What the caller is known by stands in the key as it is: no header value, however it is
  * chosen, comes to be an address. */
 uint64_t rate_limit_key(const struct rate_limit_plan *limit, enum limit_key by,
-                        struct slice caller, const struct quota_table *quotas)
+                        struct slice downstream, const struct quota_table *quotas)
 {
-    uint64_t both[2] = {limit->id, by == KEY_CLIENT_IP ? address_key(limit, caller)
-                                                       : digest(limit, caller)};
+    uint64_t both[2] = {limit->id, by == KEY_CLIENT_IP ? address_key(limit, downstream)
+                                                       : digest(limit, downstream)};
 
     if (quotas != NULL && (limit->shared.kind & QUOTA_REGIONAL) != 0)
         both[0] ^= atomic_load_explicit(&quotas->region, memory_order_relaxed);

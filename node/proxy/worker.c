@@ -5,27 +5,27 @@
  * the live state happens here, between requests: microseconds per service. */
 #include "node/proxy/worker/worker.h"
 
-#include "base/instant.h"
 #include "base/log.h"
-#include "net/tls/tls_spares.h"
+#include "base/time.h"
+#include "net/tls/tls_alloc_cache.h"
 #include "node/observe/access_log.h"
-#include "node/proxy/attempt/gate.h"
+#include "node/proxy/attempt/bulkhead_queue.h"
 #include "node/proxy/downstream/acceptor.h"
 #include "node/proxy/downstream/client.h"
 #include "node/proxy/downstream/drain.h"
 #include "node/proxy/downstream/h2_session.h"
-#include "node/proxy/exchange/access.h"
+#include "node/proxy/exchange/access_format.h"
 #include "node/proxy/exchange/exchange.h"
 #include "node/proxy/exchange/tracing.h"
 #include "node/proxy/exchange/upload.h"
+#include "node/proxy/filters/auth.h"
 #include "node/proxy/filters/compress.h"
-#include "node/proxy/filters/guard.h"
 #include "node/proxy/filters/mirror.h"
 #include "node/proxy/filters/password_check.h"
 #include "node/proxy/filters/rate_wait.h"
-#include "node/proxy/upstream/h2_outlet.h"
-#include "node/proxy/upstream/pool.h"
-#include "node/proxy/upstream/retire.h"
+#include "node/proxy/upstream/connection_pool.h"
+#include "node/proxy/upstream/endpoint_drain.h"
+#include "node/proxy/upstream/upstream_h2.h"
 #include "node/proxy/worker/request_id.h"
 
 #include <signal.h>
@@ -48,8 +48,8 @@ enum command_type {
 struct command {
     struct mail mail;
     enum command_type type;
-    struct snapshot *snapshot; /* shares */
-    struct banned *banned;     /* the same */
+    struct runtime_config *runtime; /* shares */
+    struct banned *banned;          /* the same */
     uint32_t delay_ms, wait_ms;
     bool is_handed_over;
     size_t socket_count;
@@ -81,39 +81,40 @@ static void close_descriptors(const struct command *command)
 
 static void publish(struct worker *worker, struct command *command)
 {
-    struct snapshot *snapshot = command->snapshot;
-    bool is_newer =
-        worker->serving == NULL || snapshot_revision(snapshot) >= worker->serving->revision;
+    struct runtime_config *runtime = command->runtime;
+    bool is_newer = worker->serving == NULL ||
+                    runtime_config_revision(runtime) >= worker->serving->revision;
     if (worker->is_stopping) {
-        snapshot_unref(snapshot);
+        runtime_config_unref(runtime);
         close_descriptors(command);
         return;
     }
     worker->count = atomic_load_explicit(&worker->next_count, memory_order_relaxed);
     if (is_newer) {
-        struct serving *serving = serving_new(worker, snapshot);
+        struct worker_config *serving = worker_config_new(worker, runtime);
         if (serving == NULL) {
             log_event(LOG_ERROR, "proxy", "snapshot not adopted: out of memory",
                       LOG_U64("worker", worker->number));
             close_descriptors(command);
             return;
         }
-        struct serving *before = worker->serving;
+        struct worker_config *before = worker->serving;
         worker->serving = serving;
-        worker->counts.endpoint_label = snapshot_settings(snapshot)->endpoint_label;
-        if (worker->books == NULL)
-            worker->books = board_shard(snapshot_board(snapshot), worker->number);
+        worker->counts.endpoint_label = runtime_config_settings(runtime)->endpoint_label;
+        if (worker->outcomes == NULL)
+            worker->outcomes =
+                health_state_shard(runtime_config_health_state(runtime), worker->number);
         acceptor_update_all(worker, command->sockets, command->socket_count);
-        serving_unpin(before);
-        retire_others(worker);
+        worker_config_unpin(before);
+        endpoint_drain_others(worker);
         revocation_request_scan(worker);
     } else {
-        snapshot_unref(snapshot);
+        runtime_config_unref(runtime);
         acceptor_update_all(worker, command->sockets, command->socket_count);
     }
-    budget_update(worker);
-    sockets_update(worker);
-    worker->board = snapshot_board(worker->serving->snapshot);
+    memory_limit_update(worker);
+    fd_limit_update(worker);
+    worker->health_state = runtime_config_health_state(worker->serving->runtime);
     overload_set(worker);
     say_serves(worker);
 }
@@ -141,12 +142,12 @@ static void stop(struct worker *worker)
     list_each (&worker->acceptors, link) {
         acceptor_close(container_of(link, struct acceptor, link));
     }
-    serving_unpin(worker->serving);
+    worker_config_unpin(worker->serving);
     worker->serving = NULL;
     uv_close((uv_handle_t *)&worker->prepare, on_prepare_closed);
-    flow_desk_close(&worker->flows);
+    io_batch_close(&worker->flows);
     loop_close(&worker->loop, NULL, NULL);
-    commons_ignore(&worker->ledger->commons, &worker->ear);
+    shared_zone_ignore(&worker->shared_counters->shared_zone, &worker->ear);
     mailbox_close(&worker->inbox, NULL);
 }
 
@@ -181,20 +182,20 @@ static void deliver(struct mail *mail, void *owner)
 /* Each may leave something to do for the others, which is not to wait for the next turn. */
 static void settle(struct worker *worker)
 {
-    sockets_settle(worker);
-    valve_run(worker);
+    fd_limit_settle(worker);
+    backpressure_run(worker);
     overload_turn(worker, &worker->overload, core_now_ms(worker));
-    flow_tls_desk_run(&worker->tls);
+    conn_tls_state_run(&worker->tls);
     do {
-        gate_run(worker);
+        bulkhead_queue_run(worker);
         h2_session_flush_all(worker);
-        h2_outlet_flush_all(worker);
-        flow_tls_desk_run(&worker->tls);
+        upstream_h2_flush_all(worker);
+        conn_tls_state_run(&worker->tls);
     } while (
         !list_is_empty(&worker->through_gates) || !list_is_empty(&worker->h2_flushes) ||
-        !list_is_empty(&worker->h2_outlet_flushes) || !list_is_empty(&worker->h2_news));
-    budget_publish(worker);
-    headroom_update(worker, sockets_publish(worker));
+        !list_is_empty(&worker->upstream_h2_flushes) || !list_is_empty(&worker->h2_news));
+    memory_limit_publish(worker);
+    headroom_update(worker, fd_limit_publish(worker));
 }
 
 static void on_prepare(uv_prepare_t *prepare)
@@ -207,7 +208,7 @@ static void on_prepare(uv_prepare_t *prepare)
     const uint64_t settled_ms = uv_hrtime() / 1000000;
     uint64_t done_ms = settled_ms;
     while (done_ms == settled_ms && done_ms <= now_ms + STALE_MS &&
-           flow_desk_go_on(&worker->flows)) {
+           io_batch_go_on(&worker->flows)) {
         settle(worker);
         done_ms = uv_hrtime() / 1000000;
     }
@@ -242,7 +243,7 @@ static void tell_lag(struct worker *worker, uint64_t now_ms)
 
 static void set_wall_clock(struct worker *worker)
 {
-    worker->wall_offset_ms = instant_wall_ms() - uv_now(&worker->uv);
+    worker->wall_offset_ms = time_wall_ms() - uv_now(&worker->uv);
 }
 
 static void on_sweep(struct wheel_timer *timer, uint64_t now_ms)
@@ -252,15 +253,15 @@ static void on_sweep(struct wheel_timer *timer, uint64_t now_ms)
     tell_lag(worker, now_ms);
     access_sweep(worker);
     tracing_sweep(worker);
-    budget_sweep(worker);
-    sockets_sweep(worker);
+    memory_limit_sweep(worker);
+    fd_limit_sweep(worker);
     metric_add(worker->slow_lane, worker->flows.lane_total);
     worker->flows.lane_total = 0;
     overload_sweep(worker);
     atomic_store_explicit(&worker->load_buffers, overload_buffers(worker),
                           memory_order_relaxed);
     pool_sweep(worker);
-    retire_sweep(worker);
+    endpoint_drain_sweep(worker);
     revocation_sweep(worker);
     limit_report_flush(worker);
     wheel_start(&worker->loop.wheel, timer, now_ms + CORE_SWEEP_MS);
@@ -275,46 +276,46 @@ static void run(void *argument)
     sigemptyset(&pipe);
     sigaddset(&pipe, SIGPIPE);
     pthread_sigmask(SIG_BLOCK, &pipe, NULL);
-    commons_listen(&worker->ledger->commons, &worker->ear);
-    tls_spares_use(true);
+    shared_zone_listen(&worker->shared_counters->shared_zone, &worker->ear);
+    tls_alloc_cache_use(true);
     uv_run(&worker->uv, UV_RUN_DEFAULT);
-    tls_spares_end();
+    tls_alloc_cache_end();
 }
 
 /* ---- any thread ---- */
 
-/* The loop turns, and looks before it sleeps again (gate_run). */
-static void on_called(struct commons_ear *ear)
+/* The loop turns, and looks before it sleeps again (bulkhead_queue_run). */
+static void on_called(struct zone_waiter *ear)
 {
     struct worker *worker = container_of(ear, struct worker, ear);
 
     atomic_store(&worker->is_called, true);
-    bell_ring(&worker->inbox.bell);
+    wakeup_ring(&worker->inbox.wakeup);
 }
 
 static void worker_free(struct worker *worker)
 {
-    budget_deinit(worker);
-    sockets_deinit(worker);
+    memory_limit_deinit(worker);
+    fd_limit_deinit(worker);
     headroom_deinit(worker);
     pool_deinit(worker);
     table_deinit(&worker->route_gates);
     exchange_free_all(worker);
     mirror_free_all(worker);
-    guard_desk_free(worker->guard);
+    auth_state_free(worker->guard);
     password_checker_free(worker->passwords);
     compress_free_all(worker);
     client_free_all(worker);
     h2_session_stop_worker(worker);
-    counts_deinit(&worker->counts);
+    worker_metrics_deinit(&worker->counts);
     tracing_stop(worker);
-    ledger_free(worker->own_ledger);
+    shared_counters_free(worker->own_shared_counters);
     banned_unref(worker->banned);
     revocation_deinit(&worker->revocation);
-    blocks_deinit(&worker->blocks);
-    flow_tls_desk_deinit(&worker->tls);
-    door_deinit(&worker->door);
-    flow_desk_deinit(&worker->flows);
+    buffer_pool_deinit(&worker->blocks);
+    conn_tls_state_deinit(&worker->tls);
+    conn_limit_deinit(&worker->conn_limit);
+    io_batch_deinit(&worker->flows);
     free(worker->request);
     free(worker->response);
     free(worker->head);
@@ -334,13 +335,15 @@ enum result worker_start(const struct worker_options *options, struct worker **r
     worker->access_log = options->access_log;
     worker->recall = options->recall;
     worker->spans = options->spans;
-    worker->own_ledger = options->ledger == NULL ? ledger_new() : NULL;
-    worker->ledger = options->ledger == NULL ? worker->own_ledger : options->ledger;
+    worker->own_shared_counters =
+        options->shared_counters == NULL ? shared_counters_new() : NULL;
+    worker->shared_counters = options->shared_counters == NULL ? worker->own_shared_counters
+                                                               : options->shared_counters;
     struct slice name = slice_sub(options->node_name, 0, sizeof worker->node_name - 1);
     if (name.size > 0)
         memcpy(worker->node_name, name.data, name.size);
     rng_init_random(&worker->rng);
-    blocks_init(&worker->blocks);
+    buffer_pool_init(&worker->blocks);
     table_init(&worker->endpoints);
     table_init(&worker->services);
     table_init(&worker->route_gates);
@@ -365,17 +368,18 @@ enum result worker_start(const struct worker_options *options, struct worker **r
     worker->head = malloc(CORE_HEAD_BYTES);
     bool has_log =
         options->access_log == NULL || access_log_add(options->access_log, options->number);
-    if (!has_log || !flow_desk_init(&worker->flows, &worker->blocks, &worker->valve) ||
+    if (!has_log ||
+        !io_batch_init(&worker->flows, &worker->blocks, &worker->backpressure) ||
         worker->request == NULL || worker->response == NULL || worker->head == NULL ||
-        worker->ledger == NULL || !h2_session_start_worker(worker) ||
-        !h2_outlet_start_worker(worker) || !flow_tls_desk_init(&worker->tls) ||
-        !counts_init(&worker->counts, options->metrics, (int)options->number)) {
+        worker->shared_counters == NULL || !h2_session_start_worker(worker) ||
+        !upstream_h2_start_worker(worker) || !conn_tls_state_init(&worker->tls) ||
+        !worker_metrics_init(&worker->counts, options->metrics, (int)options->number)) {
         worker_free(worker);
         return error_set(err, GW_NO_MEMORY, "start worker %u", options->number);
     }
-    budget_init(worker, options->metrics, options->memory_bytes);
-    sockets_init(worker, options->metrics, options->descriptors);
-    valve_init(worker, options->metrics);
+    memory_limit_init(worker, options->metrics, options->memory_bytes);
+    fd_limit_init(worker, options->metrics, options->descriptors);
+    backpressure_init(worker, options->metrics);
     overload_init(worker, options->metrics, options->memory_used_bytes);
     worker->log_written = metrics_counter(options->metrics, "gw_access_log_lines_total",
                                           "Lines of the access log.",
@@ -390,7 +394,7 @@ enum result worker_start(const struct worker_options *options, struct worker **r
                         "Times that a connection was served behind all others.",
                         (struct slice){NULL, 0}, (int)options->number);
     int rc = uv_loop_init(&worker->uv);
-    if (rc == 0 && (rc = flow_desk_open(&worker->flows, &worker->uv)) != 0)
+    if (rc == 0 && (rc = io_batch_open(&worker->flows, &worker->uv)) != 0)
         uv_loop_close(&worker->uv);
     if (rc != 0) {
         worker_free(worker);
@@ -430,7 +434,7 @@ static void post(struct worker *worker, struct command *command)
 {
     if (mailbox_post(&worker->inbox, &command->mail))
         return;
-    snapshot_unref(command->snapshot);
+    runtime_config_unref(command->runtime);
     banned_unref(command->banned);
     close_descriptors(command);
     free(command);
@@ -460,18 +464,18 @@ void worker_stop(struct worker *worker)
     worker_free(worker);
 }
 
-void worker_publish(struct worker *worker, struct snapshot *snapshot,
+void worker_publish(struct worker *worker, struct runtime_config *runtime,
                     const struct worker_socket *sockets, size_t socket_count)
 {
     struct command *command = command_new(COMMAND_PUBLISH, socket_count);
     if (command == NULL) {
-        snapshot_unref(snapshot);
+        runtime_config_unref(runtime);
         for (size_t i = 0; i < socket_count; i++)
             if (sockets[i].fd >= 0)
                 close(sockets[i].fd);
         return;
     }
-    command->snapshot = snapshot;
+    command->runtime = runtime;
     if (socket_count > 0)
         memcpy(command->sockets, sockets, socket_count * sizeof sockets[0]);
     post(worker, command);
@@ -533,7 +537,7 @@ void worker_count_set(struct worker *worker, unsigned count)
 uint64_t worker_turned_ms(const struct worker *worker)
 {
     uint64_t turned_ms = atomic_load_explicit(&worker->turned_ms, memory_order_relaxed);
-    uint64_t now_ms = instant_monotonic_ms();
+    uint64_t now_ms = time_monotonic_ms();
     return now_ms > turned_ms ? now_ms - turned_ms : 0;
 }
 

@@ -1,6 +1,6 @@
 #include "node/setup/claim.h"
 
-#include "base/folder.h"
+#include "base/dir.h"
 #include "pki/ca_history.h"
 
 #include <errno.h>
@@ -129,7 +129,7 @@ void claim_close(struct claim *claim)
 static enum result check_empty(const struct claim *claim, bool has_marker,
                                struct error *err)
 {
-    DIR *folder = folder_open(claim->data_dir);
+    DIR *folder = dir_open(claim->data_dir);
     enum result result = GW_OK;
     const struct dirent *entry;
 
@@ -150,7 +150,7 @@ static enum result check_empty(const struct claim *claim, bool has_marker,
 
 static void remove_node_files(const struct claim *claim)
 {
-    DIR *folder = folder_open(claim->data_dir);
+    DIR *folder = dir_open(claim->data_dir);
     const struct dirent *entry;
 
     if (folder == NULL)

@@ -1,7 +1,7 @@
 /* The founder: cluster key, CA, its own and an admin's certificate, the first
  * entries of the log. */
-#include "base/instant.h"
-#include "node/setup/founding.h"
+#include "base/time.h"
+#include "node/setup/new_cluster.h"
 #include "raft/fsm/command.h"
 #include "raft/fsm/system.h"
 #include "raft/replica/conf.h"
@@ -12,28 +12,28 @@
 #include <stdlib.h>
 
 /* The cluster's first words: its creation, as one command. */
-static enum result encode_creation(struct founding *founding, struct buffer *command,
+static enum result encode_creation(struct new_cluster *new_cluster, struct buffer *command,
                                    struct error *err)
 {
     const struct command_header header = {.number = COMMAND_CLUSTER_CREATE,
-                                          .wall_ms = founding->now_ms,
+                                          .wall_ms = new_cluster->now_ms,
                                           .actor = SLICE("init")};
-    struct founding_records records;
+    struct new_cluster_records records;
 
-    if (founding_records(founding, &records, err) != GW_OK)
+    if (new_cluster_records(new_cluster, &records, err) != GW_OK)
         return err->code;
     if (!cluster_create_encode(command, &header, &records.cluster, &records.ca,
                                &records.founder,
-                               founding->has_token ? &records.token : NULL))
+                               new_cluster->has_token ? &records.token : NULL))
         return error_set(err, GW_INVALID, "a name or an address is too long");
     return GW_OK;
 }
 
 /* A new cluster begins with all this program can write. */
-static enum result encode_format(const struct founding *founding, struct buffer *command,
-                                 struct error *err)
+static enum result encode_format(const struct new_cluster *new_cluster,
+                                 struct buffer *command, struct error *err)
 {
-    const struct command_header header = {.wall_ms = founding->now_ms,
+    const struct command_header header = {.wall_ms = new_cluster->now_ms,
                                           .actor = SLICE("init")};
 
     return format_encode(command, &header, format_spoken)
@@ -41,9 +41,9 @@ static enum result encode_format(const struct founding *founding, struct buffer 
                : error_set(err, GW_NO_MEMORY, "make the first entries");
 }
 
-static enum result make_store(struct founding *founding, struct error *err)
+static enum result make_store(struct new_cluster *new_cluster, struct error *err)
 {
-    const struct env_options env_options = {.dir = founding->options->data_dir,
+    const struct env_options env_options = {.dir = new_cluster->options->data_dir,
                                             .create = true};
     struct env *env = NULL;
     struct buffer command, format;
@@ -52,8 +52,8 @@ static enum result make_store(struct founding *founding, struct error *err)
 
     buffer_init(&command, 0);
     buffer_init(&format, 0);
-    if (encode_creation(founding, &command, err) != GW_OK ||
-        encode_format(founding, &format, err) != GW_OK)
+    if (encode_creation(new_cluster, &command, err) != GW_OK ||
+        encode_format(new_cluster, &format, err) != GW_OK)
         goto out;
     conf = conf_encode_founder(FOUNDER_ID);
     if (conf.data == NULL) {
@@ -65,7 +65,7 @@ static enum result make_store(struct founding *founding, struct error *err)
     enum result result = env_begin_write(env, &txn);
     if (result == GW_OK)
         result = txn_end(
-            txn, meta_cluster_put(txn, slice_from_string(founding->made->cluster_id)));
+            txn, meta_cluster_put(txn, slice_from_string(new_cluster->made->cluster_id)));
     if (result != GW_OK) {
         error_set(err, result, "write the store: %s", result_text(result));
         goto out;
@@ -86,7 +86,7 @@ enum result offline_init(const struct offline_options *options,
                          struct offline_made *ret_made, struct error *err)
 {
     struct offline_made made;
-    struct founding founding;
+    struct new_cluster new_cluster;
     bool was_there;
 
     memset(&made, 0, sizeof made);
@@ -97,15 +97,16 @@ enum result offline_init(const struct offline_options *options,
         *ret_made = made;
         return GW_OK;
     }
-    founding_init(&founding, options, &made, instant_wall_ms());
+    new_cluster_init(&new_cluster, options, &made, time_wall_ms());
     if (options->cluster_key != NULL) {
-        founding.key = *options->cluster_key;
-        founding.has_key = true;
+        new_cluster.key = *options->cluster_key;
+        new_cluster.has_key = true;
     }
-    founding_remove_half(options);
-    if (founding_make(&founding, err) == GW_OK && make_store(&founding, err) == GW_OK &&
-        founding_write(&founding, err) == GW_OK)
+    new_cluster_remove_half(options);
+    if (new_cluster_make(&new_cluster, err) == GW_OK &&
+        make_store(&new_cluster, err) == GW_OK &&
+        new_cluster_write(&new_cluster, err) == GW_OK)
         *ret_made = made;
-    founding_deinit(&founding);
+    new_cluster_deinit(&new_cluster);
     return err->code == GW_OK ? GW_OK : error_wrap(err, "make the cluster");
 }

@@ -1,8 +1,8 @@
 /* The joiner: asks each peer of the token in turn until one answers for good.
  * The same request is repeated, so a lost answer costs nothing: the cluster
  * gives the same id again. */
-#include "base/instant.h"
-#include "model/formats/wire.h"
+#include "base/time.h"
+#include "model/formats/msgpack_read.h"
 #include "net/stream/blocking.h"
 #include "node/setup/join_request.h"
 #include "node/setup/replace.h"
@@ -34,7 +34,7 @@ static void encode_request(const struct offline_options *options, const struct t
 {
     char format[24], clock[24];
     int clock_size =
-        snprintf(clock, sizeof clock, "%llu", (unsigned long long)instant_wall_ms());
+        snprintf(clock, sizeof clock, "%llu", (unsigned long long)time_wall_ms());
     int format_size =
         snprintf(format, sizeof format, "%llu", (unsigned long long)format_spoken);
     const struct {
@@ -114,7 +114,7 @@ static enum result exchange(struct slice peer, struct tls_context *tls,
                             struct slice request, struct buffer *reply, bool *was_sent,
                             struct error *err)
 {
-    const uint64_t deadline_ms = instant_monotonic_ms() + TRY_MS;
+    const uint64_t deadline_ms = time_monotonic_ms() + TRY_MS;
     struct blocking *connection = NULL;
     char head[FRAME_HEAD_SIZE];
     size_t wanted = FRAME_HEAD_SIZE;
@@ -173,7 +173,7 @@ static enum result ask(const struct offline_options *options, const struct token
                        struct error *err)
 {
     uint64_t deadline_ms =
-        instant_monotonic_ms() + (options->wait_ms != 0 ? options->wait_ms : DEFAULT_WAIT);
+        time_monotonic_ms() + (options->wait_ms != 0 ? options->wait_ms : DEFAULT_WAIT);
 
     for (;;) {
         for (size_t i = 0; i < token->peer_count; i++) {
@@ -197,7 +197,7 @@ static enum result ask(const struct offline_options *options, const struct token
         }
         if (token->peer_count == 0)
             return error_set(err, GW_MALFORMED, "the token names no peer");
-        if (instant_monotonic_ms() >= deadline_ms)
+        if (time_monotonic_ms() >= deadline_ms)
             return err->code;
         nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000000L}, NULL);
     }
@@ -269,8 +269,8 @@ static enum result write_all(const struct offline_options *options,
         error_set(err, GW_UNAUTHORISED, "the cluster's CA is not the one the token names");
         goto out;
     }
-    if (certificate_check_dates(certificate, instant_wall_ms(), err) != GW_OK ||
-        certificate_check_dates(ca, instant_wall_ms(), err) != GW_OK) {
+    if (certificate_check_dates(certificate, time_wall_ms(), err) != GW_OK ||
+        certificate_check_dates(ca, time_wall_ms(), err) != GW_OK) {
         error_wrap(err, "by this node's clock");
         goto out;
     }
@@ -308,12 +308,12 @@ static void add_clock_advice(struct error *err)
                                          "certificate has expired", "by this node's clock",
                                          "the clock of the joining node"};
     const struct error cause = *err;
-    char now[INSTANT_TEXT_SIZE];
+    char now[TIME_TEXT_SIZE];
 
     for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++) {
         if (strstr(cause.text, causes[i]) == NULL)
             continue;
-        instant_format(instant_wall_ms(), now);
+        time_format(time_wall_ms(), now);
         error_set(err, cause.code,
                   "%s; the local time is %s; next: check the clock of this machine against "
                   "the cluster's (date -u, NTP), then join again",

@@ -4,11 +4,11 @@
 
 enum standing { STANDING_POOR, STANDING_LAST, STANDING_GOOD };
 
-#define RANK_OTHERS (ATLAS_FAILOVER + 1u)
+#define RANK_OTHERS (STEER_CONFIG_FAILOVER + 1u)
 
 struct place { /* a region with candidates */
     struct slice name;
-    uint32_t region; /* in the atlas, or NEAREST_NONE */
+    uint32_t region; /* in the atlas, or GEO_MAP_NONE */
     uint32_t weight, rank;
     uint64_t total, best; /* of its candidates' weights */
     bool is_done;         /* or takes no part */
@@ -35,52 +35,54 @@ const struct chart_port *chart_port(const struct chart_node *node, struct slice 
     return NULL;
 }
 
-static enum standing standing_of(const struct atlas *atlas, const struct chart *chart,
-                                 const struct chart_node *node)
+static enum standing standing_of(const struct steer_config *steer_config,
+                                 const struct chart *chart, const struct chart_node *node)
 {
-    uint32_t region = atlas_region(atlas, slice_from_string(node->region));
+    uint32_t region = steer_config_region(steer_config, slice_from_string(node->region));
 
     if (node->is_heard ? !node->is_ready : !chart->is_stranded)
         return STANDING_POOR;
     return node->share == 0 || node->weight == 0 || node->open == 0 ||
-                   atlas_weight(atlas, region) == 0
+                   steer_config_weight(steer_config, region) == 0
                ? STANDING_LAST
                : STANDING_GOOD;
 }
 
-static uint32_t rank_of(const struct atlas *atlas, uint32_t home, uint32_t region)
+static uint32_t rank_of(const struct steer_config *steer_config, uint32_t home,
+                        uint32_t region)
 {
-    if (home == NEAREST_NONE || home == region)
+    if (home == GEO_MAP_NONE || home == region)
         return 0;
-    const struct atlas_region *from = &atlas->regions[home];
-    for (uint32_t i = 0; region != NEAREST_NONE && i < from->failover_count; i++)
+    const struct steer_config_region *from = &steer_config->regions[home];
+    for (uint32_t i = 0; region != GEO_MAP_NONE && i < from->failover_count; i++)
         if (from->failover[i] == region)
             return i + 1;
     return RANK_OTHERS;
 }
 
-static unsigned place_of(struct field_of_choice *field, const struct atlas *atlas,
-                         uint32_t home, struct slice region)
+static unsigned place_of(struct field_of_choice *field,
+                         const struct steer_config *steer_config, uint32_t home,
+                         struct slice region)
 {
     unsigned i = 0;
 
     while (i < field->place_count && !slice_equal(field->places[i].name, region))
         i++;
     if (i == field->place_count) {
-        uint32_t at = atlas_region(atlas, region);
-        uint32_t weight = atlas_weight(atlas, at);
+        uint32_t at = steer_config_region(steer_config, region);
+        uint32_t weight = steer_config_weight(steer_config, at);
         field->places[field->place_count++] =
             (struct place){.name = region,
                            .region = at,
                            .weight = weight == 0 ? 1 : weight,
-                           .rank = rank_of(atlas, home, at)};
+                           .rank = rank_of(steer_config, home, at)};
     }
     return i;
 }
 
 /* Those of the best standing there is, whatever the family of their addresses: who has
  * IPv6 only on a broken node is better off without. `rng` NULL: all regions take part. */
-static void gather(struct field_of_choice *field, const struct atlas *atlas,
+static void gather(struct field_of_choice *field, const struct steer_config *steer_config,
                    const struct chart *chart, uint32_t home, enum pick_for what,
                    struct slice listener, struct rng *rng)
 {
@@ -88,7 +90,7 @@ static void gather(struct field_of_choice *field, const struct atlas *atlas,
 
     for (size_t i = 0; i < chart->count; i++) {
         const struct chart_node *node = &chart->nodes[i];
-        standings[i] = standing_of(atlas, chart, node);
+        standings[i] = standing_of(steer_config, chart, node);
         bool counts = node->ip4_count + node->ip6_count > 0 &&
                       (what != PICK_PORT || chart_port(node, listener) != NULL);
         if (counts && standings[i] > best)
@@ -104,7 +106,7 @@ static void gather(struct field_of_choice *field, const struct atlas *atlas,
             continue;
         uint32_t weight = best == STANDING_GOOD ? (uint32_t)node->weight * node->share : 1u;
         unsigned before = field->place_count;
-        unsigned at = place_of(field, atlas, home, slice_from_string(node->region));
+        unsigned at = place_of(field, steer_config, home, slice_from_string(node->region));
         if (at == before) {
             field->places[at].is_done = rng != NULL && best == STANDING_GOOD &&
                                         node->open < 100 &&
@@ -191,8 +193,9 @@ static struct pick pick_of(const struct place *place, const struct candidate *it
 static size_t spread(const struct chart *chart, enum pick_for what, unsigned answers,
                      struct rng *rng, struct pick *picks, size_t count)
 {
-    struct pick nodes[ATLAS_ANSWERS];
-    unsigned wanted[ATLAS_ANSWERS] = {0}, has[ATLAS_ANSWERS], total = 0, before;
+    struct pick nodes[STEER_CONFIG_ANSWERS];
+    unsigned wanted[STEER_CONFIG_ANSWERS] = {0}, has[STEER_CONFIG_ANSWERS], total = 0,
+             before;
     size_t out = 0;
 
     memcpy(nodes, picks, count * sizeof *nodes);
@@ -218,9 +221,9 @@ static size_t spread(const struct chart *chart, enum pick_for what, unsigned ans
     return out;
 }
 
-size_t pick_nodes(const struct atlas *atlas, const struct chart *chart, uint32_t home,
-                  enum pick_for what, struct slice listener, unsigned answers,
-                  struct rng *rng, struct pick *ret_picks)
+size_t pick_nodes(const struct steer_config *steer_config, const struct chart *chart,
+                  uint32_t home, enum pick_for what, struct slice listener,
+                  unsigned answers, struct rng *rng, struct pick *ret_picks)
 {
     struct field_of_choice field;
     struct candidate *spare = NULL; /* the first that was left out */
@@ -228,11 +231,11 @@ size_t pick_nodes(const struct atlas *atlas, const struct chart *chart, uint32_t
     uint32_t rank = 0;
     size_t count = 0;
 
-    if (answers > ATLAS_ANSWERS)
-        answers = ATLAS_ANSWERS;
-    gather(&field, atlas, chart, home, what, listener, rng);
+    if (answers > STEER_CONFIG_ANSWERS)
+        answers = STEER_CONFIG_ANSWERS;
+    gather(&field, steer_config, chart, home, what, listener, rng);
     if (field.count == 0) /* or those that take part have no such address */
-        gather(&field, atlas, chart, home, what, listener, NULL);
+        gather(&field, steer_config, chart, home, what, listener, NULL);
     for (unsigned nth = 0; nth < field.regions && count < answers; nth++) {
         struct place *place = next_place(&field, rng);
         unsigned at = (unsigned)(place - field.places);

@@ -19,7 +19,7 @@
 #define GW_NODE_STEER_PICK_H
 
 #include "base/rng.h"
-#include "node/steer/atlas.h"
+#include "node/steer/config.h"
 
 #define CHART_NODES     32
 #define CHART_ADDRESSES 4  /* of a node, of each family */
@@ -67,12 +67,12 @@ struct pick {
     uint16_t weight;   /* among those of a priority; 1 at least */
 };
 
-/* `home`: the client's region, or NEAREST_NONE. `listener`: of PICK_PORT, whose picks are
- * nodes that listen there. At most `answers` (≤ ATLAS_ANSWERS) picks, nearest first.
+/* `home`: the client's region, or GEO_MAP_NONE. `listener`: of PICK_PORT, whose picks are
+ * nodes that listen there. At most `answers` (≤ STEER_CONFIG_ANSWERS) picks, nearest first.
  * Returns how many: 0 only where no node has such an address, or such a port. */
-size_t pick_nodes(const struct atlas *atlas, const struct chart *chart, uint32_t home,
-                  enum pick_for what, struct slice listener, unsigned answers,
-                  struct rng *rng, struct pick *ret_picks);
+size_t pick_nodes(const struct steer_config *steer_config, const struct chart *chart,
+                  uint32_t home, enum pick_for what, struct slice listener,
+                  unsigned answers, struct rng *rng, struct pick *ret_picks);
 
 const struct chart_port *chart_port(const struct chart_node *node, struct slice listener);
 

@@ -1,5 +1,5 @@
 /* The thread's life and its mail. */
-#include "node/steer/responder_inner.h"
+#include "node/steer/responder_internal.h"
 
 #include "base/log.h"
 
@@ -15,8 +15,8 @@
 
 struct letter_in {
     struct mail mail;
-    enum { MAIL_ATLAS, MAIL_CHART, MAIL_STOP } type;
-    struct atlas *atlas; /* owned */
+    enum { MAIL_STEER_CONFIG, MAIL_CHART, MAIL_STOP } type;
+    struct steer_config *steer_config; /* owned */
     struct chart chart;
     char line[RESPONDER_LINE + 1];
 };
@@ -26,8 +26,8 @@ struct letter_in {
 size_t responder_answer(struct responder *responder, const struct zone_call *call)
 {
     enum zone_result result;
-    size_t size = zone_answer(responder->atlas, &responder->chart, call, &responder->rng,
-                              responder->reply + 2, &result);
+    size_t size = zone_answer(responder->steer_config, &responder->chart, call,
+                              &responder->rng, responder->reply + 2, &result);
 
     responder_count(&responder->counts.answers[call->is_tcp][result]);
     return size;
@@ -38,15 +38,15 @@ static void on_tick(uv_timer_t *timer)
     struct responder *responder = timer->data;
     uint64_t now_ms = uv_now(&responder->loop);
 
-    visitors_tick(&responder->dns, now_ms);
-    visitors_tick(&responder->agents, now_ms);
+    tcp_server_tick(&responder->dns, now_ms);
+    tcp_server_tick(&responder->agents, now_ms);
 }
 
 static void stop(struct responder *responder)
 {
-    datagrams_close(responder);
-    visitors_close(&responder->dns);
-    visitors_close(&responder->agents);
+    udp_server_close(responder);
+    tcp_server_close(&responder->dns);
+    tcp_server_close(&responder->agents);
     uv_close((uv_handle_t *)&responder->timer, NULL);
     mailbox_close(&responder->inbox, NULL);
 }
@@ -57,9 +57,9 @@ static void deliver(struct mail *mail, void *owner)
     struct letter_in *letter = container_of(mail, struct letter_in, mail);
 
     switch (letter->type) {
-    case MAIL_ATLAS:
-        atlas_free(responder->atlas);
-        responder->atlas = letter->atlas;
+    case MAIL_STEER_CONFIG:
+        steer_config_free(responder->steer_config);
+        responder->steer_config = letter->steer_config;
         break;
     case MAIL_CHART:
         responder->chart = letter->chart;
@@ -111,14 +111,14 @@ static enum result open_ports(struct responder *responder,
 
     if (is_given(options->dns_listen)) {
         if (open_socket(options, RESPONDER_DNS_UDP, &fd, err) != GW_OK ||
-            datagrams_open(responder, fd, err) != GW_OK ||
+            udp_server_open(responder, fd, err) != GW_OK ||
             open_socket(options, RESPONDER_DNS_TCP, &fd, err) != GW_OK ||
-            visitors_open(&responder->dns, responder, fd, err) != GW_OK)
+            tcp_server_open(&responder->dns, responder, fd, err) != GW_OK)
             return error_wrap(err, "open the port of DNS '%s'", options->dns_listen);
     }
     if (is_given(options->agent_listen) &&
         (open_socket(options, RESPONDER_AGENT, &fd, err) != GW_OK ||
-         visitors_open(&responder->agents, responder, fd, err) != GW_OK))
+         tcp_server_open(&responder->agents, responder, fd, err) != GW_OK))
         return error_wrap(err, "open the port of agentCheck '%s'", options->agent_listen);
     return GW_OK;
 }
@@ -126,8 +126,8 @@ static enum result open_ports(struct responder *responder,
 static void responder_free(struct responder *responder)
 {
     uv_loop_close(&responder->loop);
-    damper_deinit(&responder->damper);
-    atlas_free(responder->atlas);
+    rrl_deinit(&responder->rrl);
+    steer_config_free(responder->steer_config);
     free(responder);
 }
 
@@ -136,20 +136,20 @@ enum result responder_open(const struct responder_options *options,
 {
     struct responder *responder = calloc(1, sizeof *responder);
 
-    if (responder == NULL || !damper_init(&responder->damper) ||
+    if (responder == NULL || !rrl_init(&responder->rrl) ||
         uv_loop_init(&responder->loop) != 0) {
         if (responder != NULL)
-            damper_deinit(&responder->damper);
+            rrl_deinit(&responder->rrl);
         free(responder);
-        atlas_free(options->atlas);
+        steer_config_free(options->steer_config);
         return error_set(err, GW_NO_MEMORY, "start the responder");
     }
     rng_init_random(&responder->rng);
-    responder->datagrams_fd = -1;
+    responder->udp_server_fd = -1;
     responder->agents.is_agent = true;
     list_init(&responder->dns.all);
     list_init(&responder->agents.all);
-    responder->atlas = options->atlas;
+    responder->steer_config = options->steer_config;
     if (options->chart != NULL)
         responder->chart = *options->chart;
     snprintf(responder->line, sizeof responder->line, "%.*s\n", RESPONDER_LINE - 1,
@@ -176,7 +176,7 @@ static bool post(struct responder *responder, struct letter_in *letter)
 {
     if (mailbox_post(&responder->inbox, &letter->mail))
         return true;
-    atlas_free(letter->atlas);
+    steer_config_free(letter->steer_config);
     free(letter);
     return false;
 }
@@ -196,16 +196,17 @@ void responder_close(struct responder *responder)
     responder_free(responder);
 }
 
-bool responder_set_atlas(struct responder *responder, struct atlas *atlas)
+bool responder_set_steer_config(struct responder *responder,
+                                struct steer_config *steer_config)
 {
     struct letter_in *letter = calloc(1, sizeof *letter);
 
     if (letter == NULL) {
-        atlas_free(atlas);
+        steer_config_free(steer_config);
         return false;
     }
-    letter->type = MAIL_ATLAS;
-    letter->atlas = atlas;
+    letter->type = MAIL_STEER_CONFIG;
+    letter->steer_config = steer_config;
     return post(responder, letter);
 }
 

@@ -35,7 +35,7 @@ struct responder_options {
                                struct error *err);
     void *owner;
     /* For the first answers; each may be NULL. The atlas is taken, also on failure. */
-    struct atlas *atlas;
+    struct steer_config *steer_config;
     const struct chart *chart;
     const char *line;
 };
@@ -48,7 +48,8 @@ enum result responder_open(const struct responder_options *options,
 void responder_close(struct responder *responder);
 
 /* Any thread. Takes the atlas, also on failure: false, out of memory. */
-bool responder_set_atlas(struct responder *responder, struct atlas *atlas);
+bool responder_set_steer_config(struct responder *responder,
+                                struct steer_config *steer_config);
 /* Any thread. Both are copied; `line` is what agent-check answers, without its end. */
 bool responder_set_chart(struct responder *responder, const struct chart *chart,
                          const char *line);

@@ -10,30 +10,30 @@ const char *const zone_result_names[ZONE_RESULTS] = {"answer",   "nodata",    "n
                                                      "servfail", "truncated", "ignored"};
 
 struct asking {
-    const struct atlas *atlas;
+    const struct steer_config *steer_config;
     const struct chart *chart;
     const struct zone_call *call;
-    const struct question *question;
-    struct reply *reply;
+    const struct dns_query *dns_query;
+    struct dns_response *reply;
     struct rng *rng;
 };
 
 /* ---- records ---- */
 
-static struct reply_authority authority_of(const struct asking *asking)
+static struct dns_response_authority authority_of(const struct asking *asking)
 {
-    const struct atlas *atlas = asking->atlas;
-    struct reply_authority authority = {.contact = atlas->contact,
-                                        .serial = atlas->serial,
-                                        .refresh_s = 3600,
-                                        .retry_s = 600,
-                                        .expire_s = 86400,
-                                        .negative_s = atlas->ttl_s};
+    const struct steer_config *steer_config = asking->steer_config;
+    struct dns_response_authority authority = {.contact = steer_config->contact,
+                                               .serial = steer_config->serial,
+                                               .refresh_s = 3600,
+                                               .retry_s = 600,
+                                               .expire_s = 86400,
+                                               .negative_s = steer_config->ttl_s};
 
-    authority.server = atlas->zone;
-    if (atlas->nameserver_count > 0)
-        authority.server = atlas->nameservers[0];
-    for (size_t i = 0; atlas->nameserver_count == 0 && i < asking->chart->count; i++)
+    authority.server = steer_config->zone;
+    if (steer_config->nameserver_count > 0)
+        authority.server = steer_config->nameservers[0];
+    for (size_t i = 0; steer_config->nameserver_count == 0 && i < asking->chart->count; i++)
         if (asking->chart->nodes[i].has_dns &&
             domain_prepend(&authority.server,
                            slice_from_string(asking->chart->nodes[i].name)))
@@ -43,42 +43,43 @@ static struct reply_authority authority_of(const struct asking *asking)
 
 static void node_addresses(const struct asking *asking, const struct chart_node *node)
 {
-    bool is_v6 = asking->question->type == TYPE_AAAA;
+    bool is_v6 = asking->dns_query->type == TYPE_AAAA;
 
     for (unsigned i = 0; i < (is_v6 ? node->ip6_count : node->ip4_count); i++)
-        reply_address(asking->reply, &asking->question->name, asking->atlas->ttl_s,
-                      is_v6 ? node->ip6[i] : node->ip4[i], is_v6);
+        dns_response_address(asking->reply, &asking->dns_query->name,
+                             asking->steer_config->ttl_s,
+                             is_v6 ? node->ip6[i] : node->ip4[i], is_v6);
 }
 
 /* From the client's subnet, where it is told, else from who asks. */
 static uint32_t home_of(const struct asking *asking)
 {
-    const struct question *question = asking->question;
-    const struct subnet *subnet = &question->subnet;
+    const struct dns_query *dns_query = asking->dns_query;
+    const struct subnet *subnet = &dns_query->subnet;
     const struct zone_call *call = asking->call;
     uint8_t scope;
 
-    if (!question->has_subnet || subnet->bits == 0)
-        return nearest_find(&asking->atlas->nearest, call->address, call->is_v6, 128,
+    if (!dns_query->has_subnet || subnet->bits == 0)
+        return geo_map_find(&asking->steer_config->nearest, call->address, call->is_v6, 128,
                             &scope);
-    return nearest_find(&asking->atlas->nearest, subnet->address, subnet->family == 2,
-                        subnet->bits, &asking->reply->scope);
+    return geo_map_find(&asking->steer_config->nearest, subnet->address,
+                        subnet->family == 2, subnet->bits, &asking->reply->scope);
 }
 
 static void gateways(const struct asking *asking)
 {
     const struct chart *chart = asking->chart;
-    bool is_v6 = asking->question->type == TYPE_AAAA;
-    struct pick picks[ATLAS_ANSWERS];
+    bool is_v6 = asking->dns_query->type == TYPE_AAAA;
+    struct pick picks[STEER_CONFIG_ANSWERS];
 
-    size_t count =
-        pick_nodes(asking->atlas, chart, home_of(asking), is_v6 ? PICK_IP6 : PICK_IP4,
-                   (struct slice){NULL, 0}, asking->atlas->answers, asking->rng, picks);
+    size_t count = pick_nodes(asking->steer_config, chart, home_of(asking),
+                              is_v6 ? PICK_IP6 : PICK_IP4, (struct slice){NULL, 0},
+                              asking->steer_config->answers, asking->rng, picks);
     for (size_t i = 0; i < count; i++) {
         const struct chart_node *node = &chart->nodes[picks[i].node];
-        reply_address(asking->reply, &asking->question->name, asking->atlas->ttl_s,
-                      is_v6 ? node->ip6[picks[i].address] : node->ip4[picks[i].address],
-                      is_v6);
+        dns_response_address(
+            asking->reply, &asking->dns_query->name, asking->steer_config->ttl_s,
+            is_v6 ? node->ip6[picks[i].address] : node->ip4[picks[i].address], is_v6);
     }
 }
 
@@ -87,34 +88,37 @@ static void gateways(const struct asking *asking)
 static void services(const struct asking *asking, struct slice listener)
 {
     const struct chart *chart = asking->chart;
-    struct pick picks[ATLAS_ANSWERS];
+    struct pick picks[STEER_CONFIG_ANSWERS];
 
-    size_t count = pick_nodes(asking->atlas, chart, home_of(asking), PICK_PORT, listener,
-                              asking->atlas->answers, asking->rng, picks);
+    size_t count = pick_nodes(asking->steer_config, chart, home_of(asking), PICK_PORT,
+                              listener, asking->steer_config->answers, asking->rng, picks);
     for (size_t i = 0; i < count; i++) {
         const struct chart_node *node = &chart->nodes[picks[i].node];
-        struct reply_service service = {.priority = picks[i].priority,
-                                        .weight = picks[i].weight,
-                                        .port = chart_port(node, listener)->port,
-                                        .target = asking->atlas->zone};
+        struct dns_response_service service = {.priority = picks[i].priority,
+                                               .weight = picks[i].weight,
+                                               .port = chart_port(node, listener)->port,
+                                               .target = asking->steer_config->zone};
         if (domain_prepend(&service.target, slice_from_string(node->name)))
-            reply_service(asking->reply, &asking->question->name, asking->atlas->ttl_s,
-                          &service);
+            dns_response_service(asking->reply, &asking->dns_query->name,
+                                 asking->steer_config->ttl_s, &service);
     }
 }
 
 static void nameservers(const struct asking *asking)
 {
-    const struct atlas *atlas = asking->atlas;
+    const struct steer_config *steer_config = asking->steer_config;
     unsigned told = 0;
 
-    for (size_t i = 0; i < atlas->nameserver_count; i++)
-        reply_nameserver(asking->reply, &atlas->zone, STEADY_TTL_S, &atlas->nameservers[i]);
-    for (size_t i = 0; atlas->nameserver_count == 0 && i < asking->chart->count; i++) {
-        struct domain server = atlas->zone;
-        if (asking->chart->nodes[i].has_dns && told < ATLAS_NAMESERVERS &&
+    for (size_t i = 0; i < steer_config->nameserver_count; i++)
+        dns_response_nameserver(asking->reply, &steer_config->zone, STEADY_TTL_S,
+                                &steer_config->nameservers[i]);
+    for (size_t i = 0; steer_config->nameserver_count == 0 && i < asking->chart->count;
+         i++) {
+        struct domain server = steer_config->zone;
+        if (asking->chart->nodes[i].has_dns && told < STEER_CONFIG_NAMESERVERS &&
             domain_prepend(&server, slice_from_string(asking->chart->nodes[i].name)))
-            told += reply_nameserver(asking->reply, &atlas->zone, STEADY_TTL_S, &server);
+            told += dns_response_nameserver(asking->reply, &steer_config->zone,
+                                            STEADY_TTL_S, &server);
     }
 }
 
@@ -138,20 +142,20 @@ static void answering_nodes(const struct asking *asking)
 
 static bool wants_address(const struct asking *asking)
 {
-    return asking->question->type == TYPE_A || asking->question->type == TYPE_AAAA;
+    return asking->dns_query->type == TYPE_A || asking->dns_query->type == TYPE_AAAA;
 }
 
 static void apex(const struct asking *asking)
 {
-    const struct reply_authority authority = authority_of(asking);
+    const struct dns_response_authority authority = authority_of(asking);
 
     if (wants_address(asking))
         gateways(asking);
-    else if (asking->question->type == TYPE_NS)
+    else if (asking->dns_query->type == TYPE_NS)
         nameservers(asking);
-    else if (asking->question->type == TYPE_SOA)
-        reply_authority(asking->reply, SECTION_ANSWER, &asking->atlas->zone, STEADY_TTL_S,
-                        &authority);
+    else if (asking->dns_query->type == TYPE_SOA)
+        dns_response_authority(asking->reply, SECTION_ANSWER, &asking->steer_config->zone,
+                               STEADY_TTL_S, &authority);
 }
 
 /* "_https", behind which "_tcp" stands. */
@@ -163,7 +167,7 @@ static bool service_name(const struct asking *asking, struct slice label)
         return false;
     for (size_t i = 0; i < asking->chart->count; i++) {
         if (chart_port(&asking->chart->nodes[i], listener) != NULL) {
-            if (asking->question->type == TYPE_SRV)
+            if (asking->dns_query->type == TYPE_SRV)
                 services(asking, listener);
             return true;
         }
@@ -173,8 +177,8 @@ static bool service_name(const struct asking *asking, struct slice label)
 
 static bool is_nameserver(const struct asking *asking)
 {
-    for (size_t i = 0; i < asking->atlas->nameserver_count; i++)
-        if (domain_equal(&asking->atlas->nameservers[i], &asking->question->name))
+    for (size_t i = 0; i < asking->steer_config->nameserver_count; i++)
+        if (domain_equal(&asking->steer_config->nameservers[i], &asking->dns_query->name))
             return true;
     return false;
 }
@@ -186,8 +190,8 @@ static bool below(const struct asking *asking)
     struct domain rest, zone;
     struct slice label, next;
 
-    domain_split(&asking->question->name, &label, &rest);
-    if (domain_equal(&rest, &asking->atlas->zone)) {
+    domain_split(&asking->dns_query->name, &label, &rest);
+    if (domain_equal(&rest, &asking->steer_config->zone)) {
         for (size_t i = 0; i < chart->count; i++) {
             if (slice_equal(slice_from_string(chart->nodes[i].name), label)) {
                 if (wants_address(asking))
@@ -198,7 +202,7 @@ static bool below(const struct asking *asking)
         if (slice_equal(label, SLICE("_tcp")))
             return true; /* what stands below it exists (RFC 8020) */
     } else if (domain_split(&rest, &next, &zone) && slice_equal(next, SLICE("_tcp")) &&
-               domain_equal(&zone, &asking->atlas->zone)) {
+               domain_equal(&zone, &asking->steer_config->zone)) {
         return service_name(asking, label);
     }
     if (!is_nameserver(asking))
@@ -210,86 +214,88 @@ static bool below(const struct asking *asking)
 
 /* ---- the message ---- */
 
-static size_t refuse(const struct question *question, enum reply_code code,
+static size_t refuse(const struct dns_query *dns_query, enum dns_response_code code,
                      enum zone_result result, uint8_t *out, enum zone_result *ret_result)
 {
     *ret_result = result;
-    return reply_error(question, code, out);
+    return dns_response_error(dns_query, code, out);
 }
 
 static size_t answer(const struct asking *asking, enum zone_result *ret_result)
 {
-    const struct question *question = asking->question;
-    const struct reply_authority authority = authority_of(asking);
-    struct reply *reply = asking->reply;
+    const struct dns_query *dns_query = asking->dns_query;
+    const struct dns_response_authority authority = authority_of(asking);
+    struct dns_response *reply = asking->reply;
     bool exists = true;
 
     if (asking->call->is_short) {
         *ret_result = ZONE_CUT;
-        return reply_cut(reply, true);
+        return dns_response_cut(reply, true);
     }
-    bool is_apex = domain_equal(&question->name, &asking->atlas->zone);
+    bool is_apex = domain_equal(&dns_query->name, &asking->steer_config->zone);
     if (is_apex)
         apex(asking);
     else
         exists = below(asking);
-    if (exists && question->type == TYPE_ANY)
-        reply_not_all(reply, &question->name, STEADY_TTL_S);
+    if (exists && dns_query->type == TYPE_ANY)
+        dns_response_not_all(reply, &dns_query->name, STEADY_TTL_S);
     if (reply->is_full) {
         *ret_result = ZONE_CUT;
-        return reply_cut(reply, true);
+        return dns_response_cut(reply, true);
     }
     *ret_result = !exists                              ? ZONE_NO_NAME
                   : reply->counts[SECTION_ANSWER] == 0 ? ZONE_NO_DATA
                                                        : ZONE_ANSWERED;
     /* RFC 2308 §3: how long this may be remembered. */
     if (*ret_result != ZONE_ANSWERED)
-        reply_authority(reply, SECTION_AUTHORITY, &asking->atlas->zone,
-                        asking->atlas->ttl_s, &authority);
-    return reply_end(reply, exists ? REPLY_FINE : REPLY_NO_NAME, true);
+        dns_response_authority(reply, SECTION_AUTHORITY, &asking->steer_config->zone,
+                               asking->steer_config->ttl_s, &authority);
+    return dns_response_end(reply, exists ? DNS_RESPONSE_FINE : DNS_RESPONSE_NO_NAME, true);
 }
 
-size_t zone_answer(const struct atlas *atlas, const struct chart *chart,
+size_t zone_answer(const struct steer_config *steer_config, const struct chart *chart,
                    const struct zone_call *call, struct rng *rng, uint8_t *out,
                    enum zone_result *ret_result)
 {
-    struct question question;
-    struct reply reply;
-    const struct asking asking = {.atlas = atlas,
+    struct dns_query dns_query;
+    struct dns_response reply;
+    const struct asking asking = {.steer_config = steer_config,
                                   .chart = chart,
                                   .call = call,
-                                  .question = &question,
+                                  .dns_query = &dns_query,
                                   .reply = &reply,
                                   .rng = rng};
 
-    switch (question_read(call->message, &question)) {
-    case QUESTION_IGNORED:
+    switch (dns_query_read(call->message, &dns_query)) {
+    case DNS_QUERY_IGNORED:
         *ret_result = ZONE_IGNORED;
         return 0;
-    case QUESTION_MALFORMED:
-        return refuse(&question, REPLY_MALFORMED, ZONE_MALFORMED, out, ret_result);
-    case QUESTION_UNSUPPORTED:
-        return refuse(&question, REPLY_UNSUPPORTED, ZONE_UNSUPPORTED, out, ret_result);
-    case QUESTION_NEWER:
-        return refuse(&question, REPLY_NEWER, ZONE_UNSUPPORTED, out, ret_result);
-    case QUESTION_FINE:
+    case DNS_QUERY_MALFORMED:
+        return refuse(&dns_query, DNS_RESPONSE_MALFORMED, ZONE_MALFORMED, out, ret_result);
+    case DNS_QUERY_UNSUPPORTED:
+        return refuse(&dns_query, DNS_RESPONSE_UNSUPPORTED, ZONE_UNSUPPORTED, out,
+                      ret_result);
+    case DNS_QUERY_NEWER:
+        return refuse(&dns_query, DNS_RESPONSE_NEWER, ZONE_UNSUPPORTED, out, ret_result);
+    case DNS_QUERY_FINE:
         break;
     }
-    size_t room = call->is_tcp                               ? ZONE_REPLY_BYTES
-                  : question.room_bytes > REPLY_DATAGRAM_MAX ? REPLY_DATAGRAM_MAX
-                                                             : question.room_bytes;
-    reply_begin(&reply, call->message, &question, out, room);
-    if (atlas == NULL || chart->count == 0) {
+    size_t room = call->is_tcp ? ZONE_REPLY_BYTES
+                  : dns_query.room_bytes > DNS_RESPONSE_DATAGRAM_MAX
+                      ? DNS_RESPONSE_DATAGRAM_MAX
+                      : dns_query.room_bytes;
+    dns_response_begin(&reply, call->message, &dns_query, out, room);
+    if (steer_config == NULL || chart->count == 0) {
         *ret_result = ZONE_FAILED;
-        return reply_end(&reply, REPLY_FAILED, false);
+        return dns_response_end(&reply, DNS_RESPONSE_FAILED, false);
     }
-    if (question.class != CLASS_INTERNET ||
-        (question.type >= TYPE_META && question.type != TYPE_ANY &&
-         question.type < TYPE_META * 2) ||
-        question.type == TYPE_OPT ||
-        domain_find(&question.name, &atlas->zone) == SIZE_MAX) {
+    if (dns_query.class != CLASS_INTERNET ||
+        (dns_query.type >= TYPE_META && dns_query.type != TYPE_ANY &&
+         dns_query.type < TYPE_META * 2) ||
+        dns_query.type == TYPE_OPT ||
+        domain_find(&dns_query.name, &steer_config->zone) == SIZE_MAX) {
         *ret_result = ZONE_REFUSED;
-        return reply_end(&reply, REPLY_REFUSED, false);
+        return dns_response_end(&reply, DNS_RESPONSE_REFUSED, false);
     }
     return answer(&asking, ret_result);
 }

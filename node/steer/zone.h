@@ -10,8 +10,8 @@
 #ifndef GW_NODE_STEER_ZONE_H
 #define GW_NODE_STEER_ZONE_H
 
+#include "node/steer/dns_response.h"
 #include "node/steer/pick.h"
-#include "node/steer/reply.h"
 
 #define ZONE_REPLY_BYTES 8192 /* the longest there is, by TCP */
 
@@ -38,7 +38,7 @@ struct zone_call {
 
 /* `atlas` NULL: not made yet. `out` has ZONE_REPLY_BYTES. Returns the reply's size; 0: say
  * nothing. */
-size_t zone_answer(const struct atlas *atlas, const struct chart *chart,
+size_t zone_answer(const struct steer_config *steer_config, const struct chart *chart,
                    const struct zone_call *call, struct rng *rng, uint8_t *out,
                    enum zone_result *ret_result);
 

@@ -188,7 +188,7 @@ static enum result mark_put(struct command_call *call, const struct bans_mark *m
 
 /* ---- what an entry goes by ---- */
 
-struct scene {
+struct input {
     struct command_call *call;
     struct bans_mark mark;
     uint64_t nodes[NODES_LIMIT];
@@ -201,53 +201,53 @@ struct scene {
 
 static bool read_node(void *owner, struct slice key, const struct record *record)
 {
-    struct scene *scene = owner;
+    struct input *input = owner;
     struct node_record node;
 
     (void)key;
     if (node_record_unpack(record->value, &node) &&
-        !slice_equal(node.role, SLICE("witness")) && scene->node_count < NODES_LIMIT)
-        scene->nodes[scene->node_count++] = node.id;
+        !slice_equal(node.role, SLICE("witness")) && input->node_count < NODES_LIMIT)
+        input->nodes[input->node_count++] = node.id;
     return true;
 }
 
 static bool read_cluster(void *owner, struct slice key, const struct record *record)
 {
-    struct scene *scene = owner;
+    struct input *input = owner;
     struct error err;
 
-    scene->cluster = resource_unpack(key, record->value, record->create_revision,
+    input->cluster = resource_unpack(key, record->value, record->create_revision,
                                      record->mod_revision, &err);
     return false;
 }
 
-static enum result scene_read(struct scene *scene)
+static enum result input_read(struct input *input)
 {
-    struct txn *txn = scene->call->txn;
-    enum result result = bans_mark_get(txn, &scene->mark);
+    struct txn *txn = input->call->txn;
+    enum result result = bans_mark_get(txn, &input->mark);
 
     if (result == GW_OK)
-        result = record_walk(txn, NODE_PREFIX, read_node, scene);
+        result = record_walk(txn, NODE_PREFIX, read_node, input);
     if (result == GW_OK || result == GW_NOT_FOUND)
-        result = record_walk(txn, SLICE("cluster/"), read_cluster, scene);
+        result = record_walk(txn, SLICE("cluster/"), read_cluster, input);
     return result == GW_NOT_FOUND ? GW_OK : result;
 }
 
-static const struct cidr *spared(const struct scene *scene, const struct cidr *client)
+static const struct cidr *spared(const struct input *input, const struct cidr *client)
 {
-    if (scene->cluster == NULL)
+    if (input->cluster == NULL)
         return NULL;
-    for (size_t i = 0; i < scene->cluster->cluster->never_ban.count; i++)
-        if (ban_meets(&scene->cluster->cluster->never_ban.items[i], client))
-            return &scene->cluster->cluster->never_ban.items[i];
+    for (size_t i = 0; i < input->cluster->cluster->never_ban.count; i++)
+        if (ban_meets(&input->cluster->cluster->never_ban.items[i], client))
+            return &input->cluster->cluster->never_ban.items[i];
     return NULL;
 }
 
 /* ---- the acts ---- */
 
 /* Of one act, why it changes nothing; of several, the others count. */
-#define REFUSE(scene, is_alone, ...) \
-    ((is_alone) ? command_refuse((scene)->call, __VA_ARGS__) : GW_OK)
+#define REFUSE(input, is_alone, ...) \
+    ((is_alone) ? command_refuse((input)->call, __VA_ARGS__) : GW_OK)
 
 /* What nodes have seen makes no ban milder or shorter. */
 static bool is_milder(const struct ban_act *act, const struct record *old, uint64_t now_ms)
@@ -260,33 +260,33 @@ static bool is_milder(const struct ban_act *act, const struct record *old, uint6
            ban.until_ms > now_ms + (rules->is_throttle ? 0 : rules->for_ms);
 }
 
-static enum result begin(struct scene *scene, const struct ban_act *act, struct slice key,
+static enum result begin(struct input *input, const struct ban_act *act, struct slice key,
                          bool is_alone)
 {
-    struct command_call *call = scene->call;
+    struct command_call *call = input->call;
     const uint64_t now_ms = call->state->now_ms;
-    const struct cidr *never = spared(scene, &act->about.client);
+    const struct cidr *never = spared(input, &act->about.client);
     struct record old;
     struct buffer out;
     char text[UNIT_TEXT_SIZE];
 
     if (never != NULL) {
         cidr_print(never, text);
-        return REFUSE(scene, is_alone, GW_CONFLICT,
+        return REFUSE(input, is_alone, GW_CONFLICT,
                       "the Cluster's neverBan has %s; next: ban less, or change it there",
                       text);
     }
     if (act->type == BAN_ON_EVIDENCE &&
-        !ban_is_borne_out(&act->about, scene->nodes, scene->node_count, now_ms))
-        return REFUSE(scene, is_alone, GW_CONFLICT, "%s",
+        !ban_is_borne_out(&act->about, input->nodes, input->node_count, now_ms))
+        return REFUSE(input, is_alone, GW_CONFLICT, "%s",
                       "too few nodes have seen enough for a ban");
     enum result result = record_get(call->txn, key, &old);
     if (result != GW_OK && result != GW_NOT_FOUND)
         return result;
     if (result == GW_OK && is_milder(act, &old, now_ms))
-        return REFUSE(scene, is_alone, GW_CONFLICT, "%s", "he is banned already");
-    if (result == GW_NOT_FOUND && scene->mark.count >= BANS_MAX)
-        return REFUSE(scene, is_alone, GW_LIMIT,
+        return REFUSE(input, is_alone, GW_CONFLICT, "%s", "he is banned already");
+    if (result == GW_NOT_FOUND && input->mark.count >= BANS_MAX)
+        return REFUSE(input, is_alone, GW_LIMIT,
                       "there are %d bans already; next: ban whole networks", BANS_MAX);
     const struct ban_record record = {
         .client = act->about.client,
@@ -305,83 +305,83 @@ static enum result begin(struct scene *scene, const struct ban_act *act, struct 
     result = out.failed ? GW_NO_MEMORY
                         : record_put(call->txn, key, buffer_slice(&out), call->index);
     buffer_deinit(&out);
-    if (scene->mark.count == 0 || whole.until_ms < scene->mark.due_ms)
-        scene->mark.due_ms = whole.until_ms;
-    scene->mark.count += is_new;
-    if (scene->begun++ == 0) {
-        scene->first = whole.client;
-        scene->is_first_throttled = whole.is_throttle;
+    if (input->mark.count == 0 || whole.until_ms < input->mark.due_ms)
+        input->mark.due_ms = whole.until_ms;
+    input->mark.count += is_new;
+    if (input->begun++ == 0) {
+        input->first = whole.client;
+        input->is_first_throttled = whole.is_throttle;
     }
     return result;
 }
 
-static enum result lift(struct scene *scene, const struct ban_act *act, struct slice key,
+static enum result lift(struct input *input, const struct ban_act *act, struct slice key,
                         bool is_alone)
 {
     struct record old;
-    enum result result = record_get(scene->call->txn, key, &old);
+    enum result result = record_get(input->call->txn, key, &old);
 
     if (result == GW_NOT_FOUND)
-        return REFUSE(scene, is_alone, GW_NOT_FOUND, "%.*s is not banned; next: gwctl bans",
+        return REFUSE(input, is_alone, GW_NOT_FOUND, "%.*s is not banned; next: gwctl bans",
                       SLICE_ARG(slice_from(key, BAN_PREFIX.size)));
     if (result == GW_OK)
-        result = record_delete(scene->call->txn, key, scene->call->index);
-    scene->mark.count -= scene->mark.count > 0;
-    if (scene->lifted++ == 0)
-        scene->first = act->about.client;
+        result = record_delete(input->call->txn, key, input->call->index);
+    input->mark.count -= input->mark.count > 0;
+    if (input->lifted++ == 0)
+        input->first = act->about.client;
     return result;
 }
 
 /* One for each entry: an attack by thousands is not to push all else out of the events. */
-static enum result note(struct scene *scene, struct slice why)
+static enum result note(struct input *input, struct slice why)
 {
     char object[KEY_SIZE], client[UNIT_TEXT_SIZE], text[BAN_WHY_SIZE + 64];
-    size_t count = scene->begun + scene->lifted;
+    size_t count = input->begun + input->lifted;
 
-    cidr_print(&scene->first, client);
+    cidr_print(&input->first, client);
     snprintf(object, sizeof object, "address/%s", client);
     if (count > 1)
         snprintf(text, sizeof text, "%.*s; and %zu more", SLICE_ARG(why), count - 1);
     else
         snprintf(text, sizeof text, "%.*s", SLICE_ARG(why));
-    return events_note(scene->call,
+    return events_note(input->call,
                        &(struct event){.type = EVENT_BAN,
                                        .object = slice_from_string(object),
-                                       .value = scene->begun == 0 ? SLICE("lifted")
-                                                : scene->is_first_throttled
+                                       .value = input->begun == 0 ? SLICE("lifted")
+                                                : input->is_first_throttled
                                                     ? SLICE("throttled")
                                                     : SLICE("banned"),
                                        .message = slice_from_string(text),
-                                       .actor = scene->call->header->actor});
+                                       .actor = input->call->header->actor});
 }
 
-static enum result act_all(struct scene *scene, const struct ban_act *acts, size_t count)
+static enum result act_all(struct input *input, const struct ban_act *acts, size_t count)
 {
-    enum result result = scene_read(scene);
+    enum result result = input_read(input);
 
     for (size_t i = 0; result == GW_OK && i < count; i++) {
         char text[UNIT_TEXT_SIZE], key[KEY_SIZE];
         cidr_print(&acts[i].about.client, text);
         int size = snprintf(key, sizeof key, "_ban/%s", text);
         result = (acts[i].type == BAN_LIFT ? lift : begin)(
-            scene, &acts[i], slice_of(key, (size_t)size), count == 1);
+            input, &acts[i], slice_of(key, (size_t)size), count == 1);
     }
-    if (result != GW_OK || scene->begun + scene->lifted == 0)
+    if (result != GW_OK || input->begun + input->lifted == 0)
         return result;
-    result = mark_put(scene->call, &scene->mark);
-    return result == GW_OK ? note(scene, acts[0].why) : result;
+    result = mark_put(input->call, &input->mark);
+    return result == GW_OK ? note(input, acts[0].why) : result;
 }
 
 enum result bans_apply(struct command_call *call)
 {
     struct ban_act *acts = calloc(BANS_BATCH, sizeof *acts);
-    struct scene scene = {.call = call};
+    struct input input = {.call = call};
 
     if (acts == NULL)
         return GW_NO_MEMORY;
     size_t count = bans_unpack(call->body, acts);
-    enum result result = count > 0 ? act_all(&scene, acts, count) : command_malformed(call);
-    resource_unref(scene.cluster);
+    enum result result = count > 0 ? act_all(&input, acts, count) : command_malformed(call);
+    resource_unref(input.cluster);
     free(acts);
     return result;
 }

@@ -11,7 +11,7 @@
 #define GW_RAFT_FSM_BANS_H
 
 #include "raft/fsm/command.h"
-#include "verdict/traffic/ban.h"
+#include "resilience/traffic/ban.h"
 
 #define BAN_PREFIX  SLICE("_ban/")
 #define BANS_KEY    SLICE("_bans")

@@ -3,7 +3,7 @@
 #include "raft/fsm/drills.h"
 
 #include "raft/fsm/events.h"
-#include "raft/fsm/fault.h"
+#include "raft/fsm/fault_point.h"
 #include "raft/fsm/refusal.h"
 #include "raft/fsm/regions.h"
 

@@ -3,16 +3,17 @@
  *   "_drill/ID"  struct drill_record
  *
  * The entry that begins one also writes what it breaks: its faults ("_fault/ID-N",
- * raft/fsm/fault.h) and the order to evacuate a region; the entry that ends it takes them
- * back. So there is no moment in which something is broken that no drill answers for. While
- * it runs the node that runs it writes marks, numbered: each renews its lease, and those
- * that were acknowledged must be found afterwards. Written from stored format 3 on. */
+ * raft/fsm/fault_point.h) and the order to evacuate a region; the entry that ends it takes
+ * them back. So there is no moment in which something is broken that no drill answers for.
+ * While it runs the node that runs it writes marks, numbered: each renews its lease, and
+ * those that were acknowledged must be found afterwards. Written from stored format 3 on.
+ */
 #ifndef GW_RAFT_FSM_DRILLS_H
 #define GW_RAFT_FSM_DRILLS_H
 
 #include "raft/fsm/command.h"
-#include "verdict/traffic/drill.h"
-#include "verdict/traffic/region.h"
+#include "resilience/traffic/drill.h"
+#include "resilience/traffic/region.h"
 
 #define DRILL_PREFIX     SLICE("_drill/")
 #define DRILLS_KEPT      50

@@ -3,8 +3,8 @@
  * with each new one: no entry pays for all. */
 #include "raft/fsm/events.h"
 
-#include "raft/fsm/keeping.h"
 #include "raft/fsm/refusal.h"
+#include "raft/fsm/retention.h"
 
 #include <stdio.h>
 
@@ -56,7 +56,7 @@ static enum result mark_get(struct txn *txn, struct events_mark *ret_mark)
     struct record record;
     enum result result = record_get(txn, EVENTS_KEY, &record);
 
-    *ret_mark = (struct events_mark){1, 1, KEEPING_EVENTS};
+    *ret_mark = (struct events_mark){1, 1, RETENTION_EVENTS};
     if (result != GW_OK)
         return result;
     struct unpack in = unpack_init(record.value);
@@ -88,15 +88,15 @@ static enum result mark_put(struct command_call *call, const struct events_mark 
 enum result events_configured(struct command_call *call)
 {
     struct events_mark mark;
-    struct keeping keeping;
+    struct retention retention;
     enum result result = mark_get(call->txn, &mark);
 
     if (result != GW_OK) /* the first one reads it */
         return result == GW_NOT_FOUND ? GW_OK : result;
-    result = keeping_get(call->txn, &keeping);
-    if (result != GW_OK || keeping.events == mark.keep)
+    result = retention_get(call->txn, &retention);
+    if (result != GW_OK || retention.events == mark.keep)
         return result;
-    mark.keep = keeping.events;
+    mark.keep = retention.events;
     return mark_put(call, &mark);
 }
 
@@ -195,9 +195,9 @@ enum result events_note(struct command_call *call, const struct event *event)
     pack(&out, &noted); /* before anything is written: see the header */
     enum result result = out.failed ? GW_NO_MEMORY : mark_get(call->txn, &mark);
     if (result == GW_NOT_FOUND) {
-        struct keeping keeping;
-        result = keeping_get(call->txn, &keeping);
-        mark.keep = keeping.events;
+        struct retention retention;
+        result = retention_get(call->txn, &retention);
+        mark.keep = retention.events;
     }
     if (result == GW_OK)
         result =

@@ -6,7 +6,7 @@
  * GW_AGAIN, which is no answer: the leader will propose the same again. */
 #include "raft/fsm/fsm.h"
 
-#include "base/plant.h"
+#include "base/injected_bug.h"
 #include "raft/fsm/events.h"
 #include "raft/fsm/session.h"
 

@@ -7,7 +7,7 @@
 #define NODES_AT_MOST TEXT_OF(NODES_LIMIT)
 
 static const char *token_refusal(const struct token_record *token,
-                                 const struct joining_wish *wish)
+                                 const struct joining_request *wish)
 {
     if (!slice_equal(token->hash, wish->hash))
         return "the token's secret is wrong; copy it again";
@@ -20,7 +20,7 @@ static const char *token_refusal(const struct token_record *token,
     return NULL;
 }
 
-enum result joining_check(struct txn *txn, const struct joining_wish *wish,
+enum result joining_check(struct txn *txn, const struct joining_request *wish,
                           struct token_record *ret_token, enum result *ret_code,
                           const char **ret_why)
 {

@@ -9,7 +9,7 @@
 #include "raft/fsm/node_record.h"
 #include "store/env.h"
 
-struct joining_wish {
+struct joining_request {
     struct slice token, hash; /* TOKEN_HASH_SIZE */
     uint64_t wall_ms;
     bool replaces; /* takes the place of a node that is counted */
@@ -18,7 +18,7 @@ struct joining_wish {
 /* Any thread, within a transaction. GW_OK: *ret_code is GW_OK and the token was read, or it
  * says what is refused and *ret_why, a constant, why. `token` borrows from the transaction.
  */
-enum result joining_check(struct txn *txn, const struct joining_wish *wish,
+enum result joining_check(struct txn *txn, const struct joining_request *wish,
                           struct token_record *ret_token, enum result *ret_code,
                           const char **ret_why);
 

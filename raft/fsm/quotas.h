@@ -1,5 +1,5 @@
 /* Who counts which shared rate, in the state machine: "_quotas" holds struct quota_record
- * (verdict/quota/quota.h).
+ * (resilience/quota/quota.h).
  *
  * An entry carries the whole record and names the version it follows by its own; on another
  * one it is refused. Does not move the revision. Written from stored format 5 on. */
@@ -7,7 +7,7 @@
 #define GW_RAFT_FSM_QUOTAS_H
 
 #include "raft/fsm/command.h"
-#include "verdict/quota/quota.h"
+#include "resilience/quota/quota.h"
 
 #define QUOTAS_KEY    SLICE("_quotas")
 #define QUOTAS_FORMAT 5

@@ -70,7 +70,7 @@ static enum result note_changes(struct command_call *call, const struct region_a
 {
     enum result result = GW_OK;
 
-    for (uint32_t i = 0; result == GW_OK && i < act->sight_count; i++) {
+    for (uint32_t i = 0; result == GW_OK && i < act->observation_count; i++) {
         struct slice name = act->sights[i].name;
         const struct region *region = regions_find(after, name);
         char object[REGION_NAME_SIZE + 8];
@@ -106,12 +106,12 @@ enum result regions_apply(struct command_call *call)
     act.rules.keeps_orders = call->format >= REGIONS_FORMAT_KEEPS_ORDERS;
     if (act.has_order) {
         act.order.counts_the_unwell = call->format < FORMAT_WELL_RECEIVERS;
-        result =
-            regions_order(&regions, &act.order, act.sights, act.sight_count, now_ms, &err);
+        result = regions_order(&regions, &act.order, act.sights, act.observation_count,
+                               now_ms, &err);
         if (result != GW_OK)
             return command_refuse(call, result, "%s", err.text);
     }
-    regions_decide(&regions, &act.rules, act.sights, act.sight_count, now_ms);
+    regions_decide(&regions, &act.rules, act.sights, act.observation_count, now_ms);
     result = regions_put(call, &regions);
     return result == GW_OK ? note_changes(call, &act, &before, &regions) : result;
 }

@@ -1,4 +1,5 @@
-/* Regions in the state machine: "_regions" holds struct regions (verdict/traffic/region.h).
+/* Regions in the state machine: "_regions" holds struct regions
+ * (resilience/traffic/region.h).
  *
  * An entry says what the leader saw of each region, and perhaps what an operator wants;
  * what follows is decided here, on every node alike. Where nothing follows, nothing is
@@ -8,7 +9,7 @@
 #define GW_RAFT_FSM_REGIONS_H
 
 #include "raft/fsm/command.h"
-#include "verdict/traffic/region.h"
+#include "resilience/traffic/region.h"
 
 /* The stored format from which region_rules.keeps_orders applies. */
 #define REGIONS_FORMAT_KEEPS_ORDERS 7

@@ -1,8 +1,8 @@
 /* All items are looked at before any is written, as every command does. */
 #include "raft/fsm/system.h"
 
-#include "raft/fsm/gone.h"
 #include "raft/fsm/refusal.h"
+#include "raft/fsm/tombstones.h"
 
 #include <stdio.h>
 
@@ -13,8 +13,9 @@ static bool is_allowed(struct slice key)
 {
     return key.size > 1 && key.size <= ENV_KEY_LIMIT && key.data[0] == '_' &&
            !slice_starts_with(key, NODE_PREFIX) && !slice_starts_with(key, FORMER_PREFIX) &&
-           !slice_starts_with(key, TOKEN_PREFIX) && !slice_starts_with(key, GONE_PREFIX) &&
-           !slice_equal(key, CLUSTER_KEY) && !slice_equal(key, FORMAT_KEY);
+           !slice_starts_with(key, TOKEN_PREFIX) &&
+           !slice_starts_with(key, TOMBSTONE_PREFIX) && !slice_equal(key, CLUSTER_KEY) &&
+           !slice_equal(key, FORMAT_KEY);
 }
 
 bool system_encode(struct buffer *out, const struct command_header *header,

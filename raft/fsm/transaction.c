@@ -7,11 +7,11 @@
 
 #include "model/catalog/resource.h"
 #include "raft/fsm/events.h"
-#include "raft/fsm/keeping.h"
 #include "raft/fsm/refusal.h"
+#include "raft/fsm/retention.h"
 #include "raft/fsm/verdicts.h"
 
-#include "base/plant.h"
+#include "base/injected_bug.h"
 #include "base/table.h"
 
 #include <stdio.h>
@@ -86,23 +86,23 @@ struct plan {
 
 /* What an item comes to. EDITS: a Service is another than it was, or gone, and not only the
  * record of who wrote it when: verdicts on it are told. */
-enum upshot { UPSHOT_NONE, UPSHOT_CHANGES, UPSHOT_EDITS };
+enum txn_effect { TXN_EFFECT_NONE, TXN_EFFECT_CHANGES, TXN_EFFECT_EDITS };
 
-static enum upshot upshot_of(const struct transaction_item *item, const struct record *old,
-                             bool exists)
+static enum txn_effect txn_effect_of(const struct transaction_item *item,
+                                     const struct record *old, bool exists)
 {
     if (item->is_delete ? !exists : exists && slice_equal(old->value, item->value))
-        return UPSHOT_NONE;
+        return TXN_EFFECT_NONE;
     if (!exists || !slice_starts_with(item->key, SERVICE_PREFIX))
-        return UPSHOT_CHANGES;
+        return TXN_EFFECT_CHANGES;
     return item->is_delete || !slice_equal(resource_packed_spec(old->value),
                                            resource_packed_spec(item->value))
-               ? UPSHOT_EDITS
-               : UPSHOT_CHANGES;
+               ? TXN_EFFECT_EDITS
+               : TXN_EFFECT_CHANGES;
 }
 
 static enum result plan_item(struct command_call *call, struct plan *plan, size_t i,
-                             enum upshot *ret_upshot, bool *ret_lost)
+                             enum txn_effect *ret_txn_effect, bool *ret_lost)
 {
     const struct transaction_item *item = &plan->items[i];
     bool has_after = plan->transaction.has_if_revision;
@@ -121,8 +121,8 @@ static enum result plan_item(struct command_call *call, struct plan *plan, size_
     if (item->has_expected && !GW_PLANTED("precondition-skipped") &&
         item->expected_mod_revision != (exists ? record.mod_revision : 0))
         list_key(&plan->failed, item->key);
-    *ret_upshot = upshot_of(item, &record, exists);
-    if (*ret_upshot != UPSHOT_NONE) {
+    *ret_txn_effect = txn_effect_of(item, &record, exists);
+    if (*ret_txn_effect != TXN_EFFECT_NONE) {
         history_pack_item(&plan->history, call->format,
                           &(struct history_item){
                               .key = item->key,
@@ -139,7 +139,7 @@ static enum result plan_item(struct command_call *call, struct plan *plan, size_
 
 /* What it was about, or of several objects how many. */
 static enum result note_event(struct command_call *call, const struct plan *plan,
-                              const enum upshot *upshots)
+                              const enum txn_effect *upshots)
 {
     struct event event = {.type = EVENT_CONFIG_APPLIED,
                           .message = plan->transaction.message,
@@ -150,7 +150,7 @@ static enum result note_event(struct command_call *call, const struct plan *plan
     snprintf(value, sizeof value, "%u", (unsigned)plan->changed);
     event.value = slice_from_string(value);
     for (size_t i = 0; i < plan->transaction.item_count; i++) {
-        if (upshots[i] == UPSHOT_NONE)
+        if (upshots[i] == TXN_EFFECT_NONE)
             continue;
         if (plan->changed == 1)
             event.object = plan->items[i].key;
@@ -161,20 +161,20 @@ static enum result note_event(struct command_call *call, const struct plan *plan
 }
 
 static enum result transaction_write(struct command_call *call, struct plan *plan,
-                                     const enum upshot *upshots)
+                                     const enum txn_effect *upshots)
 {
     struct buffer entry;
-    struct keeping keeping = {.history = KEEPING_HISTORY};
+    struct retention retention = {.history = RETENTION_HISTORY};
     enum result result = GW_OK;
 
     for (size_t i = 0; result == GW_OK && i < plan->transaction.item_count; i++) {
         const struct transaction_item *item = &plan->items[i];
 
-        if (upshots[i] != UPSHOT_NONE)
+        if (upshots[i] != TXN_EFFECT_NONE)
             result = item->is_delete
                          ? record_delete(call->txn, item->key, call->index)
                          : record_put(call->txn, item->key, item->value, call->index);
-        if (result == GW_OK && upshots[i] == UPSHOT_EDITS)
+        if (result == GW_OK && upshots[i] == TXN_EFFECT_EDITS)
             result = verdicts_service_changed(
                 call, slice_from(item->key, SERVICE_PREFIX.size), item->is_delete);
     }
@@ -190,10 +190,10 @@ static enum result transaction_write(struct command_call *call, struct plan *pla
         result = GW_NO_MEMORY;
     /* Programs that know no format 5 keep as many as ever. */
     if (result == GW_OK && call->format >= FORMAT_KEEPING)
-        result = keeping_get(call->txn, &keeping);
+        result = retention_get(call->txn, &retention);
     if (result == GW_OK)
         result =
-            history_append(call->txn, call->index, buffer_slice(&entry), keeping.history);
+            history_append(call->txn, call->index, buffer_slice(&entry), retention.history);
     buffer_deinit(&entry);
     if (result == GW_OK)
         result = note_event(call, plan, upshots);
@@ -205,7 +205,7 @@ static enum result transaction_write(struct command_call *call, struct plan *pla
 enum result transaction_apply(struct command_call *call)
 {
     struct plan plan = {0};
-    enum upshot *upshots = NULL;
+    enum txn_effect *upshots = NULL;
     bool is_lost = false;
     enum result result = GW_OK;
 

@@ -1,6 +1,6 @@
 /* Checkpoints of rate limit and quota usage in the state machine.
  *
- *   "_usage/NNN"  a page (verdict/quota/usage_page.h), by its number in hex
+ *   "_usage/NNN"  a page (resilience/quota/usage_page.h), by its number in hex
  *   "_usages"     struct usage_mark
  *
  * An entry holds usage that one node admitted, and a number by which it is applied once. It
@@ -10,7 +10,7 @@
 #define GW_RAFT_FSM_USAGE_H
 
 #include "raft/fsm/command.h"
-#include "verdict/quota/usage_page.h"
+#include "resilience/quota/usage_page.h"
 
 #define USAGE_PREFIX  SLICE("_usage/")
 #define USAGE_KEY     SLICE("_usages")

@@ -1,16 +1,16 @@
-/* The rules are verdict/breaker's; here is what they need to know of the state: who serves
- * the region, how many endpoints are out, what the log time is.
+/* The rules are resilience/breaker's; here is what they need to know of the state: who
+ * serves the region, how many endpoints are out, what the log time is.
  *
  * Who may vote is looked up and not believed, so a leader whose picture is old cannot open
  * anything by nodes that are gone or elsewhere. That costs a walk over the nodes for each
  * entry, 32 at most. */
 #include "raft/fsm/verdicts.h"
 
-#include "base/plant.h"
+#include "base/injected_bug.h"
 #include "raft/fsm/events.h"
 #include "raft/fsm/node_record.h"
 #include "raft/fsm/refusal.h"
-#include "verdict/breaker/path.h"
+#include "resilience/breaker/egress_breaker.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -109,7 +109,7 @@ static enum result note_event(struct command_call *call, struct slice key,
 
     if ((!has_opened && !has_closed) || !verdict_key_parse(key, &parts))
         return GW_OK;
-    const bool is_service = parts.endpoint.size == 0, is_path = path_is_key(key);
+    const bool is_service = parts.endpoint.size == 0, is_path = egress_breaker_is_key(key);
     int size =
         parts.route.size > 0 ? snprintf(object, sizeof object, "route/%.*s/%.*s",
                                         SLICE_ARG(parts.route), SLICE_ARG(parts.service))
@@ -226,7 +226,7 @@ static enum result service_exists(struct command_call *call, struct slice servic
 {
     char key[VERDICT_KEY_MAX + 8];
     struct record record;
-    *ret_exists = path_is_key(service); /* a region always has a way out */
+    *ret_exists = egress_breaker_is_key(service); /* a region always has a way out */
     if (*ret_exists)
         return GW_OK;
     int size = snprintf(key, sizeof key, "service/%.*s", SLICE_ARG(service));
@@ -242,7 +242,7 @@ static enum result apply_act(struct command_call *call, const struct breaker_act
                              const struct voters *voters, bool *ret_exists,
                              bool *ret_changed)
 {
-    struct breaker_scene scene = {
+    struct breaker_input input = {
         .key = act->key, .now_ms = call->state->now_ms, .index = call->index};
     struct verdict_key parts;
     struct breaker breaker;
@@ -263,15 +263,15 @@ static enum result apply_act(struct command_call *call, const struct breaker_act
     if (!is_of_region(voters, act, parts.region) && !GW_PLANTED("verdict-unproven"))
         return GW_OK;
     for (size_t i = 0; i < voters->count; i++)
-        scene.region_nodes += may_vote(voters, voters->nodes[i].id, parts.region);
+        input.region_nodes += may_vote(voters, voters->nodes[i].id, parts.region);
     if (act->type == ACT_TRIP && parts.endpoint.size > 0)
-        result = ejected_besides(call, &parts, &scene.ejected);
+        result = ejected_besides(call, &parts, &input.ejected);
     if (result == GW_OK)
         result = load(call, act->key, &breaker);
     if (result != GW_OK)
         return result;
     const struct breaker before = breaker;
-    enum breaker_outcome outcome = breaker_apply(&breaker, act, &scene);
+    enum breaker_outcome outcome = breaker_apply(&breaker, act, &input);
     *ret_changed = outcome != BREAKER_SAME;
     result = save(call, act->key, &breaker, outcome);
     return result == GW_OK ? note_event(call, act->key, &before, &breaker) : result;
@@ -382,28 +382,28 @@ static int by_deadline(const void *a, const void *b)
 }
 
 typedef enum breaker_outcome (*change_fn)(struct breaker *breaker,
-                                          const struct breaker_scene *scene);
+                                          const struct breaker_input *input);
 
 static enum result change_found(struct command_call *call, struct search *search,
                                 change_fn change)
 {
-    struct breaker_scene scene = {.now_ms = call->state->now_ms, .index = call->index};
+    struct breaker_input input = {.now_ms = call->state->now_ms, .index = call->index};
     enum result result = search->result;
     bool is_any = false;
 
     for (size_t i = 0; result == GW_OK && i < search->count; i++) {
         struct breaker breaker;
 
-        scene.key = slice_of(search->items[i].key, search->items[i].size);
-        result = load(call, scene.key, &breaker);
+        input.key = slice_of(search->items[i].key, search->items[i].size);
+        result = load(call, input.key, &breaker);
         if (result != GW_OK)
             break;
         const struct breaker before = breaker;
-        enum breaker_outcome outcome = change(&breaker, &scene);
+        enum breaker_outcome outcome = change(&breaker, &input);
         is_any |= outcome != BREAKER_SAME;
-        result = save(call, scene.key, &breaker, outcome);
+        result = save(call, input.key, &breaker, outcome);
         if (result == GW_OK)
-            result = note_event(call, scene.key, &before, &breaker);
+            result = note_event(call, input.key, &before, &breaker);
     }
     free(search->items);
     return result == GW_OK && is_any ? note_change(call) : result;

@@ -1,7 +1,7 @@
 /* Verdicts in the state machine: a batch of acts, each on the record of one key.
  *
- *   "_breaker/KEY"  struct breaker (verdict/breaker/breaker.h), KEY as in
- * verdict/breaker/vote.h
+ *   "_breaker/KEY"  struct breaker (resilience/breaker/breaker.h), KEY as in
+ * resilience/breaker/vote.h
  *   "_verdicts"     index of the last entry that changed any of them
  *
  * An act that its evidence does not bear out, or that came too late, changes nothing; the
@@ -12,7 +12,7 @@
 #define GW_RAFT_FSM_VERDICTS_H
 
 #include "raft/fsm/command.h"
-#include "verdict/breaker/breaker.h"
+#include "resilience/breaker/breaker.h"
 
 #define BREAKER_PREFIX   SLICE("_breaker/")
 #define VERDICTS_KEY     SLICE("_verdicts")

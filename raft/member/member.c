@@ -2,10 +2,10 @@
  * everything else is an event. The store thread rings a bell when jobs are
  * done; dumps are built on libuv's pool. The price of the timer is a hundred
  * wake-ups a second on an idle node, well under a thousandth of a core. */
-#include "raft/member/member_inner.h"
+#include "raft/member/member_internal.h"
 
-#include "base/instant.h"
 #include "base/log.h"
+#include "base/time.h"
 
 #include <stdlib.h>
 #include <sys/prctl.h>
@@ -58,24 +58,24 @@ static void on_tick(uv_timer_t *timer)
     struct member *member = container_of(timer, struct member, tick);
     uint64_t now_ms = loop_now_ms(&member->loop);
 
-    atomic_store_explicit(&member->turned_ms, instant_monotonic_ms(), memory_order_relaxed);
+    atomic_store_explicit(&member->turned_ms, time_monotonic_ms(), memory_order_relaxed);
     replica_tick(member->replica, now_ms);
     if (now_ms - member->peers_at_ms >= PEERS_MS) {
         member->peers_at_ms = now_ms;
         peers_tick(&member->peers, now_ms);
         member_formers_tick(member, now_ms);
-        calls_retry(&member->calls);
+        pending_calls_retry(&member->calls);
     }
     member_shape_tick(member, now_ms);
-    if (instant_monotonic_ms() - member->view_at_ms >= VIEW_MS)
+    if (time_monotonic_ms() - member->view_at_ms >= VIEW_MS)
         member->view_wanted = true;
     member_settle(member);
     replica_flush(member->replica); /* no turn ends before the loop waits again */
 }
 
-static void on_store_wake(struct bell *bell)
+static void on_store_wake(struct wakeup *wakeup)
 {
-    struct member *member = container_of(bell, struct member, store_wake);
+    struct member *member = container_of(wakeup, struct member, store_wake);
 
     if (member->is_closing)
         return;
@@ -97,11 +97,11 @@ static enum result apply(void *owner, struct txn *txn, uint64_t index, struct sl
                          struct store_answer *answer)
 {
     struct member *member = owner;
-    const uint64_t begun_us = instant_monotonic_us();
+    const uint64_t begun_us = time_monotonic_us();
     enum result result = fsm_apply(&member->fsm, txn, index, entry, answer);
 
     if (member->applying.took != NULL)
-        member->applying.took(member->applying.owner, instant_monotonic_us() - begun_us);
+        member->applying.took(member->applying.owner, time_monotonic_us() - begun_us);
     return result;
 }
 
@@ -110,7 +110,7 @@ static void wake(void *owner)
 {
     struct member *member = owner;
 
-    bell_ring(&member->store_wake);
+    wakeup_ring(&member->store_wake);
 }
 
 /* The store thread ends first: after that nobody rings the bell any more. What
@@ -122,7 +122,7 @@ static void close_all(struct member *member)
     store_stop(member->store);
     if (member->calls.loop != NULL) {
         replica_completed(member->replica, loop_now_ms(&member->loop));
-        calls_close(&member->calls);
+        pending_calls_close(&member->calls);
     }
     replica_close(member->replica);
     member->replica = NULL;
@@ -130,7 +130,7 @@ static void close_all(struct member *member)
         peers_close(&member->peers);
     loop_close(&member->loop, NULL, NULL);
     uv_close((uv_handle_t *)&member->tick, NULL);
-    bell_close(&member->store_wake, NULL);
+    wakeup_close(&member->store_wake, NULL);
     uv_close((uv_handle_t *)&member->turn_end, NULL);
     mailbox_close(&member->inbox, NULL);
 }
@@ -155,7 +155,7 @@ static void on_mail(struct mail *mail, void *owner)
             mailbox_post(call->reply_to, &call->head.mail);
             return;
         }
-        calls_take(&member->calls, call);
+        pending_calls_take(&member->calls, call);
         member_settle(member);
         return;
     }
@@ -175,7 +175,7 @@ static void on_mail(struct mail *mail, void *owner)
         break;
     case ORDER_SHAPE:
         member->shape = order->shape;
-        member->pace_at_ms = 0;
+        member->raft_timeouts_at_ms = 0;
         break;
     case ORDER_CREDENTIALS:
         peers_credentials(&member->peers, order->server, order->client);
@@ -186,16 +186,16 @@ static void on_mail(struct mail *mail, void *owner)
         break;
     case ORDER_STOPPING:
         member->is_stopping = true;
-        member->roster_at_ms = 0;
+        member->membership_plan_at_ms = 0;
         break;
     case ORDER_DISK:
         member->is_disk_low = order->is_low;
-        member->heir = order->to;
-        member->roster_at_ms = 0;
+        member->successor = order->to;
+        member->membership_plan_at_ms = 0;
         break;
     case ORDER_QUARANTINE:
         member->is_quarantined = order->is_quarantined;
-        member->roster_at_ms = 0;
+        member->membership_plan_at_ms = 0;
         break;
     case ORDER_CLOSE:
         if (!member->is_closing)
@@ -285,13 +285,13 @@ void member_stopping(struct member *member)
     order_post(member, order_new(ORDER_STOPPING, 0));
 }
 
-void member_disk_low_set(struct member *member, bool is_low, uint64_t heir)
+void member_disk_low_set(struct member *member, bool is_low, uint64_t successor)
 {
     struct order *order = order_new(ORDER_DISK, 0);
 
     if (order != NULL) {
         order->is_low = is_low;
-        order->to = heir;
+        order->to = successor;
     }
     order_post(member, order);
 }
@@ -398,8 +398,8 @@ static enum result open_replica(struct member *member, const struct member_optio
     struct replica_options replica = {
         .id = options->id,
         .now_ms = loop_now_ms(&member->loop),
-        .heartbeat_ms = member->pace.heartbeat_ms,
-        .election_ms = member->pace.election_ms,
+        .heartbeat_ms = member->raft_timeouts.heartbeat_ms,
+        .election_ms = member->raft_timeouts.election_ms,
         .snapshot_threshold = 8192,
         .snapshot_trailing = 1024,
         .gathers = true,
@@ -428,9 +428,9 @@ enum result member_open(const struct member_options *options, struct member **re
     member->env = options->env;
     member->control = options->control;
     member->shape = options->shape;
-    member->pace = pace_of(&options->shape.pace, 0);
-    member->told_heartbeat_ms = member->pace.heartbeat_ms;
-    member->told_election_ms = member->pace.election_ms;
+    member->raft_timeouts = raft_timeouts_of(&options->shape.raft_timeouts, 0);
+    member->told_heartbeat_ms = member->raft_timeouts.heartbeat_ms;
+    member->told_election_ms = member->raft_timeouts.election_ms;
     member->told_handicap = 1;
     member->is_disk_low = options->is_disk_low;
     member->life = options->life;
@@ -455,13 +455,14 @@ enum result member_open(const struct member_options *options, struct member **re
     }
     uv_timer_init(&member->uv, &member->tick);
     uv_check_init(&member->uv, &member->turn_end);
-    if (bell_open(&member->store_wake, &member->uv, on_store_wake, err) != GW_OK)
+    if (wakeup_open(&member->store_wake, &member->uv, on_store_wake, err) != GW_OK)
         goto fail;
     if (mailbox_open(&member->inbox, &member->uv, on_mail, member, err) != GW_OK)
         goto fail;
     if (open_replica(member, options, err) != GW_OK)
         goto fail;
-    calls_init(&member->calls, &member->loop, member->replica, &member->peers, member->id);
+    pending_calls_init(&member->calls, &member->loop, member->replica, &member->peers,
+                       member->id);
     if (open_links(member, options, err) != GW_OK)
         goto fail;
     member->visible_told = store_visible(member->store);

@@ -10,10 +10,10 @@
 #include "base/buffer.h"
 #include "net/socket/mailbox.h"
 #include "raft/fsm/command.h"
-#include "raft/fsm/fault.h"
+#include "raft/fsm/fault_point.h"
 #include "raft/replica/replica.h"
-#include "raft/rules/pace.h"
-#include "raft/rules/roster.h"
+#include "raft/rules/membership_plan.h"
+#include "raft/rules/timeouts.h"
 
 #define MEMBER_PEERS   32
 #define MEMBER_ADDRESS 272
@@ -125,8 +125,8 @@ struct member_relay { /* heap, freed by free() */
 
 /* The raft section of the Cluster resource. */
 struct member_shape {
-    struct pace_options pace;
-    struct roster_options roster;
+    struct raft_timeouts_options raft_timeouts;
+    struct membership_plan_options membership_plan;
 };
 
 /* A member that a recovery left behind: spoken to now and then, so that both sides say
@@ -188,7 +188,7 @@ void member_credentials_set(struct member *member, struct tls_context *server,
 void member_stopping(struct member *member);
 /* Thread-safe: the disk has little room: this node is slow to stand for election, and
  * hands leadership over to `heir`, a voter that has more; 0: there is none. */
-void member_disk_low_set(struct member *member, bool is_low, uint64_t heir);
+void member_disk_low_set(struct member *member, bool is_low, uint64_t successor);
 /* Thread-safe: this node's state is wrong, or right again. While it is wrong the member
  * votes and keeps the log, and does not lead. */
 void member_quarantine_set(struct member *member, bool is_quarantined);
@@ -204,7 +204,7 @@ void member_shape_set(struct member *member, const struct member_shape *shape);
 struct member_node {
     uint64_t id;
     char address[MEMBER_ADDRESS]; /* "host:port" */
-    enum roster_wish wish;
+    enum membership_plan_request wish;
     uint64_t region; /* hash of its name */
 };
 void member_nodes_set(struct member *member, const struct member_node *nodes, size_t count,

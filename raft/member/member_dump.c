@@ -2,10 +2,10 @@
  *
  * Each stands in an unlinked file of the data directory while it is sent. The price: as
  * much disk as the state takes, for each of the peers that need one at a time. */
-#include "raft/member/member_inner.h"
+#include "raft/member/member_internal.h"
 
-#include "base/instant.h"
 #include "base/log.h"
+#include "base/time.h"
 
 #include <stdlib.h>
 
@@ -146,7 +146,7 @@ void member_dump_options(struct replica_options *options)
 void member_dump_tell(struct member *member)
 {
     const struct replica_counters *counters = replica_counters(member->replica);
-    uint64_t now_ms = instant_monotonic_ms();
+    uint64_t now_ms = time_monotonic_ms();
 
     if (counters->dumps_damaged != member->dumps_damaged_told) {
         member->dumps_damaged_told = counters->dumps_damaged;

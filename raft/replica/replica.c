@@ -6,7 +6,7 @@
  *
  * A new leader is *ready* once everything logged before it led is applied here;
  * only then does it know log time and give stamps (VERDICTS: log time). */
-#include "raft/replica/replica_inner.h"
+#include "raft/replica/replica_internal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -66,12 +66,12 @@ static struct raft_heap heap = {
 
 /* --- helpers --- */
 
-bool guard_is_on(const struct replica *replica, enum replica_guard guard)
+bool workaround_is_on(const struct replica *replica, enum replica_guard guard)
 {
     return (replica->options.guards_off & (unsigned)guard) == 0;
 }
 
-void guard_hit(struct replica *replica, enum replica_guard guard)
+void workaround_hit(struct replica *replica, enum replica_guard guard)
 {
     replica->counters.guard_hits[__builtin_ctz((unsigned)guard)]++;
 }
@@ -239,7 +239,7 @@ void replica_after(struct replica *replica)
                     replica, container_of(replica->waiting.next, struct proposal, link));
             LegacyFireCompletedRequests(raft);
             read_progress(replica);
-            if (guard_is_on(replica, GUARD_HEARTBEAT))
+            if (workaround_is_on(replica, WORKAROUND_HEARTBEAT))
                 send_news(replica);
         }
     }
@@ -291,7 +291,7 @@ void replica_tick(struct replica *replica, uint64_t now_ms)
         LegacyFireCompletedRequests(&replica->raft);
         follow_leadership(replica);
     }
-    if (is_leading(replica) && guard_is_on(replica, GUARD_HEARTBEAT) &&
+    if (is_leading(replica) && workaround_is_on(replica, WORKAROUND_HEARTBEAT) &&
         replica->now_ms - replica->last_heartbeat_ms >= own) {
         read_before_heartbeats(replica);
         send_heartbeats(replica);

@@ -5,7 +5,7 @@
  * raft_io over the store's queue, keeps the outbox gate (nothing is sent before
  * what it promises is durable), sends its own heartbeats, labels snapshots, and
  * passes every message through the filter that masks libraft 0.22.1's known
- * bugs (raft/replica/filter.h). One thread (the member's) or the simulator calls it;
+ * bugs (raft/replica/workarounds.h). One thread (the member's) or the simulator calls it;
  * callbacks run inside those calls. */
 #ifndef GW_RAFT_REPLICA_REPLICA_H
 #define GW_RAFT_REPLICA_REPLICA_H
@@ -21,26 +21,26 @@ enum replica_state { REPLICA_FOLLOWER, REPLICA_CANDIDATE, REPLICA_LEADER, REPLIC
 
 /* Bits of replica_options.guards_off: for tests that show what a guard is for. */
 enum replica_guard {
-    GUARD_COMMIT = 1 << 0,        /* A */
-    GUARD_REJECT = 1 << 1,        /* B */
-    GUARD_HOLD = 1 << 2,          /* C */
-    GUARD_PRE_VOTE = 1 << 3,      /* D */
-    GUARD_HEARTBEAT = 1 << 4,     /* E: own heartbeats */
-    GUARD_TRANSFER = 1 << 5,      /* F */
-    GUARD_MEMBERSHIP = 1 << 6,    /* G */
-    GUARD_NEVER_FAIL = 1 << 7,    /* H */
-    GUARD_VOTE_KEPT = 1 << 8,     /* I */
-    GUARD_LABEL = 1 << 9,         /* snapshot labels */
-    GUARD_OUTBOX = 1 << 10,       /* the outbox gate */
-    GUARD_CHANGE_FIRST = 1 << 11, /* J: a change comes first in its message */
-    GUARD_RESULT = 1 << 12,       /* K: a result says what our log holds */
-    GUARD_STALE = 1 << 13,        /* L: an older term is answered without libraft */
-    GUARD_ALONE = 1 << 14,        /* M: the only voter leads in a term of its own */
-    GUARD_COVERED = 1 << 15,      /* N: entries that were trimmed are passed over */
-    GUARD_ANY_ROLE = 1 << 16,     /* O: who is asked for a vote gives it, voter or not */
-    GUARD_DEMOTION = 1 << 17,     /* P: who loses its vote hears so once it is committed */
+    WORKAROUND_COMMIT = 1 << 0,        /* A */
+    WORKAROUND_REJECT = 1 << 1,        /* B */
+    WORKAROUND_HOLD = 1 << 2,          /* C */
+    WORKAROUND_PRE_VOTE = 1 << 3,      /* D */
+    WORKAROUND_HEARTBEAT = 1 << 4,     /* E: own heartbeats */
+    WORKAROUND_TRANSFER = 1 << 5,      /* F */
+    WORKAROUND_MEMBERSHIP = 1 << 6,    /* G */
+    WORKAROUND_NEVER_FAIL = 1 << 7,    /* H */
+    WORKAROUND_VOTE_KEPT = 1 << 8,     /* I */
+    WORKAROUND_LABEL = 1 << 9,         /* snapshot labels */
+    WORKAROUND_OUTBOX = 1 << 10,       /* the outbox gate */
+    WORKAROUND_CHANGE_FIRST = 1 << 11, /* J: a change comes first in its message */
+    WORKAROUND_RESULT = 1 << 12,       /* K: a result says what our log holds */
+    WORKAROUND_STALE = 1 << 13,        /* L: an older term is answered without libraft */
+    WORKAROUND_ALONE = 1 << 14,        /* M: the only voter leads in a term of its own */
+    WORKAROUND_COVERED = 1 << 15,      /* N: entries that were trimmed are passed over */
+    WORKAROUND_ANY_ROLE = 1 << 16, /* O: who is asked for a vote gives it, voter or not */
+    WORKAROUND_DEMOTION = 1 << 17, /* P: who loses its vote hears so once it is committed */
 };
-#define GUARD_COUNT 18
+#define WORKAROUND_COUNT 18
 
 /* When a proposal that was carried out is answered. One that was refused is answered once
  * what it was refused by is visible. */
@@ -187,7 +187,7 @@ struct replica_counters { /* all only ever rise */
     uint64_t messages_in, messages_out, malformed, gated, transfers, dumps_sent,
         dumps_installed, dump_pieces_sent, dump_pieces_received, dump_bytes_sent,
         dump_bytes_received, dump_resumes, dump_aborts, dumps_damaged, dumps_refused,
-        snapshots_taken, guard_hits[GUARD_COUNT], proposals, elections;
+        snapshots_taken, guard_hits[WORKAROUND_COUNT], proposals, elections;
 };
 const struct replica_counters *replica_counters(const struct replica *replica);
 

@@ -7,7 +7,7 @@
  * this term is committed (else two leaders can each commit a change the other does not know
  * [Ongaro, "bug in single-server membership changes", 2015]); and libraft's raft_add and
  * raft_remove assert what they should check, so it is checked here. */
-#include "raft/replica/replica_inner.h"
+#include "raft/replica/replica_internal.h"
 
 #include <stdio.h>
 
@@ -55,7 +55,7 @@ static bool voters_have_last(struct replica *replica)
         raft_match_index(raft, server->id, &match);
         matches[count++] = match;
     }
-    return filter_may_change(matches, count, raft->configuration_committed_index);
+    return workaround_may_change(matches, count, raft->configuration_committed_index);
 }
 
 static enum result may_change(struct replica *replica)
@@ -80,9 +80,9 @@ static enum result may_change(struct replica *replica)
         return GW_AGAIN;
     }
     if (!voters_have_last(replica)) {
-        if (!guard_is_on(replica, GUARD_MEMBERSHIP))
+        if (!workaround_is_on(replica, WORKAROUND_MEMBERSHIP))
             return GW_OK;
-        guard_hit(replica, GUARD_MEMBERSHIP);
+        workaround_hit(replica, WORKAROUND_MEMBERSHIP);
         return GW_AGAIN;
     }
     return GW_OK;

@@ -8,7 +8,7 @@
  *
  * The price: a follower that falls behind by more bytes than are kept gets a dump where
  * it might have got entries. */
-#include "raft/replica/replica_inner.h"
+#include "raft/replica/replica_internal.h"
 
 #define TRAILING_STRETCH 3
 

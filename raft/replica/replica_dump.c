@@ -12,7 +12,7 @@
  * on for `transfer_ms` is given up; libraft asks anew when it hears of the peer.
  *
  * The price of going back to the first loss: up to a window is sent twice. */
-#include "raft/replica/replica_inner.h"
+#include "raft/replica/replica_internal.h"
 
 #include "raft/replica/wire_dump.h"
 
@@ -44,8 +44,8 @@ void dump_end(struct replica *replica, struct peer *peer, bool is_done)
 void dump_ask(struct replica *replica, struct peer *peer,
               const struct raft_install_snapshot *args)
 {
-    if (guard_is_on(replica, GUARD_TRANSFER) && peer->transfer != 0) {
-        guard_hit(replica, GUARD_TRANSFER);
+    if (workaround_is_on(replica, WORKAROUND_TRANSFER) && peer->transfer != 0) {
+        workaround_hit(replica, WORKAROUND_TRANSFER);
         return;
     }
     if (!peer->is_up)

@@ -5,9 +5,9 @@
  * that fails (guard H). The core's snapshot is a label: libraft gets an 8-byte
  * marker where it expects the state: the id of a dump that went ahead of its message
  * (replica_dump.c) and is staged here (replica_stage.c). */
-#include "raft/replica/replica_inner.h"
+#include "raft/replica/replica_internal.h"
 
-#include "base/plant.h"
+#include "base/injected_bug.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -192,11 +192,11 @@ void io_vote(struct replica *replica, uint64_t term, uint64_t vote)
 static int io_set_term(struct raft_io *io, raft_term term)
 {
     struct replica *replica = replica_of(io);
-    uint64_t vote = filter_vote_after_term(replica->term, replica->vote, term);
+    uint64_t vote = workaround_vote_after_term(replica->term, replica->vote, term);
 
     if (vote != 0) {
-        if (guard_is_on(replica, GUARD_VOTE_KEPT))
-            guard_hit(replica, GUARD_VOTE_KEPT);
+        if (workaround_is_on(replica, WORKAROUND_VOTE_KEPT))
+            workaround_hit(replica, WORKAROUND_VOTE_KEPT);
         else
             vote = 0;
     }
@@ -301,7 +301,8 @@ static int io_snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *requ
     uint64_t term = term_at(&replica->raft, index);
 
     request->cb = done;
-    if (guard_is_on(replica, GUARD_LABEL) || index <= replica->label.index || term == 0) {
+    if (workaround_is_on(replica, WORKAROUND_LABEL) || index <= replica->label.index ||
+        term == 0) {
         done(request, snapshot_new(&replica->label), 0);
         return 0;
     }

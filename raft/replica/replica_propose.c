@@ -2,9 +2,9 @@
  *
  * One waits until the leader is ready, is submitted to libraft, answered when it is
  * applied, and replied to from replica_after only, never from inside libraft. */
-#include "raft/replica/replica_inner.h"
+#include "raft/replica/replica_internal.h"
 
-#include "base/plant.h"
+#include "base/injected_bug.h"
 #include "raft/fsm/command.h"
 
 #include <stdlib.h>

@@ -10,9 +10,9 @@
  *
  * One round at a time: readers that come while one is under way share the next.
  * The price: a reader waits for up to two round trips. */
-#include "raft/replica/replica_inner.h"
+#include "raft/replica/replica_internal.h"
 
-#include "base/plant.h"
+#include "base/injected_bug.h"
 
 #include <stdlib.h>
 

@@ -3,9 +3,9 @@
  * What a message says about itself the codec has checked. Here is what depends on
  * our state: first what libraft would assert, and so end the process (a peer must
  * not be able to do that), then the guards that look at what comes in. */
-#include "raft/replica/replica_inner.h"
+#include "raft/replica/replica_internal.h"
 
-#include "base/plant.h"
+#include "base/injected_bug.h"
 #include "raft/replica/wire_acked.h"
 
 /* What libraft would assert, and so end the process, about what a peer says. */
@@ -95,9 +95,9 @@ static void deliver_segment(struct replica *replica, struct peer *peer,
         entry->batch = batch;
         used += entry->buf.len;
     }
-    if (guard_is_on(replica, GUARD_COMMIT) &&
-        filter_commit(piece, raft_commit_index(&replica->raft)))
-        guard_hit(replica, GUARD_COMMIT);
+    if (workaround_is_on(replica, WORKAROUND_COMMIT) &&
+        workaround_commit(piece, raft_commit_index(&replica->raft)))
+        workaround_hit(replica, WORKAROUND_COMMIT);
     deliver(replica, peer, &raft);
 }
 
@@ -113,10 +113,10 @@ static bool answer_stale(struct replica *replica, struct peer *peer, uint64_t te
     uint64_t ours = raft_current_term(&replica->raft);
     struct wire_message message = {.raft.type = RAFT_APPEND_ENTRIES_RESULT};
 
-    if (term >= ours || !guard_is_on(replica, GUARD_STALE))
+    if (term >= ours || !workaround_is_on(replica, WORKAROUND_STALE))
         return false;
-    guard_hit(replica, GUARD_STALE);
-    filter_stale(&message.raft.append_entries_result, ours);
+    workaround_hit(replica, WORKAROUND_STALE);
+    workaround_stale(&message.raft.append_entries_result, ours);
     send_message(replica, peer->id, &message);
     return true;
 }
@@ -128,11 +128,11 @@ static void pass_over(struct replica *replica, struct raft_append_entries *args)
     uint64_t commit = raft_commit_index(raft), prev = args->prev_log_index;
     unsigned skip;
 
-    if (!guard_is_on(replica, GUARD_COVERED) ||
-        !filter_covered(args, commit, term_at(raft, commit),
-                        term_at(raft, prev > 0 ? prev : 1) != 0, &skip))
+    if (!workaround_is_on(replica, WORKAROUND_COVERED) ||
+        !workaround_covered(args, commit, term_at(raft, commit),
+                            term_at(raft, prev > 0 ? prev : 1) != 0, &skip))
         return;
-    guard_hit(replica, GUARD_COVERED);
+    workaround_hit(replica, WORKAROUND_COVERED);
     if (skip == 0)
         return;
     args->n_entries -= skip;
@@ -167,20 +167,21 @@ static void receive_append(struct replica *replica, struct peer *peer,
         pass_over(replica, args);
     }
     first_segment =
-        args->n_entries == 0 ? 0 : filter_segment(args->entries, 0, args->n_entries);
-    if (first_segment < args->n_entries && guard_is_on(replica, GUARD_CHANGE_FIRST)) {
-        guard_hit(replica, GUARD_CHANGE_FIRST);
+        args->n_entries == 0 ? 0 : workaround_segment(args->entries, 0, args->n_entries);
+    if (first_segment < args->n_entries &&
+        workaround_is_on(replica, WORKAROUND_CHANGE_FIRST)) {
+        workaround_hit(replica, WORKAROUND_CHANGE_FIRST);
         for (unsigned first = 0; first < args->n_entries;) {
-            unsigned count = filter_segment(args->entries, first, args->n_entries);
+            unsigned count = workaround_segment(args->entries, first, args->n_entries);
             deliver_segment(replica, peer, args, first, count);
             first += count;
         }
         wire_free(message);
         return;
     }
-    if (guard_is_on(replica, GUARD_COMMIT) &&
-        filter_commit(args, raft_commit_index(&replica->raft)))
-        guard_hit(replica, GUARD_COMMIT);
+    if (workaround_is_on(replica, WORKAROUND_COMMIT) &&
+        workaround_commit(args, raft_commit_index(&replica->raft)))
+        workaround_hit(replica, WORKAROUND_COMMIT);
     deliver(replica, peer, &message->raft);
 }
 
@@ -196,16 +197,16 @@ static void receive_result(struct replica *replica, struct peer *peer,
         peer->heard_ms = replica->now_ms;
         if (message->round > peer->acked_round && !peer->is_restored)
             peer->acked_round = message->round;
-        if (guard_is_on(replica, GUARD_REJECT) &&
+        if (workaround_is_on(replica, WORKAROUND_REJECT) &&
             raft_match_index(&replica->raft, peer->id, &match) == 0 &&
-            filter_reject(result, match)) {
-            guard_hit(replica, GUARD_REJECT);
+            workaround_reject(result, match)) {
+            workaround_hit(replica, WORKAROUND_REJECT);
             restored_suspect(replica, peer);
         }
-        if (peer->transfer != 0 && guard_is_on(replica, GUARD_TRANSFER)) {
+        if (peer->transfer != 0 && workaround_is_on(replica, WORKAROUND_TRANSFER)) {
             bool is_done;
-            if (filter_transfer(result, peer->transfer, &is_done))
-                guard_hit(replica, GUARD_TRANSFER);
+            if (workaround_transfer(result, peer->transfer, &is_done))
+                workaround_hit(replica, WORKAROUND_TRANSFER);
             if (is_done)
                 dump_end(replica, peer, true);
         }
@@ -243,8 +244,9 @@ static enum result receive_install(struct replica *replica, struct peer *peer,
         memcpy(args->data.base, &message->dump, MARKER_SIZE);
         args->data.len = MARKER_SIZE;
     }
-    if (guard_is_on(replica, GUARD_HOLD) && filter_must_hold(replica->puts_in_flight)) {
-        guard_hit(replica, GUARD_HOLD);
+    if (workaround_is_on(replica, WORKAROUND_HOLD) &&
+        workaround_must_hold(replica->puts_in_flight)) {
+        workaround_hit(replica, WORKAROUND_HOLD);
         if (replica->has_held)
             wire_free(&replica->held);
         replica->held = *message;
@@ -304,9 +306,10 @@ static void receive_request(struct replica *replica, struct peer *peer,
         if (conf->servers[i].id == replica->raft.id)
             own = &conf->servers[i];
     }
-    if (own != NULL && own->role != RAFT_VOTER && guard_is_on(replica, GUARD_ANY_ROLE)) {
+    if (own != NULL && own->role != RAFT_VOTER &&
+        workaround_is_on(replica, WORKAROUND_ANY_ROLE)) {
         struct raft *raft = &replica->raft;
-        guard_hit(replica, GUARD_ANY_ROLE);
+        workaround_hit(replica, WORKAROUND_ANY_ROLE);
         role = own->role;
         own->role = RAFT_VOTER;
         if (raft->state == RAFT_FOLLOWER &&
@@ -328,8 +331,8 @@ static void receive_vote(struct replica *replica, struct peer *peer,
                          struct raft_message *message)
 {
     if (message->request_vote_result.pre_vote && replica->raft.state != RAFT_CANDIDATE &&
-        guard_is_on(replica, GUARD_PRE_VOTE)) {
-        guard_hit(replica, GUARD_PRE_VOTE);
+        workaround_is_on(replica, WORKAROUND_PRE_VOTE)) {
+        workaround_hit(replica, WORKAROUND_PRE_VOTE);
         return;
     }
     if (GW_PLANTED("vote-any-term"))

@@ -18,7 +18,7 @@
  * log intact, so no committed entry is lost.
  *
  * docs/CONSISTENCY.md describes the window before detection. */
-#include "raft/replica/replica_inner.h"
+#include "raft/replica/replica_internal.h"
 
 #include "raft/replica/wire_acked.h"
 

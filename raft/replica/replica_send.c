@@ -6,7 +6,7 @@
  *
  * Own heartbeats keep idle pipelines in PIPELINE and tell followers of a commit
  * at once (guard E); they carry the round number of reads. */
-#include "raft/replica/replica_inner.h"
+#include "raft/replica/replica_internal.h"
 
 #include <stdlib.h>
 
@@ -17,7 +17,7 @@ void send_bytes(struct replica *replica, uint64_t to, struct slice bytes, bool b
 
     if (!replica->is_open || replica->is_closing || replica->is_halted)
         return; /* as good as lost on the way */
-    if (guard_is_on(replica, GUARD_OUTBOX) &&
+    if (workaround_is_on(replica, WORKAROUND_OUTBOX) &&
         (is_gated || !list_is_empty(&replica->outbox))) {
         if (replica->outbox_bytes + bytes.size > OUTBOX_BYTES) {
             replica->counters.dropped++;
@@ -38,7 +38,7 @@ void send_bytes(struct replica *replica, uint64_t to, struct slice bytes, bool b
         replica->outbox_bytes += bytes.size;
         list_append(&replica->outbox, &out->link);
         replica->counters.gated++;
-        guard_hit(replica, GUARD_OUTBOX);
+        workaround_hit(replica, WORKAROUND_OUTBOX);
         return;
     }
     replica->counters.messages_out++;
@@ -147,13 +147,13 @@ static bool may_append(struct replica *replica, const struct peer *peer,
     const struct raft *raft = &replica->raft;
     uint64_t change = raft->configuration_uncommitted_index;
 
-    if (change == 0 || !guard_is_on(replica, GUARD_DEMOTION) ||
+    if (change == 0 || !workaround_is_on(replica, WORKAROUND_DEMOTION) ||
         args->prev_log_index + args->n_entries < change ||
         is_voter(&raft->configuration, peer->id) ||
         !is_voter(&raft->configuration_committed, peer->id))
         return true;
-    guard_hit(replica, GUARD_DEMOTION);
-    return filter_withhold(args, change);
+    workaround_hit(replica, WORKAROUND_DEMOTION);
+    return workaround_withhold(args, change);
 }
 
 int send_from_core(struct raft_io *io, struct raft_io_send *request,
@@ -164,7 +164,7 @@ int send_from_core(struct raft_io *io, struct raft_io_send *request,
     struct wire_message message = {.raft = *raft};
 
     request->cb = done;
-    if (peer == NULL || (!guard_is_on(replica, GUARD_NEVER_FAIL) && !peer->is_up))
+    if (peer == NULL || (!workaround_is_on(replica, WORKAROUND_NEVER_FAIL) && !peer->is_up))
         return RAFT_NOCONNECTION;
     switch (raft->type) {
     case RAFT_INSTALL_SNAPSHOT:
@@ -179,18 +179,18 @@ int send_from_core(struct raft_io *io, struct raft_io_send *request,
         if (replica->seen_term == raft->append_entries_result.term &&
             replica->seen_from == peer->id)
             message.round = replica->seen_round;
-        if (guard_is_on(replica, GUARD_RESULT) &&
-            filter_result(&message.raft.append_entries_result,
-                          raft_last_index(&replica->raft)))
-            guard_hit(replica, GUARD_RESULT);
+        if (workaround_is_on(replica, WORKAROUND_RESULT) &&
+            workaround_result(&message.raft.append_entries_result,
+                              raft_last_index(&replica->raft)))
+            workaround_hit(replica, WORKAROUND_RESULT);
         if (!gather_result(replica, peer, &message.raft.append_entries_result,
                            message.round))
             send_message(replica, peer->id, &message);
         break;
     case RAFT_REQUEST_VOTE_RESULT:
-        if (guard_is_on(replica, GUARD_PRE_VOTE) &&
-            filter_pre_vote(&message.raft.request_vote_result, replica->term))
-            guard_hit(replica, GUARD_PRE_VOTE);
+        if (workaround_is_on(replica, WORKAROUND_PRE_VOTE) &&
+            workaround_pre_vote(&message.raft.request_vote_result, replica->term))
+            workaround_hit(replica, WORKAROUND_PRE_VOTE);
         send_message(replica, peer->id, &message);
         break;
     default:
@@ -209,11 +209,11 @@ static void send_heartbeat(struct replica *replica, struct peer *peer, uint64_t 
     struct wire_message message = {.raft.type = RAFT_APPEND_ENTRIES,
                                    .round = replica->round};
 
-    if (!filter_heartbeat(&message.raft.append_entries, raft_current_term(raft), match,
-                          term_at(raft, match), commit))
+    if (!workaround_heartbeat(&message.raft.append_entries, raft_current_term(raft), match,
+                              term_at(raft, match), commit))
         return;
     peer->told_commit = message.raft.append_entries.leader_commit;
-    guard_hit(replica, GUARD_HEARTBEAT);
+    workaround_hit(replica, WORKAROUND_HEARTBEAT);
     send_message(replica, peer->id, &message);
 }
 

@@ -7,7 +7,7 @@
  *
  * Back-pressure: a piece is acknowledged when it is committed, so a slow disk slows the
  * sender down; more than STAGE_PENDING are never waiting, whatever a peer sends. */
-#include "raft/replica/replica_inner.h"
+#include "raft/replica/replica_internal.h"
 
 #include "raft/replica/wire_dump.h"
 #include "store/dump.h"

@@ -8,7 +8,7 @@
  * reading. */
 #include "raft/transport/link.h"
 
-#include "raft/fsm/fault.h"
+#include "raft/fsm/fault_point.h"
 
 #include <stdio.h>
 #include <stdlib.h>

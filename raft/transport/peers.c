@@ -6,8 +6,8 @@
 #include "raft/transport/peers.h"
 
 #include "base/hash.h"
-#include "base/instant.h"
 #include "base/log.h"
+#include "base/time.h"
 #include "raft/replica/wire_acked.h"
 
 #include <unistd.h>
@@ -100,7 +100,7 @@ static void tell_removed(struct link *link)
 
 static unsigned cuts_of(const struct peers *peers, uint64_t id)
 {
-    return fault_cuts_of(peers->cuts, peers->cut_count, id, instant_monotonic_ms());
+    return fault_cuts_of(peers->cuts, peers->cut_count, id, time_monotonic_ms());
 }
 
 bool peers_is_clone(const struct peers *peers)
@@ -447,7 +447,7 @@ static void on_accepted(struct listener *listener, int fd, void *owner)
     if (peers->events->on_relay == NULL)
         greet_stranger(peers, fd);
     else
-        foyer_take(&peers->foyer, fd);
+        alpn_mux_take(&peers->alpn_mux, fd);
 }
 
 enum result peers_open(struct peers *peers, struct loop *loop, int fd,
@@ -465,7 +465,7 @@ enum result peers_open(struct peers *peers, struct loop *loop, int fd,
     rng_init_random(&peers->rng);
     list_init(&peers->strangers);
     buffer_init(&peers->status, 32u << 10);
-    foyer_init(&peers->foyer, loop, TLS_RELAY, on_known, peers);
+    alpn_mux_init(&peers->alpn_mux, loop, TLS_RELAY, on_known, peers);
     return listener_open(&peers->listener, loop->uv, fd, on_accepted, peers, err);
 }
 
@@ -473,7 +473,7 @@ void peers_close(struct peers *peers)
 {
     peers->is_closing = true;
     listener_close(&peers->listener, NULL);
-    foyer_close(&peers->foyer);
+    alpn_mux_close(&peers->alpn_mux);
     list_each (&peers->strangers, link)
         link_close(container_of(link, struct link, member_link), GW_CLOSED,
                    "this node stops");

@@ -9,8 +9,8 @@
 
 #include "base/rng.h"
 #include "net/socket/listener.h"
-#include "net/stream/foyer.h"
-#include "raft/fsm/fault.h"
+#include "net/stream/alpn_mux.h"
+#include "raft/fsm/fault_point.h"
 #include "raft/member/member.h"
 #include "raft/rules/clones.h"
 #include "raft/transport/link.h"
@@ -55,7 +55,7 @@ struct peers {
     struct hello ours;
     struct rng rng;
     struct listener listener;
-    struct foyer foyer; /* tells peers from those who relay */
+    struct alpn_mux alpn_mux; /* tells peers from those who relay */
     const struct peers_events *events;
     void *owner;
     struct peer items[MEMBER_PEERS];

@@ -7,8 +7,8 @@
  * CONCURRENCY proposals are under way at the leader, each one value of 100 bytes under one
  * of 1,000 keys. Prints one line of JSON, as writes.c does. What it leaves out against a
  * cluster of nodes is JSON, checks of the configuration, TLS and what other threads do. */
-#include "base/instant.h"
 #include "base/rng.h"
+#include "base/time.h"
 #include "raft/fsm/command.h"
 #include "raft/fsm/fsm.h"
 #include "raft/replica/conf.h"
@@ -47,7 +47,7 @@ struct node {
 static struct node nodes[NODES + 1];
 static struct list_link mail;
 static struct rng rng;
-static int bell;
+static int wakeup;
 static uint64_t sequence, failures, measure_us, end_us, under_way;
 static uint32_t *latencies;
 static size_t latency_count;
@@ -60,7 +60,7 @@ static void die(const char *what, const struct error *err)
 
 static uint64_t now_ms(void)
 {
-    return instant_monotonic_ms();
+    return time_monotonic_ms();
 }
 
 /* ---- three replicas ---- */
@@ -88,7 +88,7 @@ static void on_dump_wanted(void *owner, uint64_t to)
 
 static void on_reply(void *owner, void *tag, const struct replica_reply *reply)
 {
-    uint64_t *begun_us = tag, now = instant_monotonic_us();
+    uint64_t *begun_us = tag, now = time_monotonic_us();
 
     (void)owner;
     under_way--;
@@ -107,7 +107,7 @@ static void on_wake(void *owner)
     uint64_t one = 1;
 
     (void)owner;
-    if (write(bell, &one, sizeof one) != sizeof one)
+    if (write(wakeup, &one, sizeof one) != sizeof one)
         die("wake", NULL);
 }
 
@@ -195,10 +195,10 @@ static void deliver(void)
 static void turn(void)
 {
     static uint64_t ticked_ms;
-    struct pollfd poll_bell = {.fd = bell, .events = POLLIN};
+    struct pollfd poll_wakeup = {.fd = wakeup, .events = POLLIN};
     uint64_t count;
 
-    if (poll(&poll_bell, 1, TICK_MS) > 0 && read(bell, &count, sizeof count) < 0)
+    if (poll(&poll_wakeup, 1, TICK_MS) > 0 && read(wakeup, &count, sizeof count) < 0)
         die("wait", NULL);
     for (unsigned i = 1; i <= NODES; i++)
         replica_completed(nodes[i].replica, now_ms());
@@ -258,10 +258,10 @@ static bool propose(const struct node *node)
     buffer_init(&command, 0);
     if (begun_us == NULL || !transaction_encode(&command, &header, &transaction))
         die("encode", NULL);
-    *begun_us = instant_monotonic_us();
+    *begun_us = time_monotonic_us();
     enum result result =
         replica_propose(node->replica, buffer_slice(&command), REPLICA_WHEN_APPLIED,
-                        now_ms(), instant_wall_ms(), begun_us);
+                        now_ms(), time_wall_ms(), begun_us);
     buffer_deinit(&command);
     if (result != GW_OK) {
         free(begun_us);
@@ -298,9 +298,9 @@ int main(int argc, char **argv)
     }
     rng_init_random(&rng);
     list_init(&mail);
-    bell = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    wakeup = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     latencies = malloc(ROOM * sizeof *latencies);
-    if (bell < 0 || latencies == NULL)
+    if (wakeup < 0 || latencies == NULL)
         die("begin", NULL);
     for (unsigned i = 1; i <= NODES; i++) {
         nodes[i].id = i;
@@ -313,9 +313,9 @@ int main(int argc, char **argv)
         if (now_ms() > until_ms)
             die("elect a leader within 10 s", NULL);
     }
-    measure_us = instant_monotonic_us() + 500000;
+    measure_us = time_monotonic_us() + 500000;
     end_us = measure_us + seconds * 1000000;
-    while (instant_monotonic_us() < end_us) {
+    while (time_monotonic_us() < end_us) {
         struct node *node = leader();
         while (node != NULL && under_way < concurrency && propose(node)) {
         }

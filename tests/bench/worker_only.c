@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "model/source/source.h"
 #include "net/socket/listener.h"
-#include "node/board/board.h"
+#include "node/health_state/health_state.h"
 #include "node/proxy/worker/worker.h"
 
 #include <signal.h>
@@ -15,14 +15,14 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-static struct snapshot *compile(const char *path, struct board *board)
+static struct runtime_config *compile(const char *path, struct health_state *health_state)
 {
     struct buffer text, shown;
     struct source source;
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct change change;
     struct catalog empty, catalog;
-    struct snapshot *snapshot = NULL;
+    struct runtime_config *runtime = NULL;
     struct error err = ERROR_NONE;
     size_t changed;
 
@@ -42,31 +42,31 @@ static struct snapshot *compile(const char *path, struct board *board)
     }
     fclose(file);
     source_init(&source);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     change_init(&change);
     catalog_init(&empty);
     catalog_init(&catalog);
-    source_add(&source, slice_from_string(path), buffer_slice(&text), &problems);
-    source_decode(&source, &change, &problems);
-    if (problems_failed(&problems) ||
+    source_add(&source, slice_from_string(path), buffer_slice(&text), &diagnostics);
+    source_decode(&source, &change, &diagnostics);
+    if (diagnostics_failed(&diagnostics) ||
         !change_validate(&change, &empty, NULL, 0, 0, SLICE("bench"), &catalog, &changed,
-                         &problems)) {
-        source_print(&source, &problems, &shown);
+                         &diagnostics)) {
+        source_print(&source, &diagnostics, &shown);
         fprintf(stderr, "%.*s", SLICE_ARG(buffer_slice(&shown)));
     } else {
         const struct compile_options options = {
-            .revision = 1, .node_name = SLICE("bench"), .board = board};
-        if (snapshot_compile(&catalog, &options, &snapshot, &err) != GW_OK)
+            .revision = 1, .node_name = SLICE("bench"), .health_state = health_state};
+        if (runtime_config_compile(&catalog, &options, &runtime, &err) != GW_OK)
             fprintf(stderr, "%s: %s\n", path, err.text);
     }
     catalog_deinit(&catalog);
     catalog_deinit(&empty);
     change_deinit(&change);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     source_deinit(&source);
     buffer_deinit(&text);
     buffer_deinit(&shown);
-    return snapshot;
+    return runtime;
 }
 
 int main(int argc, char **argv)
@@ -86,14 +86,15 @@ int main(int argc, char **argv)
     sigaddset(&signals, SIGUSR1);
     pthread_sigmask(SIG_BLOCK, &signals, NULL);
 
-    struct board *board = board_new();
+    struct health_state *health_state = health_state_new();
     struct metrics *metrics = metrics_new(50000);
-    struct snapshot *snapshot = compile(argv[1], board);
-    if (snapshot == NULL)
+    struct runtime_config *runtime = compile(argv[1], health_state);
+    if (runtime == NULL)
         return 1;
-    uint32_t count = snapshot_listener_count(snapshot);
+    uint32_t count = runtime_config_listener_count(runtime);
     for (uint32_t i = 0; i < count && i < 16; i++) {
-        const struct snapshot_listener *listener = snapshot_listener_at(snapshot, i);
+        const struct runtime_config_listener *listener =
+            runtime_config_listener_at(runtime, i);
         snprintf(sockets[i].listener, sizeof sockets[i].listener, "%.*s",
                  SLICE_ARG(listener->name));
         if (listener_open_fd(slice_from_string(listener->bind), &sockets[i].fd, &err) !=
@@ -107,7 +108,7 @@ int main(int argc, char **argv)
         fprintf(stderr, "%s\n", err.text);
         return 1;
     }
-    worker_publish(worker, snapshot, sockets, count);
+    worker_publish(worker, runtime, sockets, count);
     int number = 0;
     while (sigwait(&signals, &number) == 0 && number == SIGUSR1) {
         struct buffer out;
@@ -119,6 +120,6 @@ int main(int argc, char **argv)
     }
     worker_stop(worker);
     metrics_free(metrics);
-    board_free(board);
+    health_state_free(health_state);
     return 0;
 }

@@ -10,7 +10,7 @@
  * for it. A node is deaf only to what it reads from its store and from gwd.yaml: what it is
  * sent is checked and stored as it is. Any thread. */
 #include "model/catalog/catalog.h"
-#include "model/schema/schema_private.h"
+#include "model/schema/schema_internal.h"
 #include "tests/fields/paths.h"
 
 #include <stdlib.h>
@@ -63,17 +63,19 @@ static size_t slot_size(const struct field *field)
 
 static void mishear(const struct ear *ear, const struct field *field, void *slot)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
 
-    problems_init(&problems);
-    struct decode decode = {.arena = ear->arena, .problems = &problems, .quiet = true};
-    const struct value *value = yaml_read(ear->arena, SLICE(""), ear->instead, &problems);
+    diagnostics_init(&diagnostics);
+    struct decode decode = {
+        .arena = ear->arena, .diagnostics = &diagnostics, .quiet = true};
+    const struct value *value =
+        yaml_read(ear->arena, SLICE(""), ear->instead, &diagnostics);
     if (value == NULL || !decode_field(&decode, field, value->first, slot)) {
         fprintf(stderr, "'%.*s' is no value for %s\n", SLICE_ARG(ear->instead),
                 field->name);
         abort();
     }
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
 }
 
 static void walk(const struct ear *ear, const struct schema *schema, char *object,
@@ -150,10 +152,10 @@ enum result __wrap_schema_unpack(struct arena *arena, const struct schema *schem
 /* A test that fails because nothing is served at all says nothing of the field. */
 bool __wrap_catalog_check(const struct catalog *after, const struct change *change,
                           const struct member_region *members, size_t member_count,
-                          struct problems *problems)
+                          struct diagnostics *diagnostics)
 {
     const bool is_sound =
-        __real_catalog_check(after, change, members, member_count, problems);
+        __real_catalog_check(after, change, members, member_count, diagnostics);
 
     if (!is_sound && getenv("GW_DEAF") != NULL)
         fputs("the configuration is refused\n", stderr);

@@ -61,7 +61,7 @@ try() { # FIELD
     read -r deaf file name < <(awk -F '[ =]' -v field="$1" '$1 == field' "$shown"/*.txt)
     case ${file:-} in
     '') why="no test is named in $shown/${1%%.*}.txt" ;;
-    unit/verdict/*_test.c | unit/raft/*_test.c | unit/node/*_test.c) why=$(try_case "$deaf" "$file" "$name") ;;
+    unit/resilience/*_test.c | unit/raft/*_test.c | unit/node/*_test.c) why=$(try_case "$deaf" "$file" "$name") ;;
     e2e/*_test.sh | lab/*_test.sh) why=$(try_story "$deaf" "$file" "$name") ;;
     *) why="$file is no test of what acts on a field" ;;
     esac
@@ -91,8 +91,8 @@ self_test() {
     shown=$logs/planted stories=1
     mkdir -p "$shown"
     cat >"$shown/Route.txt" <<'PLANTED'
-Route.gone               unit/node/proxy/attempt/gate_test.c  any
-Route.redirect.host      unit/node/proxy/attempt/gate_test.c  is_not_there
+Route.gone               unit/node/proxy/attempt/bulkhead_queue_test.c  any
+Route.redirect.host      unit/node/proxy/attempt/bulkhead_queue_test.c  is_not_there
 Route.redirect.port      unit/node/balance/concurrency_test.c  it_stays_within_its_bounds
 Route.redirect.path      unit/model/schema_test.c  any
 Route.redirect.scheme    e2e/brownout_test.sh  the configuration is applied

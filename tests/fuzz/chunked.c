@@ -47,7 +47,7 @@ static struct decoded decode(struct slice input, size_t most, uint64_t seed,
     return decoded;
 }
 
-static void frame_anew(const struct decoded *body, uint64_t seed)
+static void frame_again(const struct decoded *body, uint64_t seed)
 {
     char *framed = malloc(body->size * (CHUNKED_HEAD_MAX + 3) + 8);
     size_t size = 0;
@@ -84,7 +84,7 @@ static struct decoded check(struct slice input, bool is_response)
     CHECK(
         slice_equal(slice_of(whole.body, whole.size), slice_of(pieces.body, pieces.size)));
     if (whole.result == CHUNKED_DONE)
-        frame_anew(&whole, seed);
+        frame_again(&whole, seed);
     free(pieces.body);
     return whole;
 }

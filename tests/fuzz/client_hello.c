@@ -27,7 +27,7 @@ static void check_same(const struct client_hello *a, const struct client_hello *
 }
 
 /* What the records hold, put into records of `most` bytes. */
-static size_t cut_anew(struct slice input, size_t most, char *out)
+static size_t cut_again(struct slice input, size_t most, char *out)
 {
     char *message = malloc(input.size);
     size_t size = 0, written = 0;
@@ -80,7 +80,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
               (c == '.' && i > 0 && i + 1 < name.size && name.data[i - 1] != '.'));
     }
     char *out = malloc(end * 6);
-    size_t cut = cut_anew(slice_sub(input, 0, end), most, out);
+    size_t cut = cut_again(slice_sub(input, 0, end), most, out);
     client_hello_init(&again, end * 6);
     client_hello_read(&again, slice_of(out, cut));
     check_same(&whole, &again);

@@ -9,26 +9,26 @@
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/dns_reader.h"
 
-static struct atlas atlas = {.ttl_s = 20, .answers = 4, .serial = 7};
-static struct atlas_region regions[2] = {{.weight = 100}, {.weight = 50}};
+static struct steer_config steer_config = {.ttl_s = 20, .answers = 4, .serial = 7};
+static struct steer_config_region regions[2] = {{.weight = 100}, {.weight = 50}};
 static struct chart chart;
 
 static void set_up(void)
 {
-    struct nearest_item items[] = {{{.address = {10, 1}, .bits = 16}, 0},
+    struct geo_map_item items[] = {{{.address = {10, 1}, .bits = 16}, 0},
                                    {{.address = {10, 1, 2}, .bits = 24}, 1},
                                    {{.address = {0xfd}, .is_v6 = 1, .bits = 8}, 1}};
 
-    arena_init(&atlas.arena, 0, 0);
+    arena_init(&steer_config.arena, 0, 0);
     regions[0].name = SLICE("eu");
     regions[1].name = SLICE("us");
-    atlas.regions = regions;
-    atlas.region_count = 2;
-    CHECK(nearest_build(&atlas.arena, items, 3, &atlas.nearest));
-    CHECK(domain_parse(SLICE("gw.test"), &atlas.zone));
-    CHECK(domain_parse(SLICE("ops.gw.test"), &atlas.contact));
-    CHECK(domain_parse(SLICE("ns1.gw.test"), &atlas.nameservers[0]));
-    atlas.nameserver_count = 1;
+    steer_config.regions = regions;
+    steer_config.region_count = 2;
+    CHECK(geo_map_build(&steer_config.arena, items, 3, &steer_config.nearest));
+    CHECK(domain_parse(SLICE("gw.test"), &steer_config.zone));
+    CHECK(domain_parse(SLICE("ops.gw.test"), &steer_config.contact));
+    CHECK(domain_parse(SLICE("ns1.gw.test"), &steer_config.nameservers[0]));
+    steer_config.nameserver_count = 1;
     for (chart.count = 0; chart.count < 4; chart.count++) {
         struct chart_node *node = &chart.nodes[chart.count];
         snprintf(node->name, sizeof node->name, "n%zu", chart.count);
@@ -63,7 +63,7 @@ static void check_answer(const char *message, size_t size, const struct zone_cal
     CHECK(result != ZONE_ANSWERED || reading.counts[0] > 0);
     CHECK(result == ZONE_ANSWERED || reading.counts[0] == 0);
     CHECK(!call->is_short || reading.counts[0] == 0);
-    CHECK(call->is_tcp || reply_size <= REPLY_DATAGRAM_MAX);
+    CHECK(call->is_tcp || reply_size <= DNS_RESPONSE_DATAGRAM_MAX);
     CHECK(call->is_tcp || reply_size <= 512 || reading.has_edns);
     CHECK(reply_size + 28 <= 5 * (size + 28));
 }
@@ -87,7 +87,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                    .is_tcp = (data[0] & 1) != 0,
                                    .is_short = (data[0] & 2) != 0,
                                    .is_v6 = (data[0] & 4) != 0};
-    size_t reply_size = zone_answer(&atlas, &chart, &call, &rng, reply, &result);
+    size_t reply_size = zone_answer(&steer_config, &chart, &call, &rng, reply, &result);
     if (reply_size == 0)
         CHECK(result == ZONE_IGNORED);
     else

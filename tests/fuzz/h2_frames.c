@@ -3,7 +3,7 @@
  * stream and size, a byte each, and its payload. Whatever comes, the worker does not
  * crash, does not wait for ever, answers a client once, and holds nothing in the end. */
 #include "tests/fuzz/fuzz.h"
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include <poll.h>
 

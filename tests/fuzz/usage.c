@@ -1,10 +1,10 @@
 /* Fuzzes what is read for rate limits and quotas: checkpoint pages, usage items, the file
  * of a clean stop, requests for tokens, and time zone files. The first byte chooses. */
 #include "model/formats/time_zone.h"
+#include "resilience/quota/token_message.h"
+#include "resilience/quota/usage_backlog.h"
+#include "resilience/quota/usage_page.h"
 #include "tests/fuzz/fuzz.h"
-#include "verdict/quota/token_message.h"
-#include "verdict/quota/usage_backlog.h"
-#include "verdict/quota/usage_page.h"
 
 #define WALL_MS UINT64_C(1800000000000)
 

@@ -1,7 +1,7 @@
 /* Fuzzes what nodes tell the leader's judge, the records of breakers, and the acts of an
  * entry: what unpacks packs again to the same, and no act breaks a record. */
-#include "verdict/breaker/breaker.h"
-#include "verdict/breaker/message.h"
+#include "resilience/breaker/breaker.h"
+#include "resilience/breaker/message.h"
 
 #include "fuzz.h"
 
@@ -39,7 +39,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char *bytes = exact_copy(data, size);
     struct breaker breaker = {.state = BREAKER_CLOSED};
-    struct breaker_scene scene = {.now_ms = 1000, .index = 5, .region_nodes = 3};
+    struct breaker_input input = {.now_ms = 1000, .index = 5, .region_nodes = 3};
     struct breaker_act act;
     struct breaker_rules rules;
     struct node_vote votes[VOTES_MAX];
@@ -51,11 +51,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     breaker = (struct breaker){.state = BREAKER_CLOSED};
     wire_init(&in, slice_of(bytes, size));
     while (in.rest.size > 0 && breaker_act_unpack(&in, &act, &rules, votes)) {
-        scene.key = act.key;
-        if (breaker_apply(&breaker, &act, &scene) == BREAKER_CHANGED)
+        input.key = act.key;
+        if (breaker_apply(&breaker, &act, &input) == BREAKER_CHANGED)
             check_record(&breaker);
-        scene.now_ms += 100000;
-        scene.index++;
+        input.now_ms += 100000;
+        input.index++;
     }
     free(bytes);
     return 0;

@@ -25,11 +25,11 @@ static void check_printed(const struct resource *resource)
     struct buffer json;
     struct emit emit;
     struct arena arena;
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct error err;
     buffer_init(&json, 0);
     arena_init(&arena, 0, 0);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     emit_init(&emit, &json, false);
     resource_emit(&emit, resource, RESOURCE_GET);
     CHECK(!json.failed);
@@ -37,12 +37,12 @@ static void check_printed(const struct resource *resource)
     CHECK(tree != NULL);
     /* A secret is never printed; then what is printed is not the whole. */
     if (slice_find(buffer_slice(&json), SLICE("(secret)")) == SIZE_MAX) {
-        struct resource *back = resource_decode(tree, SLICE("f"), 0, &problems);
+        struct resource *back = resource_decode(tree, SLICE("f"), 0, &diagnostics);
         CHECK(back != NULL);
         CHECK(resource_equal(resource, back));
         resource_unref(back);
     }
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     arena_deinit(&arena);
     buffer_deinit(&json);
 }
@@ -51,30 +51,30 @@ static void check_printed(const struct resource *resource)
 static void check_reviewed(const struct resource *resource)
 {
     struct catalog catalog;
-    struct problems problems;
+    struct diagnostics diagnostics;
     catalog_init(&catalog);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     CHECK(catalog_put(&catalog, resource) && catalog_index(&catalog));
-    review_stored(&catalog, resource, &problems);
-    problems_deinit(&problems);
+    review_stored(&catalog, resource, &diagnostics);
+    diagnostics_deinit(&diagnostics);
     catalog_deinit(&catalog);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct arena arena;
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct buffer out;
     char *text = exact_copy(data, size);
     arena_init(&arena, 0, 0);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     buffer_init(&out, 0);
-    struct value *roots = yaml_read(&arena, SLICE("f"), slice_of(text, size), &problems);
-    CHECK(roots != NULL || problems.errors > 0);
+    struct value *roots = yaml_read(&arena, SLICE("f"), slice_of(text, size), &diagnostics);
+    CHECK(roots != NULL || diagnostics.errors > 0);
     for (struct value *v = roots == NULL ? NULL : roots->first; v != NULL; v = v->next) {
-        size_t errors = problems.errors;
-        struct resource *resource = resource_decode(v, SLICE("f"), 0, &problems);
-        CHECK((resource == NULL) == (problems.errors > errors));
+        size_t errors = diagnostics.errors;
+        struct resource *resource = resource_decode(v, SLICE("f"), 0, &diagnostics);
+        CHECK((resource == NULL) == (diagnostics.errors > errors));
         if (resource == NULL)
             continue;
         check_packed(resource);
@@ -86,9 +86,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct error err;
     const struct value *json = json_read(&arena, slice_of(text, size), &err);
     CHECK(json == NULL || json->count == 0 || roots != NULL);
-    problems_print(&problems, &out, NULL, NULL);
+    diagnostics_print(&diagnostics, &out, NULL, NULL);
     buffer_deinit(&out);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     arena_deinit(&arena);
     free(text);
     return 0;

@@ -13,7 +13,7 @@ root=$(cd "$here/../.." && pwd)
 
 check() { # DIRECTORY
     cd "$1"
-    find base pki http model verdict net store raft node cli examples deploy -name '*.[ch]' 2>/dev/null | sort >"$list"
+    find base pki http model resilience net store raft node cli examples deploy -name '*.[ch]' 2>/dev/null | sort >"$list"
     # One awk over the table, then over all sources (named by the list).
     awk -v list="$list" -v exceptions=tests/lint/layer-exceptions.txt '
         function fail(text) { print text; bad = 1 }
@@ -131,7 +131,7 @@ self_test() {
     plant yes base/slice.c '#include "store/store.h"'
     plant yes node/proxy/worker.c '#include "raft/member/member.h"'
     plant yes node/proxy/worker.c '#  include "store/store.h"'
-    plant yes node/snapshot/build.c '#include <uv.h>'
+    plant yes node/runtime_config/build.c '#include <uv.h>'
     plant yes node/control/api/admin.c '#include <raft.h>'
     plant yes model/kinds/kind.c '#include "slice.h"'
     plant yes model/kinds/kind.c '#include "tests/lib/fake.h"'

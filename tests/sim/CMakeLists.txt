@@ -6,10 +6,10 @@ set_target_properties(sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR
 
 # Shared rates: the parts that decide, in simulated time, with bugs that can be planted.
 file(GLOB quota_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/quota/*.c"
-  ${PROJECT_SOURCE_DIR}/verdict/quota/quota*.c ${PROJECT_SOURCE_DIR}/node/policy/limits/quota_*.c
-  ${PROJECT_SOURCE_DIR}/verdict/quota/usage_*.c ${PROJECT_SOURCE_DIR}/node/policy/limits/usage_*.c
-  ${PROJECT_SOURCE_DIR}/verdict/quota/token_*.c ${PROJECT_SOURCE_DIR}/node/policy/limits/token_*.c
-  ${PROJECT_SOURCE_DIR}/verdict/quota/bucket.c)
+  ${PROJECT_SOURCE_DIR}/resilience/quota/quota*.c ${PROJECT_SOURCE_DIR}/node/policy/limits/quota_*.c
+  ${PROJECT_SOURCE_DIR}/resilience/quota/usage_*.c ${PROJECT_SOURCE_DIR}/node/policy/limits/usage_*.c
+  ${PROJECT_SOURCE_DIR}/resilience/quota/token_*.c ${PROJECT_SOURCE_DIR}/node/policy/limits/token_*.c
+  ${PROJECT_SOURCE_DIR}/resilience/quota/bucket.c)
 add_executable(sim_quota ${quota_sources})
 target_link_libraries(sim_quota PRIVATE gw_model)
 target_compile_definitions(sim_quota PRIVATE GW_PLANTS)

@@ -10,22 +10,22 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define ROSTER_MS   100
-#define FRESH_US    1500000
-#define PATIENCE_US 1200000
-#define WISH_US     15000000 /* who cannot lose its vote by then stays */
-#define TOKEN       SLICE("token")
+#define MEMBERSHIP_PLAN_MS 100
+#define FRESH_US           1500000
+#define PATIENCE_US        1200000
+#define WISH_US            15000000 /* who cannot lose its vote by then stays */
+#define TOKEN              SLICE("token")
 
 static const char secret_hash[TOKEN_HASH_SIZE] = "a hash";
 
 /* ---- records ---- */
 
-static enum roster_wish wish_of(struct slice role)
+static enum membership_plan_request request_of(struct slice role)
 {
-    return slice_equal(role, SLICE("voter"))     ? ROSTER_VOTER
-           : slice_equal(role, SLICE("standby")) ? ROSTER_STANDBY
-           : slice_equal(role, SLICE("witness")) ? ROSTER_WITNESS
-                                                 : ROSTER_AUTO;
+    return slice_equal(role, SLICE("voter"))     ? MEMBERSHIP_PLAN_VOTER
+           : slice_equal(role, SLICE("standby")) ? MEMBERSHIP_PLAN_STANDBY
+           : slice_equal(role, SLICE("witness")) ? MEMBERSHIP_PLAN_WITNESS
+                                                 : MEMBERSHIP_PLAN_AUTO;
 }
 
 static bool gather(void *owner, struct slice key, const struct record *record)
@@ -34,15 +34,16 @@ static bool gather(void *owner, struct slice key, const struct record *record)
     struct node_record member;
 
     (void)key;
-    if (node->record_count == ROSTER_NODES || !node_record_unpack(record->value, &member)) {
+    if (node->record_count == MEMBERSHIP_PLAN_NODES ||
+        !node_record_unpack(record->value, &member)) {
         sim_violation(node->sim, "n%d has a node record too much, or one that is none",
                       node->slot);
         return false;
     }
     node->records[node->record_count++] =
-        (struct roster_node){.id = member.id,
-                             .wish = wish_of(member.role),
-                             .region = (unsigned char)member.region.data[0]};
+        (struct membership_plan_node){.id = member.id,
+                                      .wish = request_of(member.role),
+                                      .region = (unsigned char)member.region.data[0]};
     return true;
 }
 
@@ -62,7 +63,8 @@ static void learn_records(struct sim_node *node)
     txn_abort(txn);
 }
 
-static const struct roster_node *record_of(const struct sim_node *node, uint64_t id)
+static const struct membership_plan_node *record_of(const struct sim_node *node,
+                                                    uint64_t id)
 {
     for (size_t i = 0; i < node->record_count; i++) {
         if (node->records[i].id == id)
@@ -89,18 +91,18 @@ static bool is_reachable(const struct sim_node *node, uint64_t id)
            (peer != NULL && node->heard_us[peer->slot] + FRESH_US > node->sim->now_us);
 }
 
-static enum result make(struct sim_node *node, const struct roster_change *change)
+static enum result make(struct sim_node *node, const struct membership_plan_change *change)
 {
     switch (change->step) {
-    case ROSTER_ADD:
+    case MEMBERSHIP_PLAN_ADD:
         return replica_add(node->replica, change->id);
-    case ROSTER_ASSIGN:
+    case MEMBERSHIP_PLAN_ASSIGN:
         return replica_assign(node->replica, change->id, change->role);
-    case ROSTER_REMOVE:
+    case MEMBERSHIP_PLAN_REMOVE:
         return replica_remove(node->replica, change->id);
-    case ROSTER_TRANSFER:
+    case MEMBERSHIP_PLAN_TRANSFER:
         return replica_transfer(node->replica, change->id);
-    case ROSTER_NOTHING:
+    case MEMBERSHIP_PLAN_NOTHING:
         break;
     }
     return GW_AGAIN;
@@ -108,26 +110,27 @@ static enum result make(struct sim_node *node, const struct roster_change *chang
 
 void churn_tick(struct sim_node *node)
 {
-    const struct roster_options options = {.voters = node->sim->schedule->voters,
-                                           .stable_ms = 800,
-                                           .grow_ms = 300,
-                                           .lag = 40,
-                                           .replace_ms = 2500};
+    const struct membership_plan_options options = {.voters = node->sim->schedule->voters,
+                                                    .stable_ms = 800,
+                                                    .grow_ms = 300,
+                                                    .lag = 40,
+                                                    .replace_ms = 2500};
     uint64_t now_ms = node_now_ms(node);
 
     learn_records(node);
-    if (now_ms - node->roster_at_ms < ROSTER_MS)
+    if (now_ms - node->membership_plan_at_ms < MEMBERSHIP_PLAN_MS)
         return;
-    node->roster_at_ms = now_ms;
+    node->membership_plan_at_ms = now_ms;
     replica_view(node->replica, &node->view);
     if (node->view.state != REPLICA_LEADER) {
-        roster_reset(&node->roster);
+        membership_plan_reset(&node->membership_plan);
         return;
     }
     for (size_t i = 0; i < node->record_count; i++)
         node->records[i].reachable = is_reachable(node, node->records[i].id);
-    struct roster_change change = roster_next(&node->roster, &options, &node->view,
-                                              node->records, node->record_count, now_ms);
+    struct membership_plan_change change =
+        membership_plan_next(&node->membership_plan, &options, &node->view, node->records,
+                             node->record_count, now_ms);
     if (make(node, &change) != GW_OK)
         return;
     node->sim->counts.changes++;
@@ -179,18 +182,18 @@ bool churn_may_leave(struct sim *sim, const struct sim_node *node)
     return true;
 }
 
-bool churn_wish(struct sim *sim, enum fault_kind kind, int slot)
+bool churn_request(struct sim *sim, enum fault_kind kind, int slot)
 {
     struct sim_node *node = &sim->nodes[slot];
     bool is_join = kind == FAULT_JOIN;
 
-    if (sim->operator.has_wish ||(node->id != 0) == is_join || node->is_leaving)
+    if (sim->operator.has_request ||(node->id != 0) == is_join || node->is_leaving)
         return false;
     if (node->is_joining) /* it has a record, so a second join is a conflict */
         return false;
     if (kind == FAULT_REPLACE && !churn_may_lose(sim, node))
         return false;
-    sim->operator.has_wish = true;
+    sim->operator.has_request = true;
     sim->operator.is_waiting = sim->operator.is_giving_up_vote = false;
     sim->operator.until_us = sim->now_us + WISH_US;
     sim->operator.kind =(int) kind;
@@ -220,7 +223,7 @@ static struct node_record record_for(const struct sim *sim, int slot, uint64_t i
                                 .joined_ms = SIM_WALL_MS};
 }
 
-void churn_founding(const struct sim *sim, int slot, struct buffer *out)
+void churn_new_cluster(const struct sim *sim, int slot, struct buffer *out)
 {
     const struct command_header header = {.number = slot == 1 ? COMMAND_CLUSTER_CREATE
                                                               : COMMAND_NODE_JOIN,
@@ -241,8 +244,8 @@ void churn_founding(const struct sim *sim, int slot, struct buffer *out)
         abort();
 }
 
-static bool encode_wish(struct sim *sim, const struct command_header *base,
-                        struct buffer *out)
+static bool encode_request(struct sim *sim, const struct command_header *base,
+                           struct buffer *out)
 {
     struct command_header header = *base;
     char text[2][24];
@@ -282,7 +285,7 @@ static bool has_vote(const struct sim_node *leader, uint64_t id)
 /* False: it is not the time to ask. */
 static bool is_timely(struct sim *sim, const struct sim_node *leader)
 {
-    if (!sim->operator.has_wish || leader == NULL)
+    if (!sim->operator.has_request || leader == NULL)
         return false;
     if (sim->operator.kind != FAULT_REMOVE || sim->operator.is_giving_up_vote ||
         sim->nodes[sim->operator.slot].is_leaving)
@@ -291,7 +294,7 @@ static bool is_timely(struct sim *sim, const struct sim_node *leader)
         sim->nodes[sim->operator.slot].is_leaving = true;
         return true;
     }
-    sim->operator.has_wish = sim->now_us<sim->operator.until_us;
+    sim->operator.has_request = sim->now_us<sim->operator.until_us;
     return false;
 }
 
@@ -309,7 +312,7 @@ void churn_turn(struct sim *sim)
         (sim->operator.is_waiting && sim->now_us - sim->operator.asked_at_us<PATIENCE_US))
         return;
     buffer_init(&command, 0);
-    if (!encode_wish(sim, &header, &command))
+    if (!encode_request(sim, &header, &command))
         abort();
     sim->operator.is_waiting = true;
     sim->operator.asked_at_us = sim->now_us;
@@ -326,7 +329,7 @@ void churn_reply(struct sim_node *node, uint64_t sequence,
     struct sim *sim = node->sim;
     struct sim_node *about = &sim->nodes[sim->operator.slot];
 
-    if (!sim->operator.has_wish || sequence != sim->operator.sequence)
+    if (!sim->operator.has_request || sequence != sim->operator.sequence)
         return;
     sim->operator.is_waiting = false;
     switch (reply->result) {
@@ -351,7 +354,7 @@ void churn_reply(struct sim_node *node, uint64_t sequence,
         sim->operator.sequence++;
         return;
     }
-    sim->operator.has_wish = false;
+    sim->operator.has_request = false;
     sim_say(sim, "the operator's %s of n%d is done",
             fault_name((enum fault_kind)sim->operator.kind), about->slot);
     if (sim->operator.kind == FAULT_REMOVE)

@@ -125,8 +125,8 @@ static bool begin(struct sim *sim, const struct fault *fault, struct sim_node *n
     case FAULT_STANDBY:
     case FAULT_VOTER:
     case FAULT_REPLACE:
-        return churn_wish(sim, fault->kind,
-                          fault->kind == FAULT_JOIN ? fault->b : node->slot);
+        return churn_request(sim, fault->kind,
+                             fault->kind == FAULT_JOIN ? fault->b : node->slot);
     case FAULT_ISOLATE_LEADER:
         return node == sim_leader(sim);
     case FAULT_REGION_CUT:

@@ -32,7 +32,7 @@ static const struct breaker_rules usual_rules = {.revision = 1,
                                                  .ejected_max = 5000,
                                                  .evidence_ms = 10000,
                                                  .confirm_ms = 2000,
-                                                 .overlay_ms = 10000,
+                                                 .local_eject_ms = 10000,
                                                  .client_share = 5000};
 
 struct breaker_rules health_rules;
@@ -191,7 +191,7 @@ static bool hook_is_live(void *owner, uint64_t id)
     /* In the product all nodes exchange heartbeats; here only the leader's are simulated.
      */
     return peer != NULL &&
-           (node->sim->upstreams->turned_us[peer->slot] + JUDGE_SILENCE_MS * 1000 >
+           (node->sim->upstreams->turned_us[peer->slot] + ARBITER_SILENCE_MS * 1000 >
             node->sim->now_us);
 }
 
@@ -244,7 +244,7 @@ void health_crash(struct sim_node *node)
     if (node->health == NULL)
         return;
     observer_free(node->health->observer);
-    judge_free(node->health->judge);
+    arbiter_free(node->health->arbiter);
     free(node->health);
     node->health = NULL;
 }
@@ -264,8 +264,8 @@ static void follow_services(struct health_node *health, struct txn *txn, uint64_
     }
     way_configure(health);
     observer_configured(health->observer);
-    if (health->judge != NULL)
-        judge_revise(health->judge);
+    if (health->arbiter != NULL)
+        arbiter_revise(health->arbiter);
 }
 
 /* Tells the observer, of its own region, and the judge. */
@@ -281,13 +281,13 @@ static void follow_key(struct health_node *health, struct txn *txn, int number, 
     if (exists && !breaker_unpack(record.value, &breaker))
         sim_violation(health->node->sim, "the record of %.*s does not unpack",
                       SLICE_ARG(key));
-    if (is_new && health->judge != NULL && exists)
-        judge_record(health->judge, key, &breaker);
+    if (is_new && health->arbiter != NULL && exists)
+        arbiter_record(health->arbiter, key, &breaker);
     if (record.mod_revision == health->known[number])
         return;
     health->known[number] = record.mod_revision;
-    if (!is_new && health->judge != NULL)
-        judge_record(health->judge, key, exists ? &breaker : NULL);
+    if (!is_new && health->arbiter != NULL)
+        arbiter_record(health->arbiter, key, exists ? &breaker : NULL);
     health->node->sim->upstreams->keys[number].learnt_ms[health->node->slot] = time.log_ms;
     if (number % HEALTH_REGIONS != health_region(health->node->sim, health->node->slot))
         return;
@@ -345,8 +345,8 @@ static void hear(struct sim_node *node, uint64_t from, struct slice message)
     for (size_t i = 0; i < count; i++) {
         if (items[i].type == MESSAGE_ASK)
             observer_asked(health->observer, items[i].key, &time);
-        else if (health->judge != NULL)
-            judge_hear(health->judge, &items[i], time.log_ms);
+        else if (health->arbiter != NULL)
+            arbiter_hear(health->arbiter, &items[i], time.log_ms);
     }
 }
 
@@ -431,15 +431,15 @@ void health_reply(struct sim_node *node, uint64_t what, const struct replica_rep
     if (health->vain == VAIN_MAX)
         sim_violation(node->sim, "n%d proposes what is refused, again and again",
                       node->slot);
-    if (what == PROPOSED_ACTS && health->judge != NULL) {
+    if (what == PROPOSED_ACTS && health->arbiter != NULL) {
         follow(health, false);
-        judge_settle(health->judge, node->view.log_ms);
+        arbiter_settle(health->arbiter, node->view.log_ms);
     }
 }
 
 static void tell_nodes(struct health_node *health)
 {
-    struct judge_node nodes[ROSTER_NODES];
+    struct arbiter_node nodes[MEMBERSHIP_PLAN_NODES];
     struct sim_node *node = health->node;
     size_t count = 0;
 
@@ -447,14 +447,14 @@ static void tell_nodes(struct health_node *health)
         const struct sim_node *peer = sim_node_of(node->sim, node->records[i].id);
         if (peer == NULL)
             continue;
-        nodes[count++] = (struct judge_node){
+        nodes[count++] = (struct arbiter_node){
             .id = peer->id,
             .region = health_region_name(health_region(node->sim, peer->slot)),
             .is_live =
                 peer == node ||
-                node->heard_us[peer->slot] + JUDGE_SILENCE_MS * 1000 > node->sim->now_us};
+                node->heard_us[peer->slot] + ARBITER_SILENCE_MS * 1000 > node->sim->now_us};
     }
-    judge_nodes(health->judge, nodes, count);
+    arbiter_nodes(health->arbiter, nodes, count);
 }
 
 /* A liar that leads wants something opened on its own word, in any region. */
@@ -488,14 +488,14 @@ static void accuse(struct health_node *health)
     buffer_deinit(&command);
 }
 
-static void judge(struct health_node *health)
+static void arbiter(struct health_node *health)
 {
     struct sim_node *node = health->node;
-    static struct judge_work work;
+    static struct arbiter_work work;
     struct buffer command;
 
     tell_nodes(health);
-    judge_take(health->judge, node->view.log_ms, &work);
+    arbiter_take(health->arbiter, node->view.log_ms, &work);
     for (size_t i = 0; i < work.ask_count; i++)
         tell(health, work.asks[i].node,
              &(struct message_item){.type = MESSAGE_ASK, .key = work.asks[i].key}, 1);
@@ -589,21 +589,21 @@ static void force(struct health_node *health)
 static void lead(struct health_node *health)
 {
     struct sim_node *node = health->node;
-    const struct judge_options options = {
+    const struct arbiter_options options = {
         .rules = judge_rules, .owner = health, .rate_per_s = 200, .burst = 2000};
 
     if (node->view.state != REPLICA_LEADER || !node->view.is_ready) {
-        judge_free(health->judge);
-        health->judge = NULL;
+        arbiter_free(health->arbiter);
+        health->arbiter = NULL;
         return;
     }
-    if (health->judge == NULL || health->judge_term != node->view.term) {
-        judge_free(health->judge);
-        health->judge = judge_new(&options);
-        if (health->judge == NULL)
+    if (health->arbiter == NULL || health->arbiter_term != node->view.term) {
+        arbiter_free(health->arbiter);
+        health->arbiter = arbiter_new(&options);
+        if (health->arbiter == NULL)
             abort();
-        health->judge_term = node->view.term;
-        judge_lead(health->judge, node->view.log_ms);
+        health->arbiter_term = node->view.term;
+        arbiter_lead(health->arbiter, node->view.log_ms);
         tell_nodes(health);
         follow(health, true);
     }
@@ -613,7 +613,7 @@ static void lead(struct health_node *health)
     regions_turn(health);
     if (upstreams_lies(node->sim, node->slot) && sim_chance(node->sim, 100))
         accuse(health);
-    judge(health);
+    arbiter(health);
 }
 
 void health_turn(struct sim_node *node)

@@ -15,14 +15,15 @@
 #ifndef GW_TESTS_SIM_HEALTH_H
 #define GW_TESTS_SIM_HEALTH_H
 
+#include "resilience/breaker/arbiter.h"
+#include "resilience/breaker/observer.h"
+#include "resilience/traffic/reachability.h"
 #include "tests/sim/sim.h"
-#include "verdict/breaker/judge.h"
-#include "verdict/breaker/observer.h"
-#include "verdict/traffic/presence.h"
 
 #define HEALTH_SERVICES  SCHEDULE_SERVICES
 #define HEALTH_ENDPOINTS 2 /* of each */
-/* The way out of a region, with HEALTH_SERVICES of them only (verdict/breaker/path.h). */
+/* The way out of a region, with HEALTH_SERVICES of them only
+ * (resilience/breaker/egress_breaker.h). */
 #define HEALTH_WAY     (HEALTH_SERVICES * (1 + HEALTH_ENDPOINTS))
 #define HEALTH_NAMES   (HEALTH_WAY + 1)
 #define HEALTH_REGIONS 3
@@ -56,21 +57,21 @@ enum health_proposal {
 struct health_node {
     struct sim_node *node;
     struct observer *observer;
-    struct judge *judge; /* while it leads */
-    uint64_t judge_term;
+    struct arbiter *arbiter; /* while it leads */
+    uint64_t arbiter_term;
     struct health_tag tags[HEALTH_NAMES];
     struct health_tag route_tags[HEALTH_ROUTES];
     int way_at; /* the Service that has the way's probe on offer; -1: none */
     struct breaker_rules way_rules;
     bool exists[HEALTH_SERVICES];
-    uint64_t revision, changed;      /* as last followed */
-    uint64_t known[HEALTH_KEYS];     /* modRevision of each record; 0: none */
-    bool are_cut[HEALTH_SERVICES];   /* by the broken way */
-    bool is_configuring, is_forcing; /* a command of the operator's is under way */
-    unsigned vain;                   /* acts of its that were refused, in a row */
-    bool is_moving;                  /* likewise one about regions */
-    struct presence presence;        /* as it saw it while it leads */
-    uint64_t presence_term;
+    uint64_t revision, changed;       /* as last followed */
+    uint64_t known[HEALTH_KEYS];      /* modRevision of each record; 0: none */
+    bool are_cut[HEALTH_SERVICES];    /* by the broken way */
+    bool is_configuring, is_forcing;  /* a command of the operator's is under way */
+    unsigned vain;                    /* acts of its that were refused, in a row */
+    bool is_moving;                   /* likewise one about regions */
+    struct reachability reachability; /* as it saw it while it leads */
+    uint64_t reachability_term;
     uint64_t turns;
 };
 

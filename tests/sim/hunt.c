@@ -5,7 +5,7 @@
  * is printed as a schedule, which replays by itself. */
 #include "tests/sim/hunt.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 
 #include <dirent.h>
 #include <stdio.h>
@@ -104,7 +104,7 @@ static bool drop_pieces(struct schedule *schedule, size_t size, uint64_t deadlin
 
     if (rest == NULL)
         abort();
-    for (size_t at = schedule->count; at > 0 && instant_monotonic_ms() < deadline_ms;) {
+    for (size_t at = schedule->count; at > 0 && time_monotonic_ms() < deadline_ms;) {
         size_t from = at > size ? at - size : 0;
         struct schedule less = *schedule;
 
@@ -126,10 +126,10 @@ static bool drop_pieces(struct schedule *schedule, size_t size, uint64_t deadlin
 
 void hunt_shrink(struct schedule *schedule)
 {
-    uint64_t deadline_ms = instant_monotonic_ms() + SHRINK_MS;
+    uint64_t deadline_ms = time_monotonic_ms() + SHRINK_MS;
     size_t size = (schedule->count + 1) / 2;
 
-    while (size > 0 && instant_monotonic_ms() < deadline_ms) {
+    while (size > 0 && time_monotonic_ms() < deadline_ms) {
         bool any = drop_pieces(schedule, size, deadline_ms);
         if (!any || size > schedule->count)
             size = size > 1 || !any ? size / 2 : 1;
@@ -229,11 +229,11 @@ void hunt_seeds(struct hunt *hunt)
         hunt->jobs = hunt->jobs < 1 ? 1 : JOBS_MAX - 1;
     while (hunt->run < started ||
            (started < hunt->count &&
-            (hunt->deadline_ms == 0 || instant_monotonic_ms() < hunt->deadline_ms) &&
+            (hunt->deadline_ms == 0 || time_monotonic_ms() < hunt->deadline_ms) &&
             !(hunt->stops_at_failure && hunt->failed > 0))) {
         bool may_start =
             started < hunt->count && started - hunt->run < hunt->jobs &&
-            (hunt->deadline_ms == 0 || instant_monotonic_ms() < hunt->deadline_ms) &&
+            (hunt->deadline_ms == 0 || time_monotonic_ms() < hunt->deadline_ms) &&
             !(hunt->stops_at_failure && hunt->failed > 0);
         if (!may_start) {
             wait_one(hunt, jobs);
@@ -273,7 +273,7 @@ void hunt_print_counts(const struct sim_counts *counts)
         printf(" %s %llu", fault_name((enum fault_kind)i),
                (unsigned long long)counts->faults[i]);
     printf("\nguards");
-    for (unsigned i = 0; i < GUARD_COUNT; i++)
+    for (unsigned i = 0; i < WORKAROUND_COUNT; i++)
         printf(" %llu", (unsigned long long)counts->guard_hits[i]);
     printf("\n");
 }

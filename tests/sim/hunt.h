@@ -5,7 +5,7 @@
 #include "tests/sim/sim.h"
 
 struct hunt {
-    uint64_t first, count, seconds, deadline_ms; /* of instant_monotonic_ms; 0: none */
+    uint64_t first, count, seconds, deadline_ms; /* of time_monotonic_ms; 0: none */
     unsigned jobs, guards_off;
     const char *plant;
     bool is_lying, has_upstreams;

@@ -1,7 +1,7 @@
 /* The command line. See tests/README.md. */
 #include "tests/sim/hunt.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -129,7 +129,7 @@ static void hunt_upstreams(const struct wishes *wishes, struct hunt *hunt)
 
     more.has_upstreams = true;
     if (wishes->minutes > 0)
-        more.deadline_ms = instant_monotonic_ms() + wishes->minutes * 30000;
+        more.deadline_ms = time_monotonic_ms() + wishes->minutes * 30000;
     else
         more.count = wishes->upstream_seeds;
     more.run = more.failed = 0;
@@ -147,7 +147,7 @@ static int run_all(struct wishes *wishes)
     if (wishes->schedules != NULL)
         kept_failed = hunt_schedules(wishes->schedules, &kept);
     if (wishes->minutes > 0) {
-        hunt->deadline_ms = instant_monotonic_ms() +
+        hunt->deadline_ms = time_monotonic_ms() +
                             wishes->minutes * (wishes->upstream_seeds > 0 ? 30000 : 60000);
         hunt->count = UINT64_MAX / 2;
     }

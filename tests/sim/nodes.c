@@ -1,7 +1,7 @@
 /* Machines: a replica and a store over an env that can crash, their disk and clock. */
 #include "tests/sim/health.h"
 
-#include "raft/replica/replica_inner.h"
+#include "raft/replica/replica_internal.h"
 #include "raft/replica/wire.h"
 #include "store/dump_source.h"
 
@@ -217,8 +217,9 @@ static void recv_on_soiled_stack(struct raft_io *io, struct raft_message *messag
 {
     struct replica *replica = io->impl;
 
-    fill_stack(guard_is_on(replica, GUARD_RESULT) ? raft_last_index(&replica->raft)
-                                                  : UINT64_MAX / 2);
+    fill_stack(workaround_is_on(replica, WORKAROUND_RESULT)
+                   ? raft_last_index(&replica->raft)
+                   : UINT64_MAX / 2);
     libraft_recv(io, message);
 }
 
@@ -258,7 +259,7 @@ static bool open_member(struct sim_node *node, struct error *err)
         store_close(node->store);
         return false;
     }
-    if ((schedule->guards_off & (GUARD_RESULT | GUARD_STALE)) != 0) {
+    if ((schedule->guards_off & (WORKAROUND_RESULT | WORKAROUND_STALE)) != 0) {
         libraft_recv = node->replica->recv;
         node->replica->recv = recv_on_soiled_stack;
     }
@@ -291,8 +292,8 @@ bool node_boot(struct sim_node *node)
     node->dies_after = 0;
     node->commit_seen = node->installs = node->members_changed_at = 0;
     node->are_records_stale = true;
-    node->roster_at_ms = 0;
-    roster_reset(&node->roster);
+    node->membership_plan_at_ms = 0;
+    membership_plan_reset(&node->membership_plan);
     check_boot(node);
     if (!open_member(node, &err)) {
         if (!node->is_full) {
@@ -328,7 +329,7 @@ static void end_member(struct sim_node *node)
 
     sim->counts.snapshots += counters->snapshots_taken;
     sim->counts.installs += counters->dumps_installed;
-    for (int i = 0; i < GUARD_COUNT; i++)
+    for (int i = 0; i < WORKAROUND_COUNT; i++)
         sim->counts.guard_hits[i] += counters->guard_hits[i];
     replica_close(node->replica);
     store_close(node->store);

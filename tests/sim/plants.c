@@ -46,24 +46,24 @@ static const struct {
     {"way-for-one", .is_planted = true, .has_upstreams = true},
     {"way-by-cut", .is_planted = true, .has_upstreams = true},
     {"lying-disk", .is_lying = true},
-    {"send-before-outbox", GUARD_OUTBOX},
-    {"label-by-state", GUARD_LABEL},
-    {"guard-A-commit-back", GUARD_COMMIT},
-    {"guard-B-stale-rejection", GUARD_REJECT},
-    {"guard-C-dump-during-snapshot", GUARD_HOLD, BY_SCHEDULE},
-    {"guard-D-pre-vote-refused", GUARD_PRE_VOTE, BY_SCHEDULE},
-    {"guard-E-no-heartbeats", GUARD_HEARTBEAT, BY_UNIT_TEST},
-    {"guard-F-two-dumps", GUARD_TRANSFER, BY_UNIT_TEST},
-    {"guard-G-voter-behind", GUARD_MEMBERSHIP, BY_SCHEDULE}, /* beside O */
-    {"guard-H-failing-send", GUARD_NEVER_FAIL},
-    {"guard-I-vote-cleared", GUARD_VOTE_KEPT, BY_UNIT_TEST},
-    {"guard-J-change-behind", GUARD_CHANGE_FIRST},
-    {"guard-K-unset-answer", GUARD_RESULT, BY_SCHEDULE}, /* beside L */
-    {"guard-L-stale-answer", GUARD_STALE, BY_SCHEDULE},
-    {"guard-M-lone-voter", GUARD_ALONE},
-    {"guard-N-behind-the-log", GUARD_COVERED, BY_SCHEDULE},
-    {"guard-O-standby-refuses", GUARD_ANY_ROLE, BY_SCHEDULE},
-    {"guard-P-told-of-demotion", GUARD_DEMOTION, BY_SCHEDULE},
+    {"send-before-outbox", WORKAROUND_OUTBOX},
+    {"label-by-state", WORKAROUND_LABEL},
+    {"guard-A-commit-back", WORKAROUND_COMMIT},
+    {"guard-B-stale-rejection", WORKAROUND_REJECT},
+    {"guard-C-dump-during-snapshot", WORKAROUND_HOLD, BY_SCHEDULE},
+    {"guard-D-pre-vote-refused", WORKAROUND_PRE_VOTE, BY_SCHEDULE},
+    {"guard-E-no-heartbeats", WORKAROUND_HEARTBEAT, BY_UNIT_TEST},
+    {"guard-F-two-dumps", WORKAROUND_TRANSFER, BY_UNIT_TEST},
+    {"guard-G-voter-behind", WORKAROUND_MEMBERSHIP, BY_SCHEDULE}, /* beside O */
+    {"guard-H-failing-send", WORKAROUND_NEVER_FAIL},
+    {"guard-I-vote-cleared", WORKAROUND_VOTE_KEPT, BY_UNIT_TEST},
+    {"guard-J-change-behind", WORKAROUND_CHANGE_FIRST},
+    {"guard-K-unset-answer", WORKAROUND_RESULT, BY_SCHEDULE}, /* beside L */
+    {"guard-L-stale-answer", WORKAROUND_STALE, BY_SCHEDULE},
+    {"guard-M-lone-voter", WORKAROUND_ALONE},
+    {"guard-N-behind-the-log", WORKAROUND_COVERED, BY_SCHEDULE},
+    {"guard-O-standby-refuses", WORKAROUND_ANY_ROLE, BY_SCHEDULE},
+    {"guard-P-told-of-demotion", WORKAROUND_DEMOTION, BY_SCHEDULE},
 };
 #define PLANT_COUNT (sizeof plants / sizeof plants[0])
 
@@ -88,7 +88,7 @@ unsigned plants_unshown(void)
         printf("not ok planted bug %s: no schedule finds it\n", plants[i].name);
         missed++;
     }
-    for (unsigned i = 0; i < GUARD_COUNT; i++) {
+    for (unsigned i = 0; i < WORKAROUND_COUNT; i++) {
         if (guards >> i & 1)
             continue;
         printf("not ok planted bug of guard %u: there is none\n", i);

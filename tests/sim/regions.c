@@ -35,19 +35,19 @@ static bool is_heard(const struct sim *sim, int from, int by)
 }
 
 static uint32_t sites_of(const struct sim_node *leader,
-                         struct presence_site sites[ROSTER_NODES])
+                         struct reachability_site sites[MEMBERSHIP_PLAN_NODES])
 {
     const struct sim *sim = leader->sim;
     uint32_t count = 0;
-    int slots[ROSTER_NODES];
+    int slots[MEMBERSHIP_PLAN_NODES];
 
     for (size_t i = 0; i < leader->record_count; i++) {
         const struct sim_node *peer = sim_node_of(leader->sim, leader->records[i].id);
-        if (peer != NULL && count < PRESENCE_SITES_MAX)
+        if (peer != NULL && count < REACHABILITY_SITES_MAX)
             slots[count++] = peer->slot;
     }
     for (uint32_t i = 0; i < count; i++) {
-        sites[i] = (struct presence_site){
+        sites[i] = (struct reachability_site){
             .region = health_region_name(health_region(sim, slots[i])),
             .is_heard = slots[i] == leader->slot ||
                         (leader->heard_us[slots[i]] + FRESH_US > sim->now_us &&
@@ -79,8 +79,8 @@ static void look(struct health_node *health, const struct regions *regions,
                  struct region_act *ret_act)
 {
     struct sim_node *node = health->node;
-    struct presence_site sites[ROSTER_NODES];
-    struct presence_region named[HEALTH_REGIONS];
+    struct reachability_site sites[MEMBERSHIP_PLAN_NODES];
+    struct reachability_region named[HEALTH_REGIONS];
     const uint32_t site_count = sites_of(node, sites);
     const uint64_t now_ms = node_now_ms(node) + 1;
 
@@ -93,18 +93,18 @@ static void look(struct health_node *health, const struct regions *regions,
             has_nodes |= slice_equal(sites[k].region, health_region_name(i));
         if (!has_nodes)
             continue;
-        named[ret_act->sight_count] = (struct presence_region){
+        named[ret_act->observation_count] = (struct reachability_region){
             .name = health_region_name(i), .is_failing = is_failing(node->sim, regions, i)};
-        ret_act->sights[ret_act->sight_count++] = (struct region_sight){
+        ret_act->sights[ret_act->observation_count++] = (struct region_observation){
             .name = health_region_name(i), .may_fail_back = true, .load = 1, .capacity = 3};
     }
-    if (health->presence_term != node->view.term)
-        presence_lead(&health->presence);
-    health->presence_term = node->view.term;
-    presence_look(&health->presence, sites, site_count, named, ret_act->sight_count,
-                  now_ms);
-    for (uint32_t i = 0; i < ret_act->sight_count; i++)
-        presence_tell(&health->presence, &ret_act->sights[i], now_ms);
+    if (health->reachability_term != node->view.term)
+        reachability_lead(&health->reachability);
+    health->reachability_term = node->view.term;
+    reachability_look(&health->reachability, sites, site_count, named,
+                      ret_act->observation_count, now_ms);
+    for (uint32_t i = 0; i < ret_act->observation_count; i++)
+        reachability_tell(&health->reachability, &ret_act->sights[i], now_ms);
 }
 
 /* ---- what must hold ---- */
@@ -122,7 +122,7 @@ static void check_served(struct sim_node *node, const struct regions *regions,
     unsigned active = 0, well = 0, serving_well = 0;
     bool may_be_restarting = false;
 
-    for (uint32_t i = 0; i < act->sight_count; i++) {
+    for (uint32_t i = 0; i < act->observation_count; i++) {
         bool is_active = regions_phase(regions, act->sights[i].name) == REGION_ACTIVE;
         active += is_active;
         serving_well += is_active && act->sights[i].is_well;
@@ -130,11 +130,11 @@ static void check_served(struct sim_node *node, const struct regions *regions,
             is_active &&
             act->sights[i].absent_ms + act->sights[i].failing_ms < rules.evacuate_after_ms;
     }
-    for (uint32_t i = 0; i < act->sight_count; i++) {
+    for (uint32_t i = 0; i < act->observation_count; i++) {
         const struct region *region = regions_find(regions, act->sights[i].name);
         well += act->sights[i].is_well && !(may_be_restarting && is_ordered_out(region));
     }
-    if (act->sight_count == 0)
+    if (act->observation_count == 0)
         return; /* it has not read yet who there is */
     if (active == 0)
         sim_violation(node->sim, "no region is active");
@@ -227,7 +227,7 @@ void regions_turn(struct health_node *health)
         return;
     look(health, &regions, &act);
     next = regions;
-    if (!regions_decide(&next, &act.rules, act.sights, act.sight_count,
+    if (!regions_decide(&next, &act.rules, act.sights, act.observation_count,
                         node->view.log_ms)) {
         check_served(node, &regions, &act);
         if (!order(node->sim, &regions, &act))

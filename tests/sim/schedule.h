@@ -88,7 +88,7 @@ struct schedule {
     unsigned services; /* 0: nobody has upstreams */
     bool is_fifo, gathers;
     unsigned guards_off;
-    const char *plant;    /* base/plant.h; borrowed, or NULL */
+    const char *plant;    /* base/injected_bug.h; borrowed, or NULL */
     bool is_lying;        /* every disk: it says synced and is not */
     struct fault *faults; /* owned, by time */
     size_t count;

@@ -3,7 +3,7 @@
  * Service has checks, no node keeps one of its endpoints out either. */
 #include "tests/sim/health.h"
 
-#include "verdict/breaker/observer_inner.h"
+#include "resilience/breaker/observer_internal.h"
 
 #define CONNECTION_BOUND_MS 1500
 /* A hung trial and the pause after it, then the trials that have to pass. */
@@ -98,7 +98,7 @@ void served_turn(struct health_node *health)
         const int service = health_service(name);
         if (observed != NULL &&
             (observed_state(observed) == BREAKER_FORCED_OPEN ||
-             (observed->is_alone && observed->alone.state == ALONE_FORCED_OPEN)))
+             (observed->is_alone && observed->alone.state == LOCAL_BREAKER_FORCED_OPEN)))
             extend(sim, service, TRIALS_BOUND_MS);
         if (observed != NULL && observed_is_endpoint(observed) &&
             health->tags[name].word.share == 0 && upstreams_has_checks(sim, service) &&

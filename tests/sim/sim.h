@@ -20,7 +20,7 @@
 #include "raft/fsm/command.h"
 #include "raft/fsm/fsm.h"
 #include "raft/replica/replica.h"
-#include "raft/rules/roster.h"
+#include "raft/rules/membership_plan.h"
 #include "tests/sim/crash_env.h"
 #include "tests/sim/history.h"
 #include "tests/sim/schedule.h"
@@ -99,9 +99,9 @@ struct sim_node {
     uint64_t paused_until_us;
 
     /* As the node's control would know and tell. */
-    struct roster roster;
-    uint64_t roster_at_ms;
-    struct roster_node records[ROSTER_NODES];
+    struct membership_plan membership_plan;
+    uint64_t membership_plan_at_ms;
+    struct membership_plan_node records[MEMBERSHIP_PLAN_NODES];
     size_t record_count;
     uint64_t records_visible, members_changed_at; /* indices */
     bool are_records_stale;
@@ -174,7 +174,7 @@ struct sim {
     uint64_t wiped_until_us; /* a lost disk is missed for a while */
 
     struct { /* one wish at a time */
-        bool has_wish, is_waiting, is_giving_up_vote;
+        bool has_request, is_waiting, is_giving_up_vote;
         int kind, slot;
         uint64_t id; /* of the machine's last life */
         uint64_t sequence, asked_at_us, until_us;
@@ -193,7 +193,7 @@ struct sim {
     struct sim_counts {
         uint64_t events, acks, reads, crashes, elections, dumps, messages, snapshots,
             installs, changes, undecided, follower_reads, verdicts, openings, closings,
-            probes, ways, evacuations, faults[FAULT_KINDS], guard_hits[GUARD_COUNT];
+            probes, ways, evacuations, faults[FAULT_KINDS], guard_hits[WORKAROUND_COUNT];
     } counts;
 };
 
@@ -238,10 +238,10 @@ void churn_reply(struct sim_node *node, uint64_t sequence,
 bool churn_may_lose(struct sim *sim, const struct sim_node *node);
 bool churn_may_leave(struct sim *sim, const struct sim_node *node);
 /* False: not now. */
-bool churn_wish(struct sim *sim, enum fault_kind kind, int slot);
+bool churn_request(struct sim *sim, enum fault_kind kind, int slot);
 bool churn_refuses(struct sim_node *node, uint64_t id);
 /* The commands that a founder's log begins with, one for each of `count` machines. */
-void churn_founding(const struct sim *sim, int slot, struct buffer *out);
+void churn_new_cluster(const struct sim *sim, int slot, struct buffer *out);
 
 /* clients.c */
 void client_turn(struct sim *sim, int client);

@@ -2,7 +2,7 @@
  * endpoints, whether connections fail too, and whether calls hang. */
 #include "tests/sim/health.h"
 
-#include "verdict/breaker/observer_inner.h"
+#include "resilience/breaker/observer_internal.h"
 
 #include <stdlib.h>
 

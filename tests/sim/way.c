@@ -4,7 +4,7 @@
 #include "tests/sim/health.h"
 
 #include "model/kinds/kind_cluster.h"
-#include "verdict/breaker/path.h"
+#include "resilience/breaker/egress_breaker.h"
 
 #define AGREED_MS 500 /* until all, and the judge, go by the verdict on the way */
 /* A vote is for 10 s, on failures of the 10 s before, or of a check of a second before. */
@@ -15,14 +15,14 @@ void way_configure(struct health_node *health)
 {
     static const struct cluster_verdicts usual = {.evidence_ms = 10000,
                                                   .confirm_ms = 2000,
-                                                  .overlay_ms = 10000,
+                                                  .local_eject_ms = 10000,
                                                   .region_path = 2000,
                                                   .client_share = 5000};
     size_t count = 0;
 
     for (int i = 0; i < HEALTH_SERVICES; i++)
         count += health->exists[i];
-    path_rules(&health->way_rules, &usual, count, 0);
+    egress_breaker_rules(&health->way_rules, &usual, count, 0);
     health->way_rules.decay_ms = health_rules.decay_ms;
     health->way_rules.probe_timeout_ms = health_rules.probe_timeout_ms;
 }
@@ -120,7 +120,7 @@ void way_check_vote(struct sim *sim, int region, const struct node_vote *vote)
                   breaker_is_out(&upstreams->keys[name * HEALTH_REGIONS + region].seen) ||
                   !has_endpoint(sim, name, region);
     }
-    if (failed < PATH_LEAST)
+    if (failed < EGRESS_BREAKER_LEAST)
         sim_violation(sim, "n%d blames the way for %u services", node->slot, failed);
 }
 

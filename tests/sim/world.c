@@ -150,7 +150,7 @@ static void found(struct sim *sim)
         if (raft_configuration_add(&conf, sim->nodes[i + 1].id, address, RAFT_VOTER) != 0)
             abort();
         buffer_init(&commands[i], 0);
-        churn_founding(sim, (int)i + 1, &commands[i]);
+        churn_new_cluster(sim, (int)i + 1, &commands[i]);
     }
     buffer_init(&commands[count], 0);
     if (!format_encode(&commands[count], &header, FORMAT_NEWEST))

@@ -4,12 +4,12 @@
 # include the same .c file. Each of these is a program of its own, unit_FOLDER_NAME_test.
 set(separate
   model/work_test
-  node/control/cpus_test node/control/discovery/issuers_test node/control/inspect/traces_test node/control/events/webhook_send_test
+  node/control/cpus_test node/control/discovery/jwks_fetch_test node/control/inspect/traces_test node/control/events/webhook_send_test
   node/health/check_test
   node/proxy/worker/malloc_test node/proxy/worker/publish_test node/proxy/attempt/retry_test node/proxy/filters/revocation_test
   node/proxy/upstream/shortage_test
-  node/snapshot/accepted_rules_test
-  raft/member/calls_test
+  node/runtime_config/accepted_rules_test
+  raft/member/pending_calls_test
   store/env_room_test)
 
 add_library(gw_unit_runner OBJECT runner.c)
@@ -45,11 +45,11 @@ endfunction()
 foreach(folder base pki http model net)
   gw_unit_tests(${folder} gw_${folder})
 endforeach()
-foreach(folder verdict raft)
+foreach(folder resilience raft)
   gw_unit_tests(${folder} gw_${folder} gw_deaf)
 endforeach()
 gw_unit_tests(store gw_env_lmdb)
-foreach(folder board observe policy balance snapshot steer proxy control health)
+foreach(folder health_state observe policy balance runtime_config steer proxy control health)
   gw_unit_tests(node/${folder} gw_${folder} gw_deaf)
 endforeach()
 target_link_libraries(unit_node_health PRIVATE gw_observe PkgConfig::NGHTTP2)
@@ -58,10 +58,10 @@ file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/manifest.txt "${manifest}")
 # These have a clock of their own, and stand in for the servers that the node calls.
 foreach(test webhook_send traces)
   target_link_options(unit_node_control_${test}_test PRIVATE
-    LINKER:--wrap=instant_monotonic_ms,--wrap=http_client_start,--wrap=http_client_cancel)
+    LINKER:--wrap=time_monotonic_ms,--wrap=http_client_start,--wrap=http_client_cancel)
 endforeach()
-target_link_options(unit_node_control_issuers_test PRIVATE
-  LINKER:--wrap=instant_monotonic_ms,--wrap=uv_timer_start,--wrap=http_client_start,--wrap=http_client_cancel)
+target_link_options(unit_node_control_jwks_fetch_test PRIVATE
+  LINKER:--wrap=time_monotonic_ms,--wrap=uv_timer_start,--wrap=http_client_start,--wrap=http_client_cancel)
 
 target_link_options(unit_node_proxy_revocation_test PRIVATE LINKER:--wrap=uv_now)
 target_link_options(unit_node_proxy_shortage_test PRIVATE LINKER:--wrap=socket,--wrap=connect)

@@ -18,21 +18,21 @@
 static inline const void *spec_from(const struct schema *schema, const char *fields)
 {
     static struct arena arena;
-    struct problems problems;
+    struct diagnostics diagnostics;
 
     if (arena.block_size == 0)
         arena_init(&arena, 0, 0);
-    problems_init(&problems);
-    struct decode decode = {.arena = &arena, .problems = &problems, .quiet = true};
+    diagnostics_init(&diagnostics);
+    struct decode decode = {.arena = &arena, .diagnostics = &diagnostics, .quiet = true};
     void *spec = arena_zalloc(&arena, schema->size);
-    const struct value *roots =
-        yaml_read(&arena, SLICE("spec"), arena_printf(&arena, "{%s}", fields), &problems);
+    const struct value *roots = yaml_read(
+        &arena, SLICE("spec"), arena_printf(&arena, "{%s}", fields), &diagnostics);
     const bool is_read =
         spec != NULL && roots != NULL && schema_decode(&decode, schema, roots->first, spec);
     if (!is_read)
         print_message("the configuration is refused: %.*s\n",
-                      SLICE_ARG(problems_first(&problems)));
-    problems_deinit(&problems);
+                      SLICE_ARG(diagnostics_first(&diagnostics)));
+    diagnostics_deinit(&diagnostics);
     assert_true(is_read);
     return spec;
 }

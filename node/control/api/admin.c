@@ -1,13 +1,13 @@
 /* The admin API: who may ask, and which room answers. The UNIX socket's file mode is one
- * gate, tokens and certificates are the other (rights.h); nothing is answered to anybody
+ * gate, tokens and certificates are the other (rbac.h); nothing is answered to anybody
  * else, and what each address takes stands beside it.
  *
  * Bodies in work are counted in bytes over all requests, so that many large ones
  * cannot take the node's memory: above the limit a request is refused, 429. */
 #include "node/control/api/admin.h"
 
-#include "base/instant.h"
 #include "base/log.h"
+#include "base/time.h"
 #include "net/socket/listener.h"
 #include "node/control/api/admin_routes.h"
 #include "node/control/cluster/quarantine.h"
@@ -61,23 +61,23 @@ static bool is_query_valid(struct request *request)
 {
     const struct query_rules rules = admin_route_query_rules(request->route);
     struct error err = ERROR_NONE;
-    struct problems warnings;
+    struct diagnostics warnings;
     struct emit emit;
 
     if (request->query.size == 0)
         return true;
-    problems_init(&warnings);
+    diagnostics_init(&warnings);
     const enum result result = query_check(&rules, request->query, &warnings, &err);
     /* The node that the client called adds the warnings, whatever the leader's version. */
     if (warnings.count != 0 && request->forwarded == NULL) {
         emit_init(&emit, &request->out, false);
-        problems_emit(&warnings, &emit, true);
+        diagnostics_emit(&warnings, &emit, true);
         if (!request->out.failed)
             request->query_warnings =
                 arena_copy(&request->arena, buffer_slice(&request->out));
         buffer_reset(&request->out);
     }
-    problems_deinit(&warnings);
+    diagnostics_deinit(&warnings);
     if (result != GW_OK)
         request_fail_error(request, &err);
     return result == GW_OK;
@@ -134,31 +134,33 @@ static void refuse(struct http_call *call, enum result code, const char *sentenc
 /* Who it is, and what he may. With `guesses`, somebody who tries tokens is told nothing
  * more after the first ones, whatever he sends. */
 static enum result let_in(const struct control *control, const struct http_call *call,
-                          struct guesses *guesses, struct rights *ret_rights,
+                          struct login_throttle *login_throttle, struct rbac *ret_rights,
                           struct error *err)
 {
-    struct visitor visitor = {.is_local = call->transport == STREAM_UNIX,
-                              .identity = call->identity,
-                              .address = call->peer.size == 0 ? NULL : &call->peer};
+    struct admin_client admin_client = {.is_local = call->transport == STREAM_UNIX,
+                                        .identity = call->identity,
+                                        .address =
+                                            call->peer.size == 0 ? NULL : &call->peer};
     struct slice header = http_call_field(call, SLICE("authorization"));
     const struct catalog *catalog =
         control->visible == NULL ? NULL : &control->visible->catalog;
     const uint64_t now_ms = control_now_ms(control);
     struct buffer subject;
 
-    if (!visitor.is_local && header.data != NULL &&
-        !rights_read_bearer(header, &visitor.token))
+    if (!admin_client.is_local && header.data != NULL &&
+        !rbac_read_bearer(header, &admin_client.token))
         return error_set(err, GW_UNAUTHORISED, "authorization takes Bearer and a token");
-    if (guesses != NULL && visitor.token.data != NULL &&
-        !guesses_may_try(guesses, visitor.address, now_ms))
+    if (login_throttle != NULL && admin_client.token.data != NULL &&
+        !login_throttle_may_try(login_throttle, admin_client.address, now_ms))
         return error_set(err, GW_LIMIT,
                          "too many wrong tokens came from this address: wait a little");
     buffer_init(&subject, SUBJECT_MAX);
     if (http_call_subject(call, &subject))
-        visitor.subject = buffer_slice(&subject);
-    enum result result = rights_find(catalog, &visitor, instant_wall_ms(), ret_rights, err);
-    if (guesses != NULL && result == GW_UNAUTHORISED && visitor.token.data != NULL)
-        guesses_note(guesses, visitor.address, now_ms);
+        admin_client.subject = buffer_slice(&subject);
+    enum result result = rbac_find(catalog, &admin_client, time_wall_ms(), ret_rights, err);
+    if (login_throttle != NULL && result == GW_UNAUTHORISED &&
+        admin_client.token.data != NULL)
+        login_throttle_note(login_throttle, admin_client.address, now_ms);
     buffer_deinit(&subject);
     return result;
 }
@@ -166,7 +168,7 @@ static enum result let_in(const struct control *control, const struct http_call 
 bool admin_still_admits(const struct control *control, const struct http_call *call)
 {
     struct error err = ERROR_NONE;
-    struct rights rights;
+    struct rbac rights;
 
     return !call->is_gone && (let_in(control, call, NULL, &rights, &err) == GW_OK ||
                               dashboard_rights(control, call, &rights));
@@ -178,9 +180,9 @@ static size_t body_limit_of(const struct http_call *call, void *owner)
 {
     struct control *control = owner;
     struct error err = ERROR_NONE;
-    struct rights rights;
+    struct rbac rights;
 
-    return let_in(control, call, &control->guesses, &rights, &err) == GW_OK
+    return let_in(control, call, &control->login_throttle, &rights, &err) == GW_OK
                ? CONTROL_BODY_MAX
                : STRANGER_BODY_MAX;
 }
@@ -189,9 +191,9 @@ static void handle(struct http_call *call, void *owner)
 {
     struct control *control = owner;
     struct error err = ERROR_NONE;
-    struct rights rights;
+    struct rbac rights;
 
-    enum result result = let_in(control, call, &control->guesses, &rights, &err);
+    enum result result = let_in(control, call, &control->login_throttle, &rights, &err);
     if (dashboard_serve(control, call, result == GW_OK))
         return;
     if (result == GW_UNAUTHORISED && dashboard_rights(control, call, &rights))

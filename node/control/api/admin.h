@@ -49,7 +49,7 @@ void membership_transfer(struct request *request);
 void membership_remove(struct request *request);
 void membership_role(struct request *request);
 
-/* tokens.c */
+/* join_tokens.c */
 void tokens_create(struct request *request);
 void tokens_list(struct request *request);
 void tokens_revoke(struct request *request);
@@ -74,14 +74,14 @@ void keys_rotate(struct request *request);
 /* backup.c */
 void backup_get(struct request *request);
 
-/* region_requests.c */
+/* regions_api.c */
 void regions_list(struct request *request);
 void regions_explain(struct request *request);
 void regions_drain(struct request *request);
 void regions_evacuate(struct request *request);
 void regions_restore(struct request *request);
 
-/* breaker_list.c, breaker_explain.c, breaker_orders.c */
+/* breaker_list.c, breaker_explain.c, breaker_override.c */
 void breakers_list(struct request *request);
 void breakers_get(struct request *request);
 void breakers_trip(struct request *request);
@@ -90,7 +90,7 @@ void breakers_reset(struct request *request);
 void health_list(struct request *request);
 void health_set(struct request *request);
 
-/* ban_requests.c */
+/* bans_api.c */
 void bans_list(struct request *request);
 void bans_add(struct request *request);
 void bans_remove(struct request *request);
@@ -99,7 +99,7 @@ void bans_remove(struct request *request);
 void limits_list(struct request *request);
 /* Another node asks for this one's parts ('P'). */
 void limits_asked(struct control *control, struct member_forwarded *forwarded);
-/* jwks.c */
+/* jwks_api.c */
 void jwks_list(struct request *request);
 void jwks_refresh(struct request *request);
 
@@ -108,7 +108,7 @@ void doctor_get(struct request *request);
 void traffic_get(struct request *request);
 void traffic_metrics(struct request *request);
 
-/* drill_requests.c */
+/* drills_api.c */
 void drills_list(struct request *request);
 void drills_get(struct request *request);
 void drills_run(struct request *request);

@@ -5,7 +5,7 @@
 #ifndef GW_NODE_CONTROL_API_API_TYPES_H
 #define GW_NODE_CONTROL_API_API_TYPES_H
 
-#include "model/value/form.h"
+#include "model/value/body_fields.h"
 
 struct api_type;
 

@@ -1,5 +1,5 @@
 /* Bodies of the routes that manage the cluster and its nodes. */
-#include "node/control/core/api_rows.h"
+#include "node/control/core/api_macros.h"
 
 /* clang-format off */
 

@@ -1,5 +1,5 @@
 /* Bodies of the routes that read, change and explain the configuration, and of errors. */
-#include "node/control/core/api_rows.h"
+#include "node/control/core/api_macros.h"
 
 /* clang-format off */
 

@@ -1,5 +1,5 @@
 /* Bodies of the routes about breakers, health, bans, limits, regions and drills. */
-#include "node/control/core/api_rows.h"
+#include "node/control/core/api_macros.h"
 
 /* clang-format off */
 

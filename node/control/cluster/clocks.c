@@ -4,8 +4,8 @@
  * this node's own clock shows at once. */
 #include "node/control/cluster/clocks.h"
 
-#include "base/instant.h"
-#include "model/formats/wire.h"
+#include "base/time.h"
+#include "model/formats/msgpack_read.h"
 #include "node/control/doctor/findings.h"
 
 #include <stdio.h>
@@ -34,7 +34,7 @@ struct readings {
 void clocks_pack(struct buffer *status)
 {
     pack_text(status, SLICE("clock"));
-    pack_u64(status, instant_wall_ms());
+    pack_u64(status, time_wall_ms());
 }
 
 static const struct peer_clock *find_clock(const struct clocks *clocks, uint64_t id)
@@ -64,7 +64,7 @@ static void take_sample(struct peer_clock *clock, uint64_t reported_ms, uint64_t
 
 static int64_t shift_of(const struct peer_clock *clock)
 {
-    return clock->offset_ms + (int64_t)instant_monotonic_ms() - (int64_t)instant_wall_ms();
+    return clock->offset_ms + (int64_t)time_monotonic_ms() - (int64_t)time_wall_ms();
 }
 
 static int by_value(const void *a, const void *b)
@@ -150,24 +150,24 @@ int64_t clocks_correction_ms(const struct control *control)
 
 uint64_t clocks_cluster_ms(const struct control *control)
 {
-    return (uint64_t)((int64_t)instant_wall_ms() + clocks_correction_ms(control));
+    return (uint64_t)((int64_t)time_wall_ms() + clocks_correction_ms(control));
 }
 
 uint64_t clocks_token_ms(const struct control *control)
 {
-    return llabs(clocks_correction_ms(control)) < ERROR_MS ? instant_wall_ms()
+    return llabs(clocks_correction_ms(control)) < ERROR_MS ? time_wall_ms()
                                                            : clocks_cluster_ms(control);
 }
 
 uint64_t clocks_signing_ms(const struct control *control)
 {
-    return (uint64_t)((int64_t)instant_wall_ms() + control->clocks.signing_shift_ms);
+    return (uint64_t)((int64_t)time_wall_ms() + control->clocks.signing_shift_ms);
 }
 
 enum result clocks_check_certificate(const struct control *control, X509 *certificate,
                                      struct error *err)
 {
-    const int64_t now_ms = (int64_t)instant_wall_ms();
+    const int64_t now_ms = (int64_t)time_wall_ms();
     struct readings readings;
     unsigned accepting = 0;
     bool is_rejected = false;

@@ -90,7 +90,7 @@ void cluster_status(struct request *request)
     /* An older leader cannot open a secret that names its owner. */
     if (request->rights.role == ADMIN_OPERATOR && upgrade_leader_knows(control, 7)) {
         emit_key(&emit, "sealFor");
-        emit_string(&emit, rights_operator_name(&request->rights));
+        emit_string(&emit, rbac_operator_name(&request->rights));
     }
     emit_key(&emit, "clusterName");
     emit_cstring(&emit, control->nodes.cluster_name);

@@ -1,6 +1,6 @@
 /* How all nodes are, as this one sees it: records say who there is, Raft's
  * configuration who votes, the links and their status who is there. */
-#include "model/formats/wire.h"
+#include "model/formats/msgpack_read.h"
 #include "node/control/api/admin.h"
 #include "node/control/traffic/steering.h"
 
@@ -128,10 +128,10 @@ static void fill(const struct control *control, uint64_t id, const struct node_e
         line->visible = control->visible_index;
         line->is_halted = control->is_halted;
         line->is_low = control->disk.is_low;
-        line->is_quarantined = control->sameness.is_quarantined;
+        line->is_quarantined = control->divergence.is_quarantined;
         line->resolver = resolver_word(control);
         steering_load(control, &line->load);
-        self_count(control, &line->answered, &line->failed, &line->probes);
+        node_status_count(control, &line->answered, &line->failed, &line->probes);
     } else {
         const struct member_peer *peer = peer_of(view, id);
         uint64_t now_ms = control_now_ms(control);
@@ -207,7 +207,7 @@ void members_gather(const struct control *control, struct member_list *ret_list)
             fill(control, id, NULL, &list->lines[list->count++]);
     }
 
-    bool ails = control->sameness.is_split || control->map_space.level == MAP_LEVEL_FULL;
+    bool ails = control->divergence.is_split || control->map_space.level == MAP_LEVEL_FULL;
     for (size_t i = 0; i < list->count; i++) {
         const struct member_line *line = &list->lines[i];
         if (line->has_status && line->visible > furthest)

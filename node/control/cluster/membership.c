@@ -1,18 +1,18 @@
 /* Changes of membership, at the leader: roles, removal, the transfer of leadership.
  *
- * A request says what shall be; the roster (raft/rules/roster.h) gets there step by step.
- * So each answer says whether it is done, and if not, why; asking again is how one
+ * A request says what shall be; the roster (raft/rules/membership_plan.h) gets there step
+ * by step. So each answer says whether it is done, and if not, why; asking again is how one
  * waits, and asking for what is so already changes nothing.
  *
  * A voter is removed in two: first it gives up its vote, with its links standing,
  * so that no quorum is lost on the way; only then its record goes, and with it the
  * links. `force` skips the first, but not for the only voter: without it there would be
  * nobody left to give a vote to another. */
-#include "base/instant.h"
+#include "base/time.h"
 #include "node/control/api/admin.h"
 #include "node/control/core/admin_forms.h"
 #include "node/control/events/events.h"
-#include "raft/fsm/gone.h"
+#include "raft/fsm/tombstones.h"
 
 #include <stdio.h>
 
@@ -207,12 +207,13 @@ static void propose(struct request *request, bool encoded, struct buffer *comman
 }
 
 /* The node tells its place and addresses itself: no region keeps the one it has. The others
- * have no such word; where they cross with what it tells, it tells them again (news.c). */
+ * have no such word; where they cross with what it tells, it tells them again
+ * (raft_events.c). */
 static void propose_role(struct request *request, const struct node_entry *node,
                          struct slice role)
 {
     const struct command_header header = {.number = COMMAND_NODE_UPDATE,
-                                          .wall_ms = instant_wall_ms(),
+                                          .wall_ms = time_wall_ms(),
                                           .actor = request_audit(request)};
     const struct node_record record = {.id = node->id,
                                        .name = slice_from_string(node->name),
@@ -321,7 +322,7 @@ static bool was_removed_before(const struct control *control, struct slice name)
 
     if (env_begin_read(control->env, &txn) != GW_OK)
         return false;
-    bool was = gone_was(txn, name);
+    bool was = tombstone_was(txn, name);
     txn_abort(txn);
     return was;
 }
@@ -330,7 +331,7 @@ static void delete_record(struct request *request, const struct node_entry *node
                           const struct member_line *line)
 {
     const struct command_header header = {.number = COMMAND_NODE_REMOVE,
-                                          .wall_ms = instant_wall_ms(),
+                                          .wall_ms = time_wall_ms(),
                                           .actor = request_audit(request)};
     struct buffer command;
 
@@ -404,7 +405,7 @@ static void explain_waiting(const struct control *control, const struct member_l
                             const struct node_entry *node, const struct member_line *line,
                             char why[256])
 {
-    unsigned willing = 0, named = 0, limit = control->shape.roster.voters;
+    unsigned willing = 0, named = 0, limit = control->shape.membership_plan.voters;
 
     for (size_t i = 0; i < control->nodes.count; i++)
         willing +=
@@ -428,7 +429,8 @@ static void explain_waiting(const struct control *control, const struct member_l
                  limit);
     else
         snprintf(why, 256, "'%s' gets its vote once it has been caught up for %llu s",
-                 node->name, (unsigned long long)control->shape.roster.stable_ms / 1000);
+                 node->name,
+                 (unsigned long long)control->shape.membership_plan.stable_ms / 1000);
 }
 
 /* {"role": "auto|voter|standby|witness"} */

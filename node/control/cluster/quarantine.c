@@ -26,8 +26,8 @@ static void tell_peers(struct control *control, const struct member_list *list,
 {
     for (size_t i = 0; i < list->count; i++) {
         const struct member_line *line = &list->lines[i];
-        bool differs = sameness_differs(&control->sameness, line->id, now_ms);
-        if (differs && !line->is_quarantined && control->sameness.is_split)
+        bool differs = divergence_differs(&control->divergence, line->id, now_ms);
+        if (differs && !line->is_quarantined && control->divergence.is_split)
             log_event(LOG_ERROR, "control", "a node's state differs from this one's",
                       LOG_U64("id", line->id),
                       LOG_STR("name", line->node == NULL ? "" : line->node->name),
@@ -37,14 +37,14 @@ static void tell_peers(struct control *control, const struct member_list *list,
 
 static void changed(struct control *control, bool was_quarantined)
 {
-    bool is_quarantined = control->sameness.is_quarantined;
+    bool is_quarantined = control->divergence.is_quarantined;
 
     if (is_quarantined == was_quarantined)
         return;
     if (is_quarantined)
         log_event(LOG_ERROR, "control", "quarantined",
                   LOG_STR("why", "a majority of the voters is one in having another state"),
-                  LOG_U64("index", control->sameness.differs_at),
+                  LOG_U64("index", control->divergence.differs_at),
                   LOG_STR("effect", "traffic is served as before, writes are refused, "
                                     "leadership is given away"),
                   LOG_STR("next", "stop it and gwctl cluster join --replace, or restore"));
@@ -58,8 +58,8 @@ static void changed(struct control *control, bool was_quarantined)
 
 void quarantine_tick(struct control *control, uint64_t now_ms)
 {
-    struct sameness *sameness = &control->sameness;
-    struct sameness_peer peers[MEMBER_PEERS];
+    struct divergence *divergence = &control->divergence;
+    struct divergence_peer peers[MEMBER_PEERS];
     struct member_list list;
     size_t count = 0;
     const struct cluster_spec *cluster =
@@ -72,7 +72,7 @@ void quarantine_tick(struct control *control, uint64_t now_ms)
         const struct member_line *line = &list.lines[i];
         if (line->id == control->options.identity.node_id)
             continue;
-        peers[count++] = (struct sameness_peer){
+        peers[count++] = (struct divergence_peer){
             .id = line->id,
             .is_voter = line->is_voter,
             .has_told = line->has_digest && line->was_seen,
@@ -81,41 +81,41 @@ void quarantine_tick(struct control *control, uint64_t now_ms)
             .digest = line->digest,
             .told_ms = now_ms > line->seen_ms ? now_ms - line->seen_ms : 1};
     }
-    const struct sameness_news news = {.peers = peers,
-                                       .peer_count = count,
-                                       .id = control->options.identity.node_id,
-                                       .is_voter = is_voter(control),
-                                       .digest_at = digest_at,
-                                       .owner = control->member,
-                                       .commit = control->view->replica.commit,
-                                       .visible = control->view->replica.visible,
-                                       .interval_ms = cluster->proof.interval_ms,
-                                       .lag_ms = cluster->proof.lag_warning_ms};
-    bool was_quarantined = sameness->is_quarantined, was_split = sameness->is_split;
-    bool was_lagging = sameness->is_lagging;
-    if (!sameness_look(sameness, &news, now_ms))
+    const struct divergence_news news = {.peers = peers,
+                                         .peer_count = count,
+                                         .id = control->options.identity.node_id,
+                                         .is_voter = is_voter(control),
+                                         .digest_at = digest_at,
+                                         .owner = control->member,
+                                         .commit = control->view->replica.commit,
+                                         .visible = control->view->replica.visible,
+                                         .interval_ms = cluster->proof.interval_ms,
+                                         .lag_ms = cluster->proof.lag_warning_ms};
+    bool was_quarantined = divergence->is_quarantined, was_split = divergence->is_split;
+    bool was_lagging = divergence->is_lagging;
+    if (!divergence_look(divergence, &news, now_ms))
         return;
-    if (sameness->is_split && !was_split) {
+    if (divergence->is_split && !was_split) {
         log_event(
             LOG_ERROR, "control", "states differ and no majority is one",
             LOG_STR("effect", "nobody is quarantined"),
             LOG_STR("next", "compare gw_state_digest; restore a snapshot from before"));
         tell_peers(control, &list, now_ms);
     }
-    if (sameness->is_lagging != was_lagging)
-        log_event(sameness->is_lagging ? LOG_WARN : LOG_INFO, "control",
-                  sameness->is_lagging ? "applies what was committed too slowly"
-                                       : "applies what was committed in time again",
+    if (divergence->is_lagging != was_lagging)
+        log_event(divergence->is_lagging ? LOG_WARN : LOG_INFO, "control",
+                  divergence->is_lagging ? "applies what was committed too slowly"
+                                         : "applies what was committed in time again",
                   LOG_U64("committed", control->view->replica.commit),
                   LOG_U64("visible", control->view->replica.visible));
     changed(control, was_quarantined);
-    if (sameness->is_quarantined || was_quarantined) /* again: it may be a new member */
-        member_quarantine_set(control->member, sameness->is_quarantined);
+    if (divergence->is_quarantined || was_quarantined) /* again: it may be a new member */
+        member_quarantine_set(control->member, divergence->is_quarantined);
 }
 
 bool quarantine_refuses(struct control *control, struct member_call *call)
 {
-    if (!control->sameness.is_quarantined || call->type != MEMBER_PROPOSE)
+    if (!control->divergence.is_quarantined || call->type != MEMBER_PROPOSE)
         return false;
     control->quarantine_refused++;
     call->result = GW_NOT_LEADER;
@@ -124,9 +124,9 @@ bool quarantine_refuses(struct control *control, struct member_call *call)
 
 bool quarantine_admits(struct request *request)
 {
-    const struct sameness *sameness = &request->control->sameness;
+    const struct divergence *divergence = &request->control->divergence;
 
-    if (!sameness->is_quarantined)
+    if (!divergence->is_quarantined)
         return true;
     request->control->quarantine_refused++;
     /* Another node asked this one as the leader, which it is about to be no more. */
@@ -138,7 +138,7 @@ bool quarantine_admits(struct request *request)
             "this node is quarantined: its state is not that of the majority "
             "(index %llu). Ask another node, or read here with --stale; next: stop "
             "this one and gwctl cluster join --replace, or restore it",
-            (unsigned long long)sameness->differs_at);
+            (unsigned long long)divergence->differs_at);
     return false;
 }
 

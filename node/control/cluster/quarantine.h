@@ -1,4 +1,4 @@
-/* What follows from sameness (raft/rules/sameness.h): a node whose state is not that of a
+/* What follows from sameness (raft/rules/divergence.h): a node whose state is not that of a
  * majority serves on what it had, takes no writes and does not lead, until it agrees
  * again. Control thread. */
 #ifndef GW_NODE_CONTROL_CLUSTER_QUARANTINE_H

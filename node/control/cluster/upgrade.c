@@ -5,8 +5,8 @@
  * of the version before statuses said it. The step is one log entry, proposed only
  * while every member is there and reads the new format: afterwards nobody older can
  * take part, and there is no way back. */
-#include "base/instant.h"
-#include "model/formats/wire.h"
+#include "base/time.h"
+#include "model/formats/msgpack_read.h"
 #include "node/control/api/admin.h"
 #include "raft/fsm/system.h"
 #include "raft/transport/hello.h"
@@ -233,7 +233,7 @@ static bool refuse_standing(struct request *request)
 static void finalize(struct request *request)
 {
     struct control *control = request->control;
-    const struct command_header header = {.wall_ms = instant_wall_ms(),
+    const struct command_header header = {.wall_ms = time_wall_ms(),
                                           .actor = request_audit(request)};
     struct buffer command;
 

@@ -4,7 +4,7 @@
 #include "model/catalog/selector.h"
 #include "model/formats/units.h"
 #include "node/control/api/admin.h"
-#include "node/control/config/laggards.h"
+#include "node/control/config/propagation_wait.h"
 #include "node/control/publish/listener_status.h"
 
 #include <openssl/sha.h>
@@ -88,7 +88,7 @@ static void reply_applied(struct request *request)
     emit_nodes(&emit, request->control);
     listener_status_emit_failed(&emit, request, &write->change);
     emit_key(&emit, "warnings");
-    problems_emit(&write->problems, &emit, true);
+    diagnostics_emit(&write->diagnostics, &emit, true);
     emit_object_end(&emit);
     if (request->out.failed) {
         request_fail(request, GW_NO_MEMORY, "write the answer");
@@ -162,7 +162,7 @@ static void written(struct request *request)
     if (write->dry_run)
         reply_applied(request);
     else
-        laggards_wait(request, write->revision, reply_applied);
+        propagation_wait_wait(request, write->revision, reply_applied);
 }
 
 /* ---- from the proposer ---- */
@@ -200,7 +200,8 @@ static void fail_detail(struct request *request, const struct write *write)
         request->changed = detail.keys;
         request->changed_count = detail.key_listed;
     }
-    request->problems = write->result == GW_INVALID ? &request->write->problems : NULL;
+    request->diagnostics =
+        write->result == GW_INVALID ? &request->write->diagnostics : NULL;
     request_fail_error(request, &err);
 }
 
@@ -380,24 +381,24 @@ void apply_at_revision(struct request *request, struct slice body, uint64_t revi
 
 void apply_post(struct request *request)
 {
-    if (laggards_read(request))
+    if (propagation_wait_read(request))
         request_at_leader(request, begin);
 }
 
 void apply_put(struct request *request)
 {
-    if (laggards_read(request))
+    if (propagation_wait_read(request))
         request_at_leader(request, begin);
 }
 
 void apply_patch(struct request *request)
 {
-    if (laggards_read(request))
+    if (propagation_wait_read(request))
         request_at_leader(request, begin);
 }
 
 void apply_delete(struct request *request)
 {
-    if (laggards_read(request))
+    if (propagation_wait_read(request))
         request_at_leader(request, begin);
 }

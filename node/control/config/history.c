@@ -1,6 +1,6 @@
 /* GET /v1/history: what changed, when, by whom and why, newest first; of one kind or
  * one object by ?kind and ?name. `?limit` revisions, and on with `?before`. */
-#include "base/instant.h"
+#include "base/time.h"
 #include "node/control/api/admin.h"
 #include "node/control/config/history_emit.h"
 #include "store/rewind.h"

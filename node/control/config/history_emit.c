@@ -2,7 +2,7 @@
  * does not know is left out. */
 #include "node/control/config/history_emit.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "model/catalog/resource.h"
 #include "raft/fsm/command.h"
 
@@ -56,9 +56,9 @@ bool history_matches(const struct history_filter *filter, struct slice packed)
 static void emit_header(struct emit *emit, uint64_t revision,
                         const struct history_header *header)
 {
-    char at[INSTANT_TEXT_SIZE];
+    char at[TIME_TEXT_SIZE];
 
-    instant_format(header->wall_ms, at);
+    time_format(header->wall_ms, at);
     emit_key(emit, "revision");
     emit_u64_string(emit, revision);
     emit_key(emit, "at");

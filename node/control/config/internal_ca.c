@@ -51,20 +51,21 @@ static enum result put_root(struct change *change, struct slice chain_pem,
         "\"metadata\":{\"name\":\"" INTERNAL_CA_NAME "\"},\"spec\":{\"warnBefore\":\"90d\","
         "\"chain\":{\"inline\":\"\"},\"key\":{\"inline\":\"\"}}}";
     struct value *root = json_read(&change->arena, slice_from_string(document), err);
-    struct problems problems;
+    struct diagnostics diagnostics;
 
     if (root == NULL)
         return err->code;
     value_get(value_get(value_get(root, "spec"), "chain"), "inline")->text = chain_pem;
     value_get(value_get(value_get(root, "spec"), "key"), "inline")->text = key_pem;
-    problems_init(&problems);
-    struct resource *resource = resource_decode(root, SLICE(""), 0, &problems);
+    diagnostics_init(&diagnostics);
+    struct resource *resource = resource_decode(root, SLICE(""), 0, &diagnostics);
     enum result result = GW_OK;
     if (resource == NULL)
-        result = error_set(err, GW_FAILED, "%.*s", SLICE_ARG(problems_first(&problems)));
+        result =
+            error_set(err, GW_FAILED, "%.*s", SLICE_ARG(diagnostics_first(&diagnostics)));
     else if (!change_put(change, resource, 0))
         result = error_set(err, GW_NO_MEMORY, "out of memory");
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     return result;
 }
 
@@ -100,7 +101,7 @@ static bool can_sign(const struct resource *ca)
 }
 
 void internal_ca_check(const struct catalog *after, const struct change *change,
-                       struct problems *problems)
+                       struct diagnostics *diagnostics)
 {
     const struct slice name = SLICE(INTERNAL_CA_NAME);
     const struct change_item *item = change_find(change, KIND_CERTIFICATE, name);
@@ -117,17 +118,17 @@ void internal_ca_check(const struct catalog *after, const struct change *change,
         return;
     const struct resource *ca = catalog_get(after, KIND_CERTIFICATE, name);
     if (ca == NULL)
-        problems_add(problems, NULL, "in_use",
-                     "Certificate/" INTERNAL_CA_NAME
-                     " cannot be deleted: it signs Certificate/%.*s (spec.internal)",
-                     SLICE_ARG(leaf->name));
+        diagnostics_add(diagnostics, NULL, "in_use",
+                        "Certificate/" INTERNAL_CA_NAME
+                        " cannot be deleted: it signs Certificate/%.*s (spec.internal)",
+                        SLICE_ARG(leaf->name));
     else if (!can_sign(ca))
-        problems_add(problems,
-                     &(struct problem){.item = item->place, .path = SLICE("spec")},
-                     "bad_content",
-                     "Certificate/" INTERNAL_CA_NAME " cannot sign Certificate/%.*s: "
-                     "expected a stored chain that starts with a CA certificate",
-                     SLICE_ARG(leaf->name));
+        diagnostics_add(diagnostics,
+                        &(struct problem){.item = item->place, .path = SLICE("spec")},
+                        "bad_content",
+                        "Certificate/" INTERNAL_CA_NAME " cannot sign Certificate/%.*s: "
+                        "expected a stored chain that starts with a CA certificate",
+                        SLICE_ARG(leaf->name));
 }
 
 enum result internal_ca_issue(const struct chain *ca_chain, EVP_PKEY *ca_key,

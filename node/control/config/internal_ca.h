@@ -2,7 +2,7 @@
  *
  * The CA is the Certificate resource named INTERNAL_CA_NAME, so its key is sealed,
  * replicated, backed up and resealed like any other. Leaf certificates are not stored: each
- * node signs its own in memory (tls_make.c), which needs no leader and no quorum.
+ * node signs its own in memory (tls_contexts.c), which needs no leader and no quorum.
  *
  * Any thread. */
 #ifndef GW_NODE_CONTROL_CONFIG_INTERNAL_CA_H
@@ -18,7 +18,7 @@ enum result internal_ca_provide(struct change *change, const struct catalog *bef
                                 uint64_t now_ms, struct error *err);
 /* Reports a change that leaves internal Certificates in `after` without a usable CA. */
 void internal_ca_check(const struct catalog *after, const struct change *change,
-                       struct problems *problems);
+                       struct diagnostics *diagnostics);
 /* Makes a key and a certificate for `spec`, signed by the CA of `ca_chain` and `ca_key`.
  * It is valid both at `now_ms` and by the cluster's time, which is `correction_ms` later.
  * The caller owns both results, also after a failure. */

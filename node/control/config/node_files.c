@@ -9,7 +9,7 @@
 struct file_review {
     const struct change *change;
     const struct change_item *item;
-    struct problems *problems;
+    struct diagnostics *diagnostics;
     struct table passed[2]; /* paths by enum node_file_use: many Routes may name one file */
 };
 
@@ -39,13 +39,13 @@ static void review_file(void *context, const char *path, const struct field *fie
         .object = slice_from_string(object),
         .is_warning = use == NODE_FILE_PRIVATE || review->change->is_restore ||
                       secrets_is_unchanged(item->stored, path, blob)};
-    problems_add(review->problems, &place, "unsafe_node_file", "%s %s: %s", object, path,
-                 err.text);
+    diagnostics_add(review->diagnostics, &place, "unsafe_node_file", "%s %s: %s", object,
+                    path, err.text);
 }
 
-void node_files_review(const struct change *change, struct problems *problems)
+void node_files_review(const struct change *change, struct diagnostics *diagnostics)
 {
-    struct file_review review = {.change = change, .problems = problems};
+    struct file_review review = {.change = change, .diagnostics = diagnostics};
 
     table_init(&review.passed[NODE_FILE_PRIVATE]);
     table_init(&review.passed[NODE_FILE_SERVED]);

@@ -9,6 +9,6 @@
 /* After change_compare(). A new path of a file that may not be served is an error. Any
  * other forbidden path is a warning. A missing file is neither: it may exist on other
  * nodes. */
-void node_files_review(const struct change *change, struct problems *problems);
+void node_files_review(const struct change *change, struct diagnostics *diagnostics);
 
 #endif

@@ -24,7 +24,7 @@ void proposer_deinit(struct proposer *proposer)
 {
     if (proposer == NULL)
         return;
-    edition_unref(proposer->tentative);
+    catalog_version_unref(proposer->tentative);
     proposer->tentative = NULL;
     member_call_deinit(&proposer->barrier);
 }
@@ -192,7 +192,7 @@ static void check_done(struct job *job)
 
 static void drop_tentative(struct proposer *proposer)
 {
-    edition_unref(proposer->tentative);
+    catalog_version_unref(proposer->tentative);
     proposer->tentative = NULL;
 }
 
@@ -206,7 +206,7 @@ static bool names_revisions(const struct write *write)
 /* Sees to it that there is a tentative edition for the head of the queue. False: wait. */
 static bool make_base(struct proposer *proposer, const struct write *write)
 {
-    struct edition *visible = proposer->hooks.visible(proposer->hooks.owner);
+    struct catalog_version *visible = proposer->hooks.visible(proposer->hooks.owner);
 
     if (visible == NULL)
         return false;
@@ -222,7 +222,7 @@ static bool make_base(struct proposer *proposer, const struct write *write)
         visible->conf_sequence >= proposer->tentative->conf_sequence)
         drop_tentative(proposer);
     if (proposer->tentative == NULL)
-        proposer->tentative = edition_tentative(visible);
+        proposer->tentative = catalog_version_tentative(visible);
     if (proposer->tentative == NULL)
         return false; /* no memory: with the next news of what is visible */
     return !proposer->tentative->is_tentative || !names_revisions(write);

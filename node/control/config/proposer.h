@@ -29,7 +29,7 @@ struct proposer_hooks {
     /* Takes the call; it comes back by proposer_called. */
     void (*post)(void *owner, struct member_call *call);
     /* The newest edition of what is visible, borrowed; NULL: none yet. */
-    struct edition *(*visible)(void *owner);
+    struct catalog_version *(*visible)(void *owner);
     /* Fills write->regions. */
     void (*regions)(void *owner, struct write *write);
     uint64_t (*wall_ms)(void *owner);
@@ -47,9 +47,10 @@ struct proposer {
     struct list_link checking; /* the batch under way */
     bool is_checking;
     struct job job;
-    struct edition *tentative; /* owned; the batch's while one is under way; or NULL */
-    uint64_t revision;         /* of the last one answered */
-    uint64_t rebuild_index;    /* the visible state must have reached it */
+    struct catalog_version
+        *tentative;         /* owned; the batch's while one is under way; or NULL */
+    uint64_t revision;      /* of the last one answered */
+    uint64_t rebuild_index; /* the visible state must have reached it */
     bool is_rebuilding;
     bool is_ready; /* the barrier of this term has been passed */
     bool is_barrier_out;

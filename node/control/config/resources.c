@@ -89,7 +89,7 @@ static void write_resource(struct request *request, const struct catalog *catalo
 struct listing {
     struct job job;
     struct request *request;
-    struct edition *edition;
+    struct catalog_version *catalog_version;
     enum resource_view view;
     enum kind after_kind; /* continue behind this object */
     struct slice after;
@@ -103,13 +103,13 @@ struct listing {
 };
 
 /* The first object of `kind` that may follow the previous page. */
-static struct shelf_cursor page_start(const struct listing *listing, enum kind kind)
+static struct cow_set_cursor page_start(const struct listing *listing, enum kind kind)
 {
-    const struct shelf *shelf = &listing->edition->catalog.shelves[kind];
+    const struct cow_set *cow_set = &listing->catalog_version->catalog.shelves[kind];
 
     if (listing->after.size != 0 && kind == listing->after_kind)
-        return shelf_seek(shelf, shelf_name_order(listing->after));
-    return shelf_first(shelf);
+        return cow_set_seek(cow_set, cow_set_name_order(listing->after));
+    return cow_set_first(cow_set);
 }
 
 static bool is_page_full(const struct listing *listing, uint64_t count)
@@ -128,15 +128,15 @@ static void write_list(struct listing *listing)
     bool more = false;
     struct emit emit;
 
-    request_begin(request, &emit, listing->edition->catalog.revision);
+    request_begin(request, &emit, listing->catalog_version->catalog.revision);
     emit_key(&emit, "items");
     emit_array(&emit);
     for (enum kind kind = listing->after_kind; kind < KIND_COUNT && !more; kind++) {
-        struct shelf_cursor cursor = page_start(listing, kind);
+        struct cow_set_cursor cursor = page_start(listing, kind);
         const struct resource *resource;
         if (request->kind != KIND_NONE && request->kind != kind)
             continue;
-        while ((resource = shelf_next(&cursor)) != NULL) {
+        while ((resource = cow_set_next(&cursor)) != NULL) {
             if (kind == listing->after_kind &&
                 slice_compare(resource->name, listing->after) <= 0)
                 continue;
@@ -166,7 +166,7 @@ static void write_one(struct listing *listing)
 {
     struct request *request = listing->request;
     const struct resource *resource =
-        catalog_get(&listing->edition->catalog, request->kind, request->parts[3]);
+        catalog_get(&listing->catalog_version->catalog, request->kind, request->parts[3]);
 
     if (resource == NULL) {
         error_set(&listing->err, GW_NOT_FOUND, "%s/%.*s did not exist at revision %llu",
@@ -174,7 +174,7 @@ static void write_one(struct listing *listing)
                   (unsigned long long)listing->revision);
         return;
     }
-    write_resource(request, &listing->edition->catalog, resource, listing->view);
+    write_resource(request, &listing->catalog_version->catalog, resource, listing->view);
 }
 
 static void list_run(struct job *job)
@@ -182,13 +182,13 @@ static void list_run(struct job *job)
     struct listing *listing = job->owner;
 
     if (listing->has_revision) {
-        struct edition *earlier =
-            rewind_edition(listing->request->control->env, listing->edition,
-                           listing->revision, &listing->err);
+        struct catalog_version *earlier =
+            rewind_catalog_version(listing->request->control->env, listing->catalog_version,
+                                   listing->revision, &listing->err);
         if (earlier == NULL)
             return;
-        edition_unref(listing->edition);
-        listing->edition = earlier;
+        catalog_version_unref(listing->catalog_version);
+        listing->catalog_version = earlier;
     }
     if (listing->is_one)
         write_one(listing);
@@ -202,8 +202,8 @@ static void list_done(struct job *job)
     struct request *request = listing->request;
     struct error err = listing->err;
 
-    request->revision = listing->edition->catalog.revision;
-    edition_unref(listing->edition);
+    request->revision = listing->catalog_version->catalog.revision;
+    catalog_version_unref(listing->catalog_version);
     free(listing);
     if (err.code != GW_OK)
         request_fail_error(request, &err);
@@ -249,7 +249,7 @@ static void list(struct request *request)
                      SLICE_ARG(text));
         return;
     }
-    listing->edition = edition_ref(request->control->visible);
+    listing->catalog_version = catalog_version_ref(request->control->visible);
     job_start(&listing->job, request->control->loop, list_run, list_done, listing);
 }
 

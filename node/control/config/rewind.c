@@ -47,21 +47,24 @@ static bool take_item(void *owner, const struct history_item *item)
     return rewinding->result == GW_OK && rewinding->only.size == 0;
 }
 
-enum result rewind_change(struct env *env, const struct edition *edition, uint64_t revision,
-                          struct slice only, struct change *change, struct error *err)
+enum result rewind_change(struct env *env, const struct catalog_version *catalog_version,
+                          uint64_t revision, struct slice only, struct change *change,
+                          struct error *err)
 {
     struct rewinding rewinding = {.only = only, .change = change, .err = err};
     struct txn *txn;
 
     change_init(change);
-    if (revision > edition->catalog.revision)
-        return error_set(
-            err, GW_NOT_FOUND, "there is no revision %llu yet: the newest is %llu",
-            (unsigned long long)revision, (unsigned long long)edition->catalog.revision);
+    if (revision > catalog_version->catalog.revision)
+        return error_set(err, GW_NOT_FOUND,
+                         "there is no revision %llu yet: the newest is %llu",
+                         (unsigned long long)revision,
+                         (unsigned long long)catalog_version->catalog.revision);
     enum result result = env_begin_read(env, &txn);
     if (result != GW_OK)
         return error_set(err, result, "read the history: %s", result_text(result));
-    result = rewind_to(txn, revision, edition->catalog.revision, take_item, &rewinding);
+    result =
+        rewind_to(txn, revision, catalog_version->catalog.revision, take_item, &rewinding);
     if (result == GW_COMPACTED)
         compacted(txn, revision, err);
     else if (result != GW_OK)
@@ -72,33 +75,34 @@ enum result rewind_change(struct env *env, const struct edition *edition, uint64
     return result;
 }
 
-struct edition *rewind_edition(struct env *env, const struct edition *edition,
-                               uint64_t revision, struct error *err)
+struct catalog_version *
+rewind_catalog_version(struct env *env, const struct catalog_version *catalog_version,
+                       uint64_t revision, struct error *err)
 {
-    struct edition *earlier = edition_new();
+    struct catalog_version *earlier = catalog_version_new();
     struct change change;
 
     enum result result =
-        rewind_change(env, edition, revision, (struct slice){0}, &change, err);
+        rewind_change(env, catalog_version, revision, (struct slice){0}, &change, err);
     if (result == GW_OK && earlier != NULL)
-        catalog_clone(&edition->catalog, &earlier->catalog);
+        catalog_clone(&catalog_version->catalog, &earlier->catalog);
     if (result == GW_OK &&
         (earlier == NULL || !catalog_apply(&earlier->catalog, &change, NULL, NULL)))
         result = error_set(err, GW_NO_MEMORY, "rewind the catalog");
     change_deinit(&change);
     if (result != GW_OK) {
-        edition_unref(earlier);
+        catalog_version_unref(earlier);
         return NULL;
     }
     earlier->catalog.revision = revision;
     return earlier;
 }
 
-enum result rewind_last(struct env *env, const struct edition *edition, struct slice only,
-                        uint64_t *ret_revision, struct error *err)
+enum result rewind_last(struct env *env, const struct catalog_version *catalog_version,
+                        struct slice only, uint64_t *ret_revision, struct error *err)
 {
     struct txn *txn;
-    uint64_t last = edition->catalog.revision, oldest = 0;
+    uint64_t last = catalog_version->catalog.revision, oldest = 0;
     bool reaches = false;
 
     enum result result = env_begin_read(env, &txn);
@@ -112,7 +116,7 @@ enum result rewind_last(struct env *env, const struct edition *edition, struct s
         result =
             error_set(err, GW_NOT_FOUND, "%.*s%s", SLICE_ARG(only),
                       only.size == 0 ? "nothing has been changed yet" : " was never there");
-    else if (last > edition->catalog.revision)
+    else if (last > catalog_version->catalog.revision)
         result = error_set(err, GW_AGAIN, "the configuration is changing");
     else if (!reaches || last == 0)
         result = error_set(err, GW_COMPACTED,

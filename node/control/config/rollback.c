@@ -6,7 +6,7 @@
  * configuration still is the one it was found for. The history holds resources, so
  * members, tokens, bans and verdicts are out of its reach. */
 #include "node/control/api/admin.h"
-#include "node/control/config/laggards.h"
+#include "node/control/config/propagation_wait.h"
 #include "node/control/config/rewind.h"
 #include "node/control/core/admin_forms.h"
 
@@ -16,7 +16,7 @@
 struct rollback {
     struct job job;
     struct request *request;
-    struct edition *edition;
+    struct catalog_version *catalog_version;
     bool has_to;
     uint64_t to;
     struct slice key; /* empty: everything */
@@ -27,7 +27,7 @@ struct rollback {
 
 static void rollback_free(struct rollback *rollback)
 {
-    edition_unref(rollback->edition);
+    catalog_version_unref(rollback->catalog_version);
     free(rollback);
 }
 
@@ -48,7 +48,7 @@ static void keep_revocations(struct resource *resource, const struct resource *n
 static void write_body(struct rollback *rollback, struct change *change)
 {
     struct buffer *out = &rollback->request->prepared;
-    const struct catalog *catalog = &rollback->edition->catalog;
+    const struct catalog *catalog = &rollback->catalog_version->catalog;
     size_t kept = 0;
     struct emit emit;
 
@@ -84,10 +84,10 @@ static void rollback_run(struct job *job)
     struct env *env = rollback->request->control->env;
     struct change change;
 
-    if (!rollback->has_to && rewind_last(env, rollback->edition, rollback->key,
+    if (!rollback->has_to && rewind_last(env, rollback->catalog_version, rollback->key,
                                          &rollback->to, &rollback->err) != GW_OK)
         return;
-    if (rewind_change(env, rollback->edition, rollback->to, rollback->key, &change,
+    if (rewind_change(env, rollback->catalog_version, rollback->to, rollback->key, &change,
                       &rollback->err) == GW_OK)
         write_body(rollback, &change);
     change_deinit(&change);
@@ -112,7 +112,7 @@ static void rollback_done(struct job *job)
 {
     struct rollback *rollback = job->owner;
     struct request *request = rollback->request;
-    uint64_t revision = rollback->edition->catalog.revision;
+    uint64_t revision = rollback->catalog_version->catalog.revision;
     struct error err = rollback->err;
 
     /* "As of R" is of everything; undoing a change leaves alone what it did not touch. */
@@ -151,7 +151,7 @@ static bool read_key(struct rollback *rollback, struct slice kind_text, struct s
     return true;
 }
 
-static bool read_wish(struct rollback *rollback, struct error *err)
+static bool read_request(struct rollback *rollback, struct error *err)
 {
     struct request *request = rollback->request;
     const struct value *body =
@@ -180,12 +180,12 @@ static void begin(struct request *request)
         return;
     }
     rollback->request = request;
-    if (!read_wish(rollback, &err)) {
+    if (!read_request(rollback, &err)) {
         free(rollback);
         request_fail_error(request, &err);
         return;
     }
-    rollback->edition = edition_ref(request->control->visible);
+    rollback->catalog_version = catalog_version_ref(request->control->visible);
     job_start(&rollback->job, request->control->loop, rollback_run, rollback_done,
               rollback);
 }
@@ -199,6 +199,6 @@ static void begin_at_leader(struct request *request)
 
 void rollback_post(struct request *request)
 {
-    if (laggards_read(request))
+    if (propagation_wait_read(request))
         request_at_leader(request, begin_at_leader);
 }

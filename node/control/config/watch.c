@@ -241,7 +241,7 @@ static bool is_blind(const struct watch *watch)
     const struct control *control = watch->control;
 
     return control->is_draining || control->is_halted || control->is_removed ||
-           (!watch->is_stale && (control->sameness.is_quarantined ||
+           (!watch->is_stale && (control->divergence.is_quarantined ||
                                  control_lag_ms(control) > WATCH_LEADERLESS_MS));
 }
 

@@ -9,8 +9,8 @@
  * changes can be resumed though the history has moved on. */
 #include "node/control/config/watch_events.h"
 
-#include "base/instant.h"
-#include "base/plant.h"
+#include "base/injected_bug.h"
+#include "base/time.h"
 #include "model/catalog/resource.h"
 #include "node/control/config/history_emit.h"
 #include "raft/fsm/command.h"
@@ -39,10 +39,10 @@ static enum result write_event(struct buffer *text, const struct replay_entry *e
                                struct slice name, struct error *err)
 {
     const char *action = history_action_word(item->action);
-    char at[INSTANT_TEXT_SIZE];
+    char at[TIME_TEXT_SIZE];
     struct emit emit;
 
-    instant_format(entry->header.wall_ms, at);
+    time_format(entry->header.wall_ms, at);
     buffer_printf(text, "event: %s\ndata: ", action);
     emit_init(&emit, text, false);
     emit_object(&emit);

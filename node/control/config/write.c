@@ -3,7 +3,7 @@
  * repeated, which is rare. */
 #include "node/control/config/write.h"
 
-#include "base/plant.h"
+#include "base/injected_bug.h"
 #include "model/catalog/config_limits.h"
 #include "model/catalog/resource_list.h"
 #include "node/control/config/internal_ca.h"
@@ -15,7 +15,7 @@
 void write_init(struct write *write)
 {
     memset(write, 0, sizeof *write);
-    problems_init(&write->problems);
+    diagnostics_init(&write->diagnostics);
     change_init(&write->change);
     buffer_init(&write->command, 0);
     buffer_init(&write->detail, 0);
@@ -27,7 +27,7 @@ void write_deinit(struct write *write)
     if (write == NULL)
         return;
     secret_keys_wipe(&write->keys);
-    problems_deinit(&write->problems);
+    diagnostics_deinit(&write->diagnostics);
     change_deinit(&write->change);
     buffer_deinit(&write->command);
     buffer_deinit(&write->detail);
@@ -36,8 +36,8 @@ void write_deinit(struct write *write)
 
 void write_reset(struct write *write)
 {
-    problems_deinit(&write->problems);
-    problems_init(&write->problems);
+    diagnostics_deinit(&write->diagnostics);
+    diagnostics_init(&write->diagnostics);
     change_deinit(&write->change);
     change_init(&write->change);
     buffer_reset(&write->command);
@@ -57,10 +57,10 @@ static enum result fail(struct write *write, enum result result)
 }
 
 /* Whether nothing is wrong but that what shall be deleted is not there. */
-static bool all_not_found(const struct problems *problems)
+static bool all_not_found(const struct diagnostics *diagnostics)
 {
-    for (size_t i = 0; i < problems->count; i++) {
-        const struct problem *problem = &problems->items[i];
+    for (size_t i = 0; i < diagnostics->count; i++) {
+        const struct problem *problem = &diagnostics->items[i];
         if (!problem->is_warning && !slice_equal(problem->code, SLICE("not_found")))
             return false;
     }
@@ -68,11 +68,11 @@ static bool all_not_found(const struct problems *problems)
 }
 
 /* The sentence of a refusal is its first error. */
-static enum result fail_problems(struct write *write)
+static enum result fail_diagnostics(struct write *write)
 {
-    struct slice first = problems_first(&write->problems);
-    size_t more = write->problems.errors - 1;
-    enum result code = all_not_found(&write->problems) ? GW_NOT_FOUND : GW_INVALID;
+    struct slice first = diagnostics_first(&write->diagnostics);
+    size_t more = write->diagnostics.errors - 1;
+    enum result code = all_not_found(&write->diagnostics) ? GW_NOT_FOUND : GW_INVALID;
 
     if (more == 0)
         error_set(&write->err, code, "%.*s", SLICE_ARG(first));
@@ -114,10 +114,10 @@ static enum result check_preconditions(struct write *write, const struct resourc
 
 /* Something did not decode: what else is wrong is found all the same, so that one
  * answer tells everything. */
-static enum result fail_decoded(struct write *write, const struct edition *base)
+static enum result fail_decoded(struct write *write, const struct catalog_version *base)
 {
     struct catalog after;
-    struct problems ignored;
+    struct diagnostics ignored;
     size_t changed;
 
     catalog_clone(&base->catalog, &after);
@@ -125,20 +125,20 @@ static enum result fail_decoded(struct write *write, const struct edition *base)
         catalog_deinit(&after);
         return no_memory(write);
     }
-    problems_init(&ignored); /* so that the review knows which objects are unchanged */
+    diagnostics_init(&ignored); /* so that the review knows which objects are unchanged */
     change_compare(&write->change, &base->catalog, write->wall_ms, write->actor, &changed,
                    &ignored);
-    problems_deinit(&ignored);
+    diagnostics_deinit(&ignored);
     catalog_check(&after, &write->change, write->regions, write->region_count,
-                  &write->problems);
+                  &write->diagnostics);
     catalog_deinit(&after);
-    return fail_problems(write);
+    return fail_diagnostics(write);
 }
 
 /* "preconditions": [{"kind", "name", "revision"}]: of any number of resources, touched by
  * the change or not; revision 0: it must not exist. They are judged here alone: the entry
  * is applied only where the configuration is the one that this was judged by. */
-static enum result check_conditions(struct write *write, const struct edition *base,
+static enum result check_conditions(struct write *write, const struct catalog_version *base,
                                     const struct value *list)
 {
     struct command_detail detail = {.text = SLICE("not at the revision expected")};
@@ -176,12 +176,12 @@ static enum result check_conditions(struct write *write, const struct edition *b
     return fail(write, GW_PRECONDITION);
 }
 
-static enum result put_value(struct write *write, const struct edition *base,
+static enum result put_value(struct write *write, const struct catalog_version *base,
                              const struct value *root)
 {
     const struct change_item *twin;
     const struct resource *resource = change_decode_object(
-        &write->change, root, (struct slice){0}, 0, &twin, &write->problems);
+        &write->change, root, (struct slice){0}, 0, &twin, &write->diagnostics);
 
     if (resource == NULL || resource->is_broken)
         return fail_decoded(write, base);
@@ -195,7 +195,7 @@ static enum result put_value(struct write *write, const struct edition *base,
     return GW_OK;
 }
 
-static enum result patch(struct write *write, const struct edition *base,
+static enum result patch(struct write *write, const struct catalog_version *base,
                          const struct resource *old, const struct value *body)
 {
     if (old == NULL)
@@ -211,7 +211,7 @@ static enum result patch(struct write *write, const struct edition *base,
 }
 
 /* Body and base catalog into the change. */
-static enum result read_change(struct write *write, const struct edition *base)
+static enum result read_change(struct write *write, const struct catalog_version *base)
 {
     const struct catalog *before = &base->catalog;
     struct value *body = NULL;
@@ -224,14 +224,14 @@ static enum result read_change(struct write *write, const struct edition *base)
             return fail(write, write->err.code == GW_OK ? GW_MALFORMED : write->err.code);
     }
     if (write->type == WRITE_APPLY) {
-        body = resource_list_to_apply_body(&write->arena, body, &write->problems);
+        body = resource_list_to_apply_body(&write->arena, body, &write->diagnostics);
         if (body == NULL)
             return fail_decoded(write, base);
         enum result conditions =
             check_conditions(write, base, value_get(body, "preconditions"));
         if (conditions != GW_OK)
             return conditions;
-        if (!change_decode(&write->change, body, &write->problems))
+        if (!change_decode(&write->change, body, &write->diagnostics))
             return fail_decoded(write, base);
         if (write->has_prune && !change_prune(&write->change, before, write->prune))
             return no_memory(write);
@@ -278,8 +278,8 @@ static void check_cluster_name(struct write *write)
             .item = item->place,
             .path = SLICE("metadata.name"),
             .object = arena_printf(&write->arena, "Cluster/%.*s", SLICE_ARG(item->name))};
-        problems_add(
-            &write->problems, &place, "other_cluster",
+        diagnostics_add(
+            &write->diagnostics, &place, "other_cluster",
             "Cluster/%.*s: this cluster is named '%.*s'; is the file another cluster's?",
             SLICE_ARG(item->name), SLICE_ARG(write->cluster_name));
     }
@@ -324,8 +324,8 @@ static void report_newer_field(void *context, const char *path, uint64_t needed)
     const struct newer_field_report *report = context;
     const struct change_item *item = report->item;
 
-    problems_add(
-        &report->write->problems,
+    diagnostics_add(
+        &report->write->diagnostics,
         &(struct problem){.item = item->place, .path = slice_from_string(path)}, "format",
         "%s/%.*s %s needs stored format %llu: upgrade every node, then run "
         "gwctl cluster upgrade finalize",
@@ -346,10 +346,10 @@ static void check_formats(struct write *write)
         const bool is_policy = item->kind == KIND_POLICY || item->kind == KIND_ROUTE;
         const struct problem place = {.item = item->place,
                                       .path = is_policy ? SLICE("spec") : SLICE("kind")};
-        problems_add(&write->problems, &place, "format",
-                     "%s %s needs stored format %llu: gwctl cluster upgrade finalize",
-                     is_policy ? "such a denyList, auth or authorize in a" : "a",
-                     kind_name(item->kind), (unsigned long long)needed);
+        diagnostics_add(&write->diagnostics, &place, "format",
+                        "%s %s needs stored format %llu: gwctl cluster upgrade finalize",
+                        is_policy ? "such a denyList, auth or authorize in a" : "a",
+                        kind_name(item->kind), (unsigned long long)needed);
     }
 }
 
@@ -359,10 +359,10 @@ static enum result check_rights(struct write *write, const struct catalog *befor
     for (size_t i = 0; write->rights != NULL && i < write->change.count; i++) {
         const struct change_item *item = &write->change.items[i];
         if (item->action != CHANGE_UNCHANGED &&
-            (!rights_may_write(write->rights, item->kind, &write->err) ||
-             !rights_may_name_files(write->rights,
-                                    catalog_get(before, item->kind, item->name),
-                                    item->resource, &write->err)))
+            (!rbac_may_write(write->rights, item->kind, &write->err) ||
+             !rbac_may_name_files(write->rights,
+                                  catalog_get(before, item->kind, item->name),
+                                  item->resource, &write->err)))
             return fail(write, write->err.code);
     }
     return GW_OK;
@@ -371,18 +371,18 @@ static enum result check_rights(struct write *write, const struct catalog *befor
 /* Seals the secrets, finds what changes, and checks that the caller may change it. */
 static enum result compare_and_authorize(struct write *write, const struct catalog *before)
 {
-    struct secret_author author = {.operator_name = rights_operator_name(write->rights),
+    struct secret_author author = {.operator_name = rbac_operator_name(write->rights),
                                    .is_rotation = write->is_rotation,
                                    .stores_owners = write->format >= 7};
 
     table_init(&author.supplied);
     if (write->has_keys)
-        secrets_settle(&write->keys, &write->change, before, &author, &write->problems);
+        secrets_settle(&write->keys, &write->change, before, &author, &write->diagnostics);
     enum result result =
         change_compare(&write->change, before, write->wall_ms, write->actor,
-                       &write->changed_count, &write->problems)
+                       &write->changed_count, &write->diagnostics)
             ? check_rights(write, before)
-            : fail_problems(write);
+            : fail_diagnostics(write);
     if (result == GW_OK && secret_rights_check(&author, before, &write->change,
                                                write->is_restore, &write->err) != GW_OK)
         result = fail(write, write->err.code);
@@ -399,7 +399,7 @@ static bool has_kind(const struct change *change, enum kind kind)
 }
 
 /* With the change applied to `base`. */
-static enum result check_after(struct write *write, struct edition *base,
+static enum result check_after(struct write *write, struct catalog_version *base,
                                struct catalog_undo *undo)
 {
     struct catalog before = {0};
@@ -413,22 +413,23 @@ static enum result check_after(struct write *write, struct edition *base,
         return no_memory(write);
     }
     enum result last =
-        has_admins ? rights_check_last(&before, &base->catalog, write->wall_ms, &write->err)
+        has_admins ? rbac_check_last(&before, &base->catalog, write->wall_ms, &write->err)
                    : GW_OK;
     catalog_deinit(&before);
     if (last != GW_OK)
         return fail(write, last);
     check_cluster_name(write);
     check_formats(write);
-    internal_ca_check(&base->catalog, &write->change, &write->problems);
+    internal_ca_check(&base->catalog, &write->change, &write->diagnostics);
     write->change.is_restore = write->is_restore || write->is_rotation;
-    config_limits_check(&base->catalog, &write->change, write->format, &write->problems);
-    node_files_review(&write->change, &write->problems);
+    config_limits_check(&base->catalog, &write->change, write->format, &write->diagnostics);
+    node_files_review(&write->change, &write->diagnostics);
     const bool is_valid = catalog_check(&base->catalog, &write->change, write->regions,
-                                        write->region_count, &write->problems);
+                                        write->region_count, &write->diagnostics);
     if (write->is_strict)
-        problems_promote_warnings(&write->problems);
-    return is_valid && !problems_failed(&write->problems) ? GW_OK : fail_problems(write);
+        diagnostics_promote_warnings(&write->diagnostics);
+    return is_valid && !diagnostics_failed(&write->diagnostics) ? GW_OK
+                                                                : fail_diagnostics(write);
 }
 
 static void item_key(struct arena *arena, const struct change_item *item,
@@ -441,7 +442,7 @@ static void item_key(struct arena *arena, const struct change_item *item,
 
 /* One entry, all or nothing. Values are packed into one buffer first, so that
  * slices of it are taken only once it no longer moves. */
-static enum result encode(struct write *write, const struct edition *base)
+static enum result encode(struct write *write, const struct catalog_version *base)
 {
     struct transaction_item *items =
         arena_zalloc(&write->arena, (write->changed_count + 1) * sizeof *items);
@@ -479,8 +480,8 @@ static enum result encode(struct write *write, const struct edition *base)
     struct slice message =
         write->change.message.size != 0 ? write->change.message : write->message;
     if (write->format < 2 && message.size != 0) {
-        problems_add(
-            &write->problems, &(struct problem){.is_warning = true}, "format",
+        diagnostics_add(
+            &write->diagnostics, &(struct problem){.is_warning = true}, "format",
             "the message is not kept before stored format 2: gwctl cluster upgrade");
         message = (struct slice){0};
     }
@@ -512,21 +513,21 @@ static enum result encode(struct write *write, const struct edition *base)
 
 /* The session has answered this request: nothing is checked or proposed again. The
  * items are read for their names only. */
-static void read_names(struct write *write, const struct edition *base)
+static void read_names(struct write *write, const struct catalog_version *base)
 {
     enum result result = write->result;
 
     if (read_change(write, base) == GW_OK)
         change_compare(&write->change, &base->catalog, write->wall_ms, write->actor,
-                       &write->changed_count, &write->problems);
-    problems_deinit(&write->problems);
-    problems_init(&write->problems);
+                       &write->changed_count, &write->diagnostics);
+    diagnostics_deinit(&write->diagnostics);
+    diagnostics_init(&write->diagnostics);
     write->changed_count = 0;
     write->err = ERROR_NONE;
     write->result = result;
 }
 
-void write_check(struct write *write, struct edition *base)
+void write_check(struct write *write, struct catalog_version *base)
 {
     struct catalog_undo undo = {0};
 

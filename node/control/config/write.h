@@ -6,8 +6,8 @@
 
 #include "base/list.h"
 #include "model/catalog/change.h"
-#include "node/control/core/rights.h"
-#include "node/control/util/edition.h"
+#include "node/control/core/rbac.h"
+#include "node/control/util/catalog_version.h"
 #include "node/control/util/job.h"
 #include "pki/secret.h"
 #include "raft/member/member.h"
@@ -52,16 +52,16 @@ struct write {
     bool has_client;
     uint8_t client[16];
     struct slice actor;
-    struct slice audit;          /* the same, with from where; empty: `actor` says all */
-    const struct rights *rights; /* of who wishes it; NULL: the cluster itself does */
+    struct slice audit;        /* the same, with from where; empty: `actor` says all */
+    const struct rbac *rights; /* of who wishes it; NULL: the cluster itself does */
     void *owner;
     write_done_fn done;
 
     /* What came of it. */
     enum result result;
     struct error err;
-    struct problems problems; /* errors of GW_INVALID, and warnings */
-    struct change change;     /* with every item's action */
+    struct diagnostics diagnostics; /* errors of GW_INVALID, and warnings */
+    struct change change;           /* with every item's action */
     size_t changed_count;
     uint64_t revision;
     uint64_t mod_revision; /* of what a PUT or PATCH without effect found */
@@ -94,6 +94,6 @@ void write_deinit(struct write *write);
 void write_reset(struct write *write);
 /* Fills result, problems, change and command, against `base`, which then holds the change
  * too and is tentative, where it shall be proposed; else `base` stays as it was. */
-void write_check(struct write *write, struct edition *base);
+void write_check(struct write *write, struct catalog_version *base);
 
 #endif

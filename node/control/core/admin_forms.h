@@ -3,7 +3,7 @@
 #ifndef GW_NODE_CONTROL_CORE_ADMIN_FORMS_H
 #define GW_NODE_CONTROL_CORE_ADMIN_FORMS_H
 
-#include "model/value/form.h"
+#include "model/value/body_fields.h"
 
 extern const struct form ban_form, breaker_form, certs_rotate_form, drill_form,
     explain_form, explain_header_form, fault_form, health_form, keys_export_form,

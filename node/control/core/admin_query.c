@@ -151,8 +151,8 @@ static enum result check_known(const struct query_rules *rules, struct slice que
 }
 
 static enum result check_unknown(const struct query_rules *rules,
-                                 const struct query_item *item, struct problems *warnings,
-                                 struct error *err)
+                                 const struct query_item *item,
+                                 struct diagnostics *warnings, struct error *err)
 {
     const char *meant = find_near_miss(rules, item->name);
     struct slice shown = item->name;
@@ -173,9 +173,9 @@ static enum result check_unknown(const struct query_rules *rules,
         return error_set(err, GW_MALFORMED,
                          "unknown query parameter '%.*s' (did you mean '%s'?)",
                          SHOWN(shown), meant);
-    problems_warn_once(warnings, &(struct problem){.is_warning = true}, item->name,
-                       "unknown_parameter", "unknown query parameter '%.*s' was ignored",
-                       SHOWN(item->name));
+    diagnostics_warn_once(warnings, &(struct problem){.is_warning = true}, item->name,
+                          "unknown_parameter", "unknown query parameter '%.*s' was ignored",
+                          SHOWN(item->name));
     return GW_OK;
 }
 
@@ -194,7 +194,7 @@ static const struct query_parameter *find_after_semicolon(const struct query_rul
 }
 
 enum result query_check(const struct query_rules *rules, struct slice query,
-                        struct problems *warnings, struct error *err)
+                        struct diagnostics *warnings, struct error *err)
 {
     struct slice rest = query, unknown = {0}, strict;
     struct query_item item;

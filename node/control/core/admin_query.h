@@ -7,7 +7,7 @@
 #define GW_NODE_CONTROL_CORE_ADMIN_QUERY_H
 
 #include "base/error.h"
-#include "model/value/problems.h"
+#include "model/value/diagnostics.h"
 
 enum query_type {
     QUERY_TEXT,
@@ -37,7 +37,7 @@ query_declared(const struct query_parameter *const *parameters, struct slice nam
 /* Returns GW_MALFORMED if the request must be rejected. Otherwise it adds a warning to
  * `warnings` for each parameter that a write ignores. */
 enum result query_check(const struct query_rules *rules, struct slice query,
-                        struct problems *warnings, struct error *err);
+                        struct diagnostics *warnings, struct error *err);
 /* Appends the JSON object `body` to `out`, with the elements of the non-empty JSON array
  * `warnings` added to its key "warnings". */
 void query_merge_warnings(struct buffer *out, struct slice body, struct slice warnings);

@@ -11,7 +11,7 @@
 
 #include "model/formats/types.h"
 #include "node/observe/metrics.h"
-#include "node/snapshot/snapshot.h"
+#include "node/runtime_config/runtime_config.h"
 #include "pki/identity.h"
 #include "raft/fsm/command.h"
 
@@ -19,15 +19,15 @@
 
 struct banned;
 struct env;
-struct foresight;
+struct dry_run_result;
 struct member;
 struct member_forwarded;
 struct member_view;
-struct pulses;
+struct route_stats;
 struct quota_table;
 struct limit_hits;
 struct failure_times;
-struct strikes;
+struct failure_table;
 
 #define CONTROL_VERSION "0.1.0"
 
@@ -56,7 +56,7 @@ struct control_side {
     void *owner;
     unsigned workers;
     /* Takes one reference of the snapshot and the descriptors. */
-    void (*publish)(void *owner, unsigned worker, struct snapshot *snapshot,
+    void (*publish)(void *owner, unsigned worker, struct runtime_config *runtime,
                     const struct control_socket *sockets, size_t count);
     void (*drain)(void *owner, uint32_t delay_ms, uint32_t wait_ms);
     /* See worker_leave. */
@@ -67,12 +67,12 @@ struct control_side {
     void (*relay)(void *owner, int fd);
     /* Who is shut out from now on, NULL: nobody; shares it. */
     void (*ban)(void *owner, unsigned worker, struct banned *banned);
-    struct pulses *pulses;                     /* likewise */
-    struct strikes *strikes;                   /* of all workers; they outlive control */
+    struct route_stats *route_stats;           /* likewise */
+    struct failure_table *strikes;             /* of all workers; they outlive control */
     const struct quota_table *quotas;          /* likewise */
     struct limit_hits *limit_hits;             /* likewise */
     const struct failure_times *failure_times; /* likewise */
-    void (*foresee)(struct foresight *sight);
+    void (*dry_run)(struct dry_run_result *observation);
     /* See recall_find. */
     bool (*recall)(void *owner, struct slice request_id, struct buffer *out);
     /* See spans_take. */
@@ -84,7 +84,7 @@ struct control_side {
 struct control_health {
     void *owner;
     /* `board` and `env` are there until `close` has returned. */
-    enum result (*open)(void *owner, struct board *board, struct env *env,
+    enum result (*open)(void *owner, struct health_state *health_state, struct env *env,
                         struct error *err);
     void (*close)(void *owner);
     /* From its return on no other member is called; NULL: none. */
@@ -92,7 +92,7 @@ struct control_health {
     void (*view)(void *owner, const struct member_view *view);
     void (*visible)(void *owner);
     /* Takes one reference of the snapshot. */
-    void (*publish)(void *owner, struct snapshot *snapshot);
+    void (*publish)(void *owner, struct runtime_config *runtime);
     /* Takes it: another node's word on verdicts. */
     void (*forwarded)(void *owner, struct member_forwarded *forwarded);
 };

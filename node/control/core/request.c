@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "model/catalog/selector.h"
 #include "node/control/api/admin_routes.h"
-#include "node/control/core/request_inner.h"
+#include "node/control/core/request_internal.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -100,7 +100,7 @@ static void write_source(const struct address *address, char out[ADDRESS_TEXT_SI
 }
 
 struct request *request_from_call(struct control *control, struct http_call *call,
-                                  const struct rights *rights)
+                                  const struct rbac *rights)
 {
     struct request *request = request_new(control);
     char source[ADDRESS_TEXT_SIZE] = "";
@@ -326,7 +326,7 @@ void request_fail_error(struct request *request, const struct error *err)
 {
     struct buffer body;
     const struct problem_extra extra = {
-        .problems = request->problems,
+        .diagnostics = request->diagnostics,
         .revision = request->control->visible == NULL
                         ? 0
                         : request->control->visible->catalog.revision,

@@ -4,10 +4,10 @@
 #ifndef GW_NODE_CONTROL_CORE_REQUEST_H
 #define GW_NODE_CONTROL_CORE_REQUEST_H
 
-#include "model/value/form.h"
+#include "model/value/body_fields.h"
 #include "model/value/problem_document.h"
-#include "node/control/core/rights.h"
-#include "node/control/core/room.h"
+#include "node/control/core/control_internal.h"
+#include "node/control/core/rbac.h"
 
 #define REQUEST_PATH_PARTS 5
 #define REQUEST_TRIES      5
@@ -27,9 +27,9 @@ struct request {
     /* Borrowed from the call or the forwarded payload. */
     struct slice method, path, query, body;
     struct slice if_match, if_none_match, idempotency_key, content_type;
-    struct slice actor;   /* "admin:ann", "socket" */
-    struct slice source;  /* the address he came from; empty: the socket */
-    struct rights rights; /* his */
+    struct slice actor;  /* "admin:ann", "socket" */
+    struct slice source; /* the address he came from; empty: the socket */
+    struct rbac rights;  /* his */
     struct slice parts[REQUEST_PATH_PARTS]; /* of the path behind /v1, decoded */
     size_t part_count;
     bool is_from_format_6_gwctl;
@@ -44,9 +44,9 @@ struct request {
 
     /* For the answer. */
     char etag[24];
-    char allow[64];            /* of 405 */
-    uint64_t revision;         /* header gw-revision; 0: this node's */
-    struct problems *problems; /* borrowed */
+    char allow[64];                  /* of 405 */
+    uint64_t revision;               /* header gw-revision; 0: this node's */
+    struct diagnostics *diagnostics; /* borrowed */
     const struct slice *changed;
     size_t changed_count;
     struct slice query_warnings; /* a JSON array for the response body; empty: none */
@@ -61,7 +61,7 @@ struct request {
     struct slice selector;
     enum kind kind;
 
-    /* laggards.c */
+    /* propagation_wait.c */
     uint64_t wait_ms, wait_revision;
     struct slice wait_region; /* empty: all */
     uint64_t *awaited;        /* node ids, in the arena */
@@ -72,7 +72,7 @@ struct request {
 
 /* From the HTTP server. */
 struct request *request_from_call(struct control *control, struct http_call *call,
-                                  const struct rights *rights);
+                                  const struct rbac *rights);
 /* From another node: takes `forwarded`. NULL: it did not decode, and is answered. */
 struct request *request_from_forwarded(struct control *control,
                                        struct member_forwarded *forwarded);

@@ -3,10 +3,10 @@
  * It goes on by continuation: each wait keeps the function to run next. What another node
  * forwarded is answered here or not at all ("not the leader", status 0 on the wire), so no
  * request ever goes round. */
-#include "node/control/core/request_inner.h"
+#include "node/control/core/request_internal.h"
 
-#include "base/plant.h"
-#include "model/formats/wire.h"
+#include "base/injected_bug.h"
+#include "model/formats/msgpack_read.h"
 #include "node/control/cluster/quarantine.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* A request as bytes between nodes, and its answer: msgpack. */
-#include "node/control/core/request_inner.h"
+#include "node/control/core/request_internal.h"
 
-#include "model/formats/wire.h"
+#include "model/formats/msgpack_read.h"
 
 #define HEAD_FIELD_MAX 4096
 
@@ -23,7 +23,7 @@ static void pack_rights(struct buffer *out, const struct request *request)
 
 static bool read_rights(struct wire *wire, struct request *request)
 {
-    struct rights *rights = &request->rights;
+    struct rbac *rights = &request->rights;
     struct slice role, kinds, word;
 
     if (!wire_read_string(wire, &role) || !wire_read_string(wire, &kinds) ||
@@ -79,7 +79,7 @@ bool request_decode(struct request *request, struct slice payload)
      * then on no such node is a member, and who names no rights has none. */
     const uint64_t format = request->control->nodes.format;
     if (count == 9 && format != 0 && format < 5)
-        request->rights = (struct rights){ADMIN_ADMIN, RIGHTS_ALL_KINDS, ""};
+        request->rights = (struct rbac){ADMIN_ADMIN, RBAC_ALL_KINDS, ""};
     else if (count < 12 || !read_rights(&wire, request))
         return false;
     if (count > 12 && !wire_read_u64(&wire, &is_from_format_6_gwctl))

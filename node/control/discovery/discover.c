@@ -2,10 +2,10 @@
  * the end of a round can only make the timer fire earlier. */
 #include "node/control/discovery/discover.h"
 
-#include "base/instant.h"
 #include "base/list.h"
 #include "base/log.h"
 #include "base/table.h"
+#include "base/time.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -26,10 +26,10 @@ struct name {
     bool is_answered;  /* well or badly */
     bool is_truncated; /* its last answer had too many addresses */
     uint64_t min_ttl_ms, max_ttl_ms;
-    struct discover_accord accord;
+    struct dns_select accord;
     uint64_t due_ms, logged_ms;
     unsigned failures;
-    struct discover_round *round; /* NULL: no lookup is under way */
+    struct dns_lookup_round *round; /* NULL: no lookup is under way */
 };
 
 struct discover {
@@ -55,7 +55,7 @@ static void schedule_by(struct discover *discover, uint64_t due_ms);
 
 static void name_free(struct name *name)
 {
-    discover_round_cancel(name->round);
+    dns_lookup_round_cancel(name->round);
     list_remove(&name->link);
     free(name);
 }
@@ -105,7 +105,7 @@ static void succeeded(struct name *name, const struct discover_set *found, uint6
     if (discover->ails_until_ms != 0 && !has_failing(discover))
         discover->ails_until_ms = 0;
     discover->counts.lookups[DISCOVER_OK]++;
-    if (discover_accord_find(&name->accord, discover->role, found))
+    if (dns_select_find(&name->accord, discover->role, found))
         note_change(name, before, now_ms);
 }
 
@@ -127,7 +127,7 @@ static void ended(void *owner, const struct discover_finding *finding)
 {
     struct name *name = owner;
     struct discover *discover = name->discover;
-    uint64_t now_ms = instant_monotonic_ms();
+    uint64_t now_ms = time_monotonic_ms();
 
     discover->counts.addresses_dropped += finding->dropped;
     if (finding->has_answer)
@@ -139,7 +139,7 @@ static void ended(void *owner, const struct discover_finding *finding)
     name->due_ms = now_ms + discover_wait_ms(name->min_ttl_ms, name->max_ttl_ms,
                                              finding->ttl_s, name->failures);
     /* What others have to agree on is no answer before they did. */
-    bool is_told = discover_accord_has_news(&name->accord, discover->role);
+    bool is_told = dns_select_has_news(&name->accord, discover->role);
     discover->has_news |= is_told || !name->is_answered;
     name->is_answered |= !is_told;
     const uint64_t due_ms = discover->has_news ? now_ms : name->due_ms;
@@ -151,9 +151,9 @@ static void begin(struct name *name)
 {
     struct discover *discover = name->discover;
 
-    if (!discover_round(discover->timer.loop, name->text, name->is_srv, &name->accord.set,
-                        ended, name, &name->round))
-        name->due_ms = instant_monotonic_ms() + name->max_ttl_ms;
+    if (!dns_lookup_round(discover->timer.loop, name->text, name->is_srv, &name->accord.set,
+                          ended, name, &name->round))
+        name->due_ms = time_monotonic_ms() + name->max_ttl_ms;
 }
 
 /* ---- when ---- */
@@ -161,7 +161,7 @@ static void begin(struct name *name)
 static void on_timer(uv_timer_t *timer)
 {
     struct discover *discover = timer->data;
-    uint64_t now_ms = instant_monotonic_ms();
+    uint64_t now_ms = time_monotonic_ms();
 
     /* Starts are paced. A limit on lookups under way would let slow names block others. */
     unsigned room = now_ms < discover->next_burst_ms ? 0 : DISCOVER_BURST_MAX;
@@ -193,7 +193,7 @@ static void on_timer(uv_timer_t *timer)
 /* Makes the timer fire no later than `due_ms`. */
 static void schedule_by(struct discover *discover, uint64_t due_ms)
 {
-    const uint64_t now_ms = instant_monotonic_ms();
+    const uint64_t now_ms = time_monotonic_ms();
     const uint64_t wait_ms = due_ms > now_ms ? due_ms - now_ms : 0;
 
     if (!uv_is_active((uv_handle_t *)&discover->timer) ||
@@ -204,7 +204,7 @@ static void schedule_by(struct discover *discover, uint64_t due_ms)
 /* The timer, to what is due next. */
 static void schedule(struct discover *discover)
 {
-    uint64_t now_ms = instant_monotonic_ms(), next_ms = UINT64_MAX;
+    uint64_t now_ms = time_monotonic_ms(), next_ms = UINT64_MAX;
 
     if (discover->hold_until_ms > now_ms)
         next_ms = discover->hold_until_ms;
@@ -244,7 +244,7 @@ static struct name *add(struct discover *discover, const struct service_dns *dns
     list_append(&discover->names, &name->link);
     discover->counts.names++;
     if (discover->hold_until_ms == 0)
-        discover->hold_until_ms = instant_monotonic_ms() + DISCOVER_HOLD_MS;
+        discover->hold_until_ms = time_monotonic_ms() + DISCOVER_HOLD_MS;
     return name;
 }
 
@@ -262,7 +262,7 @@ static void want(struct discover *discover, const struct service_dns *dns)
     if (name->max_ttl_ms < name->min_ttl_ms)
         name->max_ttl_ms = name->min_ttl_ms;
     name->is_wanted = true;
-    uint64_t latest_ms = instant_monotonic_ms() + name->max_ttl_ms;
+    uint64_t latest_ms = time_monotonic_ms() + name->max_ttl_ms;
     if (name->due_ms > latest_ms)
         name->due_ms = latest_ms;
 }
@@ -301,7 +301,7 @@ void discover_follow(struct discover *discover, const struct catalog *catalog)
 
 bool discover_is_settled(struct discover *discover)
 {
-    bool is_over = discover->hold_until_ms <= instant_monotonic_ms();
+    bool is_over = discover->hold_until_ms <= time_monotonic_ms();
 
     list_each (&discover->names, link) {
         const struct name *name = container_of(link, struct name, link);
@@ -350,8 +350,8 @@ const struct discover_counts *discover_counts(struct discover *discover)
             continue;
         counts->endpoints += name->accord.set.count;
         counts->alone += name->accord.is_own;
-        counts->unrecorded += name->accord.index == 0 &&
-                              discover_accord_has_news(&name->accord, discover->role);
+        counts->unrecorded +=
+            name->accord.index == 0 && dns_select_has_news(&name->accord, discover->role);
         if (name->is_truncated && discover->role != DISCOVER_FOLLOWS &&
             (counts->truncated++ == 0 || strcmp(name->text, counts->truncated_name) < 0))
             counts->truncated_name = name->text;
@@ -370,13 +370,13 @@ enum discover_role discover_role(const struct discover *discover)
 
 void discover_turn(struct discover *discover, enum discover_role role)
 {
-    uint64_t now_ms = instant_monotonic_ms();
+    uint64_t now_ms = time_monotonic_ms();
 
     if (role == discover->role)
         return;
     list_each (&discover->names, link) {
         struct name *name = container_of(link, struct name, link);
-        discover_accord_turn(&name->accord, discover->role, role, now_ms);
+        dns_select_turn(&name->accord, discover->role, role, now_ms);
         name->failures = 0;
         if (!name->accord.has_found)
             name->due_ms = now_ms;
@@ -389,14 +389,14 @@ void discover_turn(struct discover *discover, enum discover_role role)
 void discover_agree(struct discover *discover, discover_agreed_fn agreed, void *owner)
 {
     struct discover_set set = {.count = 0};
-    uint64_t now_ms = instant_monotonic_ms();
+    uint64_t now_ms = time_monotonic_ms();
 
     list_each (&discover->names, link) {
         struct name *name = container_of(link, struct name, link);
         bool was_agreed = name->accord.index != 0;
         unsigned before = name->accord.set.count;
         uint64_t index = agreed(owner, slice_from_string(name->text), name->is_srv, &set);
-        if (discover_accord_agree(&name->accord, discover->role, &set, index))
+        if (dns_select_agree(&name->accord, discover->role, &set, index))
             note_change(name, before, now_ms);
         if (index == 0)
             continue;
@@ -411,12 +411,12 @@ void discover_agree(struct discover *discover, discover_agreed_fn agreed, void *
 
 void discover_look(struct discover *discover)
 {
-    uint64_t now_ms = instant_monotonic_ms();
+    uint64_t now_ms = time_monotonic_ms();
 
     list_each (&discover->names, link) {
         struct name *name = container_of(link, struct name, link);
         unsigned before = name->accord.set.count;
-        if (discover_accord_look(&name->accord, discover->role, now_ms))
+        if (dns_select_look(&name->accord, discover->role, now_ms))
             note_change(name, before, now_ms);
     }
     if (discover->has_news)
@@ -427,7 +427,7 @@ void discover_each_news(struct discover *discover, discover_news_fn news, void *
 {
     list_each (&discover->names, link) {
         const struct name *name = container_of(link, struct name, link);
-        if (name->is_wanted && discover_accord_has_news(&name->accord, discover->role) &&
+        if (name->is_wanted && dns_select_has_news(&name->accord, discover->role) &&
             !news(owner, slice_from_string(name->text), name->is_srv, &name->accord.found))
             return;
     }
@@ -435,7 +435,7 @@ void discover_each_news(struct discover *discover, discover_news_fn news, void *
 
 bool discover_ails(const struct discover *discover)
 {
-    return instant_monotonic_ms() < discover->ails_until_ms;
+    return time_monotonic_ms() < discover->ails_until_ms;
 }
 
 /* ---- the beginning and the end ---- */

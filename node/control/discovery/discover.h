@@ -13,9 +13,9 @@
 #define GW_NODE_CONTROL_DISCOVERY_DISCOVER_H
 
 #include "model/catalog/catalog.h"
-#include "node/control/discovery/discover_accord.h"
-#include "node/control/discovery/discover_round.h"
-#include "node/snapshot/discovered.h"
+#include "node/control/discovery/dns_lookup_round.h"
+#include "node/control/discovery/dns_select.h"
+#include "node/runtime_config/discovered.h"
 
 #define DISCOVER_BURST_MAX 16
 #define DISCOVER_BURST_MS  10

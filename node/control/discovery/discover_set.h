@@ -8,7 +8,7 @@
 #define GW_NODE_CONTROL_DISCOVERY_DISCOVER_SET_H
 
 #include "net/dns/dns_answer.h"
-#include "node/snapshot/discovered.h"
+#include "node/runtime_config/discovered.h"
 
 #include <stdbool.h>
 

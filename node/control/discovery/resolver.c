@@ -6,9 +6,9 @@
  */
 #include "node/control/discovery/resolver.h"
 
-#include "base/instant.h"
 #include "base/log.h"
-#include "model/formats/wire.h"
+#include "base/time.h"
+#include "model/formats/msgpack_read.h"
 #include "node/control/api/admin.h"
 #include "node/control/discovery/discover_record.h"
 #include "node/control/discovery/resolver_write.h"
@@ -89,17 +89,17 @@ void resolver_pack(const struct control *control, struct buffer *status)
 
 static void take_role(struct control *control, uint64_t now_ms)
 {
-    struct resolver_desk *desk = &control->resolver;
+    struct resolver_state *state = &control->resolver;
     const struct node_entry *self = control_self(control);
     enum discover_role before = discover_role(control->discover), role = before;
     uint64_t holder = 0;
 
     if (self != NULL && control_leader(control) != 0 && control->nodes.format >= 2)
-        holder = resolver_leases_of(&desk->leases, slice_from_string(self->region));
+        holder = resolver_leases_of(&state->leases, slice_from_string(self->region));
     if (holder != 0) {
-        desk->named_ms = now_ms;
+        state->named_ms = now_ms;
         role = holder == self->id ? DISCOVER_RESOLVES : DISCOVER_FOLLOWS;
-    } else if (now_ms - desk->named_ms >= DISCOVER_ALONE_MS) {
+    } else if (now_ms - state->named_ms >= DISCOVER_ALONE_MS) {
         role = DISCOVER_ALONE;
     }
     if (role == before)
@@ -204,13 +204,13 @@ static void told(struct control_call *call)
 
 void resolver_tell(struct control *control)
 {
-    struct resolver_desk *desk = &control->resolver;
+    struct resolver_state *state = &control->resolver;
     const struct node_entry *self = control_self(control);
     struct parcel parcel = {.count = 0};
     struct buffer payload;
 
-    if (control->discover == NULL || self == NULL || desk->is_telling ||
-        control_leader(control) == 0 || control_now_ms(control) < desk->again_ms)
+    if (control->discover == NULL || self == NULL || state->is_telling ||
+        control_leader(control) == 0 || control_now_ms(control) < state->again_ms)
         return;
     parcel.region = slice_from_string(self->region);
     buffer_init(&parcel.items, 0);
@@ -221,13 +221,14 @@ void resolver_tell(struct control *control)
         pack_array(&payload, 2 * (size_t)parcel.count);
         buffer_append_slice(&payload, buffer_slice(&parcel.items));
         if (control_is_leader(control))
-            desk->is_telling =
+            state->is_telling =
                 resolver_write(control, self->id, slice_from(buffer_slice(&payload), 1),
                                told, NULL) == GW_OK;
         else
-            desk->is_telling = !payload.failed &&
-                               control_call(control, MEMBER_FORWARD, buffer_slice(&payload),
-                                            0, DISCOVER_ALONE_MS, told, NULL);
+            state->is_telling =
+                !payload.failed &&
+                control_call(control, MEMBER_FORWARD, buffer_slice(&payload), 0,
+                             DISCOVER_ALONE_MS, told, NULL);
     }
     buffer_deinit(&parcel.items);
     buffer_deinit(&payload);

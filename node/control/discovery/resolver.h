@@ -17,7 +17,7 @@
 struct control;
 struct member_forwarded;
 
-struct resolver_desk {
+struct resolver_state {
     struct resolver_leases leases; /* as given, or as the leader said last */
     uint64_t named_ms;             /* when somebody was known to resolve for this region */
     bool is_telling;               /* news are on their way to the leader */

@@ -6,7 +6,7 @@
 #define GW_NODE_CONTROL_DISCOVERY_RESOLVER_LEASE_H
 
 #include "base/slice.h"
-#include "verdict/traffic/region.h"
+#include "resilience/traffic/region.h"
 
 struct resolver_candidate {
     uint64_t id;

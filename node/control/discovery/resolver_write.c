@@ -1,7 +1,7 @@
 /* Each entry moves the mark as well, by which readers see that there is something new. */
 #include "node/control/discovery/resolver_write.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "node/control/discovery/discover_record.h"
 #include "node/control/discovery/resolver.h"
 #include "raft/fsm/system.h"
@@ -28,7 +28,7 @@ static void add(struct draft *draft, struct slice key, uint64_t revision, bool i
 static enum result propose(struct control *control, struct txn *txn, struct draft *draft,
                            control_call_fn done, void *owner)
 {
-    const struct command_header header = {.wall_ms = instant_wall_ms()};
+    const struct command_header header = {.wall_ms = time_wall_ms()};
     struct record mark = {.mod_revision = 0};
     struct buffer command;
 
@@ -178,15 +178,15 @@ static void tidied(struct control_call *call)
  * would go. */
 void resolver_tidy(struct control *control)
 {
-    struct resolver_desk *desk = &control->resolver;
+    struct resolver_state *resolver = &control->resolver;
     struct search search = {.control = control};
     struct draft draft = {.count = 0};
     struct record_state state;
     struct txn *txn;
 
-    if (desk->is_writing || control->visible == NULL || desk->read_index == 0 ||
-        (desk->tidied_revision == control->visible->catalog.revision &&
-         desk->tidied_nodes == control->nodes.count))
+    if (resolver->is_writing || control->visible == NULL || resolver->read_index == 0 ||
+        (resolver->tidied_revision == control->visible->catalog.revision &&
+         resolver->tidied_nodes == control->nodes.count))
         return;
     if (env_begin_read(control->env, &txn) != GW_OK)
         return;
@@ -196,8 +196,8 @@ void resolver_tidy(struct control *control)
         table_init(&search.wanted);
         search.draft = &draft;
         if (note_wanted(&search)) {
-            desk->tidied_revision = state.revision;
-            desk->tidied_nodes = control->nodes.count;
+            resolver->tidied_revision = state.revision;
+            resolver->tidied_nodes = control->nodes.count;
             record_walk(txn, DISCOVER_PREFIX, find_unwanted, &search);
             propose(control, txn, &draft, tidied, NULL);
         }

@@ -3,7 +3,7 @@
 #ifndef GW_NODE_CONTROL_DISCOVERY_RESOLVER_WRITE_H
 #define GW_NODE_CONTROL_DISCOVERY_RESOLVER_WRITE_H
 
-#include "node/control/core/room.h"
+#include "node/control/core/control_internal.h"
 
 #define RESOLVER_BATCH 16 /* names of an entry */
 

@@ -2,7 +2,7 @@
 #include "node/control/doctor/findings.h"
 #include "node/control/traffic/service_state.h"
 #include "raft/fsm/verdicts.h"
-#include "verdict/breaker/path.h"
+#include "resilience/breaker/egress_breaker.h"
 
 #include <stdio.h>
 
@@ -26,13 +26,13 @@ static enum severity severity_of(const struct control *control,
                                  const struct verdict_key *parts,
                                  const struct breaker *breaker)
 {
-    const struct snapshot *snapshot = control->publish.current;
+    const struct runtime_config *runtime = control->publish.current;
     const struct target_service *service =
-        snapshot == NULL ? NULL : snapshot_service(snapshot, parts->service);
+        runtime == NULL ? NULL : runtime_config_service(runtime, parts->service);
 
     if (parts->endpoint.size > 0 || breaker->state == BREAKER_RECOVERING)
         return SEVERITY_NOTICE;
-    if (path_is_key(parts->service) || snapshot == NULL)
+    if (egress_breaker_is_key(parts->service) || runtime == NULL)
         return SEVERITY_WARNING;
     return service != NULL && service_is_used(service) ? SEVERITY_WARNING : SEVERITY_NOTICE;
 }
@@ -50,7 +50,7 @@ static bool take_breaker(void *owner, struct slice key, const struct record *rec
         return true;
     const char *state = breaker_state_name(breaker.state);
     const enum severity severity = severity_of(findings->control, &parts, &breaker);
-    const uint64_t idle_ms = unprobed_ms(&breaker, moment_now_ms(findings->control));
+    const uint64_t idle_ms = unprobed_ms(&breaker, log_clock_now_ms(findings->control));
     if (parts.route.size > 0)
         snprintf(object, sizeof object, "route/%.*s@%.*s", SLICE_ARG(parts.route),
                  SLICE_ARG(parts.region));
@@ -68,7 +68,7 @@ static bool take_breaker(void *owner, struct slice key, const struct record *rec
                      "route_breaker_open", object, next,
                      "its breaker for service '%.*s' is %s", SLICE_ARG(parts.service),
                      state);
-    } else if (idle_ms > UNPROBED_MS && !path_is_key(parts.service)) {
+    } else if (idle_ms > UNPROBED_MS && !egress_breaker_is_key(parts.service)) {
         snprintf(next, sizeof next,
                  "gwctl set service %.*s health.type=auto health.interval=2s",
                  SLICE_ARG(parts.service));

@@ -1,8 +1,8 @@
 /* Findings about certificates that expire soon, have expired or are not valid yet by this
  * node's clock: those of Listeners and Services, their CAs, and the node's own. */
-#include "base/instant.h"
-#include "net/tls/tls_dial.h"
-#include "net/tls/tls_serve.h"
+#include "base/time.h"
+#include "net/tls/tls_server.h"
+#include "net/tls/tls_upstream.h"
 #include "node/control/doctor/findings.h"
 #include "node/control/keys/credentials.h"
 #include "node/control/traffic/service_state.h"
@@ -23,13 +23,13 @@ struct use {
 static bool report_invalid(struct findings *findings, const struct use *use,
                            struct validity validity, const char *object, const char *next)
 {
-    const enum validity_state state = validity_at(validity, instant_wall_ms());
+    const enum validity_state state = validity_at(validity, time_wall_ms());
     const bool is_expired = state == VALIDITY_EXPIRED;
-    char at[INSTANT_TEXT_SIZE];
+    char at[TIME_TEXT_SIZE];
 
     if (state == VALIDITY_VALID)
         return false;
-    instant_format(is_expired ? validity.until_ms : validity.from_ms, at);
+    time_format(is_expired ? validity.until_ms : validity.from_ms, at);
     findings_add(findings, use->severity, use->condition, object,
                  is_expired ? next : "check the node's clock, or replace the certificate",
                  "%s%s %s: %s", use->what,
@@ -55,7 +55,7 @@ static struct certificate_texts texts_of(struct slice name)
 static void check_certificate(struct findings *findings, const struct use *use,
                               struct slice name, struct validity validity)
 {
-    if (validity_at(validity, instant_wall_ms()) == VALIDITY_VALID)
+    if (validity_at(validity, time_wall_ms()) == VALIDITY_VALID)
         return;
     const struct certificate_texts texts = texts_of(name);
     report_invalid(findings, use, validity, texts.object, texts.next);
@@ -66,7 +66,7 @@ static void check_ca(struct findings *findings, const struct use *use, const cha
 {
     char object[80];
 
-    if (validity_at(validity, instant_wall_ms()) == VALIDITY_VALID)
+    if (validity_at(validity, time_wall_ms()) == VALIDITY_VALID)
         return;
     snprintf(object, sizeof object, "%s/%.*s", kind, SLICE_ARG(name));
     report_invalid(findings, use, validity, object, "apply it with a valid CA certificate");
@@ -81,14 +81,14 @@ static void check_served(void *owner, struct slice name, struct validity validit
 }
 
 static void check_listener(struct findings *findings,
-                           const struct snapshot_listener *listener)
+                           const struct runtime_config_listener *listener)
 {
     static const struct use use = {SEVERITY_CRITICAL, "certificate_invalid",
                                    "its tls.clientCa ", "client certificates are refused"};
 
-    tls_serve_each_validity(listener->tls, check_served, findings);
+    tls_server_each_validity(listener->tls, check_served, findings);
     check_ca(findings, &use, "listener", listener->name,
-             tls_serve_client_ca_validity(listener->tls));
+             tls_server_client_ca_validity(listener->tls));
 }
 
 void doctor_check_service_certificates(struct findings *findings,
@@ -100,17 +100,18 @@ void doctor_check_service_certificates(struct findings *findings,
                       "upstreams refuse it as a client certificate"};
     uint64_t until_ms;
 
-    check_certificate(findings, &use, tls_dial_certificate(service->tls, &until_ms),
-                      tls_dial_validity(service->tls));
+    check_certificate(findings, &use, tls_upstream_certificate(service->tls, &until_ms),
+                      tls_upstream_validity(service->tls));
     use.what = "its tls.ca ";
     use.effect = "TLS handshakes with its endpoints fail";
-    check_ca(findings, &use, "service", service->name, tls_dial_ca_validity(service->tls));
+    check_ca(findings, &use, "service", service->name,
+             tls_upstream_ca_validity(service->tls));
 }
 
 static void report_expiring(void *owner, struct slice name, uint64_t until_ms)
 {
     const struct certificate_texts texts = texts_of(name);
-    const uint64_t wall_ms = instant_wall_ms();
+    const uint64_t wall_ms = time_wall_ms();
 
     if (until_ms > wall_ms)
         findings_add(owner, SEVERITY_WARNING, "certificate_expiring", texts.object,
@@ -129,7 +130,7 @@ static void check_cluster_ca(struct findings *findings)
                                    "nodes and admins cannot open new connections"};
     const struct validity validity = validity_of_certificate(
         credentials_authorities(findings->control->credentials)->items[0]);
-    const uint64_t wall_ms = instant_wall_ms();
+    const uint64_t wall_ms = time_wall_ms();
 
     if (!report_invalid(findings, &use, validity, "cluster", node_next) &&
         validity.until_ms < wall_ms + CA_WARN_MS)
@@ -154,16 +155,16 @@ static void check_credentials(struct findings *findings)
 void doctor_check_certificates(struct findings *findings)
 {
     const struct control *control = findings->control;
-    const struct snapshot *snapshot = control->publish.current;
+    const struct runtime_config *runtime = control->publish.current;
 
     if (control->credentials != NULL)
         check_credentials(findings);
-    if (snapshot == NULL || publish_is_witness(control))
+    if (runtime == NULL || publish_is_witness(control))
         return;
-    for (uint32_t i = 0; i < snapshot_listener_count(snapshot); i++)
-        if (snapshot_listener_at(snapshot, i)->tls != NULL)
-            check_listener(findings, snapshot_listener_at(snapshot, i));
-    expiry_each_due(control, instant_wall_ms(), report_expiring, findings);
+    for (uint32_t i = 0; i < runtime_config_listener_count(runtime); i++)
+        if (runtime_config_listener_at(runtime, i)->tls != NULL)
+            check_listener(findings, runtime_config_listener_at(runtime, i));
+    expiry_each_due(control, time_wall_ms(), report_expiring, findings);
 }
 
 /* A node whose certificate has expired cannot connect to report that. Its last status

@@ -4,10 +4,10 @@
  * The assertions tie the limits that `apply` checks to the tables that they protect. */
 #include "model/catalog/config_limits.h"
 #include "node/control/doctor/findings.h"
-#include "node/policy/limits/pulses.h"
+#include "node/policy/limits/route_stats.h"
 #include "node/steer/pick.h"
-#include "verdict/breaker/rules.h"
-#include "verdict/traffic/region.h"
+#include "resilience/breaker/rules.h"
+#include "resilience/traffic/region.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -15,7 +15,8 @@
 static_assert(CONFIG_REGIONS_MAX == REGIONS_MAX, "every Region has a record");
 static_assert(CONFIG_RAMP_STEPS_MAX == RULES_STEPS_MAX, "every step of a ramp is used");
 static_assert(CONFIG_SRV_LISTENERS_MAX == CHART_PORTS, "the warning names the real limit");
-static_assert(3 * CONFIG_ANOMALY_ROUTES_MAX <= PULSES_MAX, "probe sequences stay short");
+static_assert(3 * CONFIG_ANOMALY_ROUTES_MAX <= ROUTE_STATS_MAX,
+              "probe sequences stay short");
 
 static void report_excess(struct findings *findings, const struct catalog *catalog,
                           enum kind kind, size_t max, const char *effect)
@@ -41,7 +42,7 @@ static void report_excess(struct findings *findings, const struct catalog *catal
 
 void doctor_check_config_limits(struct findings *findings)
 {
-    const struct edition *visible = findings->control->visible;
+    const struct catalog_version *visible = findings->control->visible;
 
     if (visible == NULL)
         return;
@@ -86,17 +87,17 @@ static void check_entry_addresses(struct findings *findings)
 
 static void check_region_names(struct findings *findings)
 {
-    struct board *board = findings->control->board;
-    char name[BOARD_REGION_NAME_SIZE];
+    struct health_state *health_state = findings->control->health_state;
+    char name[HEALTH_STATE_REGION_NAME_SIZE];
 
-    if (board != NULL && board_excess_region(board, name))
+    if (health_state != NULL && health_state_excess_region(health_state, name))
         findings_add(findings, SEVERITY_WARNING, "config_over_limit", "regions",
                      "use fewer region names in endpoints, then restart or reload this "
                      "node with USR2",
                      "this node has seen more than %u region names since it started: it "
                      "relays no requests to '%s', and does not avoid that region's "
                      "endpoints when it is evacuated",
-                     BOARD_REGIONS, name);
+                     HEALTH_STATE_REGIONS, name);
 }
 
 void doctor_check_node_limits(struct findings *findings)

@@ -1,13 +1,13 @@
 /* Findings about Jwks resources for which this node has no keys. */
 #include "node/control/doctor/findings.h"
-#include "node/snapshot/missing_keys.h"
+#include "node/runtime_config/missing_keys.h"
 
 #include <stdio.h>
 
 static void report(void *owner, struct slice name)
 {
     struct findings *findings = owner;
-    const char *why = issuers_why_no_keys(findings->control->issuers, name);
+    const char *why = jwks_fetch_why_no_keys(findings->control->jwks_fetch, name);
     char object[80], next[100];
 
     if (why == NULL)

@@ -1,5 +1,5 @@
 /* Findings about the quorum and the members, from the status messages of the peers. */
-#include "base/instant.h"
+#include "base/time.h"
 #include "node/control/doctor/findings.h"
 
 #include <stdio.h>
@@ -117,11 +117,11 @@ void doctor_check_members(struct findings *findings)
             continue;
         snprintf(object, sizeof object, "node/%s", line->node->name);
         snprintf(undrain, sizeof undrain, "gwctl undrain %s", line->node->name);
-        if (line->is_reachable && leave_is_on(findings->control, line->id))
+        if (line->is_reachable && cordon_is_on(findings->control, line->id))
             findings_add(findings, SEVERITY_NOTICE, "node_drained", object, undrain,
                          "drained by an operator: no client is sent to it");
         const uint64_t until_s = expiry_of_node_s(findings->control, line->id),
-                       now_s = instant_wall_ms() / 1000;
+                       now_s = time_wall_ms() / 1000;
         if (until_s > now_s) /* after that it is unseen */
             findings_add(findings, SEVERITY_CRITICAL, "node_certificate", object,
                          "gwctl cluster certs rotate; its log says what stood in the way",

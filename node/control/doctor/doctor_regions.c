@@ -18,16 +18,16 @@ static bool has_gateways(const struct findings *findings, struct slice region)
 
 /* Whether the other regions would do if this one went. */
 static void check_capacity(struct findings *findings, const struct region_act *act,
-                           const struct region_sight *sight, const char *object)
+                           const struct region_observation *observation, const char *object)
 {
     uint64_t load = 0, capacity = 0;
     bool is_known = true, has_others = false;
     char next[200];
 
-    for (uint32_t i = 0; i < act->sight_count; i++) {
-        const struct region_sight *other = &act->sights[i];
+    for (uint32_t i = 0; i < act->observation_count; i++) {
+        const struct region_observation *other = &act->sights[i];
         load += other->load;
-        if (other == sight || !has_gateways(findings, other->name))
+        if (other == observation || !has_gateways(findings, other->name))
             continue;
         has_others = true;
         capacity += other->capacity;
@@ -40,15 +40,16 @@ static void check_capacity(struct findings *findings, const struct region_act *a
                      "add nodes to the others, or raise Region.capacity if they take more",
                      "without it %llu requests a second come to regions that take %llu",
                      (unsigned long long)load, (unsigned long long)capacity);
-    if (sight->capacity > 0 || !has_gateways(findings, sight->name))
+    if (observation->capacity > 0 || !has_gateways(findings, observation->name))
         return;
-    const struct edition *visible = findings->control->visible;
-    if (visible != NULL && catalog_get(&visible->catalog, KIND_REGION, sight->name) != NULL)
+    const struct catalog_version *visible = findings->control->visible;
+    if (visible != NULL &&
+        catalog_get(&visible->catalog, KIND_REGION, observation->name) != NULL)
         snprintf(
             next, sizeof next,
             "gwctl set region %.*s capacity=N/1s, or entry.capacity in gwd.yaml of each "
             "of its nodes",
-            SLICE_ARG(sight->name));
+            SLICE_ARG(observation->name));
     else
         snprintf(
             next, sizeof next,
@@ -63,13 +64,13 @@ static void check_capacity(struct findings *findings, const struct region_act *a
 /* Whether a region's nodes would do if one of them went. Known at the leader. */
 static void check_spare(struct findings *findings, struct slice region, const char *object)
 {
-    const struct fleet_item *item = fleet_find(findings->control, region);
+    const struct autoscale_item *item = autoscale_find(findings->control, region);
     char next[160];
 
     if (item == NULL || item->serving < 2)
         return;
     uint64_t busy = (uint64_t)item->busy * item->serving / (item->serving - 1);
-    if (busy <= FLEET_BUSY_ALL)
+    if (busy <= AUTOSCALE_BUSY_ALL)
         return;
     snprintf(next, sizeof next, "gwctl cluster token create, and join a node in %.*s",
              SLICE_ARG(region));
@@ -80,18 +81,19 @@ static void check_spare(struct findings *findings, struct slice region, const ch
 
 /* Votes go where there are nodes, so a region that is scaled out may come to hold most. */
 static void check_votes(struct findings *findings, const struct region_act *act,
-                        const struct region_sight *sight, const char *object)
+                        const struct region_observation *observation, const char *object)
 {
     const struct member_list *list = &findings->members;
     unsigned votes = 0;
     bool has_others = false;
 
     for (size_t i = 0; i < list->count; i++)
-        votes += list->lines[i].is_voter && list->lines[i].node != NULL &&
-                 slice_equal(slice_from_string(list->lines[i].node->region), sight->name);
-    for (uint32_t i = 0; i < act->sight_count; i++)
+        votes +=
+            list->lines[i].is_voter && list->lines[i].node != NULL &&
+            slice_equal(slice_from_string(list->lines[i].node->region), observation->name);
+    for (uint32_t i = 0; i < act->observation_count; i++)
         has_others |=
-            &act->sights[i] != sight && has_gateways(findings, act->sights[i].name);
+            &act->sights[i] != observation && has_gateways(findings, act->sights[i].name);
     if (has_others && votes > 1 && 2 * votes > list->voters)
         findings_add(findings, SEVERITY_WARNING, "region_holds_majority", object,
                      "gwctl cluster demote NODE, for nodes of it; or join nodes elsewhere",
@@ -110,23 +112,24 @@ void doctor_check_regions(struct findings *findings)
         return;
     region_act_of(control, act);
     const bool lacks_witness = region_lacks_witness(control, NODES_VOTING);
-    if (act->sight_count > 1 && lacks_witness)
+    if (act->observation_count > 1 && lacks_witness)
         findings_add(
             findings, SEVERITY_WARNING, "no_witness", "cluster",
             "gwctl cluster token create --role witness, and join a node at a third site",
             "two regions and no witness: %s",
             act->rules.is_auto ? "a cut between them is taken for a lost region"
                                : "a lost region is not evacuated by itself");
-    for (uint32_t i = 0; i < act->sight_count; i++) {
-        const struct region_sight *sight = &act->sights[i];
-        const struct region *region = regions_find(&control->regions.decided, sight->name);
+    for (uint32_t i = 0; i < act->observation_count; i++) {
+        const struct region_observation *observation = &act->sights[i];
+        const struct region *region =
+            regions_find(&control->regions.decided, observation->name);
         char object[80], next[160];
 
-        snprintf(object, sizeof object, "region/%.*s", SLICE_ARG(sight->name));
+        snprintf(object, sizeof object, "region/%.*s", SLICE_ARG(observation->name));
         if (region != NULL && region->phase == REGION_EVACUATED) {
             snprintf(next, sizeof next,
                      "gwctl explain region %.*s; gwctl region restore %.*s",
-                     SLICE_ARG(sight->name), SLICE_ARG(sight->name));
+                     SLICE_ARG(observation->name), SLICE_ARG(observation->name));
             findings_add(findings, SEVERITY_WARNING, "region_evacuated", object, next,
                          "takes no traffic (%s)", region_cause_name(region->cause));
         }
@@ -134,15 +137,15 @@ void doctor_check_regions(struct findings *findings)
             snprintf(
                 next, sizeof next,
                 "repair the other regions; to cancel the order: gwctl region restore %.*s",
-                SLICE_ARG(sight->name));
+                SLICE_ARG(observation->name));
             findings_add(findings, SEVERITY_WARNING, "region_rescued", object, next,
                          "was rescued and takes traffic, which overrides an operator's "
                          "evacuation; the order applies again when another region is well");
         }
         if (!lacks_witness)
-            check_votes(findings, act, sight, object);
-        check_spare(findings, sight->name, object);
-        check_capacity(findings, act, sight, object);
+            check_votes(findings, act, observation, object);
+        check_spare(findings, observation->name, object);
+        check_capacity(findings, act, observation, object);
     }
     free(act);
 }

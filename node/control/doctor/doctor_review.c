@@ -3,7 +3,7 @@
  * A small configuration is reviewed when findings are collected. A large one is reviewed on
  * the pool after each change, with pauses that keep the cost near 2% of a core, so its
  * findings can lag behind. */
-#include "base/instant.h"
+#include "base/time.h"
 #include "model/review/review.h"
 #include "node/control/doctor/findings.h"
 
@@ -16,7 +16,7 @@
 struct review_pass {
     struct job job;
     struct control *control;
-    struct edition *edition;
+    struct catalog_version *catalog_version;
     struct findings *findings;
     uint64_t took_ms;
 };
@@ -52,12 +52,12 @@ static struct findings *review_catalog(const struct catalog *stored)
     for (int kind = 0; kind < KIND_COUNT; kind++)
         catalog_each(&catalog, kind, resource)
         {
-            struct problems problems;
-            problems_init(&problems);
-            review_stored(&catalog, resource, &problems);
-            for (size_t i = 0; i < problems.count; i++)
-                add_problem(findings, resource, &problems.items[i]);
-            problems_deinit(&problems);
+            struct diagnostics diagnostics;
+            diagnostics_init(&diagnostics);
+            review_stored(&catalog, resource, &diagnostics);
+            for (size_t i = 0; i < diagnostics.count; i++)
+                add_problem(findings, resource, &diagnostics.items[i]);
+            diagnostics_deinit(&diagnostics);
         }
     catalog_deinit(&catalog);
     return findings;
@@ -91,10 +91,10 @@ static void keep(struct review_state *state, struct findings *findings, uint64_t
 static void pass_run(struct job *job)
 {
     struct review_pass *pass = job->owner;
-    const uint64_t began_ms = instant_monotonic_ms();
+    const uint64_t began_ms = time_monotonic_ms();
 
-    pass->findings = review_catalog(&pass->edition->catalog);
-    pass->took_ms = instant_monotonic_ms() - began_ms;
+    pass->findings = review_catalog(&pass->catalog_version->catalog);
+    pass->took_ms = time_monotonic_ms() - began_ms;
 }
 
 static void pass_done(struct job *job)
@@ -102,10 +102,10 @@ static void pass_done(struct job *job)
     struct review_pass *pass = job->owner;
     struct review_state *state = &pass->control->findings.review;
 
-    keep(state, pass->findings, pass->edition->catalog.revision);
+    keep(state, pass->findings, pass->catalog_version->catalog.revision);
     state->is_running = false;
-    state->next_ms = instant_monotonic_ms() + pass->took_ms * PAUSE_FACTOR;
-    edition_unref(pass->edition);
+    state->next_ms = time_monotonic_ms() + pass->took_ms * PAUSE_FACTOR;
+    catalog_version_unref(pass->catalog_version);
     free(pass);
 }
 
@@ -114,13 +114,13 @@ void doctor_review_tick(struct control *control)
     struct review_state *state = &control->findings.review;
 
     if (state->is_running || !is_due(control) || is_small(&control->visible->catalog) ||
-        instant_monotonic_ms() < state->next_ms)
+        time_monotonic_ms() < state->next_ms)
         return;
     struct review_pass *pass = calloc(1, sizeof *pass);
     if (pass == NULL)
         return;
     pass->control = control;
-    pass->edition = edition_ref(control->visible);
+    pass->catalog_version = catalog_version_ref(control->visible);
     state->is_running = true;
     job_start(&pass->job, control->loop, pass_run, pass_done, pass);
 }

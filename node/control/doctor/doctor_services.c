@@ -1,6 +1,6 @@
 /* Findings about Services that this node cannot send requests to. */
-#include "base/instant.h"
-#include "net/tls/tls_dial.h"
+#include "base/time.h"
+#include "net/tls/tls_upstream.h"
 #include "node/control/doctor/findings.h"
 #include "node/control/inspect/explain_upstream.h"
 #include "node/control/traffic/service_state.h"
@@ -45,7 +45,7 @@ static void report_unavailable(struct subject *subject, const struct service_sta
     findings_add(subject->findings, is_used ? SEVERITY_CRITICAL : SEVERITY_NOTICE,
                  is_used ? "service_unavailable" : "unused_service_unavailable",
                  subject->object, subject->next, "%s%s%s%s", service_state_problem(state),
-                 has_cause ? ": " : "", has_cause ? tls_dial_failure(service->tls) : "",
+                 has_cause ? ": " : "", has_cause ? tls_upstream_failure(service->tls) : "",
                  is_used ? "" : "; no Route uses it");
 }
 
@@ -78,9 +78,9 @@ static void check_own_region(struct subject *subject, uint64_t now_ms)
 /* A breaker that one node opened for itself is in no replicated record. */
 static void check_local_breaker(struct subject *subject)
 {
-    const struct board_slot *slot = subject->service->board;
+    const struct health_slot *slot = subject->service->health_state;
 
-    if (board_slot_share(slot) != 0 || board_slot_by(slot) != BOARD_BY_NODE)
+    if (health_slot_share(slot) != 0 || health_slot_by(slot) != HEALTH_STATE_BY_NODE)
         return;
     name_subject(subject);
     findings_add(subject->findings, SEVERITY_WARNING, "local_breaker_open", subject->object,
@@ -91,7 +91,7 @@ static void check_panic(struct subject *subject, const struct service_state *sta
 {
     const struct target_service *service = subject->service;
 
-    if (service->panic != PANIC_NONE || !board_slot_is_panic(service->board))
+    if (service->panic != PANIC_NONE || !health_slot_is_panic(service->health_state))
         return;
     name_subject(subject);
     findings_add(subject->findings, SEVERITY_CRITICAL, "service_unavailable",
@@ -103,12 +103,12 @@ static void check_panic(struct subject *subject, const struct service_state *sta
 
 static void check_range(struct findings *findings, uint32_t first, uint32_t end)
 {
-    const struct snapshot *snapshot = findings->control->publish.current;
-    const uint64_t now_ms = instant_monotonic_ms();
+    const struct runtime_config *runtime = findings->control->publish.current;
+    const uint64_t now_ms = time_monotonic_ms();
     struct subject subject = {.findings = findings};
 
     for (uint32_t i = first; i < end; i++) {
-        subject.service = snapshot_service_at(snapshot, i);
+        subject.service = runtime_config_service_at(runtime, i);
         if (subject.service->tls != NULL)
             doctor_check_service_certificates(findings, subject.service);
         const struct service_state state = service_state_of(subject.service, now_ms);
@@ -125,11 +125,11 @@ static void check_range(struct findings *findings, uint32_t first, uint32_t end)
 
 static void scan_services(struct control *control)
 {
-    const struct snapshot *snapshot = control->publish.current;
-    const bool serves = snapshot != NULL && !publish_is_witness(control);
+    const struct runtime_config *runtime = control->publish.current;
+    const bool serves = runtime != NULL && !publish_is_witness(control);
 
     findings_scan_advance(&control->findings.services, control, check_range,
-                          serves ? snapshot_service_count(snapshot) : 0, SLICE_US);
+                          serves ? runtime_config_service_count(runtime) : 0, SLICE_US);
 }
 
 void doctor_services_tick(struct control *control)

@@ -1,6 +1,6 @@
 /* Findings about response bodies and secret headers that this node cannot read. */
 #include "node/control/doctor/findings.h"
-#include "node/snapshot/unreadable.h"
+#include "node/runtime_config/unreadable.h"
 
 #include <ctype.h>
 #include <stdio.h>

@@ -2,8 +2,8 @@
  * ...]]. Nodes of older versions skip the key. */
 #include "node/control/doctor/findings.h"
 
-#include "base/instant.h"
-#include "model/formats/wire.h"
+#include "base/time.h"
+#include "model/formats/msgpack_read.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -150,17 +150,17 @@ static void pack_finding(struct buffer *out, const struct finding *finding)
 static const struct findings *own_findings(struct control *control)
 {
     struct findings_state *state = &control->findings;
-    const uint64_t began_us = instant_monotonic_us();
+    const uint64_t began_us = time_monotonic_us();
 
     if (state->own != NULL && began_us < state->own_until_us)
         return state->own;
     free(state->own);
     state->own = findings_new(control);
-    if (state->own == NULL || self_awaits_first_contact(control))
+    if (state->own == NULL || node_status_awaits_first_contact(control))
         return state->own;
     run_node_checks(state->own);
     qsort(state->own->items, state->own->count, sizeof state->own->items[0], by_severity);
-    const uint64_t reuse_us = (instant_monotonic_us() - began_us) * REUSE_FACTOR;
+    const uint64_t reuse_us = (time_monotonic_us() - began_us) * REUSE_FACTOR;
     state->own_until_us = began_us + (reuse_us < REUSE_MAX_US ? reuse_us : REUSE_MAX_US);
     return state->own;
 }
@@ -227,7 +227,7 @@ struct findings *findings_collect(struct control *control)
 
     if (findings == NULL)
         return NULL;
-    if (self_awaits_first_contact(control)) {
+    if (node_status_awaits_first_contact(control)) {
         doctor_report_no_contact(findings);
         return findings;
     }

@@ -17,7 +17,7 @@ CLUSTER_CHECK(doctor_check_regions)
 CLUSTER_CHECK(doctor_check_limits)
 CLUSTER_CHECK(doctor_check_config_limits)
 CLUSTER_CHECK(doctor_check_breakers)
-CLUSTER_CHECK(doctor_check_upkeep)
+CLUSTER_CHECK(doctor_check_maintenance)
 CLUSTER_CHECK(doctor_check_review)
 CLUSTER_CHECK(doctor_check_peer_certificates)
 

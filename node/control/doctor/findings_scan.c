@@ -1,6 +1,6 @@
 #include "node/control/doctor/findings_scan.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "node/control/doctor/findings.h"
 
 #include <stdlib.h>
@@ -8,7 +8,7 @@
 void findings_scan_advance(struct findings_scan *scan, struct control *control,
                            findings_scan_fn *check, uint32_t count, uint64_t budget_us)
 {
-    const uint64_t until_us = instant_monotonic_us() + budget_us;
+    const uint64_t until_us = time_monotonic_us() + budget_us;
 
     if (scan->partial == NULL || scan->next >= count) {
         free(scan->partial);
@@ -24,7 +24,7 @@ void findings_scan_advance(struct findings_scan *scan, struct control *control,
         scan->next =
             count - first > FINDINGS_SCAN_BATCH ? first + FINDINGS_SCAN_BATCH : count;
         check(scan->partial, first, scan->next);
-    } while (scan->next < count && instant_monotonic_us() < until_us);
+    } while (scan->next < count && time_monotonic_us() < until_us);
     if (scan->next < count)
         return;
     free(scan->complete);

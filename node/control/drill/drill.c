@@ -38,7 +38,7 @@ struct drilling {
     struct drill_report report;
     struct node_count counts[MEMBER_PEERS];
     size_t count_count;
-    struct drill_film film;
+    struct drill_timeline timeline;
     struct drill_traffic *traffic; /* owned; NULL before stored format 7 */
     struct restore_trial *trial;   /* of kind restore; NULL: none, or over */
 };
@@ -93,9 +93,10 @@ static void count(struct drilling *drilling, const struct member_list *list,
         drilling->report.probes += risen(&node->probes, line->probes);
     }
     if (drilling->has_begun && drilling->traffic != NULL)
-        drill_traffic_collect(drilling->traffic, list, drilling->begun_ms, &drilling->film);
+        drill_traffic_collect(drilling->traffic, list, drilling->begun_ms,
+                              &drilling->timeline);
     else if (drilling->has_begun) /* older nodes report only their totals */
-        drill_film_add(&drilling->film, &sample);
+        drill_timeline_add(&drilling->timeline, &sample);
 }
 
 static void note_silence(struct drilling *drilling, uint64_t now_ms)
@@ -159,14 +160,14 @@ static enum drill_end judge(struct drilling *drilling, const struct member_list 
     const struct control *control = drilling->control;
     const struct cluster_spec *cluster =
         catalog_settings(control->visible == NULL ? NULL : &control->visible->catalog);
-    struct drill_scene scene = {
+    struct drill_input input = {
         .now_ms = now_ms,
         .begun_ms = drilling->begun_ms,
         .until_ms = drilling->until_ms,
         .operator_ms = drilling->operator_ms,
         .abort_errors = cluster->drills.abort_errors,
-        .lately =
-            drill_sum(&drilling->film, now_ms > DRILL_HELD_MS ? now_ms - DRILL_HELD_MS : 0),
+        .lately = drill_sum(&drilling->timeline,
+                            now_ms > DRILL_HELD_MS ? now_ms - DRILL_HELD_MS : 0),
         .voters = list->voters};
     bool is_unwell = false;
 
@@ -174,15 +175,15 @@ static enum drill_end judge(struct drilling *drilling, const struct member_list 
         const struct member_line *line = &list->lines[i];
         if (is_broken(drilling, line->id))
             continue;
-        scene.voters_left += line->is_voter && line->was_seen && line->seen_ms < UNWELL_MS;
+        input.voters_left += line->is_voter && line->was_seen && line->seen_ms < UNWELL_MS;
         is_unwell |= !line->is_reachable && line->node != NULL &&
                      strcmp(line->node->region, drilling->region) != 0;
     }
     drilling->unwell_ms = !is_unwell                 ? 0
                           : drilling->unwell_ms == 0 ? now_ms
                                                      : drilling->unwell_ms;
-    scene.is_other_region_unwell = is_unwell && now_ms > drilling->unwell_ms + UNWELL_MS;
-    return drill_judge(&scene);
+    input.is_other_region_unwell = is_unwell && now_ms > drilling->unwell_ms + UNWELL_MS;
+    return drill_judge(&input);
 }
 
 static void asked(struct control_call *call)
@@ -250,7 +251,7 @@ static void reported(struct control_call *call)
 static void report(struct drilling *drilling, const struct drill_record *record)
 {
     struct drill_report *report = &drilling->report;
-    struct drill_sample sum = drill_sum(&drilling->film, drilling->begun_ms);
+    struct drill_sample sum = drill_sum(&drilling->timeline, drilling->begun_ms);
 
     report->missing = 0;
     for (uint32_t i = 0; i < drilling->next_mark; i++)
@@ -259,7 +260,7 @@ static void report(struct drilling *drilling, const struct drill_record *record)
             !drill_has_mark(record->marks, i);
     report->requests = sum.requests;
     report->lost = sum.failures;
-    if (!drill_recovery(&drilling->film, drilling->begun_ms, &report->recovery_ms))
+    if (!drill_recovery(&drilling->timeline, drilling->begun_ms, &report->recovery_ms))
         report->recovery_ms = DRILL_UNKNOWN;
     const struct drill_act act = {
         .type = DRILL_REPORT, .id = slice_from_string(drilling->id), .report = *report};
@@ -286,8 +287,8 @@ static bool has_settled(const struct drilling *drilling, const struct member_lis
     if (drilling->traffic != NULL &&
         !drill_traffic_is_complete(drilling->traffic, list, complete_ms))
         return false;
-    return drill_recovery(&drilling->film, drilling->begun_ms, &recovery_ms) ||
-           drill_sum(&drilling->film, drilling->begun_ms).requests == 0;
+    return drill_recovery(&drilling->timeline, drilling->begun_ms, &recovery_ms) ||
+           drill_sum(&drilling->timeline, drilling->begun_ms).requests == 0;
 }
 
 static bool read_record(struct txn *txn, const char *id, struct drill_record *ret_record)
@@ -522,8 +523,8 @@ static void ended(struct control_call *call)
 
 void drills_tick(struct control *control, uint64_t now_ms)
 {
-    struct drill_desk *desk = &control->drills;
-    struct look look = {.now_ms = moment_now_ms(control)};
+    struct drill_state *state = &control->drills;
+    struct look look = {.now_ms = log_clock_now_ms(control)};
     struct txn *txn;
 
     drill_history_update(control, now_ms);
@@ -531,18 +532,18 @@ void drills_tick(struct control *control, uint64_t now_ms)
         return;
     record_walk(txn, DRILL_PREFIX, look_at, &look);
     txn_abort(txn);
-    if (desk->is_broken && !look.breaks) /* what it looked like is no evidence any more */
-        presence_lead(&control->regions.presence);
-    desk->is_broken = look.breaks;
+    if (state->is_broken && !look.breaks) /* what it looked like is no evidence any more */
+        reachability_lead(&control->regions.reachability);
+    state->is_broken = look.breaks;
     if (look.measures) /* numbers once a second are too few to measure by */
         control_status_send(control);
-    if (look.lost[0] != '\0' && control_is_leader(control) && !desk->is_ending) {
+    if (look.lost[0] != '\0' && control_is_leader(control) && !state->is_ending) {
         const struct drill_act act = {.type = DRILL_END,
                                       .id = slice_from_string(look.lost),
                                       .end = DRILL_RUNNER_LOST};
-        desk->is_ending = drill_send(control, &act, ended, NULL);
+        state->is_ending = drill_send(control, &act, ended, NULL);
     }
-    if (desk->drilling != NULL && !step(desk->drilling, now_ms))
+    if (state->drilling != NULL && !step(state->drilling, now_ms))
         forget(control);
 }
 

@@ -1,6 +1,6 @@
 /* Drills, as a node runs one: it measures, writes marks, and says when it is over.
  *
- * drill_plan.c says what is to be broken, drill_requests.c is the API. The node that was
+ * drill_plan.c says what is to be broken, drills_api.c is the API. The node that was
  * asked runs it, and is none of those that are cut off. Control thread. */
 #ifndef GW_NODE_CONTROL_DRILL_DRILL_H
 #define GW_NODE_CONTROL_DRILL_DRILL_H
@@ -15,7 +15,7 @@ struct member_forwarded;
 struct request;
 struct drilling; /* one that this node runs */
 
-struct drill_desk {            /* embedded in struct control */
+struct drill_state {           /* embedded in struct control */
     struct drilling *drilling; /* owned; NULL: none */
     uintptr_t count;           /* begun here */
     bool is_broken;            /* by one that runs somewhere */

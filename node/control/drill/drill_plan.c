@@ -2,9 +2,9 @@
  *
  * Links are cut at the side of those that stay together: they keep the quorum, so they hear
  * of the end at once, whenever it comes. A node that is cut off would not. */
-#include "base/instant.h"
+#include "base/time.h"
 #include "node/control/api/admin.h"
-#include "raft/fsm/fault.h"
+#include "raft/fsm/fault_point.h"
 
 #define STALL_MS      4000 /* of each write: far beyond what a leader may take */
 #define ENDPOINTS_MAX 16   /* every node arms each of them */
@@ -38,7 +38,7 @@ static bool add_fault(struct planning *planning, const struct fault_record *faul
     if (planning->fault_count++ >= DRILL_FAULTS_MAX)
         return true; /* said once, by how many there are */
     whole.for_ms = act->begin.for_ms;
-    whole.at_ms = instant_wall_ms();
+    whole.at_ms = time_wall_ms();
     whole.actor = planning->request->actor;
     whole.reason = SLICE("a drill");
     buffer_init(&out, 4096);
@@ -70,10 +70,11 @@ static bool cut(struct planning *planning, unsigned directions)
 
 static bool silence_endpoints(struct planning *planning, struct slice region)
 {
-    const struct snapshot *snapshot = planning->request->control->publish.current;
+    const struct runtime_config *runtime = planning->request->control->publish.current;
 
-    for (uint32_t i = 0; snapshot != NULL && i < snapshot_service_count(snapshot); i++) {
-        const struct target_service *service = snapshot_service_at(snapshot, i);
+    for (uint32_t i = 0; runtime != NULL && i < runtime_config_service_count(runtime);
+         i++) {
+        const struct target_service *service = runtime_config_service_at(runtime, i);
         for (uint32_t k = 0; k < service->endpoint_count; k++) {
             const struct target_endpoint *endpoint = &service->endpoints[k];
             if (slice_equal(endpoint->region, region) &&
@@ -98,10 +99,11 @@ static bool needs_region(enum drill_kind kind)
 
 static bool has_endpoint_in(const struct control *control, struct slice region)
 {
-    const struct snapshot *snapshot = control->publish.current;
+    const struct runtime_config *runtime = control->publish.current;
 
-    for (uint32_t i = 0; snapshot != NULL && i < snapshot_service_count(snapshot); i++) {
-        const struct target_service *service = snapshot_service_at(snapshot, i);
+    for (uint32_t i = 0; runtime != NULL && i < runtime_config_service_count(runtime);
+         i++) {
+        const struct target_service *service = runtime_config_service_at(runtime, i);
         for (uint32_t k = 0; k < service->endpoint_count; k++)
             if (slice_equal(service->endpoints[k].region, region))
                 return true;

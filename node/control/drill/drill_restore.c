@@ -3,10 +3,10 @@
  * disk has not twice that, the trial fails, which is an answer as well. */
 #include "node/control/drill/drill_restore.h"
 
-#include "base/folder.h"
-#include "base/instant.h"
+#include "base/dir.h"
 #include "base/log.h"
-#include "node/control/core/room.h"
+#include "base/time.h"
+#include "node/control/core/control_internal.h"
 #include "node/control/util/job.h"
 #include "store/dump.h"
 
@@ -28,7 +28,7 @@ struct restore_trial {
 static void clear(const char *dir)
 {
     struct dirent *entry;
-    DIR *handle = folder_open(dir);
+    DIR *handle = dir_open(dir);
 
     while (handle != NULL && (entry = readdir(handle)) != NULL)
         unlinkat(dirfd(handle), entry->d_name, 0); /* "." and ".." stay */
@@ -84,7 +84,7 @@ static void restore(struct restore_trial *trial, struct slice dump)
 static void run(struct job *job)
 {
     struct restore_trial *trial = job->owner;
-    uint64_t began_ms = instant_monotonic_ms();
+    uint64_t began_ms = time_monotonic_ms();
     struct env_usage usage;
     struct buffer dump;
 
@@ -99,7 +99,7 @@ static void run(struct job *job)
         restore(trial, buffer_slice(&dump));
     buffer_deinit(&dump);
     clear(trial->dir);
-    trial->took_ms = instant_monotonic_ms() - began_ms;
+    trial->took_ms = time_monotonic_ms() - began_ms;
 }
 
 static void done(struct job *job)

@@ -1,7 +1,7 @@
 /* An act of a drill on its way to the log: proposed where this node leads, else handed to
  * the leader, which adds what only it knows. The answer comes back the same either way. */
-#include "base/instant.h"
-#include "model/formats/wire.h"
+#include "base/time.h"
+#include "model/formats/msgpack_read.h"
 #include "node/control/api/admin.h"
 
 #include <stdlib.h>
@@ -29,7 +29,7 @@ static bool add_evacuation(struct control *control, struct drill_act *act,
 static bool propose(struct control *control, const struct drill_act *act,
                     control_call_fn done, void *owner)
 {
-    const struct command_header header = {.wall_ms = instant_wall_ms(),
+    const struct command_header header = {.wall_ms = time_wall_ms(),
                                           .actor = act->begin.actor};
     struct drill_act whole = *act;
     struct buffer order, command;

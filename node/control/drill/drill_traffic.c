@@ -3,7 +3,7 @@
  * first. Only ages are sent, so the nodes' clocks need not agree. */
 #include "node/control/drill/drill_traffic.h"
 
-#include "model/formats/wire.h"
+#include "model/formats/msgpack_read.h"
 #include "node/control/api/admin.h"
 
 #include <stdlib.h>
@@ -23,7 +23,7 @@ void drill_history_update(struct control *control, uint64_t now_ms)
         history->slot = slot - FAILURE_SLOTS;
     while (history->slot < slot)
         history->requests[++history->slot % FAILURE_SLOTS] = 0;
-    self_count(control, &completed, &failed, &probes);
+    node_status_count(control, &completed, &failed, &probes);
     if (completed > history->completed)
         history->requests[slot % FAILURE_SLOTS] +=
             (uint32_t)(completed - history->completed);
@@ -156,8 +156,8 @@ static void fetch(struct drill_traffic *traffic, uint64_t id, uint64_t length_ms
 
 /* A slot of the node goes to the sample that holds its end, so that no failure is dated
  * before the drill's start. */
-static void add_to_film(const struct node_history *node, uint64_t begun_ms,
-                        struct drill_film *film)
+static void add_to_timeline(const struct node_history *node, uint64_t begun_ms,
+                            struct drill_timeline *timeline)
 {
     struct wire wire;
     uint64_t age_ms, requests, failures;
@@ -173,14 +173,14 @@ static void add_to_film(const struct node_history *node, uint64_t begun_ms,
          end_ms -= FAILURE_SLOT_MS) {
         const uint64_t index = (end_ms - begun_ms - 1) / FAILURE_SLOT_MS;
         struct drill_sample *sample =
-            &film->samples[index < film->count ? index : film->count - 1];
+            &timeline->samples[index < timeline->count ? index : timeline->count - 1];
         sample->requests += requests;
         sample->failures += failures;
     }
 }
 
 void drill_traffic_collect(struct drill_traffic *traffic, const struct member_list *list,
-                           uint64_t begun_ms, struct drill_film *film)
+                           uint64_t begun_ms, struct drill_timeline *timeline)
 {
     const uint64_t now_ms = control_now_ms(traffic->control);
 
@@ -189,12 +189,12 @@ void drill_traffic_collect(struct drill_traffic *traffic, const struct member_li
         for (size_t i = 0; i < list->count; i++)
             fetch(traffic, list->lines[i].id, now_ms - begun_ms);
     }
-    film->count = 0;
+    timeline->count = 0;
     for (uint64_t at_ms = begun_ms + FAILURE_SLOT_MS; at_ms <= traffic->fetched_ms;
          at_ms += FAILURE_SLOT_MS)
-        drill_film_add(film, &(struct drill_sample){.at_ms = at_ms});
-    for (size_t i = 0; film->count > 0 && i < MEMBER_PEERS; i++)
-        add_to_film(&traffic->nodes[i], begun_ms, film);
+        drill_timeline_add(timeline, &(struct drill_sample){.at_ms = at_ms});
+    for (size_t i = 0; timeline->count > 0 && i < MEMBER_PEERS; i++)
+        add_to_timeline(&traffic->nodes[i], begun_ms, timeline);
 }
 
 bool drill_traffic_is_complete(const struct drill_traffic *traffic,

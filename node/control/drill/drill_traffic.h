@@ -7,7 +7,7 @@
 #define GW_NODE_CONTROL_DRILL_DRILL_TRAFFIC_H
 
 #include "node/policy/limits/failure_times.h"
-#include "verdict/traffic/drill.h"
+#include "resilience/traffic/drill.h"
 
 #define DRILL_TRAFFIC_FORMAT 7
 
@@ -34,7 +34,7 @@ void drill_traffic_free(struct drill_traffic *traffic);
 /* Asks the members for their history since `begun_ms`, at most once a second, and replaces
  * the film by the sum of what has arrived. */
 void drill_traffic_collect(struct drill_traffic *traffic, const struct member_list *list,
-                           uint64_t begun_ms, struct drill_film *film);
+                           uint64_t begun_ms, struct drill_timeline *timeline);
 /* Whether the film holds every member's history up to `at_ms`. */
 bool drill_traffic_is_complete(const struct drill_traffic *traffic,
                                const struct member_list *list, uint64_t at_ms);

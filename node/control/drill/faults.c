@@ -4,26 +4,26 @@
 #include "node/control/drill/faults.h"
 
 #include "base/hash.h"
-#include "base/instant.h"
 #include "base/log.h"
+#include "base/time.h"
 #include "raft/fsm/system.h"
 
 /* ---- arming ---- */
 
 /* Endpoints that take calls and never answer: until when, 0 for all others. */
-static void tell_board(struct control *control)
+static void tell_health_state(struct control *control)
 {
-    const struct snapshot *snapshot = control->publish.current;
+    const struct runtime_config *runtime = control->publish.current;
     bool has_holes = faults_armed(&control->faults, FAULT_UPSTREAM) != 0;
 
-    if ((!has_holes && !control->has_holes) || snapshot == NULL)
+    if ((!has_holes && !control->has_holes) || runtime == NULL)
         return;
-    for (uint32_t i = 0; i < snapshot_service_count(snapshot); i++) {
-        const struct target_service *service = snapshot_service_at(snapshot, i);
+    for (uint32_t i = 0; i < runtime_config_service_count(runtime); i++) {
+        const struct target_service *service = runtime_config_service_at(runtime, i);
         for (uint32_t k = 0; k < service->endpoint_count; k++) {
             const struct target_endpoint *endpoint = &service->endpoints[k];
-            board_slot_hole_set(
-                endpoint->board,
+            health_slot_hole_set(
+                endpoint->health_state,
                 faults_hole(&control->faults, service->name, endpoint->name));
         }
     }
@@ -37,7 +37,7 @@ void faults_tell(struct control *control)
     faults_orders(&control->faults, &orders);
     if (control->member != NULL)
         member_faults_set(control->member, &orders);
-    tell_board(control);
+    tell_health_state(control);
 }
 
 struct look {
@@ -57,7 +57,7 @@ static bool see(void *owner, struct slice key, const struct record *record)
      */
     uint64_t id = hash_stable_seeded(key, record->create_revision);
     const struct fault *armed =
-        faults_see(&control->faults, id, &fault, control_now_ms(control), instant_wall_ms(),
+        faults_see(&control->faults, id, &fault, control_now_ms(control), time_wall_ms(),
                    look->is_start);
     if (armed == NULL)
         return true;
@@ -117,7 +117,7 @@ static void tidied(struct control_call *call)
 bool faults_propose_delete(struct control *control, struct slice key, uint64_t revision,
                            struct slice actor, control_call_fn done, void *owner)
 {
-    const struct command_header header = {.wall_ms = instant_wall_ms(), .actor = actor};
+    const struct command_header header = {.wall_ms = time_wall_ms(), .actor = actor};
     const struct system_item item = {
         .key = key, .expected_mod_revision = revision, .is_delete = true};
     struct buffer command;
@@ -134,7 +134,7 @@ bool faults_propose_delete(struct control *control, struct slice key, uint64_t r
  * record. Nothing is ever prolonged by this. */
 static void tidy(struct control *control)
 {
-    struct over over = {.wall_ms = instant_wall_ms()};
+    struct over over = {.wall_ms = time_wall_ms()};
     struct txn *txn;
 
     if (control->is_tidying_faults || env_begin_read(control->env, &txn) != GW_OK)
@@ -155,7 +155,7 @@ void faults_tick(struct control *control)
         log_event(LOG_WARN, "faults", "fault lapsed");
         faults_tell(control);
     } else {
-        tell_board(control); /* a new configuration has new endpoints */
+        tell_health_state(control); /* a new configuration has new endpoints */
     }
     if (control_is_leader(control))
         tidy(control);

@@ -14,7 +14,7 @@ void faults_tick(struct control *control);
 bool faults_propose_delete(struct control *control, struct slice key, uint64_t revision,
                            struct slice actor, control_call_fn done, void *owner);
 
-/* fault_requests.c: GET, POST, DELETE of /v1/cluster/faults */
+/* faults_api.c: GET, POST, DELETE of /v1/cluster/faults */
 void faults_list(struct request *request);
 void faults_create(struct request *request);
 void faults_delete(struct request *request);

@@ -5,7 +5,7 @@
  * last id; the answer says whether there is more already. */
 #include "node/control/events/events.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "model/formats/units.h"
 #include "node/control/api/admin.h"
 
@@ -24,8 +24,7 @@ static void told(struct control_call *call)
 
 bool events_tell(struct control *control, const struct event *event)
 {
-    const struct command_header header = {.wall_ms = instant_wall_ms(),
-                                          .actor = event->actor};
+    const struct command_header header = {.wall_ms = time_wall_ms(), .actor = event->actor};
     struct buffer command;
 
     if (!control_is_leader(control) || control->nodes.format < FORMAT_EVENTS)
@@ -174,10 +173,10 @@ static bool read_range(struct request *request, struct txn *txn, struct range *r
     } else if (slice_parse_u64(text, &number)) {
         if (number >= range->first)
             range->first = number + 1;
-    } else if (instant_parse(text, &number)) {
+    } else if (time_parse(text, &number)) {
         range->first = find_since(txn, range->first, range->last, number);
     } else if (duration_parse(text, &number)) {
-        uint64_t now_ms = instant_wall_ms();
+        uint64_t now_ms = time_wall_ms();
         range->first = find_since(txn, range->first, range->last,
                                   number < now_ms ? now_ms - number : 0);
     } else {
@@ -191,9 +190,9 @@ static bool read_range(struct request *request, struct txn *txn, struct range *r
 
 void events_emit(struct emit *emit, const struct event *event)
 {
-    char at[INSTANT_TEXT_SIZE];
+    char at[TIME_TEXT_SIZE];
 
-    instant_format(event->wall_ms, at);
+    time_format(event->wall_ms, at);
     emit_key(emit, "id");
     emit_u64_string(emit, event->id);
     emit_key(emit, "at");

@@ -2,13 +2,13 @@
  * passed over, some at a time. */
 #include "node/control/events/webhook.h"
 
-#include "base/instant.h"
 #include "base/log.h"
+#include "base/time.h"
 #include "model/catalog/config_limits.h"
-#include "model/formats/wire.h"
+#include "model/formats/msgpack_read.h"
 #include "net/http/http_client.h"
 #include "node/control/api/admin.h"
-#include "node/control/core/outgoing.h"
+#include "node/control/core/outgoing_secrets.h"
 #include "node/control/events/events.h"
 #include "node/control/util/secrets.h"
 #include "pki/key.h"
@@ -99,7 +99,7 @@ static bool write_secret_headers(const struct control *control,
     const bool ok =
         outgoing_secret(control, resource, "spec.secret", &spec->secret, &secret, err);
     buffer_append_slice(out, SLICE("gw-signature: "));
-    webhook_sign(buffer_slice(&secret), instant_wall_ms() / 1000, body, out);
+    webhook_sign(buffer_slice(&secret), time_wall_ms() / 1000, body, out);
     buffer_append_slice(out, SLICE("\r\n"));
     key_buffer_wipe(&secret);
     return ok;
@@ -226,7 +226,7 @@ static void send_event(struct hook *hook, const struct resource *resource,
 /* Where nobody knows how far it was sent: it is new, or all nodes were down. */
 static uint64_t first_event(struct txn *txn, const struct resource *resource, uint64_t last)
 {
-    const uint64_t since_ms = instant_wall_ms() - FRESH_MS;
+    const uint64_t since_ms = time_wall_ms() - FRESH_MS;
     struct event event;
     uint64_t next = last + 1;
 
@@ -325,7 +325,7 @@ static void cancel_all(struct webhooks *webhooks)
 
 static void lead(struct webhooks *webhooks, uint64_t now_ms)
 {
-    const struct edition *visible = webhooks->control->visible;
+    const struct catalog_version *visible = webhooks->control->visible;
     const struct resource *resource;
 
     if (visible == NULL)

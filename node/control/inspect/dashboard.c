@@ -3,7 +3,7 @@
  * send nowhere and no log keeps. */
 #include "node/control/inspect/dashboard.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "node/control/inspect/dashboard_session.h"
 
 #include <stdio.h>
@@ -66,12 +66,12 @@ static bool still_hold(struct dashboard_grounds grounds, const struct resource *
     if (admin == NULL)
         return grounds.revision == 0;
     return grounds.revision == admin->mod_revision &&
-           (grounds.expires_ms == 0 || instant_wall_ms() < grounds.expires_ms) &&
-           rights_may_come_from(admin->admin, call->peer.size == 0 ? NULL : &call->peer);
+           (grounds.expires_ms == 0 || time_wall_ms() < grounds.expires_ms) &&
+           rbac_may_come_from(admin->admin, call->peer.size == 0 ? NULL : &call->peer);
 }
 
 bool dashboard_rights(const struct control *control, const struct http_call *call,
-                      struct rights *ret_rights)
+                      struct rbac *ret_rights)
 {
     struct dashboard_grounds grounds;
     const char *actor =
@@ -81,7 +81,7 @@ bool dashboard_rights(const struct control *control, const struct http_call *cal
     if (actor == NULL ||
         !still_hold(grounds, admin_of(control, slice_from_string(actor)), call))
         return false;
-    *ret_rights = (struct rights){.role = ADMIN_VIEWER};
+    *ret_rights = (struct rbac){.role = ADMIN_VIEWER};
     snprintf(ret_rights->actor, sizeof ret_rights->actor, "%s", actor);
     return true;
 }
@@ -248,7 +248,7 @@ bool dashboard_serve(struct control *control, struct http_call *call, bool is_kn
             return false;
         return true;
     }
-    struct rights rights;
+    struct rbac rights;
     is_known = is_known || dashboard_rights(control, call, &rights);
     const struct dashboard_file *file = file_named(name[0] == '\0' ? "index.html" : name);
     if (file != NULL && (is_known || is_for_all(name)))
@@ -264,7 +264,7 @@ void dashboard_invite(struct request *request)
 {
     struct control *control = request->control;
     const struct node_entry *self = control_self(control);
-    char code[DASHBOARD_SECRET_SIZE], expires[INSTANT_TEXT_SIZE];
+    char code[DASHBOARD_SECRET_SIZE], expires[TIME_TEXT_SIZE];
     struct buffer url;
     struct emit emit;
 
@@ -279,7 +279,7 @@ void dashboard_invite(struct request *request)
                                               request->rights.expires_ms};
     dashboard_code_make(&control->dashboard_sessions, request->actor, grounds,
                         control_now_ms(control), code);
-    instant_format(instant_wall_ms() + DASHBOARD_CODE_MS, expires);
+    time_format(time_wall_ms() + DASHBOARD_CODE_MS, expires);
     buffer_init(&url, 1024);
     buffer_printf(&url, "https://%s/ui/#%s",
                   self != NULL && self->admin[0] != '\0' ? self->admin

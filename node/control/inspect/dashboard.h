@@ -21,7 +21,7 @@ bool dashboard_serve(struct control *control, struct http_call *call, bool is_kn
 /* What a browser with a session may: look, in the name of who let it in, until his Admin
  * changes or his token expires, and from his sources. False: it has none. */
 bool dashboard_rights(const struct control *control, const struct http_call *call,
-                      struct rights *ret_rights);
+                      struct rbac *ret_rights);
 /* Whether it comes from a browser that asks more than the dashboard does. */
 bool dashboard_forbids(const struct http_call *call);
 /* POST /v1/dashboard: an address that logs in once. */

@@ -1,9 +1,9 @@
 #include "node/control/inspect/describe.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "model/kinds/kind_listener.h"
-#include "net/tls/tls_dial.h"
-#include "net/tls/tls_serve.h"
+#include "net/tls/tls_server.h"
+#include "net/tls/tls_upstream.h"
 #include "node/control/events/webhook.h"
 #include "node/control/traffic/service_state.h"
 #include "raft/fsm/verdicts.h"
@@ -12,7 +12,7 @@
 
 struct description {
     struct control *control;
-    const struct snapshot *snapshot;
+    const struct runtime_config *runtime;
     const struct resource *resource;
     struct txn *txn;
     struct emit emit;
@@ -32,9 +32,9 @@ static void emit_count(struct emit *emit, const char *key, uint64_t count)
 
 static void emit_time(struct emit *emit, const char *key, uint64_t wall_ms)
 {
-    char text[INSTANT_TEXT_SIZE];
+    char text[TIME_TEXT_SIZE];
 
-    instant_format(wall_ms, text);
+    time_format(wall_ms, text);
     emit_word(emit, key, text);
 }
 
@@ -42,21 +42,22 @@ static void emit_time(struct emit *emit, const char *key, uint64_t wall_ms)
 
 /* The state of a breaker on this node. `name` is its key without the region. */
 static const char *breaker_state_of(const struct description *description,
-                                    struct slice name, const struct board_slot *slot)
+                                    struct slice name, const struct health_slot *slot)
 {
     struct breaker breaker = {0};
     char key[VERDICT_KEY_MAX + 16];
     struct record record;
 
-    if (board_slot_by(slot) == BOARD_BY_NODE && board_slot_share(slot) < BOARD_ALL)
-        return breaker_state_name(board_slot_share(slot) == 0 ? BREAKER_OPEN
-                                                              : BREAKER_RECOVERING);
+    if (health_slot_by(slot) == HEALTH_STATE_BY_NODE &&
+        health_slot_share(slot) < HEALTH_STATE_ALL)
+        return breaker_state_name(health_slot_share(slot) == 0 ? BREAKER_OPEN
+                                                               : BREAKER_RECOVERING);
     snprintf(key, sizeof key, "%.*s%.*s@%s", SLICE_ARG(BREAKER_PREFIX), SLICE_ARG(name),
              description->control->region);
     if (record_get(description->txn, slice_from_string(key), &record) == GW_OK)
         breaker_unpack(record.value, &breaker);
     /* The breaker of the region's path closes a Service without a record of its own. */
-    if (breaker.state == BREAKER_CLOSED && board_slot_share(slot) == 0)
+    if (breaker.state == BREAKER_CLOSED && health_slot_share(slot) == 0)
         breaker.state = BREAKER_OPEN;
     return breaker_state_name(breaker.state);
 }
@@ -87,7 +88,7 @@ static void emit_endpoint(struct description *description,
     emit_text(emit, "region", endpoint->region);
     emit_word(emit, "health", endpoint_health_name(health));
     emit_word(emit, "breaker",
-              breaker_state_of(description, endpoint->key, endpoint->board));
+              breaker_state_of(description, endpoint->key, endpoint->health_state));
     if (health != ENDPOINT_DOWN) {
         emit_word(emit, "reason", NULL);
     } else if (dns_failure != NULL) {
@@ -109,14 +110,14 @@ static void emit_service_summary(struct description *description,
     emit_word(emit, "state", service_state_name(&state));
     emit_count(emit, "healthy", state.up);
     emit_word(emit, "breaker",
-              breaker_state_of(description, service->name, service->board));
+              breaker_state_of(description, service->name, service->health_state));
     emit_word(emit, "problem", service_state_problem(&state));
 }
 
 static void describe_service(struct description *description)
 {
     const struct target_service *service =
-        snapshot_service(description->snapshot, description->resource->name);
+        runtime_config_service(description->runtime, description->resource->name);
     struct emit *emit = &description->emit;
 
     if (service == NULL) {
@@ -134,7 +135,7 @@ static void describe_service(struct description *description)
 static void emit_route_service(struct description *description, const struct plan *plan,
                                const struct target_service *service, const char *role)
 {
-    const struct board_slot *slot = plan_route_board(plan, service);
+    const struct health_slot *slot = plan_route_health_state(plan, service);
     struct emit *emit = &description->emit;
     char name[VERDICT_KEY_MAX];
 
@@ -151,18 +152,18 @@ static void emit_route_service(struct description *description, const struct pla
     emit_object_end(emit);
 }
 
-static const struct plan *plan_named(const struct snapshot *snapshot, struct slice route)
+static const struct plan *plan_named(const struct runtime_config *runtime,
+                                     struct slice route)
 {
-    for (uint32_t i = 0; i < snapshot_plan_count(snapshot); i++)
-        if (slice_equal(snapshot_plan_at(snapshot, i)->route, route))
-            return snapshot_plan_at(snapshot, i);
+    for (uint32_t i = 0; i < runtime_config_plan_count(runtime); i++)
+        if (slice_equal(runtime_config_plan_at(runtime, i)->route, route))
+            return runtime_config_plan_at(runtime, i);
     return NULL;
 }
 
 static void describe_route(struct description *description)
 {
-    const struct plan *plan =
-        plan_named(description->snapshot, description->resource->name);
+    const struct plan *plan = plan_named(description->runtime, description->resource->name);
     struct emit *emit = &description->emit;
 
     emit_word(emit, "state",
@@ -212,21 +213,22 @@ static void match_certificate(void *owner, struct slice name, struct validity va
         search->validity = validity;
 }
 
-static struct validity validity_in_use(const struct snapshot *snapshot, struct slice name)
+static struct validity validity_in_use(const struct runtime_config *runtime,
+                                       struct slice name)
 {
     struct certificate_search search = {.name = name};
     uint64_t until_ms;
 
-    for (uint32_t i = 0; i < snapshot_listener_count(snapshot); i++) {
-        const struct tls_serve *tls = snapshot_listener_at(snapshot, i)->tls;
+    for (uint32_t i = 0; i < runtime_config_listener_count(runtime); i++) {
+        const struct tls_server *tls = runtime_config_listener_at(runtime, i)->tls;
         if (tls != NULL)
-            tls_serve_each_validity(tls, match_certificate, &search);
+            tls_server_each_validity(tls, match_certificate, &search);
     }
-    for (uint32_t i = 0; i < snapshot_service_count(snapshot); i++) {
-        const struct tls_dial *tls = snapshot_service_at(snapshot, i)->tls;
+    for (uint32_t i = 0; i < runtime_config_service_count(runtime); i++) {
+        const struct tls_upstream *tls = runtime_config_service_at(runtime, i)->tls;
         if (tls != NULL)
-            match_certificate(&search, tls_dial_certificate(tls, &until_ms),
-                              tls_dial_validity(tls));
+            match_certificate(&search, tls_upstream_certificate(tls, &until_ms),
+                              tls_upstream_validity(tls));
     }
     return search.validity;
 }
@@ -234,7 +236,7 @@ static struct validity validity_in_use(const struct snapshot *snapshot, struct s
 static void describe_certificate(struct description *description)
 {
     const struct resource *resource = description->resource;
-    struct validity validity = validity_in_use(description->snapshot, resource->name);
+    struct validity validity = validity_in_use(description->runtime, resource->name);
     const bool is_used = validity.until_ms != 0;
     struct emit *emit = &description->emit;
     struct error ignored = ERROR_NONE;
@@ -248,7 +250,7 @@ static void describe_certificate(struct description *description)
     emit_word(emit, "state",
               validity.until_ms == 0
                   ? "not-loaded"
-                  : validity_state_name(validity_at(validity, instant_wall_ms())));
+                  : validity_state_name(validity_at(validity, time_wall_ms())));
     emit_key(emit, "inUse");
     emit_bool(emit, is_used);
     if (validity.until_ms == 0)
@@ -261,8 +263,8 @@ static void describe_certificate(struct description *description)
 
 static void describe_jwks(struct description *description)
 {
-    issuers_emit_state(description->control->issuers, description->resource,
-                       &description->emit);
+    jwks_fetch_emit_state(description->control->jwks_fetch, description->resource,
+                          &description->emit);
 }
 
 static void describe_webhook(struct description *description)
@@ -291,10 +293,10 @@ static void describe_here(struct request *request)
     struct control *control = request->control;
     const enum kind kind = kind_by_name(request->parts[2]);
     struct description description = {.control = control,
-                                      .snapshot = control->publish.current,
-                                      .now_ms = instant_monotonic_ms()};
+                                      .runtime = control->publish.current,
+                                      .now_ms = time_monotonic_ms()};
 
-    if (kind != KIND_NONE && control->visible != NULL && description.snapshot != NULL)
+    if (kind != KIND_NONE && control->visible != NULL && description.runtime != NULL)
         description.resource =
             catalog_get(&control->visible->catalog, kind, request->parts[3]);
     if (description.resource == NULL) {

@@ -1,6 +1,6 @@
 /* What would become of a call: the search that serves traffic, told step by
  * step. Answers from what this node serves, also without a quorum. */
-#include "base/instant.h"
+#include "base/time.h"
 #include "http/fields.h"
 #include "http/uri.h"
 #include "model/catalog/effective.h"
@@ -8,13 +8,13 @@
 #include "model/formats/units.h"
 #include "model/kinds/kind_listener.h"
 #include "model/schema/schema_url.h"
-#include "net/tls/tls_serve.h"
+#include "net/tls/tls_server.h"
 #include "node/control/api/admin.h"
 #include "node/control/core/admin_forms.h"
 #include "node/control/inspect/explain_upstream.h"
 #include "node/control/traffic/service_state.h"
-#include "node/snapshot/foresight.h"
-#include "node/snapshot/request_path.h"
+#include "node/runtime_config/dry_run_result.h"
+#include "node/runtime_config/request_path.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -152,15 +152,15 @@ static bool read_question(struct request *request, struct question *question)
 }
 
 /* The service that a split's `when` chose, else the likeliest by weight. */
-static const struct target_service *likely_service(const struct foresight *sight)
+static const struct target_service *likely_service(const struct dry_run_result *observation)
 {
-    const struct plan *plan = sight->plan;
+    const struct plan *plan = observation->plan;
     const struct plan_split *best = NULL;
 
     if (plan == NULL || plan->action != PLAN_PROXY)
         return NULL;
-    if (plan->only != NULL || sight->service != NULL)
-        return plan->only != NULL ? plan->only : sight->service;
+    if (plan->only != NULL || observation->service != NULL)
+        return plan->only != NULL ? plan->only : observation->service;
     for (uint32_t i = 0; i < plan->split_count; i++)
         if (plan->splits[i].weight > (best == NULL ? 0 : best->weight))
             best = &plan->splits[i];
@@ -171,7 +171,7 @@ static const struct target_service *likely_service(const struct foresight *sight
 static void emit_endpoint(struct emit *emit, struct request *request,
                           const struct target_service *service)
 {
-    const uint64_t now_ms = instant_monotonic_ms();
+    const uint64_t now_ms = time_monotonic_ms();
     struct slice one = {0};
     struct buffer names;
     unsigned count = 0;
@@ -322,27 +322,27 @@ static void emit_timeouts(struct emit *emit, const struct plan *plan,
     emit_object_end(emit);
 }
 
-static struct slice action_of(const struct foresight *sight)
+static struct slice action_of(const struct dry_run_result *observation)
 {
-    const struct plan *plan = sight->plan;
+    const struct plan *plan = observation->plan;
 
-    if (sight->query->listener->mode != LISTENER_HTTP)
+    if (observation->query->listener->mode != LISTENER_HTTP)
         return SLICE("relay of bytes");
-    if (sight->is_preflight)
+    if (observation->is_preflight)
         return SLICE("answer to a preflight");
     if (plan->action == PLAN_PROXY)
         return SLICE("proxy");
-    return arena_printf(sight->arena, "%s %u",
+    return arena_printf(observation->arena, "%s %u",
                         plan->action == PLAN_RESPOND ? "respond" : "redirect",
                         plan->status);
 }
 
 /* Why no request gets through the Listener on this node; empty: they do. */
 static struct slice listener_problem(const struct control *control,
-                                     const struct foresight *sight,
+                                     const struct dry_run_result *observation,
                                      struct slice server_name)
 {
-    const struct snapshot_listener *listener = sight->query->listener;
+    const struct runtime_config_listener *listener = observation->query->listener;
 
     if (listener->failure.size > 0)
         return SLICE("closed: the listener cannot be served");
@@ -350,74 +350,74 @@ static struct slice listener_problem(const struct control *control,
         const struct listener_entry *entry = &control->publish.listeners[i];
         if (slice_equal(slice_from_string(entry->name), listener->name) &&
             entry->state == LISTENER_FAILED && entry->sockets == NULL)
-            return arena_printf(sight->arena, "closed: the listener is not open: %s",
+            return arena_printf(observation->arena, "closed: the listener is not open: %s",
                                 entry->why);
     }
     const struct slice certificate =
-        listener->tls == NULL
-            ? SLICE("")
-            : tls_serve_invalid_certificate(listener->tls, server_name, sight->wall_ms);
+        listener->tls == NULL ? SLICE("")
+                              : tls_server_invalid_certificate(listener->tls, server_name,
+                                                               observation->wall_ms);
     if (certificate.size == 0)
         return SLICE("");
     return arena_printf(
-        sight->arena,
+        observation->arena,
         "closed: clients refuse certificate '%.*s', which has expired or is not valid yet",
         SLICE_ARG(certificate));
 }
 
-static struct prediction predict(const struct foresight *sight,
+static struct prediction predict(const struct dry_run_result *observation,
                                  const struct target_service *service, uint32_t allowed)
 {
-    const struct plan *plan = sight->plan;
-    const struct upstream_query query = {.snapshot = sight->snapshot,
+    const struct plan *plan = observation->plan;
+    const struct upstream_query query = {.runtime = observation->runtime,
                                          .plan = plan,
-                                         .is_http =
-                                             sight->query->listener->mode == LISTENER_HTTP,
-                                         .arena = sight->arena};
+                                         .is_http = observation->query->listener->mode ==
+                                                    LISTENER_HTTP,
+                                         .arena = observation->arena};
 
-    if (sight->reason.size > 0)
-        return (struct prediction){sight->status, sight->reason,
-                                   arena_printf(sight->arena, "%s%.*s",
-                                                sight->by.size > 0 ? " by " : "",
-                                                SLICE_ARG(sight->by))};
+    if (observation->reason.size > 0)
+        return (struct prediction){observation->status, observation->reason,
+                                   arena_printf(observation->arena, "%s%.*s",
+                                                observation->by.size > 0 ? " by " : "",
+                                                SLICE_ARG(observation->by))};
     if (plan == NULL && allowed != 0)
         return (struct prediction){405, SLICE("method_not_allowed"), SLICE("")};
     if (plan == NULL)
         return (struct prediction){404, SLICE("no_route"), SLICE("")};
-    if (sight->is_preflight || plan->action != PLAN_PROXY)
-        return (struct prediction){sight->is_preflight ? 0 : plan->status, SLICE(""),
+    if (observation->is_preflight || plan->action != PLAN_PROXY)
+        return (struct prediction){observation->is_preflight ? 0 : plan->status, SLICE(""),
                                    SLICE("")};
     return explain_upstream(&query, service);
 }
 
-static struct slice result_of(const struct foresight *sight,
+static struct slice result_of(const struct dry_run_result *observation,
                               const struct prediction *prediction)
 {
-    const bool is_http = sight->query->listener->mode == LISTENER_HTTP;
+    const bool is_http = observation->query->listener->mode == LISTENER_HTTP;
     char how[16] = "closed:";
 
-    if (sight->plan == NULL && !is_http && sight->reason.size == 0)
+    if (observation->plan == NULL && !is_http && observation->reason.size == 0)
         return SLICE("no_route: alert unrecognized_name");
     if (prediction->reason.size == 0) {
-        const struct slice action = action_of(sight);
-        return arena_printf(sight->arena, "%.*s%.*s%.*s", SLICE_ARG(action),
-                            SLICE_ARG(prediction->note), SLICE_ARG(sight->doubts));
+        const struct slice action = action_of(observation);
+        return arena_printf(observation->arena, "%.*s%.*s%.*s", SLICE_ARG(action),
+                            SLICE_ARG(prediction->note), SLICE_ARG(observation->doubts));
     }
     if (is_http)
         snprintf(how, sizeof how, "%u", prediction->status);
-    return arena_printf(sight->arena, "%s %.*s%.*s", how, SLICE_ARG(prediction->reason),
-                        SLICE_ARG(prediction->note));
+    return arena_printf(observation->arena, "%s %.*s%.*s", how,
+                        SLICE_ARG(prediction->reason), SLICE_ARG(prediction->note));
 }
 
 /* "status" and "reason" are absent unless the gateway itself sends an HTTP response. */
-static void emit_result(struct emit *emit, const struct foresight *sight,
+static void emit_result(struct emit *emit, const struct dry_run_result *observation,
                         const struct prediction *prediction, struct slice problem)
 {
     const bool responds = problem.size == 0 && prediction->status != 0 &&
-                          sight->query->listener->mode == LISTENER_HTTP;
+                          observation->query->listener->mode == LISTENER_HTTP;
 
     emit_key(emit, "result");
-    emit_string(emit, problem.size > 0 ? problem : result_of(sight, prediction));
+    emit_string(emit, problem.size > 0 ? problem : result_of(observation, prediction));
     if (!responds)
         return;
     emit_key(emit, "status");
@@ -427,7 +427,7 @@ static void emit_result(struct emit *emit, const struct foresight *sight,
 
 /* HTTP before bytes, then by the scheme, then by the port: in front of a node ports are
  * often mapped to others. */
-static unsigned fit_of(const struct snapshot_listener *listener,
+static unsigned fit_of(const struct runtime_config_listener *listener,
                        const struct question *question)
 {
     const char *colon = strrchr(listener->bind, ':');
@@ -439,15 +439,16 @@ static unsigned fit_of(const struct snapshot_listener *listener,
            2u * ((listener->tls != NULL) == question->is_secure) + has_port;
 }
 
-static const struct snapshot_listener *pick_listener(const struct snapshot *snapshot,
-                                                     const struct question *question)
+static const struct runtime_config_listener *
+pick_listener(const struct runtime_config *runtime, const struct question *question)
 {
-    const struct snapshot_listener *best = NULL;
+    const struct runtime_config_listener *best = NULL;
 
     if (question->listener.size != 0)
-        return snapshot_listener_named(snapshot, question->listener);
-    for (uint32_t i = 0; i < snapshot_listener_count(snapshot); i++) {
-        const struct snapshot_listener *listener = snapshot_listener_at(snapshot, i);
+        return runtime_config_listener_named(runtime, question->listener);
+    for (uint32_t i = 0; i < runtime_config_listener_count(runtime); i++) {
+        const struct runtime_config_listener *listener =
+            runtime_config_listener_at(runtime, i);
         if (best == NULL || fit_of(listener, question) > fit_of(best, question))
             best = listener;
     }
@@ -480,13 +481,13 @@ static bool path_passes(struct request *request, enum result result, struct slic
 
 void explain_post(struct request *request)
 {
-    struct snapshot *snapshot = request->control->publish.current;
+    struct runtime_config *runtime = request->control->publish.current;
     struct question *question = arena_zalloc(&request->arena, sizeof *question);
     struct explain_route *told = arena_zalloc(&request->arena, sizeof *told);
     struct emit emit;
     uint32_t allowed = 0;
 
-    if (snapshot == NULL) {
+    if (runtime == NULL) {
         request_fail(request, GW_NOT_FOUND, "this node serves no configuration yet");
         return;
     }
@@ -496,7 +497,7 @@ void explain_post(struct request *request)
     }
     if (!read_question(request, question))
         return;
-    const struct snapshot_listener *listener = pick_listener(snapshot, question);
+    const struct runtime_config_listener *listener = pick_listener(runtime, question);
     if (listener == NULL) {
         request_fail(request, GW_NOT_FOUND, "this node runs no such listener");
         return;
@@ -512,39 +513,38 @@ void explain_post(struct request *request)
         return;
     const bool is_http = listener->mode == LISTENER_HTTP;
     if (is_http)
-        snapshot_explain(snapshot, &query, told);
+        runtime_config_explain(runtime, &query, told);
     else
-        snapshot_explain_bytes(snapshot, listener, question->name, told);
+        runtime_config_explain_bytes(runtime, listener, question->name, told);
     const struct plan *plan = told->plan;
     if (plan == NULL && is_http)
-        snapshot_plan(snapshot, &query, &allowed);
+        runtime_config_plan(runtime, &query, &allowed);
     const enum result path_result =
-        plan != NULL && is_http
-            ? request_path_check(snapshot, &query, plan, &request->arena)
-            : GW_OK;
+        plan != NULL && is_http ? request_path_check(runtime, &query, plan, &request->arena)
+                                : GW_OK;
     if (!match_state_has_failed(&state) &&
         !path_passes(request, path_result, question->path, plan))
         return;
 
-    struct foresight sight = {.snapshot = snapshot,
-                              .query = &query,
-                              .plan = plan,
-                              .banned = request->control->bans.current,
-                              .client_ip = question->from,
-                              .wall_ms = instant_wall_ms(),
-                              .arena = &request->arena,
-                              .by = SLICE(""),
-                              .doubts = SLICE("")};
+    struct dry_run_result observation = {.runtime = runtime,
+                                         .query = &query,
+                                         .plan = plan,
+                                         .banned = request->control->bans.current,
+                                         .client_ip = question->from,
+                                         .wall_ms = time_wall_ms(),
+                                         .arena = &request->arena,
+                                         .by = SLICE(""),
+                                         .doubts = SLICE("")};
     if (request->control->has_side)
-        request->control->side.foresee(&sight);
-    plan = sight.plan;
+        request->control->side.dry_run(&observation);
+    plan = observation.plan;
 
-    const struct target_service *service = likely_service(&sight);
-    const struct prediction prediction = predict(&sight, service, allowed);
+    const struct target_service *service = likely_service(&observation);
+    const struct prediction prediction = predict(&observation, service, allowed);
     emit_init(&emit, &request->out, false);
     emit_object(&emit);
     emit_key(&emit, "revision");
-    emit_u64_string(&emit, snapshot_revision(snapshot));
+    emit_u64_string(&emit, runtime_config_revision(runtime));
     emit_key(&emit, "listener");
     emit_string(&emit, listener->name);
     emit_key(&emit, "route");
@@ -576,9 +576,9 @@ void explain_post(struct request *request)
     emit_found(&emit, service);
     if (service != NULL)
         emit_timeouts(&emit, plan, service, is_http);
-    emit_result(&emit, &sight, &prediction,
-                listener_problem(request->control, &sight, question->name));
+    emit_result(&emit, &observation, &prediction,
+                listener_problem(request->control, &observation, question->name));
     emit_object_end(&emit);
-    request->revision = snapshot_revision(snapshot);
+    request->revision = runtime_config_revision(runtime);
     request_reply(request, 200, buffer_slice(&request->out));
 }

@@ -3,8 +3,8 @@
  * tests/e2e/status_test.sh compares the predictions with real requests. */
 #include "node/control/inspect/explain_upstream.h"
 
-#include "base/instant.h"
-#include "net/tls/tls_dial.h"
+#include "base/time.h"
+#include "net/tls/tls_upstream.h"
 #include "node/control/traffic/service_state.h"
 
 static struct prediction failure(unsigned status, const char *reason, const char *note)
@@ -21,21 +21,22 @@ static struct prediction proxied(struct slice note)
 
 enum relay_outlook { RELAY_NOWHERE, RELAY_NO_GATEWAY, RELAY_POSSIBLE };
 
-static enum relay_outlook relay_outlook(const struct snapshot *snapshot,
+static enum relay_outlook relay_outlook(const struct runtime_config *runtime,
                                         const struct target_service *service,
-                                        const struct board_slot *route)
+                                        const struct health_slot *route)
 {
-    const struct snapshot_relay *relay = snapshot_relay(snapshot);
+    const struct runtime_config_relay *relay = runtime_config_relay(runtime);
     enum relay_outlook outlook = RELAY_NOWHERE;
 
     if (service->is_strictly_local)
         return RELAY_NOWHERE;
     for (uint32_t i = 0; relay != NULL && i < relay->service.endpoint_count; i++) {
         const unsigned region = relay->regions[i];
-        if (region == RELAY_HERE || !board_slot_is_well_in(service->board, region) ||
-            (route != NULL && !board_slot_is_well_in(route, region)))
+        if (region == RELAY_HERE ||
+            !health_slot_is_well_in(service->health_state, region) ||
+            (route != NULL && !health_slot_is_well_in(route, region)))
             continue;
-        if (board_slot_share(relay->service.endpoints[i].board) > 0)
+        if (health_slot_share(relay->service.endpoints[i].health_state) > 0)
             return RELAY_POSSIBLE;
         outlook = RELAY_NO_GATEWAY;
     }
@@ -54,7 +55,8 @@ static bool has_endpoints_elsewhere(const struct target_service *service)
 
 static bool tries_down_endpoints(const struct target_service *service)
 {
-    return board_slot_is_panic(service->board) && balance_is_down(&service->balance_set);
+    return health_slot_is_panic(service->health_state) &&
+           balance_is_down(&service->balance_set);
 }
 
 static bool has_candidate(const struct target_service *service)
@@ -62,15 +64,16 @@ static bool has_candidate(const struct target_service *service)
     return balance_available(&service->balance_set) > 0 || tries_down_endpoints(service);
 }
 
-bool explain_upstream_is_relayed(const struct snapshot *snapshot,
+bool explain_upstream_is_relayed(const struct runtime_config *runtime,
                                  const struct target_service *service)
 {
-    const bool is_refused = board_slot_share(service->board) == 0
-                                ? board_slot_by(service->board) != BOARD_BY_OPERATOR
-                                : !has_candidate(service);
+    const bool is_refused =
+        health_slot_share(service->health_state) == 0
+            ? health_slot_by(service->health_state) != HEALTH_STATE_BY_OPERATOR
+            : !has_candidate(service);
 
     return is_refused && has_endpoints_elsewhere(service) &&
-           relay_outlook(snapshot, service, NULL) == RELAY_POSSIBLE;
+           relay_outlook(runtime, service, NULL) == RELAY_POSSIBLE;
 }
 
 /* ---- attempts ---- */
@@ -84,7 +87,7 @@ static enum symptom usual_symptom(const struct target_service *service, uint64_t
 
     for (uint32_t i = 0; i < set->member_count; i++) {
         const struct target_endpoint *endpoint = &service->endpoints[set->members[i].index];
-        if (board_slot_state(endpoint->board) != BOARD_DRAINING)
+        if (health_slot_state(endpoint->health_state) != HEALTH_STATE_DRAINING)
             counts[endpoint_symptom(service, endpoint, now_ms)]++;
     }
     /* A failed connect is retried, so an endpoint that accepts connections decides. */
@@ -100,16 +103,17 @@ static enum symptom usual_symptom(const struct target_service *service, uint64_t
 
 static struct prediction predict_attempts(const struct target_service *service)
 {
-    const uint64_t now_ms = instant_monotonic_ms(), wall_ms = instant_wall_ms();
+    const uint64_t now_ms = time_monotonic_ms(), wall_ms = time_wall_ms();
     const struct service_state state = service_state_of(service, now_ms);
-    const struct tls_dial *tls = service->tls;
+    const struct tls_upstream *tls = service->tls;
     const enum symptom symptom =
         state.health == SERVICE_ALL_DOWN ? usual_symptom(service, now_ms) : SYMPTOM_NONE;
 
     if (state.health == SERVICE_TLS_UNUSABLE)
         return failure(502, "upstream_tls",
                        ", because its TLS settings could not be loaded");
-    if (tls != NULL && validity_at(tls_dial_ca_validity(tls), wall_ms) != VALIDITY_VALID)
+    if (tls != NULL &&
+        validity_at(tls_upstream_ca_validity(tls), wall_ms) != VALIDITY_VALID)
         return failure(502, "upstream_tls", ", because its tls.ca is not valid now");
     if (state.health == SERVICE_ALL_DOWN && state.unresolved == state.down)
         return failure(502, "upstream_connect",
@@ -123,7 +127,7 @@ static struct prediction predict_attempts(const struct target_service *service)
     if (symptom == SYMPTOM_TIMEOUT)
         return failure(504, "upstream_timeout",
                        ", if the endpoints are as slow as for their health checks");
-    if (tls != NULL && validity_at(tls_dial_validity(tls), wall_ms) != VALIDITY_VALID)
+    if (tls != NULL && validity_at(tls_upstream_validity(tls), wall_ms) != VALIDITY_VALID)
         return proxied(SLICE(", but the client certificate is not valid now: 502 if the "
                              "upstream verifies it"));
     if (state.health == SERVICE_ALL_DOWN)
@@ -139,12 +143,13 @@ static bool predict_service(const struct upstream_query *query,
                             const struct target_service *service,
                             struct prediction *ret_prediction)
 {
-    const struct board_slot *route = plan_route_board(query->plan, service);
-    const struct board_slot *open = board_slot_share(service->board) == 0 ? service->board
-                                    : route != NULL && board_slot_share(route) == 0 ? route
-                                                                                    : NULL;
+    const struct health_slot *route = plan_route_health_state(query->plan, service);
+    const struct health_slot *open =
+        health_slot_share(service->health_state) == 0    ? service->health_state
+        : route != NULL && health_slot_share(route) == 0 ? route
+                                                         : NULL;
 
-    if (board_slot_is_panic(service->board) && service->panic == PANIC_NONE) {
+    if (health_slot_is_panic(service->health_state) && service->panic == PANIC_NONE) {
         *ret_prediction = failure(503, "panic_none", "");
         return false;
     }
@@ -152,7 +157,7 @@ static bool predict_service(const struct upstream_query *query,
         *ret_prediction = predict_attempts(service);
         return true;
     }
-    if (open != NULL && board_slot_allows_extra_trials(open))
+    if (open != NULL && health_slot_allows_extra_trials(open))
         *ret_prediction = failure(
             503, "breaker_open",
             open == route
@@ -163,9 +168,10 @@ static bool predict_service(const struct upstream_query *query,
                                   open == route ? ", by the breaker of the route" : "");
     else
         *ret_prediction = failure(503, "no_endpoint", "");
-    if (!query->is_http || (open != NULL && board_slot_by(open) == BOARD_BY_OPERATOR))
+    if (!query->is_http ||
+        (open != NULL && health_slot_by(open) == HEALTH_STATE_BY_OPERATOR))
         return false;
-    const enum relay_outlook outlook = relay_outlook(query->snapshot, service, route);
+    const enum relay_outlook outlook = relay_outlook(query->runtime, service, route);
     if (outlook == RELAY_NO_GATEWAY && open != NULL)
         *ret_prediction = failure(503, "region_path", "");
     if (outlook != RELAY_POSSIBLE)

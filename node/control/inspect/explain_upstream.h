@@ -4,7 +4,7 @@
 #ifndef GW_NODE_CONTROL_INSPECT_EXPLAIN_UPSTREAM_H
 #define GW_NODE_CONTROL_INSPECT_EXPLAIN_UPSTREAM_H
 
-#include "node/snapshot/snapshot.h"
+#include "node/runtime_config/runtime_config.h"
 
 struct prediction {
     unsigned status;     /* of the gateway's own response; 0: an upstream responds */
@@ -13,7 +13,7 @@ struct prediction {
 };
 
 struct upstream_query {
-    const struct snapshot *snapshot;
+    const struct runtime_config *runtime;
     const struct plan *plan;
     bool is_http;
     struct arena *arena; /* for the note */
@@ -23,7 +23,7 @@ struct upstream_query {
 struct prediction explain_upstream(const struct upstream_query *query,
                                    const struct target_service *service);
 /* Whether requests that `service` cannot take here are relayed to another region. */
-bool explain_upstream_is_relayed(const struct snapshot *snapshot,
+bool explain_upstream_is_relayed(const struct runtime_config *runtime,
                                  const struct target_service *service);
 
 #endif

@@ -1,18 +1,18 @@
 /* The control side's metrics, brought up to date whenever somebody reads them:
  * nothing here has to be counted while nobody looks. Names: the ecosystem's
  * conventions; states are labels with 0 or 1. */
-#include "base/folder.h"
-#include "base/instant.h"
+#include "base/dir.h"
 #include "base/log_queue.h"
+#include "base/time.h"
 #include "node/control/api/admin.h"
 #include "node/control/events/webhook.h"
 #include "node/control/inspect/traces.h"
+#include "node/control/keys/cert_renew.h"
 #include "node/control/keys/expiry.h"
-#include "node/control/keys/upkeep.h"
-#include "node/control/storage/schedule.h"
+#include "node/control/storage/backup_schedule.h"
 #include "node/control/traffic/steering.h"
-#include "node/policy/banned.h"
-#include "node/policy/limits/strikes.h"
+#include "node/policy/ban_set.h"
+#include "node/policy/limits/failure_table.h"
 
 #include <dirent.h>
 #include <stdio.h>
@@ -151,7 +151,7 @@ static unsigned count_descriptors(void)
     /* Since Linux 6.2; to list them takes a millisecond for each thousand or two. */
     if (stat("/proc/self/fd", &status) == 0 && status.st_size > 0)
         return (unsigned)status.st_size;
-    DIR *dir = folder_open("/proc/self/fd");
+    DIR *dir = dir_open("/proc/self/fd");
     if (dir == NULL)
         return 0;
     while (readdir(dir) != NULL)
@@ -191,7 +191,7 @@ static void update_process(struct control *control)
                                     "Total user and system CPU time.", none, CONTROL_SHARD),
             microseconds(&usage.ru_utime) + microseconds(&usage.ru_stime));
     set(control, "process_start_time_seconds", "Start time since the epoch.", none,
-        (instant_wall_ms() - (control_now_ms(control) - control->started_ms)) / 1000);
+        (time_wall_ms() - (control_now_ms(control) - control->started_ms)) / 1000);
 }
 
 static void update_store(struct control *control)
@@ -217,14 +217,14 @@ static void update_store(struct control *control)
 static void update_backups(struct control *control)
 {
     const struct slice none = {0};
-    const struct schedule_counts *counts;
+    const struct backup_schedule_counts *counts;
     struct buffer labels;
 
     set(control, "gw_snapshots_streaming", "Snapshots on their way to a client.", none,
         control->backup_stream_count);
     if (control->schedule == NULL)
         return;
-    counts = schedule_counts(control->schedule);
+    counts = backup_schedule_counts(control->schedule);
     buffer_init(&labels, 256);
     total(control, "gw_backups_total", "Backups by the clock.",
           label(&labels, "result", "ok"), counts->done);
@@ -241,13 +241,13 @@ static void update_backups(struct control *control)
 static void update_credentials(struct control *control)
 {
     const struct slice none = {0};
-    const struct upkeep_counts *counts;
+    const struct cert_renew_counts *counts;
     struct buffer labels;
     uint64_t from_ms, until_ms;
 
-    if (control->credentials == NULL || control->upkeep == NULL)
+    if (control->credentials == NULL || control->cert_renew == NULL)
         return;
-    counts = upkeep_counts(control->upkeep);
+    counts = cert_renew_counts(control->cert_renew);
     certificate_validity(credentials_certificate(control->credentials), &from_ms,
                          &until_ms);
     set(control, "gw_node_certificate_expiry_timestamp_seconds",
@@ -262,20 +262,20 @@ static void update_credentials(struct control *control)
     buffer_deinit(&labels);
 }
 
-static void update_sameness(struct control *control)
+static void update_divergence(struct control *control)
 {
-    const struct sameness *sameness = &control->sameness;
+    const struct divergence *divergence = &control->divergence;
     const struct slice none = {0};
 
     set(control, "gw_member_quarantined",
         "1 while this node's state is not that of the majority: no writes, no leading.",
-        none, sameness->is_quarantined);
+        none, divergence->is_quarantined);
     set(control, "gw_state_split",
         "1 while states differ and no majority of the voters is one.", none,
-        sameness->is_split);
+        divergence->is_split);
     set(control, "gw_apply_lagging",
         "1 while something was committed over 5 s ago and is not visible here.", none,
-        sameness->is_lagging);
+        divergence->is_lagging);
     total(control, "gw_admin_quarantined_total",
           "Requests refused since this node is quarantined.", none,
           control->quarantine_refused);
@@ -304,11 +304,11 @@ static void update_dashboard(struct control *control)
     const struct slice none = {0};
 
     set(control, "gw_live_streams", "Live views that are open.", none,
-        control->lives.count);
+        control->status_streams.count);
     total(control, "gw_live_streams_refused_total", "Live views over the limit.", none,
-          control->lives.refused);
+          control->status_streams.refused);
     total(control, "gw_live_streams_cut_total", "Live views whose client took nothing.",
-          none, control->lives.cut);
+          none, control->status_streams.cut);
     total(control, "gw_dashboard_logins_total", "Sessions of browsers begun.", none,
           control->dashboard_sessions.begun);
     total(control, "gw_dashboard_logins_refused_total", "Codes that opened nothing.", none,
@@ -417,18 +417,18 @@ static void update_bans(struct control *control)
                       help[] =
                           "Addresses and networks that are shut out, by the cluster or "
                           "by this node alone.";
-    const struct ban_desk *desk = &control->bans;
-    struct strikes *strikes = control->has_side ? control->side.strikes : NULL;
+    const struct ban_state *state = &control->bans;
+    struct failure_table *strikes = control->has_side ? control->side.strikes : NULL;
     const struct slice none = {0};
     struct buffer labels;
 
     buffer_init(&labels, 64);
     set(control, name, help, label(&labels, "by", "cluster"),
-        desk->cluster == NULL ? 0 : desk->cluster->count);
-    set(control, name, help, label(&labels, "by", "node"), desk->local_count);
+        state->cluster == NULL ? 0 : state->cluster->count);
+    set(control, name, help, label(&labels, "by", "node"), state->local_count);
     buffer_deinit(&labels);
     total(control, "gw_banned_total", "Times this node shut a client out.", none,
-          desk->local_total);
+          state->local_total);
     if (strikes == NULL)
         return;
     total(control, "gw_ban_clients_forgotten_total",
@@ -436,8 +436,8 @@ static void update_bans(struct control *control)
           none, atomic_load_explicit(&strikes->forgotten, memory_order_relaxed));
     total(control, "gw_bans_dropped_total",
           "Bans without effect, as there were too many at once.", none,
-          desk->dropped + atomic_load_explicit(&strikes->lost, memory_order_relaxed) +
-              (desk->bench == NULL ? 0 : desk->bench->forgotten));
+          state->dropped + atomic_load_explicit(&strikes->lost, memory_order_relaxed) +
+              (state->bench == NULL ? 0 : state->bench->forgotten));
 }
 
 static void update_anomalies(struct control *control)
@@ -453,17 +453,17 @@ static void update_anomalies(struct control *control)
         none, control->anomalies.learnt);
 }
 
-static void update_fleet(struct control *control)
+static void update_autoscale(struct control *control)
 {
     const struct slice none = {0};
     struct headroom_word load;
     struct buffer labels;
 
     buffer_init(&labels, 256);
-    for (uint32_t i = 0; i < control->fleet.count; i++)
+    for (uint32_t i = 0; i < control->autoscale.count; i++)
         set(control, "gw_desired_nodes", "Nodes that a region should have, by its load.",
-            label(&labels, "region", control->fleet.items[i].name),
-            control->fleet.items[i].fleet.desired);
+            label(&labels, "region", control->autoscale.items[i].name),
+            control->autoscale.items[i].autoscale.desired);
     buffer_deinit(&labels);
     steering_load(control, &load);
     set(control, "gw_busy_percent",
@@ -583,10 +583,10 @@ void gauges_update(struct control *control)
           none, control->requests_refused);
     total(control, "gw_admin_tokens_wrong_total",
           "Requests with a token that is nobody's, or no more.", none,
-          control->guesses.wrong_total);
+          control->login_throttle.wrong_total);
     total(control, "gw_admin_tokens_limited_total",
           "Requests with a token from an address that had tried too many.", none,
-          control->guesses.limited_total);
+          control->login_throttle.limited_total);
     total(control, "gw_admin_writes_total", "Writes answered.", none,
           control->writes_total);
     total(control, "gw_admin_forwards_total", "Requests forwarded to the leader.", none,
@@ -607,14 +607,14 @@ void gauges_update(struct control *control)
     update_credentials(control);
     update_watches(control);
     update_dashboard(control);
-    update_sameness(control);
+    update_divergence(control);
     update_faults(control);
     update_discovery(control);
     expiry_gauges(control);
     update_lag(control);
     update_steering(control);
     update_regions(control);
-    update_fleet(control);
+    update_autoscale(control);
     update_bans(control);
     update_anomalies(control);
     update_webhooks(control);

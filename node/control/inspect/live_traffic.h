@@ -7,7 +7,7 @@
 #ifndef GW_NODE_CONTROL_INSPECT_LIVE_TRAFFIC_H
 #define GW_NODE_CONTROL_INSPECT_LIVE_TRAFFIC_H
 
-#include "base/emit.h"
+#include "base/json_write.h"
 #include "base/table.h"
 #include "node/control/util/traffic_read.h"
 

@@ -1,7 +1,7 @@
 /* /v1/log: how much each module of a node writes. What is set here ends by itself, so a
  * level that somebody forgot fills no disk; gwd.yaml says what lasts. */
-#include "base/instant.h"
 #include "base/log.h"
+#include "base/time.h"
 #include "model/formats/units.h"
 #include "node/control/api/admin.h"
 #include "node/control/core/admin_forms.h"
@@ -20,7 +20,7 @@ static struct log_module modules[] = {
 
 static void tell(struct request *request)
 {
-    const uint64_t now_ms = instant_monotonic_ms();
+    const uint64_t now_ms = time_monotonic_ms();
     struct emit emit;
 
     request_begin_own(request, &emit);
@@ -67,7 +67,7 @@ static enum result set_levels(const struct value *body, struct error *err)
             !slice_equal(name, slice_from_string(module->name)))
             continue;
         module->level = level;
-        module->until_ms = instant_monotonic_ms() + for_ms;
+        module->until_ms = time_monotonic_ms() + for_ms;
         is_known = true;
     }
     if (!is_known)

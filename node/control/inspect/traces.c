@@ -6,8 +6,8 @@
 #include "base/list.h"
 #include "base/log.h"
 #include "net/http/http_client.h"
-#include "node/control/core/outgoing.h"
-#include "node/control/core/room.h"
+#include "node/control/core/control_internal.h"
+#include "node/control/core/outgoing_secrets.h"
 #include "node/control/util/otlp_response.h"
 #include "pki/key.h"
 
@@ -271,7 +271,7 @@ static void write_body(const struct control *control, struct slice spans,
 
 static const struct resource *collector_of(const struct traces *traces)
 {
-    const struct edition *visible = traces->control->visible;
+    const struct catalog_version *visible = traces->control->visible;
     const struct resource *cluster =
         visible == NULL ? NULL : catalog_any(&visible->catalog, KIND_CLUSTER);
 

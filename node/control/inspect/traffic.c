@@ -3,9 +3,9 @@
  *
  * Rows stand in the order in which they were first counted, so that each keeps its place.
  */
-#include "base/instant.h"
 #include "base/table.h"
-#include "node/control/core/request_inner.h"
+#include "base/time.h"
+#include "node/control/core/request_internal.h"
 #include "node/control/doctor/findings.h"
 #include "node/control/util/traffic_read.h"
 
@@ -88,7 +88,7 @@ static void run(struct job *job)
         listing->rows[i].end = &listing->rows[i].first;
     }
     emit_key(&listing->emit, "atMs");
-    emit_u64(&listing->emit, instant_monotonic_ms());
+    emit_u64(&listing->emit, time_monotonic_ms());
     traffic_read(listing->request->control->options.metrics, see, listing);
     emit_rows(&listing->emit, "routes", &listing->rows[TRAFFIC_ROUTES]);
     emit_rows(&listing->emit, "services", &listing->rows[TRAFFIC_SERVICES]);

@@ -4,9 +4,9 @@
 #include "node/control/keys/admin_file.h"
 
 #include "base/log.h"
-#include "model/value/problems.h"
+#include "model/value/diagnostics.h"
 #include "model/value/value.h"
-#include "node/control/keys/authority.h"
+#include "node/control/keys/cluster_ca.h"
 #include "pki/keyfile.h"
 
 #include <stdio.h>
@@ -83,10 +83,10 @@ static enum result follow(const struct control *control, const char *path,
         examine(control, certificate, &authorities, &identity, &is_old) &&
         (is_old ||
          !slice_equal(slice_trim(value_text(root, "ca")), slice_trim(authorities_pem)))) {
-        if (!is_old || (authority_read(control, CA_KEY, &ca_pem, &ca_key, err) == GW_OK &&
-                        authority_sign_admin(control, buffer_slice(&ca_pem), ca_key,
-                                             slice_from_string(identity.name), key,
-                                             &certificate_pem, err) == GW_OK)) {
+        if (!is_old || (cluster_ca_read(control, CA_KEY, &ca_pem, &ca_key, err) == GW_OK &&
+                        cluster_ca_sign_admin(control, buffer_slice(&ca_pem), ca_key,
+                                              slice_from_string(identity.name), key,
+                                              &certificate_pem, err) == GW_OK)) {
             write_file(root, authorities_pem,
                        is_old ? buffer_slice(&certificate_pem) : text, &out);
             *ret_changed = keyfile_write(path, buffer_slice(&out), 0600, err) == GW_OK;
@@ -105,7 +105,7 @@ static enum result follow(const struct control *control, const char *path,
 void admin_file_follow(const struct control *control, struct slice authorities_pem)
 {
     char path[PATH_SIZE];
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct buffer text;
     struct arena arena;
     struct error err = ERROR_NONE;
@@ -118,10 +118,10 @@ void admin_file_follow(const struct control *control, struct slice authorities_p
         return;
     }
     arena_init(&arena, 0, 0);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     struct value *list =
-        yaml_read(&arena, slice_from_string(path), buffer_slice(&text), &problems);
-    problems_deinit(&problems);
+        yaml_read(&arena, slice_from_string(path), buffer_slice(&text), &diagnostics);
+    diagnostics_deinit(&diagnostics);
     if (list != NULL && list->first != NULL)
         follow(control, path, list->first, authorities_pem, &changed, &err);
     if (err.code != GW_OK)

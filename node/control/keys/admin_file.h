@@ -3,7 +3,7 @@
 #ifndef GW_NODE_CONTROL_KEYS_ADMIN_FILE_H
 #define GW_NODE_CONTROL_KEYS_ADMIN_FILE_H
 
-#include "node/control/core/room.h"
+#include "node/control/core/control_internal.h"
 
 /* Pool. Makes its `ca` the authorities given and, where another of them signs now, its
  * certificate a new one for the same name and key. Without such a file, or with one of

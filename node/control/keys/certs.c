@@ -2,16 +2,16 @@
  * that have them, and the wish for other ones.
  *
  * A rotation is a list of serials that are to go. Every node looks whether its own is
- * among them (upkeep.h), so a node that is down finds it when it is back, and asking
+ * among them (cert_renew.h), so a node that is down finds it when it is back, and asking
  * twice renews nothing twice. That of the authority begins with a record of the next
- * one; the rest is authority.h's. */
-#include "base/instant.h"
+ * one; the rest is cluster_ca.h's. */
+#include "base/time.h"
 #include "node/control/api/admin.h"
 #include "node/control/core/admin_forms.h"
-#include "node/control/keys/authority.h"
+#include "node/control/keys/cluster_ca.h"
 #include "node/control/keys/renewal.h"
 #include "pki/certificate.h"
-#include "raft/fsm/holding.h"
+#include "raft/fsm/key_inventory.h"
 #include "raft/fsm/system.h"
 #include "store/records.h"
 
@@ -26,7 +26,7 @@ struct judging {
     X509 *ca;    /* that signs, owned */
     X509 *other; /* believed beside it, owned; NULL: none */
     bool is_next;
-    uint8_t trust[HOLDING_TRUST_SIZE]; /* as every node's is to be */
+    uint8_t trust[KEY_INVENTORY_TRUST_SIZE]; /* as every node's is to be */
     uint64_t now_ms;
 };
 
@@ -44,7 +44,7 @@ static void read_authorities(struct judging *judging, struct error *err)
     struct buffer pem;
 
     buffer_init(&pem, 256u << 10);
-    if (authority_bundle(judging->txn, &pem) != GW_OK ||
+    if (cluster_ca_bundle(judging->txn, &pem) != GW_OK ||
         certificate_bundle_from_pem(buffer_slice(&pem), &bundle, err) != GW_OK) {
         error_set(err, GW_DAMAGED, "the record of the CA cannot be read");
     } else {
@@ -79,13 +79,13 @@ static enum result judging_init(struct judging *judging, const struct control *c
 static bool read_held(const struct judging *judging, uint64_t id, X509 **ret_certificate,
                       bool *ret_believes)
 {
-    struct holding_record holding;
+    struct key_inventory_record holding;
     struct record record;
     struct error ignored;
     char key[NODE_KEY_SIZE];
 
-    if (record_get(judging->txn, holding_record_key(id, key), &record) != GW_OK ||
-        !holding_record_unpack(record.value, &holding))
+    if (record_get(judging->txn, key_inventory_record_key(id, key), &record) != GW_OK ||
+        !key_inventory_record_unpack(record.value, &holding))
         return false;
     *ret_believes = memcmp(holding.trust.data, judging->trust, sizeof judging->trust) == 0;
     return certificate_from_pem(holding.certificate, ret_certificate, &ignored) == GW_OK;
@@ -126,9 +126,9 @@ static void emit_hash(struct emit *emit, X509 *certificate)
 
 static void emit_instant(struct emit *emit, const char *key, uint64_t wall_ms)
 {
-    char text[INSTANT_TEXT_SIZE];
+    char text[TIME_TEXT_SIZE];
 
-    instant_format(wall_ms, text);
+    time_format(wall_ms, text);
     emit_key(emit, key);
     emit_cstring(emit, text);
 }
@@ -308,7 +308,7 @@ static void gather(struct request *request, const struct judging *judging,
 static void rotate(struct request *request)
 {
     struct control *control = request->control;
-    const struct command_header header = {.wall_ms = instant_wall_ms(),
+    const struct command_header header = {.wall_ms = time_wall_ms(),
                                           .actor = request_audit(request)};
     struct system_item item = {.key = RETIRED_KEY};
     struct judging judging;
@@ -354,7 +354,7 @@ static void rotate(struct request *request)
  * one more, somebody with a token would outlast it. */
 static bool is_founder(const struct request *request, struct slice name)
 {
-    const struct edition *visible = request->control->visible;
+    const struct catalog_version *visible = request->control->visible;
 
     return visible == NULL || catalog_get(&visible->catalog, KIND_ADMIN, name) == NULL;
 }
@@ -373,9 +373,9 @@ static enum result write_welcome(struct request *request, bool changed, struct s
     if (request->selector.size != 0 && slice_starts_with(request->actor, prefix) &&
         is_founder(request, slice_from(request->actor, prefix.size)) &&
         certificate_request_read(request->selector, &public_key, &request->err) == GW_OK)
-        authority_sign_admin(request->control, ca_pem, ca_key,
-                             slice_from(request->actor, prefix.size), public_key,
-                             &certificate, &request->err);
+        cluster_ca_sign_admin(request->control, ca_pem, ca_key,
+                              slice_from(request->actor, prefix.size), public_key,
+                              &certificate, &request->err);
     emit_init(&emit, &request->out, false);
     emit_object(&emit);
     emit_key(&emit, "changed");
@@ -406,7 +406,7 @@ static void begun(struct control_call *call)
 
 static void propose_next(struct request *request, struct slice record)
 {
-    const struct command_header header = {.wall_ms = instant_wall_ms(),
+    const struct command_header header = {.wall_ms = time_wall_ms(),
                                           .actor = request_audit(request)};
     const struct system_item item = {.key = CA_NEXT_KEY, .value = record};
     struct buffer command;
@@ -448,10 +448,10 @@ static void rotate_authority(struct request *request)
     buffer_init(&record, 128u << 10);
     buffer_init(&ca_pem, 64u << 10);
     if (is_under_way)
-        authority_read(control, is_next ? CA_NEXT_KEY : CA_KEY, &ca_pem, &ca_key,
-                       &request->err);
+        cluster_ca_read(control, is_next ? CA_NEXT_KEY : CA_KEY, &ca_pem, &ca_key,
+                        &request->err);
     else
-        authority_make(control, &record, &ca_pem, &ca_key, &request->err);
+        cluster_ca_make(control, &record, &ca_pem, &ca_key, &request->err);
     if (request->err.code == GW_OK)
         write_welcome(request, !is_under_way, buffer_slice(&ca_pem), ca_key);
     if (request->err.code != GW_OK)

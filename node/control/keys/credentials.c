@@ -5,8 +5,8 @@
 #include "node/control/keys/credentials.h"
 
 #include "base/log.h"
-#include "net/tls/tls_dial.h"
-#include "net/tls/tls_serve.h"
+#include "net/tls/tls_server.h"
+#include "net/tls/tls_upstream.h"
 #include "pki/ca_history.h"
 #include "pki/keyfile.h"
 
@@ -33,7 +33,7 @@ struct credentials {
     struct job job;
     credentials_fn done;
     struct error err;
-    uint8_t trust[HOLDING_TRUST_SIZE];
+    uint8_t trust[KEY_INVENTORY_TRUST_SIZE];
     char key_name[SEAL_NAME_SIZE], other_key_name[SEAL_NAME_SIZE];
 };
 
@@ -165,35 +165,35 @@ enum result credentials_admin_tls(const struct credentials *credentials,
 }
 
 enum result credentials_relay_tls(const struct credentials *credentials,
-                                  struct tls_serve **ret_serve, struct tls_dial **ret_dial,
-                                  struct error *err)
+                                  struct tls_server **ret_serve,
+                                  struct tls_upstream **ret_dial, struct error *err)
 {
     const struct kit *used = &credentials->used;
     const char *cluster_id = credentials->control->options.identity.cluster_id;
     const struct chain chain = {.items = {used->certificate}, .count = 1};
-    const struct tls_serve_certificate own = {
+    const struct tls_server_certificate own = {
         .name = SLICE("node"), .chain = &chain, .key = used->key};
-    const struct tls_serve_config serve = {.certificates = &own,
-                                           .certificate_count = 1,
-                                           .needs_1_3 = true,
-                                           .client = TLS_SERVE_CLIENT_REQUIRED,
-                                           .client_ca =
-                                               buffer_slice(&used->authorities_pem),
-                                           .fellows_of = cluster_id,
-                                           .protocols = {TLS_RELAY}};
-    const struct tls_dial_config dial = {.verify = TLS_DIAL_CHAIN,
-                                         .ca = buffer_slice(&used->authorities_pem),
-                                         .needs_1_3 = true,
-                                         .chain = &chain,
-                                         .key = used->key,
-                                         .fellows_of = cluster_id,
-                                         .protocols = {TLS_RELAY}};
-    struct tls_serve *made;
+    const struct tls_server_config serve = {.certificates = &own,
+                                            .certificate_count = 1,
+                                            .needs_1_3 = true,
+                                            .client = TLS_SERVER_CLIENT_REQUIRED,
+                                            .client_ca =
+                                                buffer_slice(&used->authorities_pem),
+                                            .fellows_of = cluster_id,
+                                            .protocols = {TLS_RELAY}};
+    const struct tls_upstream_config dial = {.verify = TLS_UPSTREAM_CHAIN,
+                                             .ca = buffer_slice(&used->authorities_pem),
+                                             .needs_1_3 = true,
+                                             .chain = &chain,
+                                             .key = used->key,
+                                             .fellows_of = cluster_id,
+                                             .protocols = {TLS_RELAY}};
+    struct tls_server *made;
 
-    if (tls_serve_new(&serve, &made, err) != GW_OK)
+    if (tls_server_new(&serve, &made, err) != GW_OK)
         return err->code;
-    if (tls_dial_new(&dial, ret_dial, err) != GW_OK) {
-        tls_serve_unref(made);
+    if (tls_upstream_new(&dial, ret_dial, err) != GW_OK) {
+        tls_server_unref(made);
         return err->code;
     }
     *ret_serve = made;
@@ -217,9 +217,9 @@ struct slice credentials_authorities_pem(const struct credentials *credentials)
 }
 
 void credentials_holding(const struct credentials *credentials,
-                         struct holding_record *ret_record)
+                         struct key_inventory_record *ret_record)
 {
-    *ret_record = (struct holding_record){
+    *ret_record = (struct key_inventory_record){
         .id = credentials->control->options.identity.node_id,
         .certificate = buffer_slice(&credentials->used.certificate_pem),
         .trust = slice_of(credentials->trust, sizeof credentials->trust),
@@ -288,7 +288,7 @@ static enum result use(struct credentials *credentials, struct error *err)
             member_credentials_set(control->member, server, client);
         if (control->admin != NULL)
             http_server_set_tls(control->admin, admin);
-        relays_renew(control);
+        relay_peers_renew(control);
     }
     tls_context_unref(server);
     tls_context_unref(client);

@@ -1,5 +1,5 @@
 /* This node's certificate, its key, and the authorities it believes: what is in its
- * directory and what its ports and links use. upkeep.h decides when they change.
+ * directory and what its ports and links use. cert_renew.h decides when they change.
  *
  * Replaced on disk first, whole or not at all, then in use: connections made from
  * then on have the new ones, those that stand keep theirs, so nothing is dropped and
@@ -8,12 +8,12 @@
 #define GW_NODE_CONTROL_KEYS_CREDENTIALS_H
 
 #include "net/tls/tls.h"
-#include "node/control/core/room.h"
-#include "raft/fsm/holding.h"
+#include "node/control/core/control_internal.h"
+#include "raft/fsm/key_inventory.h"
 
 struct credentials;
-struct tls_dial;
-struct tls_serve;
+struct tls_upstream;
+struct tls_server;
 
 /* Reads node.pem, node.key and ca.pem. */
 enum result credentials_open(struct control *control, struct credentials **ret_credentials,
@@ -29,7 +29,7 @@ credentials_authorities(const struct credentials *credentials);
 struct slice credentials_authorities_pem(const struct credentials *credentials);
 /* What is to be told of them; borrowed likewise. */
 void credentials_holding(const struct credentials *credentials,
-                         struct holding_record *ret_record);
+                         struct key_inventory_record *ret_record);
 
 /* The cluster keys that are here changed: to be told. */
 void credentials_note_keys(struct credentials *credentials);
@@ -43,8 +43,8 @@ enum result credentials_admin_tls(const struct credentials *credentials,
 
 /* The same, for connections by which gateways relay calls. */
 enum result credentials_relay_tls(const struct credentials *credentials,
-                                  struct tls_serve **ret_serve, struct tls_dial **ret_dial,
-                                  struct error *err);
+                                  struct tls_server **ret_serve,
+                                  struct tls_upstream **ret_dial, struct error *err);
 
 /* One install at a time. `done` runs later, with GW_OK once it is on disk and in use, or
  * with why everything is as before. */

@@ -2,14 +2,14 @@
  * files, and says nothing of a certificate that nobody uses. */
 #include "node/control/keys/expiry.h"
 
-#include "base/instant.h"
 #include "base/log.h"
 #include "base/table.h"
-#include "model/formats/wire.h"
-#include "net/tls/tls_dial.h"
-#include "net/tls/tls_serve.h"
+#include "base/time.h"
+#include "model/formats/msgpack_read.h"
+#include "net/tls/tls_server.h"
+#include "net/tls/tls_upstream.h"
 #include "node/control/api/admin.h"
-#include "node/control/core/room.h"
+#include "node/control/core/control_internal.h"
 #include "node/control/keys/credentials.h"
 #include "pki/certificate.h"
 
@@ -20,19 +20,20 @@
 #define EXPIRES  "gw_tls_certificate_expiry_timestamp_seconds"
 
 /* One that several use is told several times. */
-static void each(const struct snapshot *snapshot, tls_certificate_fn told, void *owner)
+static void each(const struct runtime_config *runtime, tls_certificate_fn told, void *owner)
 {
-    for (uint32_t i = 0; i < snapshot_listener_count(snapshot); i++) {
-        const struct snapshot_listener *listener = snapshot_listener_at(snapshot, i);
+    for (uint32_t i = 0; i < runtime_config_listener_count(runtime); i++) {
+        const struct runtime_config_listener *listener =
+            runtime_config_listener_at(runtime, i);
         if (listener->tls != NULL)
-            tls_serve_each(listener->tls, told, owner);
+            tls_server_each(listener->tls, told, owner);
     }
-    for (uint32_t i = 0; i < snapshot_service_count(snapshot); i++) {
-        const struct target_service *service = snapshot_service_at(snapshot, i);
+    for (uint32_t i = 0; i < runtime_config_service_count(runtime); i++) {
+        const struct target_service *service = runtime_config_service_at(runtime, i);
         uint64_t until_ms = 0;
         struct slice name = {0};
         if (service->tls != NULL)
-            name = tls_dial_certificate(service->tls, &until_ms);
+            name = tls_upstream_certificate(service->tls, &until_ms);
         if (name.size > 0)
             told(owner, name, until_ms);
     }
@@ -199,7 +200,7 @@ uint64_t expiry_of_node_s(const struct control *control, uint64_t id)
 
 void expiry_tick(struct control *control, uint64_t now_ms)
 {
-    uint64_t wall_ms = instant_wall_ms();
+    uint64_t wall_ms = time_wall_ms();
 
     look_again(control, now_ms, wall_ms);
     if (control->publish.current == NULL || control->visible == NULL ||

@@ -1,7 +1,8 @@
 /* When the certificates that this node uses run out: those of its Listeners, and those that
  * it shows to Services. As a metric, and once a day in the log for whom `warnBefore` says
- * that it is time; to the leader, which makes events of it (lookout.h), in its status, and
- * so its own certificate if that was not renewed when it should have been. Loop's thread.
+ * that it is time; to the leader, which makes events of it (alert_monitor.h), in its
+ * status, and so its own certificate if that was not renewed when it should have been.
+ * Loop's thread.
  */
 #ifndef GW_NODE_CONTROL_KEYS_EXPIRY_H
 #define GW_NODE_CONTROL_KEYS_EXPIRY_H
@@ -13,7 +14,7 @@
 #define EXPIRING_MAX 32 /* Certificates that are reported to the leader */
 
 struct control;
-struct snapshot;
+struct runtime_config;
 
 struct expiring {
     unsigned count;
@@ -21,7 +22,7 @@ struct expiring {
         char object[80]; /* "certificate/shop", "node/us-1" */
         uint64_t until_s;
     } items[EXPIRING_MAX + 1]; /* the node's own certificate comes last, and always fits */
-    const struct snapshot *seen; /* that it is of: never looked into */
+    const struct runtime_config *seen; /* that it is of: never looked into */
     uint64_t again_ms;
 };
 

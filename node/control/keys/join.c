@@ -4,12 +4,12 @@
  *
  * The request's digest is its session, so a joiner that repeats the same request
  * after a lost answer gets the same id again and not "token used". */
-#include "base/instant.h"
 #include "base/log.h"
+#include "base/time.h"
+#include "model/formats/msgpack_read.h"
 #include "model/formats/units.h"
-#include "model/formats/wire.h"
 #include "node/control/api/admin.h"
-#include "node/control/keys/authority.h"
+#include "node/control/keys/cluster_ca.h"
 #include "node/control/keys/keyring.h"
 #include "pki/certificate.h"
 #include "pki/token.h"
@@ -110,9 +110,10 @@ static void welcome(struct joining *joining, uint64_t id)
     buffer_init(&certificate, 0);
     buffer_init(&ca, 0);
     buffer_init(&out, 0);
-    const struct authority_subject subject = {
+    const struct cluster_ca_subject subject = {
         .id = id, .peer = joining->peer, .admin = joining->admin};
-    if (authority_sign(control, &subject, joining->csr, &certificate, &ca, &err) != GW_OK) {
+    if (cluster_ca_sign(control, &subject, joining->csr, &certificate, &ca, &err) !=
+        GW_OK) {
         refuse(joining, err.code, err.text);
     } else {
         pack_map(&out, 10);
@@ -239,7 +240,7 @@ static bool has_usable_clock(struct joining *joining)
 /* What the state machine would refuse is refused here, without a log entry: anybody may
  * knock. But who was answered before gets that answer again, which only the log has.
  * False: it was refused. */
-static bool may_join(struct joining *joining, const struct joining_wish *wish,
+static bool may_join(struct joining *joining, const struct joining_request *wish,
                      struct slice client)
 {
     struct token_record token;
@@ -290,8 +291,8 @@ static void propose(struct joining *joining)
         return;
     SHA256((const unsigned char *)joining->csr.data, joining->csr.size, digest);
     token_hash((const uint8_t *)joining->secret.data, hash);
-    const struct joining_wish wish = {joining->token, slice_of(hash, sizeof hash),
-                                      clocks_token_ms(control), replaced != 0};
+    const struct joining_request wish = {joining->token, slice_of(hash, sizeof hash),
+                                         clocks_token_ms(control), replaced != 0};
     if (!may_join(joining, &wish, slice_of(digest, 16)))
         return;
     const struct command_header header = {.number = COMMAND_NODE_JOIN,

@@ -17,7 +17,7 @@
 struct keyring_job {
     struct job job;
     struct control *control;
-    enum keyring_wish wish;
+    enum keyring_request wish;
     struct seal_key key, other; /* as they are to be */
     bool has_other;
     keyring_fn done;
@@ -88,7 +88,7 @@ const struct seal_key *keyring_current(const struct control *control)
     return key;
 }
 
-enum keyring_wish keyring_wish(const struct control *control, struct txn *txn)
+enum keyring_request keyring_request(const struct control *control, struct txn *txn)
 {
     struct slice current = current_name(txn);
     struct turning_record next;
@@ -193,7 +193,7 @@ static enum result unseal_next(const struct control *control, struct seal_key *r
     return err->code;
 }
 
-void keyring_do(struct control *control, enum keyring_wish wish, keyring_fn done)
+void keyring_do(struct control *control, enum keyring_request wish, keyring_fn done)
 {
     struct keyring_job *work = calloc(1, sizeof *work);
     struct error err = ERROR_NONE;

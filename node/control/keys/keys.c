@@ -1,13 +1,13 @@
 /* The cluster key, for an admin who keeps it: sealed to the public key that came with
  * the request, so that it is nowhere in clear but here and there. That it was exported
  * is replicated: until then a backup alone has no secrets. */
-#include "base/instant.h"
 #include "base/log.h"
+#include "base/time.h"
 #include "node/control/api/admin.h"
 #include "node/control/core/admin_forms.h"
 #include "node/control/keys/keyring.h"
 #include "pki/base64.h"
-#include "raft/fsm/holding.h"
+#include "raft/fsm/key_inventory.h"
 #include "raft/fsm/system.h"
 #include "store/records.h"
 
@@ -94,7 +94,7 @@ static void export(struct request *request)
     struct system_item item = {.key = KEYS_KEY};
     struct buffer old, value, command;
     char name[SEAL_NAME_SIZE];
-    const struct command_header header = {.wall_ms = instant_wall_ms(),
+    const struct command_header header = {.wall_ms = time_wall_ms(),
                                           .actor = request_audit(request)};
 
     buffer_init(&old, 4096);
@@ -145,11 +145,12 @@ void keys_export(struct request *request)
 /* How far a member is: the names of the keys it has told. */
 static void emit_member(struct emit *emit, struct txn *txn, const struct member_line *line)
 {
-    struct holding_record holding = {0};
+    struct key_inventory_record holding = {0};
     struct record record;
     char key[NODE_KEY_SIZE];
-    bool is_known = record_get(txn, holding_record_key(line->id, key), &record) == GW_OK &&
-                    holding_record_unpack(record.value, &holding);
+    bool is_known =
+        record_get(txn, key_inventory_record_key(line->id, key), &record) == GW_OK &&
+        key_inventory_record_unpack(record.value, &holding);
 
     emit_object(emit);
     emit_key(emit, "node");
@@ -210,7 +211,7 @@ void keys_status(struct request *request)
 
 static void propose_next(struct request *request)
 {
-    const struct command_header header = {.wall_ms = instant_wall_ms(),
+    const struct command_header header = {.wall_ms = time_wall_ms(),
                                           .actor = request_audit(request)};
     struct system_item item = {.key = KEYS_NEXT_KEY};
     struct buffer sealed, value, command;

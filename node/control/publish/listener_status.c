@@ -2,8 +2,8 @@
  * cause, bind address and error text. */
 #include "node/control/publish/listener_status.h"
 
+#include "model/formats/msgpack_read.h"
 #include "model/formats/units.h"
-#include "model/formats/wire.h"
 #include "node/control/api/admin.h"
 
 #define STATUS_KEY        "failedListeners"

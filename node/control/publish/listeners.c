@@ -10,7 +10,7 @@
 #include "base/log.h"
 #include "model/catalog/config_limits.h"
 #include "net/socket/address.h"
-#include "node/control/core/room.h"
+#include "node/control/core/control_internal.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -91,18 +91,19 @@ static void fail_listener(struct listener_entry *entry, const char *why)
 static void see_to_sockets(struct control *control, struct listener_entry *entry)
 {
     struct error err = ERROR_NONE;
-    struct sockets *fresh = NULL;
+    struct listen_sockets *fresh = NULL;
     if (entry->sockets != NULL && strcmp(entry->held, entry->bind) == 0) {
-        if (sockets_grow(&entry->sockets, control->side.workers, &err) != GW_OK)
+        if (listen_sockets_grow(&entry->sockets, control->side.workers, &err) != GW_OK)
             log_event(LOG_ERROR, "control", "a worker has no socket of its own",
                       LOG_STR("listener", entry->name), LOG_STR("why", err.text));
-    } else if (sockets_open(entry->bind, control->side.workers,
-                            is_ours(&control->publish, entry->bind) || is_in_own_way(entry),
-                            &fresh, &err) != GW_OK) {
+    } else if (listen_sockets_open(entry->bind, control->side.workers,
+                                   is_ours(&control->publish, entry->bind) ||
+                                       is_in_own_way(entry),
+                                   &fresh, &err) != GW_OK) {
         fail_listener(entry, err.text);
         return;
     } else {
-        sockets_free(entry->sockets);
+        listen_sockets_free(entry->sockets);
         entry->sockets = fresh;
         memcpy(entry->held, entry->bind, sizeof entry->held);
     }
@@ -120,11 +121,11 @@ static void see_to_sockets(struct control *control, struct listener_entry *entry
 static size_t fill_rows(struct listener_entry *entry, unsigned worker, unsigned workers,
                         struct control_socket *rows)
 {
-    const struct sockets *sockets = entry->sockets;
+    const struct listen_sockets *sockets = entry->sockets;
     size_t count = 0;
 
     for (size_t s = 0; entry->has_new_sockets && s < sockets->count; s++) {
-        if (!sockets_are_of(s, sockets->count, worker, workers))
+        if (!listen_sockets_are_of(s, sockets->count, worker, workers))
             continue;
         int fd = fcntl(sockets->items[s].fd, F_DUPFD_CLOEXEC, 3);
         if (fd < 0) {
@@ -178,8 +179,9 @@ static size_t socket_count(const struct listener_entry *entry)
 }
 
 /* Fills in the entry of a Listener, and takes over the sockets that it had. */
-static void carry_over(struct control *control, const struct snapshot_listener *listener,
-                       bool was_serving, struct listener_entry *entry)
+static void carry_over(struct control *control,
+                       const struct runtime_config_listener *listener, bool was_serving,
+                       struct listener_entry *entry)
 {
     struct listener_entry *old = find_entry(&control->publish, listener->name);
     const struct resource *resource =
@@ -229,10 +231,10 @@ static int by_age(const void *a, const void *b)
 
 /* Returns the entries for the snapshot's Listeners, in its order. NULL: out of memory. */
 static struct listener_entry *make_entries(struct control *control,
-                                           struct snapshot *snapshot)
+                                           struct runtime_config *runtime)
 {
     const bool was_serving = is_any_serving(&control->publish);
-    const uint32_t count = snapshot_listener_count(snapshot);
+    const uint32_t count = runtime_config_listener_count(runtime);
     struct listener_entry *entries = calloc(count + 1, sizeof *entries);
     struct listener_entry **oldest_first =
         calloc(count + 1, sizeof(struct listener_entry *));
@@ -244,7 +246,8 @@ static struct listener_entry *make_entries(struct control *control,
         return NULL;
     }
     for (uint32_t i = 0; i < count; i++) {
-        carry_over(control, snapshot_listener_at(snapshot, i), was_serving, &entries[i]);
+        carry_over(control, runtime_config_listener_at(runtime, i), was_serving,
+                   &entries[i]);
         open_sockets += socket_count(&entries[i]);
         oldest_first[i] = &entries[i];
     }
@@ -252,8 +255,8 @@ static struct listener_entry *make_entries(struct control *control,
     for (uint32_t i = 0; i < count; i++) {
         struct listener_entry *entry = oldest_first[i];
         const struct slice failure =
-            snapshot_listener_at(snapshot, (uint32_t)(entry - entries))->failure;
-        const struct sockets *before = entry->sockets;
+            runtime_config_listener_at(runtime, (uint32_t)(entry - entries))->failure;
+        const struct listen_sockets *before = entry->sockets;
         const size_t count_before = socket_count(entry);
         const bool had_failed = entry->state == LISTENER_FAILED;
         entry->age_rank = i;
@@ -261,7 +264,7 @@ static struct listener_entry *make_entries(struct control *control,
             char why[256];
             snprintf(why, sizeof why, "%.*s", SLICE_ARG(failure));
             fail_listener(entry, why);
-            sockets_free(entry->sockets);
+            listen_sockets_free(entry->sockets);
             entry->sockets = NULL;
         } else if (!control->is_draining && has_files_for(control, entry, open_sockets)) {
             see_to_sockets(control, entry);
@@ -277,12 +280,12 @@ static struct listener_entry *make_entries(struct control *control,
 
 /* What each worker gets. The descriptors that control has of Listeners that are gone are
  * closed before the workers hear of it. */
-void listeners_hand_over(struct control *control, struct snapshot *snapshot)
+void listeners_hand_over(struct control *control, struct runtime_config *runtime)
 {
     struct publish *publish = &control->publish;
     unsigned workers = control->side.workers;
-    struct listener_entry *entries = make_entries(control, snapshot);
-    const size_t count = snapshot_listener_count(snapshot);
+    struct listener_entry *entries = make_entries(control, runtime);
+    const size_t count = runtime_config_listener_count(runtime);
     size_t most = 0;
 
     if (entries == NULL) {
@@ -307,7 +310,7 @@ void listeners_hand_over(struct control *control, struct snapshot *snapshot)
                 row_count +=
                     fill_rows(&publish->listeners[i], w, workers, rows + row_count);
         }
-        control->side.publish(control->side.owner, w, snapshot_ref(snapshot), rows,
+        control->side.publish(control->side.owner, w, runtime_config_ref(runtime), rows,
                               row_count);
     }
     publish->are_workers_new = false;
@@ -317,7 +320,7 @@ void listeners_hand_over(struct control *control, struct snapshot *snapshot)
 void control_forget_listeners(struct control *control)
 {
     for (size_t i = 0; i < control->publish.listener_count; i++) {
-        sockets_free(control->publish.listeners[i].sockets);
+        listen_sockets_free(control->publish.listeners[i].sockets);
         control->publish.listeners[i].sockets = NULL;
     }
 }
@@ -357,7 +360,7 @@ void control_inherit(struct control *control, const struct control_listener *lis
         if (entry == NULL)
             close(listeners[i].fd);
         else
-            sockets_adopt(&entry->sockets, listeners[i].bind, listeners[i].fd);
+            listen_sockets_adopt(&entry->sockets, listeners[i].bind, listeners[i].fd);
     }
     publish->are_workers_new = true;
 }

@@ -3,10 +3,10 @@
  * compiled at once; where one follows on the other, compiling rests ten times as long
  * as it takes, from 5 to 10 ms, or twice as long up to half a second where that is more:
  * so that writers get the cores, and what takes no time is served in no time. */
-#include "base/instant.h"
 #include "base/log.h"
-#include "node/control/core/outgoing.h"
-#include "node/control/core/room.h"
+#include "base/time.h"
+#include "node/control/core/control_internal.h"
+#include "node/control/core/outgoing_secrets.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,13 +23,13 @@
 struct disposal {
     struct mail mail;
     struct job job;
-    struct snapshot *snapshot;
+    struct runtime_config *runtime;
 };
 
 static void dispose_run(struct job *job)
 {
     struct disposal *disposal = job->owner;
-    snapshot_dispose(disposal->snapshot);
+    runtime_config_dispose(disposal->runtime);
 }
 
 static void dispose_done(struct job *job)
@@ -46,18 +46,18 @@ static void bin_delivers(struct mail *mail, void *owner)
 }
 
 /* Any thread. */
-static void unused(void *context, struct snapshot *snapshot)
+static void unused(void *context, struct runtime_config *runtime)
 {
     struct publish *publish = context;
     struct disposal *disposal = calloc(1, sizeof *disposal);
 
     if (disposal != NULL) {
-        disposal->snapshot = snapshot;
+        disposal->runtime = runtime;
         if (mailbox_post(&publish->bin, &disposal->mail))
             return;
         free(disposal);
     }
-    snapshot_dispose(snapshot);
+    runtime_config_dispose(runtime);
 }
 
 /* DNS or an issuer of tokens says other than when the last compile began. */
@@ -65,8 +65,8 @@ static bool has_other_names(const struct control *control)
 {
     return (control->discover != NULL &&
             control->publish.discovered_version != discover_version(control->discover)) ||
-           (control->issuers != NULL &&
-            control->publish.issuers_version != issuers_version(control->issuers));
+           (control->jwks_fetch != NULL &&
+            control->publish.jwks_fetch_version != jwks_fetch_version(control->jwks_fetch));
 }
 
 static bool publish_has_news(const struct control *control)
@@ -111,12 +111,13 @@ enum result publish_open(struct control *control, struct error *err)
     if (discover_open(control->loop, names_changed, control, &control->discover, err) !=
         GW_OK)
         return err->code;
-    control->issuers = issuers_open(control->loop, names_changed, authority_of, control);
-    if (control->issuers == NULL)
+    control->jwks_fetch =
+        jwks_fetch_open(control->loop, names_changed, authority_of, control);
+    if (control->jwks_fetch == NULL)
         return error_set(err, GW_NO_MEMORY, "out of memory");
-    issuers_open_cache(control->issuers, control->options.data_dir);
+    jwks_fetch_open_cache(control->jwks_fetch, control->options.data_dir);
     tls_maker_init(&control->publish.maker);
-    pages_init(&control->publish.pages);
+    file_cache_init(&control->publish.pages);
     return GW_OK;
 }
 
@@ -124,7 +125,7 @@ void publish_rest_ends(struct control *control)
 {
     discover_close(control->discover);
     control->discover = NULL;
-    issuers_close(control->issuers);
+    jwks_fetch_close(control->jwks_fetch);
     if (control->publish.rest.data != NULL)
         uv_close((uv_handle_t *)&control->publish.rest, NULL);
     control->publish.rest.data = NULL;
@@ -145,11 +146,11 @@ static struct compile_options options_for(struct control *control, uint64_t revi
                                      control->has_other_key};
 
     tls_maker_begin(&publish->maker, &keys);
-    pages_begin(&publish->pages, &keys);
-    publish->issuers_version = issuers_version(control->issuers);
+    file_cache_begin(&publish->pages, &keys);
+    publish->jwks_fetch_version = jwks_fetch_version(control->jwks_fetch);
     memcpy(publish->region, control->region, sizeof publish->region);
     memcpy(publish->zone, control->zone, sizeof publish->zone);
-    relays_take(control);
+    relay_peers_take(control);
     return (struct compile_options){.revision = revision,
                                     .node_name =
                                         slice_from_string(control->options.identity.name),
@@ -157,7 +158,7 @@ static struct compile_options options_for(struct control *control, uint64_t revi
                                     .node_zone = slice_from_string(publish->zone),
                                     .is_witness = publish_is_witness(control),
                                     .alone_ms = control_lag_ms(control),
-                                    .board = control->board,
+                                    .health_state = control->health_state,
                                     .discovered = publish->discovered,
                                     .overrides = control->options.binds,
                                     .override_count = control->options.bind_count,
@@ -165,7 +166,7 @@ static struct compile_options options_for(struct control *control, uint64_t revi
                                     .gateway_count = publish->relays.count,
                                     .tls = &publish->maker.hooks,
                                     .files = &publish->pages.hooks,
-                                    .keys = issuers_lend(control->issuers),
+                                    .keys = jwks_fetch_lend(control->jwks_fetch),
                                     .on_unused = unused,
                                     .context = publish};
 }
@@ -183,13 +184,13 @@ static void follow_names(struct control *control)
     publish->followed_revision = catalog->revision;
     discover_follow(control->discover, publish_is_witness(control) ? NULL : catalog);
     resolver_read(control);
-    issuers_follow(control->issuers, publish_is_witness(control) ? NULL : catalog);
+    jwks_fetch_follow(control->jwks_fetch, publish_is_witness(control) ? NULL : catalog);
 }
 
 static bool is_waiting_for_names(struct control *control)
 {
     return (control->discover != NULL && !discover_is_settled(control->discover)) ||
-           !issuers_are_settled(control->issuers);
+           !jwks_fetch_are_settled(control->jwks_fetch);
 }
 
 /* What is known by now, for the next compile; without memory what was known before. */
@@ -218,18 +219,19 @@ bool publish_is_witness(const struct control *control)
     return self != NULL && nodes_is_witness(self);
 }
 
-static void warn_unknown_binds(struct control *control, struct snapshot *snapshot)
+static void warn_unknown_binds(struct control *control, struct runtime_config *runtime)
 {
     for (size_t i = 0; i < control->options.bind_count; i++) {
         struct slice name = control->options.binds[i].listener;
-        if (snapshot_listener_named(snapshot, name) == NULL && control->visible != NULL &&
+        if (runtime_config_listener_named(runtime, name) == NULL &&
+            control->visible != NULL &&
             catalog_get(&control->visible->catalog, KIND_LISTENER, name) == NULL)
             log_event(LOG_WARN, "control", "override of an unknown listener",
                       LOG_SLICE("listener", name));
     }
 }
 
-static void adopt(struct control *control, struct snapshot *snapshot)
+static void adopt(struct control *control, struct runtime_config *runtime)
 {
     struct publish *publish = &control->publish;
 
@@ -237,20 +239,21 @@ static void adopt(struct control *control, struct snapshot *snapshot)
      * sake of a file may. */
     bool is_other =
         publish->current == NULL ||
-        snapshot_warning_count(snapshot) > snapshot_warning_count(publish->current) ||
-        snapshot_revision(publish->current) != snapshot_revision(snapshot);
-    snapshot_unref(publish->current);
-    publish->current = snapshot; /* takes the reference */
+        runtime_config_warning_count(runtime) >
+            runtime_config_warning_count(publish->current) ||
+        runtime_config_revision(publish->current) != runtime_config_revision(runtime);
+    runtime_config_unref(publish->current);
+    publish->current = runtime; /* takes the reference */
     publish->failure[0] = '\0';
     log_event(LOG_DEBUG, "control", "publishing",
-              LOG_U64("revision", snapshot_revision(snapshot)),
-              LOG_U64("routes", snapshot_plan_count(snapshot)));
-    for (uint32_t i = 0; is_other && i < snapshot_warning_count(snapshot); i++)
+              LOG_U64("revision", runtime_config_revision(runtime)),
+              LOG_U64("routes", runtime_config_plan_count(runtime)));
+    for (uint32_t i = 0; is_other && i < runtime_config_warning_count(runtime); i++)
         log_event(LOG_WARN, "control", "configuration",
-                  LOG_SLICE("what", snapshot_warning_at(snapshot, i)));
+                  LOG_SLICE("what", runtime_config_warning_at(runtime, i)));
     if (control->is_health_up)
-        control->health.publish(control->health.owner, snapshot_ref(snapshot));
-    listeners_hand_over(control, snapshot);
+        control->health.publish(control->health.owner, runtime_config_ref(runtime));
+    listeners_hand_over(control, runtime);
 }
 
 static void compile_run(struct job *job)
@@ -258,8 +261,8 @@ static void compile_run(struct job *job)
     struct control *control = job->owner;
     struct publish *publish = &control->publish;
 
-    snapshot_compile(&publish->compiling->catalog, &publish->options, &publish->fresh,
-                     &publish->err);
+    runtime_config_compile(&publish->compiling->catalog, &publish->options, &publish->fresh,
+                           &publish->err);
 }
 
 static uint64_t clamp(uint64_t value, uint64_t low, uint64_t high)
@@ -280,18 +283,19 @@ static void compile_done(struct job *job)
     struct control *control = job->owner;
     struct publish *publish = &control->publish;
     uint64_t revision = publish->compiling->catalog.revision;
-    uint64_t now_us = instant_monotonic_us();
+    uint64_t now_us = time_monotonic_us();
 
     publish->rest_until_us = now_us + rest_of(now_us - publish->began_us);
-    edition_unref(publish->compiling);
+    catalog_version_unref(publish->compiling);
     publish->compiling = NULL;
     if (publish->fresh != NULL && control->is_ending) {
-        snapshot_unref(publish->fresh);
+        runtime_config_unref(publish->fresh);
         publish->fresh = NULL;
     } else if (publish->fresh != NULL) {
-        struct snapshot *fresh = publish->fresh;
-        bool is_other = publish->current == NULL ||
-                        snapshot_revision(publish->current) != snapshot_revision(fresh);
+        struct runtime_config *fresh = publish->fresh;
+        bool is_other =
+            publish->current == NULL ||
+            runtime_config_revision(publish->current) != runtime_config_revision(fresh);
         publish->fresh = NULL;
         adopt(control, fresh);
         if (is_other)
@@ -316,8 +320,8 @@ static void start(struct control *control)
     }
     publish->has_wanted = false;
     publish->err = ERROR_NONE;
-    publish->began_us = instant_monotonic_us();
-    publish->compiling = edition_ref(control->visible);
+    publish->began_us = time_monotonic_us();
+    publish->compiling = catalog_version_ref(control->visible);
     take_names(control);
     publish->options = options_for(control, control->visible->catalog.revision);
     job_start(&publish->job, control->loop, compile_run, compile_done, control);
@@ -338,16 +342,16 @@ void publish_start(struct control *control)
     if (control->visible == NULL || !control->has_side)
         return;
     /* A wrong state is not served: what was before is, until it is right again. */
-    if (control->sameness.is_quarantined)
+    if (control->divergence.is_quarantined)
         return;
     follow_names(control);
     if (is_waiting_for_names(control))
         return; /* names_changed comes back */
     if (publish->compiling == NULL && publish->current != NULL && !publish->has_wanted &&
         !publish_has_news(control) &&
-        snapshot_revision(publish->current) >= control->visible->catalog.revision)
+        runtime_config_revision(publish->current) >= control->visible->catalog.revision)
         return;
-    uint64_t now_us = instant_monotonic_us();
+    uint64_t now_us = time_monotonic_us();
     if (publish->is_resting || now_us < publish->rest_until_us) {
         publish->skipped++;
         if (publish->is_resting)
@@ -398,7 +402,7 @@ void publish_again(struct control *control)
 enum result publish_first(struct control *control, struct error *err)
 {
     struct compile_options options;
-    struct snapshot *snapshot;
+    struct runtime_config *runtime;
 
     /* Nothing else turns this loop yet. Names without an answer cost a second, as do
      * issuers without one. */
@@ -408,11 +412,12 @@ enum result publish_first(struct control *control, struct error *err)
     take_names(control);
     options = options_for(control, control->visible->catalog.revision);
 
-    if (snapshot_compile(&control->visible->catalog, &options, &snapshot, err) != GW_OK)
+    if (runtime_config_compile(&control->visible->catalog, &options, &runtime, err) !=
+        GW_OK)
         return error_wrap(err, "compile revision %llu",
                           (unsigned long long)control->visible->catalog.revision);
-    adopt(control, snapshot);
-    warn_unknown_binds(control, snapshot);
+    adopt(control, runtime);
+    warn_unknown_binds(control, runtime);
     return GW_OK;
 }
 
@@ -423,7 +428,7 @@ static void look_run(struct job *job)
     struct control *control = job->owner;
 
     control->publish.is_stale = tls_maker_is_stale(&control->publish.maker) ||
-                                pages_are_stale(&control->publish.pages);
+                                file_cache_are_stale(&control->publish.pages);
 }
 
 static void look_done(struct job *job)
@@ -445,7 +450,7 @@ void publish_look(struct control *control)
     if (publish->compiling != NULL || publish->is_looking || control->is_draining)
         return;
     tls_maker_correct_clock(&publish->maker, clocks_correction_ms(control));
-    if (!tls_maker_may_be_stale(&publish->maker) && !pages_are_there(&publish->pages))
+    if (!tls_maker_may_be_stale(&publish->maker) && !file_cache_are_there(&publish->pages))
         return;
     publish->is_looking = true;
     job_start(&publish->look, control->loop, look_run, look_done, control);
@@ -453,17 +458,17 @@ void publish_look(struct control *control)
 
 void publish_close(struct control *control)
 {
-    snapshot_unref(control->publish.current);
+    runtime_config_unref(control->publish.current);
     control->publish.current = NULL;
-    snapshot_unref(control->publish.fresh);
+    runtime_config_unref(control->publish.fresh);
     control->publish.fresh = NULL;
     discovered_unref(control->publish.discovered);
     control->publish.discovered = NULL;
     tls_maker_deinit(&control->publish.maker);
-    pages_deinit(&control->publish.pages);
-    issuers_free(control->issuers);
-    control->issuers = NULL;
-    relays_close(control);
+    file_cache_deinit(&control->publish.pages);
+    jwks_fetch_free(control->jwks_fetch);
+    control->jwks_fetch = NULL;
+    relay_peers_close(control);
 }
 
 void control_worker_serves(struct control *control, unsigned worker, uint64_t revision)

@@ -4,8 +4,8 @@
 #include "node/control/storage/backup.h"
 
 #include "base/fd.h"
-#include "base/instant.h"
 #include "base/log.h"
+#include "base/time.h"
 #include "node/control/api/admin.h"
 #include "store/backup.h"
 
@@ -31,7 +31,7 @@ void backup_write_init(struct backup_write *write, const struct control *control
     memset(write, 0, sizeof *write);
     write->env = control->env;
     write->fd = -1;
-    write->made_ms = instant_wall_ms();
+    write->made_ms = time_wall_ms();
     copy(write->cluster_id, sizeof write->cluster_id, control->options.identity.cluster_id);
     copy(write->cluster_name, sizeof write->cluster_name, control->nodes.cluster_name);
     copy(write->node, sizeof write->node, control->options.identity.name);

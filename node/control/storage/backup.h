@@ -3,7 +3,7 @@
 #ifndef GW_NODE_CONTROL_STORAGE_BACKUP_H
 #define GW_NODE_CONTROL_STORAGE_BACKUP_H
 
-#include "node/control/core/room.h"
+#include "node/control/core/control_internal.h"
 
 #define BACKUP_STREAMS_MAX 4     /* answers under way; more are refused */
 #define BACKUP_STALL_MS    60000 /* an answer whose client takes nothing for so long ends */

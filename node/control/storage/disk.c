@@ -19,9 +19,9 @@ bool disk_is_low(uint64_t free_bytes, uint64_t min_free, bool was_low)
 
 /* Who shall lead in this node's place: the voter that has most of the log, of those that
  * have room. 0: this node does not lead or may, or nobody else can. */
-static uint64_t heir_of(const struct control *control)
+static uint64_t successor_of(const struct control *control)
 {
-    const struct member_line *heir = NULL;
+    const struct member_line *successor = NULL;
     struct member_list list;
 
     if (!control->disk.is_low || !control_is_leader(control))
@@ -32,18 +32,18 @@ static uint64_t heir_of(const struct control *control)
         if (line->is_voter && line->is_reachable && line->has_status && !line->is_low &&
             !line->is_halted && !line->is_quarantined &&
             line->id != control->options.identity.node_id &&
-            (heir == NULL || line->lag < heir->lag))
-            heir = line;
+            (successor == NULL || line->lag < successor->lag))
+            successor = line;
     }
-    return heir == NULL ? 0 : heir->id;
+    return successor == NULL ? 0 : successor->id;
 }
 
 /* The member decides; it is told whatever it goes by. */
-static void tell(struct control *control, uint64_t heir)
+static void tell(struct control *control, uint64_t successor)
 {
-    control->disk.heir = heir;
+    control->disk.successor = successor;
     if (control->member != NULL)
-        member_disk_low_set(control->member, control->disk.is_low, heir);
+        member_disk_low_set(control->member, control->disk.is_low, successor);
 }
 
 bool disk_refuses(struct control *control, struct member_call *call)
@@ -59,8 +59,8 @@ bool disk_refuses(struct control *control, struct member_call *call)
     if (command_decode(buffer_slice(&call->payload), &header, &body) &&
         header.number == COMMAND_EVENT)
         return false;
-    uint64_t heir = heir_of(control);
-    call->result = heir != 0 ? GW_NOT_LEADER : GW_DISK_LOW;
+    uint64_t successor = successor_of(control);
+    call->result = successor != 0 ? GW_NOT_LEADER : GW_DISK_LOW;
     if (call->result == GW_DISK_LOW) {
         control->disk.refused++;
         arena_init(&arena, 0, 0);
@@ -77,8 +77,8 @@ bool disk_refuses(struct control *control, struct member_call *call)
         command_detail_pack(&call->reply, &detail);
         arena_deinit(&arena);
     }
-    if (heir != control->disk.heir)
-        tell(control, heir);
+    if (successor != control->disk.successor)
+        tell(control, successor);
     return mailbox_post(&control->mailbox, &call->head.mail);
 }
 
@@ -90,7 +90,7 @@ static void start_again(struct control *control)
     struct error err = ERROR_NONE;
 
     disk->life++;
-    disk->heir = 0;
+    disk->successor = 0;
     if (control_start_member(control, &err) != GW_OK) {
         struct member *half = control->member;
         control->member = NULL;
@@ -193,12 +193,12 @@ void disk_tick(struct control *control, uint64_t now_ms)
                   LOG_STR("effect", is_low
                                         ? "this node does not lead; it follows and serves"
                                         : "this node may lead"));
-        tell(control, heir_of(control));
+        tell(control, successor_of(control));
         control_status_send(control);
     } else if (is_low) {
-        uint64_t heir = heir_of(control);
-        if (heir != disk->heir)
-            tell(control, heir);
+        uint64_t successor = successor_of(control);
+        if (successor != disk->successor)
+            tell(control, successor);
     }
     come_back(control, now_ms);
 }

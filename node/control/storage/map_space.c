@@ -1,8 +1,8 @@
 #include "node/control/storage/map_space.h"
 
-#include "base/instant.h"
 #include "base/log.h"
-#include "model/formats/wire.h"
+#include "base/time.h"
+#include "model/formats/msgpack_read.h"
 #include "node/control/doctor/findings.h"
 #include "raft/fsm/history_trim.h"
 
@@ -140,7 +140,7 @@ static void trimmed(struct control_call *call)
 static void trim_history(struct control *control, uint64_t limit_bytes)
 {
     struct map_space *space = &control->map_space;
-    const struct command_header header = {.wall_ms = instant_wall_ms()};
+    const struct command_header header = {.wall_ms = time_wall_ms()};
     const uint64_t now_ms = control_now_ms(control);
     struct buffer command;
 

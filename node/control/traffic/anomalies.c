@@ -4,9 +4,9 @@
 
 #include "base/hash.h"
 #include "base/log.h"
-#include "node/control/core/room.h"
+#include "node/control/core/control_internal.h"
 #include "node/control/events/events.h"
-#include "node/policy/limits/ledger.h"
+#include "node/policy/limits/shared_counters.h"
 #include "store/unpack.h"
 
 #include <stdio.h>
@@ -35,22 +35,22 @@ struct watched_client {
     struct anomaly_watch watch;
     /* Of the current step: */
     struct watched_route *route; /* NULL: the client is not judged */
-    struct pulse_report report;
+    struct route_stat_report report;
 };
 
 /* ---- the leader ---- */
 
-static bool is_news(struct anomaly_desk *desk, struct slice object, struct slice signal,
+static bool is_news(struct anomaly_state *state, struct slice object, struct slice signal,
                     uint64_t now_ms)
 {
     const uint64_t what = hash_stable_seeded(object, hash_stable(signal));
 
     for (unsigned i = 0; i < ANOMALIES_TOLD; i++)
-        if (desk->told[i].what == what && desk->told[i].at_ms + AGAIN_MS > now_ms)
+        if (state->told[i].what == what && state->told[i].at_ms + AGAIN_MS > now_ms)
             return false;
-    desk->told[desk->next_told].what = what;
-    desk->told[desk->next_told].at_ms = now_ms;
-    desk->next_told = (desk->next_told + 1) % ANOMALIES_TOLD;
+    state->told[state->next_told].what = what;
+    state->told[state->next_told].at_ms = now_ms;
+    state->next_told = (state->next_told + 1) % ANOMALIES_TOLD;
     return true;
 }
 
@@ -145,29 +145,29 @@ static struct slice key_of(const uint64_t *id)
     return slice_of((const char *)id, sizeof *id);
 }
 
-static struct watched_route *route_of(struct anomaly_desk *desk, uint64_t id)
+static struct watched_route *route_of(struct anomaly_state *state, uint64_t id)
 {
-    return table_get(&desk->routes, key_of(&id));
+    return table_get(&state->routes, key_of(&id));
 }
 
 /* NULL: out of memory. */
-static struct watched_route *add_route(struct anomaly_desk *desk, uint64_t id)
+static struct watched_route *add_route(struct anomaly_state *state, uint64_t id)
 {
     struct watched_route *route = calloc(1, sizeof *route);
 
     if (route == NULL)
         return NULL;
     route->id = id;
-    if (table_put(&desk->routes, key_of(&route->id), route))
+    if (table_put(&state->routes, key_of(&route->id), route))
         return route;
     free(route);
     return NULL;
 }
 
 /* Start with *position 0. The route that it returns may be removed. */
-static struct watched_route *next_route(struct anomaly_desk *desk, size_t *position)
+static struct watched_route *next_route(struct anomaly_state *state, size_t *position)
 {
-    const struct table_slot *slot = table_next(&desk->routes, position);
+    const struct table_slot *slot = table_next(&state->routes, position);
 
     return slot == NULL ? NULL : slot->value;
 }
@@ -175,15 +175,15 @@ static struct watched_route *next_route(struct anomaly_desk *desk, size_t *posit
 static void look(struct control *control, const struct plan *plan, uint64_t now_ms)
 {
     struct anomaly_finding findings[ANOMALY_SIGNAL_COUNT];
-    struct watched_route *route = route_of(&control->anomalies, plan->pulse);
+    struct watched_route *route = route_of(&control->anomalies, plan->route_stat);
     struct anomaly_sample sample;
 
     if (route == NULL)
-        route = add_route(&control->anomalies, plan->pulse);
+        route = add_route(&control->anomalies, plan->route_stat);
     if (route == NULL || route->seen_ms == now_ms) /* another Listener's plan of it */
         return;
     route->seen_ms = now_ms;
-    if (!pulses_take(control->side.pulses, plan->pulse, &sample))
+    if (!route_stats_take(control->side.route_stats, plan->route_stat, &sample))
         return;
     route->plan = plan;
     route->crowd = (struct anomaly_crowd){.requests = sample.requests};
@@ -194,7 +194,7 @@ static void look(struct control *control, const struct plan *plan, uint64_t now_
 
 /* Anew with each step, so that it is fresh whenever a second node sees it. */
 static void accuse(struct control *control, const struct plan *plan,
-                   const struct pulse_report *report, uint64_t now_ms)
+                   const struct route_stat_report *report, uint64_t now_ms)
 {
     struct strike strike = {
         .client = report->client,
@@ -212,10 +212,10 @@ static void accuse(struct control *control, const struct plan *plan,
 static void count_client(struct control *control, uint32_t place)
 {
     struct watched_client *client = &control->anomalies.clients[place];
-    struct pulse_report report;
+    struct route_stat_report report;
 
     client->route = NULL;
-    if (!pulses_take_client(control->side.pulses, place, &report))
+    if (!route_stats_take_client(control->side.route_stats, place, &report))
         return;
     struct watched_route *route = route_of(&control->anomalies, report.route);
     if (client->key != report.key || route == NULL)
@@ -235,7 +235,7 @@ static void judge_client(struct control *control, uint32_t place, uint64_t now_m
 {
     struct watched_client *client = &control->anomalies.clients[place];
     struct watched_route *route = client->route;
-    const struct pulse_report *report = &client->report;
+    const struct route_stat_report *report = &client->report;
     struct anomaly_finding findings[ANOMALY_SIGNAL_COUNT];
 
     if (route == NULL)
@@ -262,7 +262,7 @@ static void end_step(struct control *control, struct watched_route *route, uint6
         route->plan = NULL;
         route->busiest = route->told = 0;
     } else if (route->seen_ms != now_ms) {
-        pulses_drop(control->side.pulses, route->id);
+        route_stats_drop(control->side.route_stats, route->id);
         table_remove(&control->anomalies.routes, key_of(&route->id));
         free(route);
     }
@@ -272,73 +272,73 @@ static void end_step(struct control *control, struct watched_route *route, uint6
  * on their return their own. Absence counts too: clients move before the verdict. */
 static void follow_regions(struct control *control)
 {
-    struct anomaly_desk *desk = &control->anomalies;
-    const struct presence *presence = &control->regions.presence;
+    struct anomaly_state *state = &control->anomalies;
+    const struct reachability *reachability = &control->regions.reachability;
     uint64_t away = 0;
 
-    for (uint32_t i = 0; i < presence->count; i++) {
-        const struct slice name = slice_from_string(presence->items[i].name);
+    for (uint32_t i = 0; i < reachability->count; i++) {
+        const struct slice name = slice_from_string(reachability->items[i].name);
         const enum region_phase phase = regions_phase(&control->regions.decided, name);
-        if (phase != REGION_ACTIVE || presence->items[i].absent_ms != 0)
+        if (phase != REGION_ACTIVE || reachability->items[i].absent_ms != 0)
             away += hash_stable_seeded(name, phase);
     }
-    if (away == desk->away)
+    if (away == state->away)
         return;
-    desk->away = away;
+    state->away = away;
     struct watched_route *route;
-    for (size_t at = 0; (route = next_route(desk, &at)) != NULL;)
+    for (size_t at = 0; (route = next_route(state, &at)) != NULL;)
         anomaly_route_moved(&route->watch);
-    for (uint32_t i = 0; i < PULSE_CLIENTS; i++)
-        anomaly_client_moved(&desk->clients[i].watch);
+    for (uint32_t i = 0; i < ROUTE_STAT_CLIENTS; i++)
+        anomaly_client_moved(&state->clients[i].watch);
 }
 
 /* The counts of a step in which the node was paused say nothing about the traffic. */
 static void discard_step(struct control *control)
 {
     struct anomaly_sample sample;
-    struct pulse_report report;
+    struct route_stat_report report;
     struct watched_route *route;
 
     for (size_t at = 0; (route = next_route(&control->anomalies, &at)) != NULL;)
-        pulses_take(control->side.pulses, route->id, &sample);
-    for (uint32_t i = 0; i < PULSE_CLIENTS; i++)
-        pulses_take_client(control->side.pulses, i, &report);
+        route_stats_take(control->side.route_stats, route->id, &sample);
+    for (uint32_t i = 0; i < ROUTE_STAT_CLIENTS; i++)
+        route_stats_take_client(control->side.route_stats, i, &report);
 }
 
 void anomalies_tick(struct control *control, uint64_t now_ms)
 {
-    struct anomaly_desk *desk = &control->anomalies;
-    const struct snapshot *snapshot = control->publish.current;
+    struct anomaly_state *state = &control->anomalies;
+    const struct runtime_config *runtime = control->publish.current;
 
-    if (now_ms < desk->looked_ms + ANOMALY_STEP_MS - EARLY_MS || snapshot == NULL ||
-        !control->has_side || control->side.pulses == NULL)
+    if (now_ms < state->looked_ms + ANOMALY_STEP_MS - EARLY_MS || runtime == NULL ||
+        !control->has_side || control->side.route_stats == NULL)
         return;
     const bool was_paused =
-        desk->clients != NULL && now_ms > desk->looked_ms + ANOMALY_STEP_MS + LATE_MS;
-    desk->looked_ms = now_ms;
-    if (!snapshot_settings(snapshot)->watches_routes && desk->clients == NULL)
+        state->clients != NULL && now_ms > state->looked_ms + ANOMALY_STEP_MS + LATE_MS;
+    state->looked_ms = now_ms;
+    if (!runtime_config_settings(runtime)->watches_routes && state->clients == NULL)
         return;
-    if (desk->clients == NULL)
-        desk->clients = calloc(PULSE_CLIENTS, sizeof *desk->clients);
-    if (desk->clients == NULL)
+    if (state->clients == NULL)
+        state->clients = calloc(ROUTE_STAT_CLIENTS, sizeof *state->clients);
+    if (state->clients == NULL)
         return;
     follow_regions(control);
     if (was_paused) {
         discard_step(control);
         return;
     }
-    for (uint32_t i = 0; i < snapshot_plan_count(snapshot); i++)
-        if (snapshot_plan_at(snapshot, i)->pulse != 0)
-            look(control, snapshot_plan_at(snapshot, i), now_ms);
-    for (uint32_t i = 0; i < PULSE_CLIENTS; i++)
+    for (uint32_t i = 0; i < runtime_config_plan_count(runtime); i++)
+        if (runtime_config_plan_at(runtime, i)->route_stat != 0)
+            look(control, runtime_config_plan_at(runtime, i), now_ms);
+    for (uint32_t i = 0; i < ROUTE_STAT_CLIENTS; i++)
         count_client(control, i);
-    for (uint32_t i = 0; i < PULSE_CLIENTS; i++)
+    for (uint32_t i = 0; i < ROUTE_STAT_CLIENTS; i++)
         judge_client(control, i, now_ms);
-    desk->learnt = 0;
+    state->learnt = 0;
     struct watched_route *route;
-    for (size_t at = 0; (route = next_route(desk, &at)) != NULL;)
+    for (size_t at = 0; (route = next_route(state, &at)) != NULL;)
         end_step(control, route, now_ms);
-    if (!snapshot_settings(snapshot)->watches_routes)
+    if (!runtime_config_settings(runtime)->watches_routes)
         anomalies_close(control);
 }
 

@@ -1,5 +1,5 @@
-/* Anomalies on the routes whose Policy watches for them (verdict/traffic/anomaly.h has the
- * rule).
+/* Anomalies on the routes whose Policy watches for them (resilience/traffic/anomaly.h has
+ * the rule).
  *
  * Each node looks at what its own workers have seen, every five seconds, and tells the
  * leader, who makes an event of it: one for a route and signal within ten minutes, whoever
@@ -18,9 +18,9 @@ struct watched_client;
 
 #define ANOMALIES_TOLD 64
 
-struct anomaly_desk {
+struct anomaly_state {
     struct table routes;            /* struct watched_route by id; owned */
-    struct watched_client *clients; /* owned, or NULL; indexed as in struct pulses */
+    struct watched_client *clients; /* owned, or NULL; indexed as in struct route_stats */
     uint32_t learnt;                /* routes that are past their warm-up */
     uint64_t away; /* a hash of the regions that do not take all their traffic */
     uint64_t looked_ms;

@@ -2,12 +2,12 @@
  * is dated in log time, as this node estimates it. */
 #include "node/control/traffic/bans.h"
 
-#include "base/instant.h"
 #include "base/log.h"
+#include "base/time.h"
 #include "model/formats/units.h"
-#include "node/control/core/room.h"
-#include "node/policy/banned.h"
-#include "node/policy/limits/strikes.h"
+#include "node/control/core/control_internal.h"
+#include "node/policy/ban_set.h"
+#include "node/policy/limits/failure_table.h"
 #include "raft/fsm/bans.h"
 
 #include <stdlib.h>
@@ -25,21 +25,21 @@ struct local_ban {
 /* ---- this node's own ---- */
 
 /* False: there is no room. */
-static bool keep(struct ban_desk *desk, const struct strike *strike, uint64_t now_ms)
+static bool keep(struct ban_state *state, const struct strike *strike, uint64_t now_ms)
 {
     struct local_ban *local = NULL;
 
-    if (desk->locals == NULL)
-        desk->locals = calloc(LOCAL_MAX, sizeof *desk->locals);
-    for (size_t i = 0; i < desk->local_count && local == NULL; i++)
-        if (memcmp(&desk->locals[i].strike.client, &strike->client,
+    if (state->locals == NULL)
+        state->locals = calloc(LOCAL_MAX, sizeof *state->locals);
+    for (size_t i = 0; i < state->local_count && local == NULL; i++)
+        if (memcmp(&state->locals[i].strike.client, &strike->client,
                    sizeof strike->client) == 0 &&
-            strcmp(desk->locals[i].strike.why, strike->why) == 0)
-            local = &desk->locals[i];
-    if (local == NULL && desk->locals != NULL && desk->local_count < LOCAL_MAX)
-        local = &desk->locals[desk->local_count++];
+            strcmp(state->locals[i].strike.why, strike->why) == 0)
+            local = &state->locals[i];
+    if (local == NULL && state->locals != NULL && state->local_count < LOCAL_MAX)
+        local = &state->locals[state->local_count++];
     if (local == NULL) {
-        desk->dropped++;
+        state->dropped++;
         return false;
     }
     *local = (struct local_ban){
@@ -56,7 +56,7 @@ void bans_accuse(struct control *control, const struct strike *strike, uint64_t 
     if (decided != NULL && strike->rules.is_throttle)
         decided = decided->throttled;
     if ((decided == NULL || !cidr_set_has(decided->set, client->address, client->is_v6)) &&
-        !cidr_set_has(snapshot_settings(control->publish.current)->never_ban,
+        !cidr_set_has(runtime_config_settings(control->publish.current)->never_ban,
                       client->address, client->is_v6))
         keep(&control->bans, strike, now_ms);
 }
@@ -79,29 +79,29 @@ static bool take_strikes(struct control *control, uint64_t now_ms)
     struct strike strike;
     bool is_changed = false;
 
-    while (control->has_side && strikes_take(control->side.strikes, &strike)) {
+    while (control->has_side && failure_table_take(control->side.strikes, &strike)) {
         add(control, &strike, now_ms);
         is_changed = true;
     }
     return is_changed;
 }
 
-static void drop(struct ban_desk *desk, size_t at)
+static void drop(struct ban_state *state, size_t at)
 {
-    desk->locals[at] = desk->locals[--desk->local_count];
+    state->locals[at] = state->locals[--state->local_count];
 }
 
 /* Those whose time is over, once the leader knows of them or nobody listens any more. */
-static bool drop_over(struct ban_desk *desk, uint64_t now_ms)
+static bool drop_over(struct ban_state *state, uint64_t now_ms)
 {
     bool is_changed = false;
 
-    for (size_t i = desk->local_count; i-- > 0;) {
-        const struct local_ban *local = &desk->locals[i];
+    for (size_t i = state->local_count; i-- > 0;) {
+        const struct local_ban *local = &state->locals[i];
         if (local->until_ms > now_ms ||
             (local->told_term == 0 && local->seen_ms + AGAIN_MS * 5 > now_ms))
             continue;
-        drop(desk, i);
+        drop(state, i);
         is_changed = true;
     }
     return is_changed;
@@ -109,13 +109,13 @@ static bool drop_over(struct ban_desk *desk, uint64_t now_ms)
 
 bool bans_pardon(struct control *control, const struct cidr *client)
 {
-    struct ban_desk *desk = &control->bans;
+    struct ban_state *state = &control->bans;
     bool is_changed = false;
 
-    for (size_t i = desk->local_count; i-- > 0;) {
-        if (!ban_meets(client, &desk->locals[i].strike.client))
+    for (size_t i = state->local_count; i-- > 0;) {
+        if (!ban_meets(client, &state->locals[i].strike.client))
             continue;
-        drop(desk, i);
+        drop(state, i);
         is_changed = true;
     }
     return is_changed;
@@ -148,24 +148,25 @@ static bool read_ban(void *owner, struct slice key, const struct record *record)
 }
 
 /* Who was shut out by the cluster, and is no more, is not to be kept out by us. */
-static void follow_pardons(struct ban_desk *desk, const struct banned *before)
+static void follow_pardons(struct ban_state *state, const struct banned *before)
 {
-    for (size_t i = desk->local_count; before != NULL && i-- > 0;) {
-        const struct cidr *client = &desk->locals[i].strike.client;
+    for (size_t i = state->local_count; before != NULL && i-- > 0;) {
+        const struct cidr *client = &state->locals[i].strike.client;
         if (cidr_set_has(before->set, client->address, client->is_v6) &&
-            (desk->cluster == NULL ||
-             !cidr_set_has(desk->cluster->set, client->address, client->is_v6)))
-            drop(desk, i);
+            (state->cluster == NULL ||
+             !cidr_set_has(state->cluster->set, client->address, client->is_v6)))
+            drop(state, i);
     }
 }
 
 static void read_bans(struct control *control, struct txn *txn,
                       const struct bans_mark *mark)
 {
-    struct ban_desk *desk = &control->bans;
-    struct banned *before = desk->cluster;
-    struct reading reading = {
-        .capacity = mark->count, .now_ms = moment_now_ms(control), .until_ms = UINT64_MAX};
+    struct ban_state *state = &control->bans;
+    struct banned *before = state->cluster;
+    struct reading reading = {.capacity = mark->count,
+                              .now_ms = log_clock_now_ms(control),
+                              .until_ms = UINT64_MAX};
 
     reading.clients = calloc(mark->count + 1, sizeof *reading.clients);
     if (reading.clients == NULL)
@@ -181,32 +182,32 @@ static void read_bans(struct control *control, struct txn *txn,
     free(reading.clients);
     if (!is_empty && next == NULL)
         return; /* without memory the last ones stay */
-    desk->cluster = next;
-    desk->changed = mark->changed;
-    desk->until_ms = reading.until_ms;
-    desk->due_ms = mark->due_ms;
-    follow_pardons(desk, before);
+    state->cluster = next;
+    state->changed = mark->changed;
+    state->until_ms = reading.until_ms;
+    state->due_ms = mark->due_ms;
+    follow_pardons(state, before);
     banned_unref(before);
 }
 
 /* A look costs a lookup, and is taken only when something is new or over. */
 static bool follow(struct control *control)
 {
-    struct ban_desk *desk = &control->bans;
-    bool is_over = desk->cluster != NULL && moment_now_ms(control) >= desk->until_ms;
+    struct ban_state *state = &control->bans;
+    bool is_over = state->cluster != NULL && log_clock_now_ms(control) >= state->until_ms;
     struct bans_mark mark;
     struct txn *txn;
 
-    if ((control->visible_index == desk->looked_index && !is_over) ||
+    if ((control->visible_index == state->looked_index && !is_over) ||
         env_begin_read(control->env, &txn) != GW_OK)
         return false;
     uint64_t index = control->visible_index;
     enum result result = bans_mark_get(txn, &mark);
-    bool is_changed = result == GW_OK && (mark.changed != desk->changed || is_over);
+    bool is_changed = result == GW_OK && (mark.changed != state->changed || is_over);
     if (is_changed)
         read_bans(control, txn, &mark);
     if (result == GW_OK)
-        desk->looked_index = index;
+        state->looked_index = index;
     txn_abort(txn);
     return is_changed;
 }
@@ -221,22 +222,22 @@ void bans_tell_workers(struct control *control)
 
 static void publish(struct control *control, uint64_t now_ms)
 {
-    struct ban_desk *desk = &control->bans;
-    struct cidr *clients = calloc(desk->local_count + 1, sizeof *clients);
+    struct ban_state *state = &control->bans;
+    struct cidr *clients = calloc(state->local_count + 1, sizeof *clients);
     struct banned *next = NULL;
     size_t count = 0;
 
-    for (size_t i = 0; clients != NULL && i < desk->local_count; i++)
-        if (desk->locals[i].until_ms > now_ms)
-            clients[count++] = desk->locals[i].strike.client;
-    const bool is_empty = count == 0 && desk->cluster == NULL;
+    for (size_t i = 0; clients != NULL && i < state->local_count; i++)
+        if (state->locals[i].until_ms > now_ms)
+            clients[count++] = state->locals[i].strike.client;
+    const bool is_empty = count == 0 && state->cluster == NULL;
     if (clients != NULL && !is_empty)
-        next = banned_new(desk->cluster, clients, count);
+        next = banned_new(state->cluster, clients, count);
     free(clients);
     if (next == NULL && !is_empty)
         return; /* without memory the last ones stay */
-    banned_unref(desk->current);
-    desk->current = next;
+    banned_unref(state->current);
+    state->current = next;
     bans_tell_workers(control);
 }
 
@@ -244,12 +245,12 @@ static void publish(struct control *control, uint64_t now_ms)
 
 static void hear(struct control *control, const struct ban_act *acts, size_t count)
 {
-    struct ban_desk *desk = &control->bans;
+    struct ban_state *state = &control->bans;
 
-    if (desk->bench == NULL)
-        desk->bench = calloc(1, sizeof *desk->bench);
-    for (size_t i = 0; desk->bench != NULL && i < count; i++)
-        ban_hear(desk->bench, &acts[i].about, acts[i].why, moment_now_ms(control));
+    if (state->bench == NULL)
+        state->bench = calloc(1, sizeof *state->bench);
+    for (size_t i = 0; state->bench != NULL && i < count; i++)
+        ban_hear(state->bench, &acts[i].about, acts[i].why, log_clock_now_ms(control));
 }
 
 void bans_told(struct control *control, struct member_forwarded *forwarded)
@@ -292,26 +293,26 @@ static size_t serving_nodes(const struct control *control, uint64_t ids[MEMBER_P
 
 static void lead(struct control *control)
 {
-    const struct command_header header = {.wall_ms = instant_wall_ms()};
-    struct ban_desk *desk = &control->bans;
+    const struct command_header header = {.wall_ms = time_wall_ms()};
+    struct ban_state *state = &control->bans;
     struct ban_pending ready[TELL_MAX];
     struct ban_act acts[TELL_MAX];
     uint64_t nodes[MEMBER_PEERS];
     struct buffer command;
     size_t count = 0;
 
-    if (!control_is_leader(control) || !control->view->replica.is_ready || desk->is_out)
+    if (!control_is_leader(control) || !control->view->replica.is_ready || state->is_out)
         return;
     buffer_init(&command, 0);
-    if (desk->bench != NULL)
-        count = ban_take(desk->bench, nodes, serving_nodes(control, nodes),
-                         moment_now_ms(control), ready, TELL_MAX);
+    if (state->bench != NULL)
+        count = ban_take(state->bench, nodes, serving_nodes(control, nodes),
+                         log_clock_now_ms(control), ready, TELL_MAX);
     for (size_t i = 0; i < count; i++)
         acts[i] = (struct ban_act){BAN_ON_EVIDENCE, ready[i].about,
                                    slice_from_string(ready[i].why)};
     if (count > 0)
         propose(control, &command, bans_encode(&command, &header, acts, count));
-    else if (desk->due_ms != 0 && moment_now_ms(control) >= desk->due_ms)
+    else if (state->due_ms != 0 && log_clock_now_ms(control) >= state->due_ms)
         propose(control, &command, tick_encode(&command, &header));
     else
         buffer_deinit(&command);
@@ -321,34 +322,34 @@ static void lead(struct control *control)
 
 static void told(struct control_call *call)
 {
-    struct ban_desk *desk = &call->control->bans;
+    struct ban_state *state = &call->control->bans;
     bool is_heard =
         call->member.result == GW_OK && buffer_slice(&call->member.reply).size == 1;
 
-    desk->is_telling = false;
-    for (size_t i = 0; !is_heard && i < desk->local_count; i++)
-        desk->locals[i].told_term = 0;
+    state->is_telling = false;
+    for (size_t i = 0; !is_heard && i < state->local_count; i++)
+        state->locals[i].told_term = 0;
     if (!is_heard)
-        desk->again_ms = control_now_ms(call->control) + AGAIN_MS;
+        state->again_ms = control_now_ms(call->control) + AGAIN_MS;
     control_call_free(call);
 }
 
 static void tell(struct control *control, uint64_t now_ms)
 {
-    struct ban_desk *desk = &control->bans;
+    struct ban_state *state = &control->bans;
     const uint64_t term = control->view == NULL ? 0 : control->view->replica.term;
     struct ban_act acts[TELL_MAX];
     struct buffer payload;
     size_t count = 0;
 
-    if (desk->is_telling || now_ms < desk->again_ms || control_leader(control) == 0)
+    if (state->is_telling || now_ms < state->again_ms || control_leader(control) == 0)
         return;
-    for (size_t i = 0; i < desk->local_count && count < TELL_MAX; i++) {
-        struct local_ban *local = &desk->locals[i];
+    for (size_t i = 0; i < state->local_count && count < TELL_MAX; i++) {
+        struct local_ban *local = &state->locals[i];
         if (local->told_term == term)
             continue;
         local->told_term = term;
-        const uint64_t log_ms = moment_now_ms(control), age_ms = now_ms - local->seen_ms;
+        const uint64_t log_ms = log_clock_now_ms(control), age_ms = now_ms - local->seen_ms;
         acts[count++] = (struct ban_act){
             .type = BAN_ON_EVIDENCE,
             .about = {.client = local->strike.client,
@@ -367,8 +368,8 @@ static void tell(struct control *control, uint64_t now_ms)
     buffer_init(&payload, 0);
     buffer_append_slice(&payload, SLICE("A"));
     bans_pack(&payload, acts, count);
-    desk->is_telling = control_call(control, MEMBER_FORWARD, buffer_slice(&payload), 0,
-                                    CONTROL_WAIT_MS, told, NULL);
+    state->is_telling = control_call(control, MEMBER_FORWARD, buffer_slice(&payload), 0,
+                                     CONTROL_WAIT_MS, told, NULL);
     buffer_deinit(&payload);
 }
 
@@ -376,10 +377,10 @@ static void tell(struct control *control, uint64_t now_ms)
 
 void bans_tick_node(struct control *control, uint64_t now_ms)
 {
-    struct ban_desk *desk = &control->bans;
+    struct ban_state *state = &control->bans;
     bool is_changed = take_strikes(control, now_ms);
 
-    is_changed |= drop_over(desk, now_ms);
+    is_changed |= drop_over(state, now_ms);
     is_changed |= follow(control);
     if (is_changed)
         publish(control, now_ms);
@@ -391,20 +392,20 @@ void bans_tick_node(struct control *control, uint64_t now_ms)
 
 void bans_close(struct control *control)
 {
-    struct ban_desk *desk = &control->bans;
+    struct ban_state *state = &control->bans;
 
-    banned_unref(desk->cluster);
-    banned_unref(desk->current);
-    free(desk->locals);
-    free(desk->bench);
-    *desk = (struct ban_desk){0};
+    banned_unref(state->cluster);
+    banned_unref(state->current);
+    free(state->locals);
+    free(state->bench);
+    *state = (struct ban_state){0};
 }
 
 /* ---- for people ---- */
 
 void bans_emit_local(struct emit *emit, const struct control *control)
 {
-    const uint64_t now_ms = control_now_ms(control), log_ms = moment_now_ms(control);
+    const uint64_t now_ms = control_now_ms(control), log_ms = log_clock_now_ms(control);
 
     for (size_t i = 0; i < control->bans.local_count; i++) {
         const struct local_ban *local = &control->bans.locals[i];
@@ -419,8 +420,8 @@ void bans_emit_local(struct emit *emit, const struct control *control)
         emit_key(emit, "by");
         emit_cstring(emit, "node");
         emit_text(emit, "action", SLICE("ban"));
-        moment_emit(emit, control, "since", log_ms > age_ms ? log_ms - age_ms : 1);
-        moment_emit(emit, control, "until", log_ms + local->until_ms - now_ms);
+        log_clock_emit(emit, control, "since", log_ms > age_ms ? log_ms - age_ms : 1);
+        log_clock_emit(emit, control, "until", log_ms + local->until_ms - now_ms);
         emit_key(emit, "reason");
         emit_cstring(emit, local->strike.why);
         emit_key(emit, "actor");

@@ -1,12 +1,12 @@
 /* Bans, as a node has them: it keeps out for a while who fails too often here, tells the
  * leader, and follows what the cluster has decided (raft/fsm/bans.h). While it leads it
- * hears the others and proposes what is borne out (verdict/traffic/ban.h). Workers get all
- * of it as one set, anew with each change. Without a quorum local bans go on, and so do
+ * hears the others and proposes what is borne out (resilience/traffic/ban.h). Workers get
+ * all of it as one set, anew with each change. Without a quorum local bans go on, and so do
  * those of the cluster until their time is over by this node's clock. Loop's thread. */
 #ifndef GW_NODE_CONTROL_TRAFFIC_BANS_H
 #define GW_NODE_CONTROL_TRAFFIC_BANS_H
 
-#include "base/emit.h"
+#include "base/json_write.h"
 #include "model/formats/types.h"
 
 struct banned;
@@ -15,7 +15,7 @@ struct local_ban;
 struct member_forwarded;
 struct strike;
 
-struct ban_desk {
+struct ban_state {
     struct local_ban *locals; /* owned; NULL before the first */
     size_t local_count;
     struct ban_bench *bench;          /* owned; the leader's; NULL before the first word */

@@ -3,8 +3,8 @@
 #include "node/control/traffic/breaker_list.h"
 #include "node/control/traffic/breaker_rules.h"
 #include "raft/fsm/verdicts.h"
-#include "verdict/breaker/path.h"
-#include "verdict/breaker/tally.h"
+#include "resilience/breaker/egress_breaker.h"
+#include "resilience/breaker/vote_tally.h"
 
 #include <stdio.h>
 
@@ -43,7 +43,7 @@ static bool is_way_out(struct listing *listing, struct slice region)
 {
     struct breaker breaker;
 
-    listing_read_breaker(listing, PATH_NAME, SLICE(""), region, &breaker);
+    listing_read_breaker(listing, EGRESS_BREAKER_NAME, SLICE(""), region, &breaker);
     return breaker_is_out(&breaker);
 }
 
@@ -52,7 +52,7 @@ static void emit_outlook(struct listing *listing, const struct verdict_key *part
                          const struct breaker *breaker)
 {
     const struct breaker_rules *rules = &breaker->rules;
-    const bool is_path = path_is_key(parts->service);
+    const bool is_path = egress_breaker_is_key(parts->service);
     char text[256];
 
     switch (breaker->state) {
@@ -200,23 +200,25 @@ static void emit_everywhere(struct listing *listing, const struct verdict_key *p
 }
 
 /* Where workers read what holds for it. NULL: this node has no such thing. */
-static const struct board_slot *slot_of(const struct target_service *service,
-                                        const struct verdict_key *parts)
+static const struct health_slot *slot_of(const struct target_service *service,
+                                         const struct verdict_key *parts)
 {
     if (service == NULL || parts->endpoint.size == 0)
-        return service == NULL ? NULL : service->board;
-    const struct target_endpoint *endpoint = snapshot_endpoint(service, parts->endpoint);
-    return endpoint == NULL ? NULL : endpoint->board;
+        return service == NULL ? NULL : service->health_state;
+    const struct target_endpoint *endpoint =
+        runtime_config_endpoint(service, parts->endpoint);
+    return endpoint == NULL ? NULL : endpoint->health_state;
 }
 
 /* What this node does about it, which may be stricter than the verdict: that stands in no
  * log, and is all there is to see where a node is the only one to fail, or has no quorum.
  */
-static void emit_local(struct listing *listing, const struct board_slot *slot)
+static void emit_local(struct listing *listing, const struct health_slot *slot)
 {
-    static const char *const words[BOARD_BY_COUNT] = {[BOARD_BY_CLUSTER] = "cluster",
-                                                      [BOARD_BY_NODE] = "node",
-                                                      [BOARD_BY_OPERATOR] = "operator"};
+    static const char *const words[HEALTH_STATE_BY_COUNT] = {
+        [HEALTH_STATE_BY_CLUSTER] = "cluster",
+        [HEALTH_STATE_BY_NODE] = "node",
+        [HEALTH_STATE_BY_OPERATOR] = "operator"};
     struct emit *emit = &listing->emit;
 
     emit_key(emit, "local");
@@ -227,9 +229,9 @@ static void emit_local(struct listing *listing, const struct board_slot *slot)
     emit_object(emit);
     listing_emit_node(listing, "node", listing->request->control->options.identity.node_id);
     emit_key(emit, "passPercent");
-    emit_u64(emit, board_slot_share(slot) / 100);
+    emit_u64(emit, health_slot_share(slot) / 100);
     emit_key(emit, "by");
-    emit_cstring(emit, words[board_slot_by(slot)]);
+    emit_cstring(emit, words[health_slot_by(slot)]);
     emit_object_end(emit);
 }
 
@@ -248,8 +250,9 @@ void breaker_explain(struct listing *listing)
     struct breaker breaker;
 
     if (!verdict_key_parse(listing->key, &parts) ||
-        (!path_is_key(parts.service) &&
-         catalog_get(&listing->edition->catalog, KIND_SERVICE, parts.service) == NULL)) {
+        (!egress_breaker_is_key(parts.service) &&
+         catalog_get(&listing->catalog_version->catalog, KIND_SERVICE, parts.service) ==
+             NULL)) {
         error_set(&listing->err, GW_NOT_FOUND,
                   "there is no service for '%.*s'; next: gwctl breakers",
                   SLICE_ARG(listing->key));
@@ -257,11 +260,12 @@ void breaker_explain(struct listing *listing)
     }
     listing_read_breaker(listing, name_of(&parts), parts.endpoint, parts.region, &breaker);
     const struct target_service *service =
-        listing->snapshot == NULL ? NULL
-                                  : snapshot_service(listing->snapshot, parts.service);
-    const struct board_slot *slot =
-        parts.route.size > 0 ? snapshot_route_board(listing->snapshot, service, parts.route)
-                             : slot_of(service, &parts);
+        listing->runtime == NULL ? NULL
+                                 : runtime_config_service(listing->runtime, parts.service);
+    const struct health_slot *slot =
+        parts.route.size > 0
+            ? runtime_config_route_health_state(listing->runtime, service, parts.route)
+            : slot_of(service, &parts);
     if (breaker.index == 0 && parts.route.size > 0 && slot == NULL) {
         error_set(&listing->err, GW_NOT_FOUND,
                   "route '%.*s' has no breaker of its own for service '%.*s': it does not "
@@ -285,7 +289,7 @@ void breaker_explain(struct listing *listing)
         return;
     }
     if (breaker.index == 0)
-        breaker_rules_of(&listing->edition->catalog, parts.service, &breaker.rules);
+        breaker_rules_of(&listing->catalog_version->catalog, parts.service, &breaker.rules);
     emit_key(emit, "service");
     emit_string(emit, parts.service);
     emit_key(emit, "endpoint");
@@ -303,7 +307,7 @@ void breaker_explain(struct listing *listing)
         emit_key(emit, "health");
         emit_cstring(emit, listing_endpoint_state(&breaker));
     }
-    listing_emit_verdict(listing, &breaker, path_is_key(parts.service));
+    listing_emit_verdict(listing, &breaker, egress_breaker_is_key(parts.service));
     emit_key(emit, "doublings");
     emit_u64(emit, breaker.level);
     emit_key(emit, "probe");

@@ -5,10 +5,10 @@
  * same, for each region, so that a script finds every service. Written on the pool. */
 #include "node/control/traffic/breaker_list.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "model/catalog/selector.h"
 #include "raft/fsm/verdicts.h"
-#include "verdict/breaker/path.h"
+#include "resilience/breaker/egress_breaker.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,14 +17,14 @@
 
 void listing_emit_moment(struct listing *listing, const char *key, uint64_t log_ms)
 {
-    char text[INSTANT_TEXT_SIZE];
+    char text[TIME_TEXT_SIZE];
 
     emit_key(&listing->emit, key);
     if (log_ms == 0) {
         emit_null(&listing->emit);
         return;
     }
-    moment_format(&listing->moment, listing->now_ms, listing->wall_ms, log_ms, text);
+    log_clock_format(&listing->moment, listing->now_ms, listing->wall_ms, log_ms, text);
     emit_cstring(&listing->emit, text);
 }
 
@@ -112,7 +112,7 @@ static void emit_breaker(struct listing *listing, struct slice service, struct s
     emit_string(&listing->emit, service);
     emit_key(&listing->emit, "region");
     emit_string(&listing->emit, region);
-    listing_emit_verdict(listing, breaker, path_is_key(service));
+    listing_emit_verdict(listing, breaker, egress_breaker_is_key(service));
     emit_object_end(&listing->emit);
 }
 
@@ -124,11 +124,12 @@ static void list_services(struct listing *listing)
     struct breaker breaker;
 
     for (uint32_t i = 0; i < listing->region_count; i++) {
-        listing_read_breaker(listing, PATH_NAME, SLICE(""), listing->regions[i], &breaker);
+        listing_read_breaker(listing, EGRESS_BREAKER_NAME, SLICE(""), listing->regions[i],
+                             &breaker);
         if (breaker.state != BREAKER_CLOSED)
-            emit_breaker(listing, PATH_NAME, listing->regions[i], &breaker);
+            emit_breaker(listing, EGRESS_BREAKER_NAME, listing->regions[i], &breaker);
     }
-    catalog_each(&listing->edition->catalog, KIND_SERVICE, resource)
+    catalog_each(&listing->catalog_version->catalog, KIND_SERVICE, resource)
     {
         for (uint32_t i = 0; i < listing->region_count; i++) {
             listing_read_breaker(listing, resource->name, SLICE(""), listing->regions[i],
@@ -237,8 +238,10 @@ static void emit_endpoint(struct listing *listing, struct slice service,
 static void list_endpoints(struct listing *listing)
 {
     for (uint32_t i = 0;
-         listing->snapshot != NULL && i < snapshot_service_count(listing->snapshot); i++) {
-        const struct target_service *service = snapshot_service_at(listing->snapshot, i);
+         listing->runtime != NULL && i < runtime_config_service_count(listing->runtime);
+         i++) {
+        const struct target_service *service =
+            runtime_config_service_at(listing->runtime, i);
         for (uint32_t k = 0; k < service->endpoint_count; k++) {
             const struct target_endpoint *endpoint = &service->endpoints[k];
             if (selector_matches_labels(listing->request->selector, endpoint->labels,
@@ -261,7 +264,7 @@ static void run(struct job *job)
         error_set(&listing->err, result, "read the verdicts: %s", result_text(result));
         return;
     }
-    request_begin(listing->request, emit, listing->edition->catalog.revision);
+    request_begin(listing->request, emit, listing->catalog_version->catalog.revision);
     if (listing->key.size > 0) {
         breaker_explain(listing);
     } else {
@@ -285,8 +288,8 @@ static void done(struct job *job)
     struct request *request = listing->request;
     struct error err = listing->err;
 
-    edition_unref(listing->edition);
-    snapshot_unref(listing->snapshot);
+    catalog_version_unref(listing->catalog_version);
+    runtime_config_unref(listing->runtime);
     free(listing);
     if (err.code != GW_OK)
         request_fail_error(request, &err);
@@ -312,12 +315,12 @@ void listing_start(struct request *request, struct slice key)
     listing->key = key;
     listing->is_here = key.size > 0 && verdict_key_parse(key, &parts) &&
                        slice_equal(parts.region, slice_from_string(control->region));
-    listing->edition = edition_ref(control->visible);
-    listing->snapshot = snapshot_ref(control->publish.current);
+    listing->catalog_version = catalog_version_ref(control->visible);
+    listing->runtime = runtime_config_ref(control->publish.current);
     listing->nodes = control->nodes;
     listing->moment = control->moment;
     listing->now_ms = control_now_ms(control);
-    listing->wall_ms = instant_wall_ms();
+    listing->wall_ms = time_wall_ms();
     listing->region_count = region_names(control, listing->regions);
     for (uint32_t i = 0; i < listing->region_count; i++)
         listing->regions[i] = arena_copy(&request->arena, listing->regions[i]);

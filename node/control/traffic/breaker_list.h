@@ -6,18 +6,18 @@
 #define GW_NODE_CONTROL_TRAFFIC_BREAKER_LIST_H
 
 #include "node/control/api/admin.h"
-#include "node/control/util/edition.h"
+#include "node/control/util/catalog_version.h"
 #include "raft/fsm/verdicts.h"
 
 struct listing {
     struct job job;
     struct request *request;
-    struct edition *edition;
-    struct snapshot *snapshot; /* whose endpoints DNS gave, too; NULL: none yet */
+    struct catalog_version *catalog_version;
+    struct runtime_config *runtime; /* whose endpoints DNS gave, too; NULL: none yet */
     struct slice regions[REGIONS_MAX];
     uint32_t region_count;
     struct nodes nodes;
-    struct moment moment;
+    struct log_clock moment;
     uint64_t now_ms, wall_ms;
     struct slice key; /* of one; empty: all */
     bool is_here;     /* that is of this node's region */

@@ -2,8 +2,8 @@
 
 #include "model/kinds/kind_cluster.h"
 #include "model/schema/schema.h"
-#include "node/control/core/room.h"
-#include "verdict/breaker/path.h"
+#include "node/control/core/control_internal.h"
+#include "resilience/breaker/egress_breaker.h"
 
 bool breaker_rules_of(const struct catalog *catalog, struct slice service,
                       struct breaker_rules *ret_rules)
@@ -11,9 +11,9 @@ bool breaker_rules_of(const struct catalog *catalog, struct slice service,
     const struct resource *resource = catalog_get(catalog, KIND_SERVICE, service);
     const struct cluster_spec *cluster = catalog_settings(catalog);
 
-    if (path_is_key(service)) {
-        path_rules(ret_rules, &cluster->verdicts, catalog_count(catalog, KIND_SERVICE),
-                   catalog->revision);
+    if (egress_breaker_is_key(service)) {
+        egress_breaker_rules(ret_rules, &cluster->verdicts,
+                             catalog_count(catalog, KIND_SERVICE), catalog->revision);
         return true;
     }
     if (resource == NULL)

@@ -3,7 +3,7 @@
 #define GW_NODE_CONTROL_TRAFFIC_BREAKER_RULES_H
 
 #include "model/catalog/catalog.h"
-#include "verdict/breaker/rules.h"
+#include "resilience/breaker/rules.h"
 
 struct control;
 

@@ -3,7 +3,7 @@
  * Every node knows the usage of the whole cluster, so this asks no other node. */
 #include "node/control/traffic/calendar_quotas.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "node/policy/limits/calendar_quota.h"
 
 #define QUOTAS_MAX 10000
@@ -43,11 +43,11 @@ static void emit_quota(struct emit *emit, const struct resource *consumer,
                        const struct calendar_quota *quota, const struct usage_table *usage,
                        const struct error *warning)
 {
-    const struct usage_time time = {usage_clock_ns(), instant_wall_ms()};
+    const struct usage_time time = {usage_clock_ns(), time_wall_ms()};
     const struct usage_rule rule = calendar_quota_rule(quota, quota->period, time.wall_ms);
     const uint64_t used =
         usage_table_get(usage, &rule, quota->keys[quota->period], time).due_ns;
-    char text[INSTANT_TEXT_SIZE];
+    char text[TIME_TEXT_SIZE];
 
     emit_object(emit);
     emit_key(emit, "consumer");
@@ -59,7 +59,7 @@ static void emit_quota(struct emit *emit, const struct resource *consumer,
     emit_number(emit, "limit", quota->limit);
     emit_number(emit, "used", used);
     emit_number(emit, "remaining", used < quota->limit ? quota->limit - used : 0);
-    instant_format(rule.rate.interval_ns, text);
+    time_format(rule.rate.interval_ns, text);
     emit_key(emit, "resetsAt");
     emit_cstring(emit, text);
     emit_key(emit, "warning");

@@ -2,7 +2,7 @@
 #ifndef GW_NODE_CONTROL_TRAFFIC_CALENDAR_QUOTAS_H
 #define GW_NODE_CONTROL_TRAFFIC_CALENDAR_QUOTAS_H
 
-#include "base/emit.h"
+#include "base/json_write.h"
 #include "model/catalog/catalog.h"
 #include "node/policy/limits/usage_table.h"
 

@@ -2,7 +2,7 @@
  * versions skip the key, or the kinds that they do not know. */
 #include "node/control/traffic/limit_status.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "node/control/api/admin.h"
 
 struct walk {
@@ -16,7 +16,7 @@ static void visit_hit(void *owner, const struct limit_hit *hit)
     const struct limit_status status = {.kind = hit->kind,
                                         .name = slice_from_string(hit->name),
                                         .count = hit->count,
-                                        .age_ms = instant_monotonic_ms() - hit->last_ms};
+                                        .age_ms = time_monotonic_ms() - hit->last_ms};
 
     walk->visit(walk->owner, &status);
 }
@@ -24,7 +24,7 @@ static void visit_hit(void *owner, const struct limit_hit *hit)
 static void each_own(const struct control *control, struct walk walk)
 {
     if (control->has_side && control->side.limit_hits != NULL)
-        limit_hits_each_recent(control->side.limit_hits, instant_monotonic_ms(), visit_hit,
+        limit_hits_each_recent(control->side.limit_hits, time_monotonic_ms(), visit_hit,
                                &walk);
 }
 

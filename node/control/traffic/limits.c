@@ -5,10 +5,10 @@
  * Clients are counted by a hash, so they can be looked up but not listed. Each node is
  * asked for its own part ('P'). That needs no quorum, and a node that does not answer is
  * listed without one. */
-#include "base/instant.h"
+#include "base/time.h"
 #include "node/control/api/admin.h"
 #include "node/control/traffic/calendar_quotas.h"
-#include "node/policy/limits/ledger.h"
+#include "node/policy/limits/shared_counters.h"
 #include "raft/fsm/quotas.h"
 #include "store/unpack.h"
 
@@ -20,15 +20,15 @@
 
 struct row {
     const struct rate_limit_plan *limit; /* the snapshot's */
-    struct slice caller;                 /* empty: nobody in particular */
+    struct slice downstream;             /* empty: nobody in particular */
     uint64_t key, burst;
     struct rate rate;
     uint32_t parts[MEMBER_PEERS]; /* as `nodes` of the survey */
 };
 struct survey { /* in the request's arena */
     struct request *request;
-    struct snapshot *snapshot; /* owned reference */
-    struct slice policy, key;  /* as asked for; empty: any */
+    struct runtime_config *runtime; /* owned reference */
+    struct slice policy, key;       /* as asked for; empty: any */
     struct nodes nodes;
     struct quota_record record;
     uint64_t region; /* hash of this node's */
@@ -39,11 +39,12 @@ struct survey { /* in the request's arena */
 };
 
 /* NULL: this node has no workers. */
-static const struct ledger *ledger_of(const struct control *control)
+static const struct shared_counters *shared_counters_of(const struct control *control)
 {
     return !control->has_side || control->side.quotas == NULL
                ? NULL
-               : container_of((uintptr_t)control->side.quotas, struct ledger, quotas);
+               : container_of((uintptr_t)control->side.quotas, struct shared_counters,
+                              quotas);
 }
 
 /* ---- which ---- */
@@ -69,7 +70,7 @@ static void take_own_rate(const struct control *control, struct row *row)
     const struct resource *resource =
         row->limit->key != KEY_CONSUMER || control->visible == NULL
             ? NULL
-            : catalog_get(&control->visible->catalog, KIND_CONSUMER, row->caller);
+            : catalog_get(&control->visible->catalog, KIND_CONSUMER, row->downstream);
 
     if (resource == NULL || resource->consumer->rate_limit == NULL)
         return;
@@ -82,12 +83,12 @@ static void add_row(struct survey *survey, const struct rate_limit_plan *limit,
 {
     const struct control *control = survey->request->control;
     struct row row = {.limit = limit,
-                      .caller = limit->key == KEY_ROUTE ? route : survey->key,
+                      .downstream = limit->key == KEY_ROUTE ? route : survey->key,
                       .rate = {.count = limit->count, .per_ms = limit->per_ms},
                       .burst = limit->rule.burst};
 
-    row.key =
-        rate_limit_key(limit, (enum limit_key)limit->key, row.caller, control->side.quotas);
+    row.key = rate_limit_key(limit, (enum limit_key)limit->key, row.downstream,
+                             control->side.quotas);
     for (uint32_t i = 0; i < survey->count; i++)
         if (survey->rows[i].key == row.key)
             return;
@@ -101,9 +102,9 @@ static void add_row(struct survey *survey, const struct rate_limit_plan *limit,
 
 static void gather(struct survey *survey)
 {
-    for (uint32_t i = 0; i < snapshot_plan_count(survey->snapshot) && !survey->is_truncated;
-         i++) {
-        const struct plan *plan = snapshot_plan_at(survey->snapshot, i);
+    for (uint32_t i = 0;
+         i < runtime_config_plan_count(survey->runtime) && !survey->is_truncated; i++) {
+        const struct plan *plan = runtime_config_plan_at(survey->runtime, i);
         for (uint32_t k = 0; k < plan->rate_limit_count; k++)
             if (is_asked_for(survey, &plan->rate_limits[k], plan->route))
                 add_row(survey, &plan->rate_limits[k], plan->route);
@@ -112,7 +113,7 @@ static void gather(struct survey *survey)
 
 static bool has_parts(const struct row *row)
 {
-    return row->limit->is_shared && row->caller.size > 0;
+    return row->limit->is_shared && row->downstream.size > 0;
 }
 
 static bool is_regional(const struct row *row)
@@ -133,7 +134,7 @@ static void emit_parts(struct emit *emit, const struct survey *survey,
         const struct node_entry *node = &survey->nodes.items[i];
         if (nodes_is_witness(node) ||
             (is_regional(row) && !slice_equal(slice_from_string(node->region),
-                                              snapshot_node_region(survey->snapshot))))
+                                              runtime_config_node_region(survey->runtime))))
             continue;
         share_print(row->parts[i] / (QUOTA_WHOLE / 10000), text);
         emit_object(emit);
@@ -163,15 +164,15 @@ static const char *owner_of(const struct survey *survey, const struct row *row)
 static void emit_usage(struct emit *emit, const struct survey *survey,
                        const struct row *row)
 {
-    const struct usage_table *table = &ledger_of(survey->request->control)->usage;
+    const struct usage_table *table = &shared_counters_of(survey->request->control)->usage;
     const struct consumer_rate own = {.rule = rate_rule_of(&row->rate, (int64_t)row->burst),
                                       .count = row->rate.count};
     struct usage_rule rule = rate_limit_usage_rule(row->limit, &own);
     const uint64_t key =
-        rate_limit_key(row->limit, (enum limit_key)row->limit->key, row->caller, NULL);
-    const struct usage_time time = {usage_clock_ns(), instant_wall_ms()};
+        rate_limit_key(row->limit, (enum limit_key)row->limit->key, row->downstream, NULL);
+    const struct usage_time time = {usage_clock_ns(), time_wall_ms()};
 
-    if (row->caller.size == 0)
+    if (row->downstream.size == 0)
         return;
     if (!usage_table_apply_share(table, &rule, row->limit->cost))
         rule.rate.burst = 0;
@@ -205,7 +206,7 @@ static void emit_row(struct emit *emit, const struct survey *survey, const struc
     emit_cstring(emit, limit->is_dry_run ? "dry-run" : "enforce");
     emit_key(emit, "by");
     emit_cstring(emit, limit_keys[limit->key]);
-    emit_text(emit, "key", row->caller);
+    emit_text(emit, "key", row->downstream);
     emit_key(emit, "owner");
     emit_cstring(emit, owner_of(survey, row));
     emit_usage(emit, survey, row);
@@ -239,10 +240,10 @@ static void reply(struct survey *survey)
     emit_leases(&emit, &survey->record);
     emit_key(&emit, "quotas");
     emit_array(&emit);
-    if (control->visible != NULL && ledger_of(control) != NULL &&
+    if (control->visible != NULL && shared_counters_of(control) != NULL &&
         !calendar_quotas_emit(&emit, &control->visible->catalog,
                               &(struct quota_filter){survey->policy, survey->key},
-                              &ledger_of(control)->usage, &request->arena))
+                              &shared_counters_of(control)->usage, &request->arena))
         survey->is_truncated = true;
     emit_array_end(&emit);
     emit_key(&emit, "truncated");
@@ -253,7 +254,7 @@ static void reply(struct survey *survey)
         emit_row(&emit, survey, &survey->rows[i]);
     emit_array_end(&emit);
     emit_object_end(&emit);
-    snapshot_unref(survey->snapshot);
+    runtime_config_unref(survey->runtime);
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
@@ -263,21 +264,24 @@ static uint32_t part_here(const struct control *control, uint64_t key, uint64_t 
                           uint32_t kind)
 {
     const struct quota_rule rule = {.rate = {.burst = burst}, .kind = kind};
-    const struct ledger *ledger = ledger_of(control);
+    const struct shared_counters *shared_counters = shared_counters_of(control);
     struct usage_rule own = {.rate = {.interval_ns = 1, .burst = burst},
                              .scope = (kind & QUOTA_REGIONAL) != 0 ? USAGE_REGION
                                                                    : USAGE_CLUSTER};
 
-    if (ledger == NULL)
+    if (shared_counters == NULL)
         return 0;
-    const enum token_mode mode =
-        (kind & QUOTA_STRICT) != 0 ? atomic_load(&ledger->tokens.mode) : TOKENS_LOCAL;
+    const enum token_mode mode = (kind & QUOTA_STRICT) != 0
+                                     ? atomic_load(&shared_counters->tokens.mode)
+                                     : TOKENS_LOCAL;
     if (mode == TOKENS_PARTS)
-        return quota_table_usable(&ledger->quotas, &rule, key, instant_boot_ms() * 1000000);
-    if ((mode == TOKENS_LEASED && atomic_load(&ledger->tokens.is_cut_off)) ||
-        !usage_table_apply_share(&ledger->usage, &own, 1))
+        return quota_table_usable(&shared_counters->quotas, &rule, key,
+                                  time_boot_ms() * 1000000);
+    if ((mode == TOKENS_LEASED && atomic_load(&shared_counters->tokens.is_cut_off)) ||
+        !usage_table_apply_share(&shared_counters->usage, &own, 1))
         return 0;
-    return own.scope == USAGE_SHARE ? atomic_load(&ledger->usage.share) : QUOTA_WHOLE;
+    return own.scope == USAGE_SHARE ? atomic_load(&shared_counters->usage.share)
+                                    : QUOTA_WHOLE;
 }
 
 /* Key, burst and kind of each row; answered with a bare number for each. */
@@ -372,7 +376,7 @@ void limits_list(struct request *request)
     request_query(request, "key", &survey->key);
     if (control->publish.current != NULL && control->has_side &&
         control->side.quotas != NULL) {
-        survey->snapshot = snapshot_ref(control->publish.current);
+        survey->runtime = runtime_config_ref(control->publish.current);
         survey->region = atomic_load(&control->side.quotas->region);
         gather(survey);
     }
@@ -380,7 +384,7 @@ void limits_list(struct request *request)
         (control->visible == NULL ||
          calendar_quotas_count(&control->visible->catalog,
                                &(struct quota_filter){survey->policy, survey->key}) == 0)) {
-        snapshot_unref(survey->snapshot);
+        runtime_config_unref(survey->runtime);
         request_fail(
             request, GW_NOT_FOUND, "no route has a rate limit '%.*s'%s; next: gwctl limits",
             SLICE_ARG(survey->policy), survey->key.size > 0 ? " with such a key" : "");

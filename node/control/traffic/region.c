@@ -7,8 +7,8 @@
  * fault of a region's, and to move its traffic would help nobody. */
 #include "node/control/traffic/region.h"
 
-#include "base/instant.h"
 #include "base/log.h"
+#include "base/time.h"
 #include "model/catalog/config_limits.h"
 #include "model/kinds/kind_cluster.h"
 #include "model/kinds/kind_region.h"
@@ -16,7 +16,7 @@
 #include "node/control/restart.h"
 #include "raft/fsm/regions.h"
 #include "raft/fsm/verdicts.h"
-#include "verdict/breaker/path.h"
+#include "resilience/breaker/egress_breaker.h"
 
 #include <stdlib.h>
 
@@ -65,22 +65,24 @@ static void rules_of(const struct control *control, struct region_rules *rules)
 
 static int by_name(const void *a, const void *b)
 {
-    const struct region_sight *left = a, *right = b;
+    const struct region_observation *left = a, *right = b;
 
     return slice_compare(left->name, right->name);
 }
 
-static void add_sight(struct region_act *act, const struct nodes *nodes, struct slice name)
+static void add_observation(struct region_act *act, const struct nodes *nodes,
+                            struct slice name)
 {
     if (nodes_count_in(nodes, name, true) > 0 && nodes_count_in(nodes, name, false) == 0)
         return;
-    for (uint32_t i = 0; i < act->sight_count; i++) {
+    for (uint32_t i = 0; i < act->observation_count; i++) {
         if (slice_equal(act->sights[i].name, name))
             return;
     }
-    if (name.size > 0 && name.size < REGION_NAME_SIZE && act->sight_count < REGIONS_MAX)
-        act->sights[act->sight_count++] =
-            (struct region_sight){.name = name, .may_fail_back = true};
+    if (name.size > 0 && name.size < REGION_NAME_SIZE &&
+        act->observation_count < REGIONS_MAX)
+        act->sights[act->observation_count++] =
+            (struct region_observation){.name = name, .may_fail_back = true};
 }
 
 static const struct region_spec *region_spec_of(const struct control *control,
@@ -106,20 +108,21 @@ static void name_regions(const struct control *control, struct region_act *act)
         catalog_each(catalog, KIND_REGION, resource)
         {
             if (!config_limits_is_excess(resource, first_excess))
-                add_sight(act, &control->nodes, resource->name);
+                add_observation(act, &control->nodes, resource->name);
         }
         /* The Regions of witnesses take no place, so there may be room for newer ones. */
         catalog_each(catalog, KIND_REGION, resource)
         {
             if (config_limits_is_excess(resource, first_excess))
-                add_sight(act, &control->nodes, resource->name);
+                add_observation(act, &control->nodes, resource->name);
         }
     }
-    bool has_objects = act->sight_count > 0;
+    bool has_objects = act->observation_count > 0;
     for (size_t i = 0; i < control->nodes.count && !has_objects; i++)
-        add_sight(act, &control->nodes, slice_from_string(control->nodes.items[i].region));
-    qsort(act->sights, act->sight_count, sizeof act->sights[0], by_name);
-    for (uint32_t i = 0; i < act->sight_count; i++) {
+        add_observation(act, &control->nodes,
+                        slice_from_string(control->nodes.items[i].region));
+    qsort(act->sights, act->observation_count, sizeof act->sights[0], by_name);
+    for (uint32_t i = 0; i < act->observation_count; i++) {
         const struct region_spec *region = region_spec_of(control, act->sights[i].name);
         int failback = region != NULL && region->failback >= 0 ? region->failback
                                                                : cluster->failover.failback;
@@ -133,12 +136,12 @@ static void name_regions(const struct control *control, struct region_act *act)
 
 uint32_t region_names(const struct control *control, struct slice names[REGIONS_MAX])
 {
-    struct region_act act = {.sight_count = 0};
+    struct region_act act = {.observation_count = 0};
 
     name_regions(control, &act);
-    for (uint32_t i = 0; i < act.sight_count; i++)
+    for (uint32_t i = 0; i < act.observation_count; i++)
         names[i] = act.sights[i].name;
-    return act.sight_count;
+    return act.observation_count;
 }
 
 /* ---- what is out where ---- */
@@ -171,10 +174,10 @@ static bool take_breaker(void *owner, struct slice key, const struct record *rec
         !verdict_key_is_service(&parts) || !breaker_unpack(record->value, &breaker) ||
         !breaker_is_out(&breaker))
         return true;
-    for (uint32_t i = 0; i < outages->act->sight_count; i++) {
+    for (uint32_t i = 0; i < outages->act->observation_count; i++) {
         if (!slice_equal(outages->act->sights[i].name, parts.region))
             continue;
-        if (path_is_key(parts.service)) {
+        if (egress_breaker_is_key(parts.service)) {
             outages->ways |= 1u << i;
             for (size_t k = 0; k < breaker.vote_count; k++)
                 if (breaker.votes[k].failures > outages->cut[i])
@@ -199,7 +202,7 @@ static bool take_breaker(void *owner, struct slice key, const struct record *rec
 }
 
 static void look_for_outages(struct control *control, const struct region_act *act,
-                             struct presence_region *regions)
+                             struct reachability_region *regions)
 {
     struct outages outages = {.act = act};
     unsigned out[REGIONS_MAX] = {0};
@@ -215,24 +218,24 @@ static void look_for_outages(struct control *control, const struct region_act *a
     table_init(&outages.services);
     record_walk(txn, BREAKER_PREFIX, take_breaker, &outages);
     txn_abort(txn);
-    for (uint32_t i = 0; i < act->sight_count; i++) {
+    for (uint32_t i = 0; i < act->observation_count; i++) {
         if (regions_phase(&control->regions.decided, act->sights[i].name) == REGION_ACTIVE)
             active |= 1u << i;
     }
     for (const struct outage *outage = outages.first; outage != NULL;
          outage = outage->next) {
-        for (uint32_t i = 0; i < act->sight_count; i++) {
+        for (uint32_t i = 0; i < act->observation_count; i++) {
             if ((outage->found & 1u << i) == 0)
                 continue;
             regions[i].open++;
             out[i] += (active & ~outage->regions & ~(1u << i)) != 0;
         }
     }
-    for (uint32_t i = 0; i < act->sight_count; i++)
+    for (uint32_t i = 0; i < act->observation_count; i++)
         if ((outages.ways & 1u << i) != 0 && (active & ~outages.ways & ~(1u << i)) != 0 &&
             out[i] < outages.cut[i])
             out[i] = outages.cut[i];
-    for (uint32_t i = 0; i < act->sight_count; i++) {
+    for (uint32_t i = 0; i < act->observation_count; i++) {
         regions[i].out = out[i];
         regions[i].open += outages.cut[i];
         regions[i].is_failing = out[i] > 0 && out[i] * 2 >= services;
@@ -248,43 +251,43 @@ static void look_for_outages(struct control *control, const struct region_act *a
 /* Of what nobody declared, a region can take what all of its nodes say. */
 static void take_loads(struct region_act *act, const struct member_list *list)
 {
-    for (uint32_t i = 0; i < act->sight_count; i++) {
-        struct region_sight *sight = &act->sights[i];
+    for (uint32_t i = 0; i < act->observation_count; i++) {
+        struct region_observation *observation = &act->sights[i];
         uint64_t capacity = 0;
         bool is_known = true;
         for (size_t k = 0; k < list->count; k++) {
             const struct member_line *line = &list->lines[k];
             if (line->node == NULL || !line->is_reachable ||
-                !slice_equal(slice_from_string(line->node->region), sight->name))
+                !slice_equal(slice_from_string(line->node->region), observation->name))
                 continue;
-            sight->load += line->load.rate;
+            observation->load += line->load.rate;
             capacity += line->load.capacity;
             is_known &= line->load.capacity > 0 || !line->load.is_ready;
         }
-        if (sight->capacity == 0 && is_known)
-            sight->capacity = capacity;
+        if (observation->capacity == 0 && is_known)
+            observation->capacity = capacity;
     }
 }
 
 static void look(struct control *control, struct region_act *act, uint64_t now_ms)
 {
-    struct region_desk *desk = &control->regions;
-    struct presence_site sites[PRESENCE_SITES_MAX];
-    struct presence_region regions[REGIONS_MAX] = {0};
+    struct region_state *state = &control->regions;
+    struct reachability_site sites[REACHABILITY_SITES_MAX];
+    struct reachability_region regions[REGIONS_MAX] = {0};
     struct member_list list;
     uint32_t count = 0;
 
     members_gather(control, &list);
-    for (size_t i = 0; i < list.count && count < PRESENCE_SITES_MAX; i++) {
+    for (size_t i = 0; i < list.count && count < REACHABILITY_SITES_MAX; i++) {
         const struct member_line *line = &list.lines[i];
-        struct presence_site *site = &sites[count++];
+        struct reachability_site *site = &sites[count++];
         /* A region of which only a witness is left is gone. */
         bool is_gateway = line->node != NULL && !nodes_is_witness(line->node);
-        *site = (struct presence_site){
+        *site = (struct reachability_site){
             .region = slice_from_string(is_gateway ? line->node->region : ""),
             .is_heard =
                 line->is_reachable || restart_is_peer_restarting(control, line->id)};
-        for (size_t j = 0; j < list.count && j < PRESENCE_SITES_MAX; j++) {
+        for (size_t j = 0; j < list.count && j < REACHABILITY_SITES_MAX; j++) {
             for (unsigned k = 0; k < line->hears_count; k++) {
                 if (line->hears[k] == list.lines[j].id)
                     site->hears |= 1u << j;
@@ -292,17 +295,18 @@ static void look(struct control *control, struct region_act *act, uint64_t now_m
         }
     }
     take_loads(act, &list);
-    for (uint32_t i = 0; i < act->sight_count; i++)
+    for (uint32_t i = 0; i < act->observation_count; i++)
         regions[i].name = act->sights[i].name;
     look_for_outages(control, act, regions);
-    if (desk->term != control->view->replica.term ||
-        desk->is_leader != control_is_leader(control))
-        presence_lead(&desk->presence);
-    desk->term = control->view->replica.term;
-    desk->is_leader = control_is_leader(control);
-    presence_look(&desk->presence, sites, count, regions, act->sight_count, now_ms);
-    for (uint32_t i = 0; i < act->sight_count; i++)
-        presence_tell(&desk->presence, &act->sights[i], now_ms);
+    if (state->term != control->view->replica.term ||
+        state->is_leader != control_is_leader(control))
+        reachability_lead(&state->reachability);
+    state->term = control->view->replica.term;
+    state->is_leader = control_is_leader(control);
+    reachability_look(&state->reachability, sites, count, regions, act->observation_count,
+                      now_ms);
+    for (uint32_t i = 0; i < act->observation_count; i++)
+        reachability_tell(&state->reachability, &act->sights[i], now_ms);
 }
 
 void region_act_of(struct control *control, struct region_act *ret_act)
@@ -322,7 +326,7 @@ static void proposed(struct control_call *call)
     control_call_free(call);
 }
 
-bool region_is_shunned(const struct control *control, struct slice name)
+bool region_is_avoided(const struct control *control, struct slice name)
 {
     enum region_phase phase = regions_phase(&control->regions.decided, name);
 
@@ -333,56 +337,59 @@ bool region_is_shunned(const struct control *control, struct slice name)
 /* A declared capacity is a limit only while this region stands in for another. */
 static void tell_workers(struct control *control, const struct region_act *act)
 {
-    uint64_t shunned = 0, excess = 0;
+    uint64_t avoided = 0, excess = 0;
     bool stands_in = false;
 
-    for (uint32_t i = 0; i < act->sight_count; i++) {
-        const struct region_sight *sight = &act->sights[i];
-        if (slice_equal(sight->name, slice_from_string(control->region))) {
-            if (sight->capacity > 0 && sight->load > sight->capacity)
-                excess = (sight->load - sight->capacity) * BOARD_ALL / sight->load;
+    for (uint32_t i = 0; i < act->observation_count; i++) {
+        const struct region_observation *observation = &act->sights[i];
+        if (slice_equal(observation->name, slice_from_string(control->region))) {
+            if (observation->capacity > 0 && observation->load > observation->capacity)
+                excess = (observation->load - observation->capacity) * HEALTH_STATE_ALL /
+                         observation->load;
             continue;
         }
         /* The state of a Region without gateways says nothing of its upstreams. */
-        if (nodes_count_in(&control->nodes, sight->name, false) == 0)
+        if (nodes_count_in(&control->nodes, observation->name, false) == 0)
             continue;
-        stands_in |= regions_phase(&control->regions.decided, sight->name) != REGION_ACTIVE;
-        if (region_is_shunned(control, sight->name))
-            shunned |= board_region_bit(control->board, sight->name);
+        stands_in |=
+            regions_phase(&control->regions.decided, observation->name) != REGION_ACTIVE;
+        if (region_is_avoided(control, observation->name))
+            avoided |= health_state_region_bit(control->health_state, observation->name);
     }
-    board_say_regions(control->board, shunned, stands_in ? (uint32_t)excess : 0);
+    health_state_say_regions(control->health_state, avoided,
+                             stands_in ? (uint32_t)excess : 0);
 }
 
 void region_tick(struct control *control)
 {
-    struct region_desk *desk = &control->regions;
+    struct region_state *state = &control->regions;
     struct region_act act;
     struct regions next;
     struct buffer command;
 
     region_act_of(control, &act);
     tell_workers(control, &act);
-    if (!control_is_leader(control) || !control->view->replica.is_ready || desk->is_out ||
+    if (!control_is_leader(control) || !control->view->replica.is_ready || state->is_out ||
         control->nodes.format < 3)
         return;
-    if (act.sight_count < 2 && desk->decided.count == 0)
+    if (act.observation_count < 2 && state->decided.count == 0)
         return;
-    next = desk->decided;
-    if (!regions_decide(&next, &act.rules, act.sights, act.sight_count,
-                        moment_now_ms(control)))
+    next = state->decided;
+    if (!regions_decide(&next, &act.rules, act.sights, act.observation_count,
+                        log_clock_now_ms(control)))
         return;
-    const struct command_header header = {.wall_ms = instant_wall_ms(),
+    const struct command_header header = {.wall_ms = time_wall_ms(),
                                           .actor = SLICE("leader")};
     buffer_init(&command, 0);
     if (region_act_encode(&command, &header, &act))
-        desk->is_out = control_call(control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0,
-                                    proposed, NULL);
+        state->is_out = control_call(control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0,
+                                     proposed, NULL);
     buffer_deinit(&command);
 }
 
 void region_visible(struct control *control)
 {
-    struct region_desk *desk = &control->regions;
+    struct region_state *state = &control->regions;
     struct regions next;
     struct txn *txn;
 
@@ -395,16 +402,16 @@ void region_visible(struct control *control)
     for (uint32_t i = 0; i < next.count; i++) {
         const struct region *region = &next.items[i];
         const struct region *old =
-            regions_find(&desk->decided, slice_from_string(region->name));
+            regions_find(&state->decided, slice_from_string(region->name));
         if (region->phase == (old == NULL ? REGION_ACTIVE : old->phase))
             continue;
-        desk->changes++;
+        state->changes++;
         log_event(region->phase == REGION_EVACUATED ? LOG_WARN : LOG_INFO, "control",
                   "region", LOG_STR("name", region->name),
                   LOG_STR("state", region_phase_name(region->phase)),
                   LOG_STR("why", region_cause_name(region->cause)));
     }
-    desk->decided = next;
+    state->decided = next;
 }
 
 uint32_t region_share_of(const struct control *control, struct slice name)
@@ -414,5 +421,6 @@ uint32_t region_share_of(const struct control *control, struct slice name)
     if (regions_find(&control->regions.decided, name) == NULL)
         return REGION_SHARE_ALL;
     rules_of(control, &rules);
-    return regions_share(&control->regions.decided, &rules, name, moment_now_ms(control));
+    return regions_share(&control->regions.decided, &rules, name,
+                         log_clock_now_ms(control));
 }

@@ -1,5 +1,5 @@
 /* Regions: what this node sees of them while it leads, and what follows
- * (verdict/traffic/region.h has the rules, raft/fsm/regions.h the entries).
+ * (resilience/traffic/region.h has the rules, raft/fsm/regions.h the entries).
  *
  * Once a second the leader looks whether the rules would change anything by what it sees,
  * and only then proposes what it saw. Every node looks, too, and keeps a copy of what was
@@ -9,13 +9,13 @@
 
 #include "node/control/util/nodes.h"
 #include "raft/fsm/regions.h"
-#include "verdict/traffic/presence.h"
+#include "resilience/traffic/reachability.h"
 
 struct control;
 
-struct region_desk {
+struct region_state {
     struct regions decided; /* as of what is visible */
-    struct presence presence;
+    struct reachability reachability;
     uint64_t term;  /* that `presence` is of */
     bool is_leader; /* likewise */
     bool is_out;    /* a proposal is under way */
@@ -30,7 +30,7 @@ void region_visible(struct control *control);
 uint32_t region_names(const struct control *control, struct slice names[REGIONS_MAX]);
 /* It is another one than this node's, and on its way out or gone: no calls are sent there.
  */
-bool region_is_shunned(const struct control *control, struct slice name);
+bool region_is_avoided(const struct control *control, struct slice name);
 /* Voters stand in exactly two regions. */
 bool region_lacks_witness(const struct control *control, enum nodes_votes votes);
 /* What an entry would say now. */

@@ -1,7 +1,7 @@
 #include "node/control/traffic/service_state.h"
 
 #include "net/dns/dns_failures.h"
-#include "net/tls/tls_dial.h"
+#include "net/tls/tls_upstream.h"
 
 /* A failed check counts for this many intervals. After that another node has taken over
  * the checks, or they were turned off. */
@@ -17,28 +17,28 @@ enum symptom endpoint_symptom(const struct target_service *service,
         .check_ms = (uint64_t)CHECK_INTERVALS * watch->interval_ms + watch->timeout_ms};
 
     /* While a breaker is open, one node sends probes instead of the regular checks. */
-    if (board_slot_state(endpoint->board) == BOARD_DOWN ||
-        board_slot_share(service->board) == 0)
+    if (health_slot_state(endpoint->health_state) == HEALTH_STATE_DOWN ||
+        health_slot_share(service->health_state) == 0)
         rules.check_ms = UINT64_MAX;
-    if (board_slot_state(endpoint->board) == BOARD_DOWN)
+    if (health_slot_state(endpoint->health_state) == HEALTH_STATE_DOWN)
         rules.failed_checks = 1;
-    return symptom_of(endpoint->board, &rules, now_ms);
+    return symptom_of(endpoint->health_state, &rules, now_ms);
 }
 
 enum endpoint_health endpoint_health_of(const struct target_service *service,
                                         const struct target_endpoint *endpoint,
                                         uint64_t now_ms)
 {
-    const enum board_state state = board_slot_state(endpoint->board);
+    const enum health_status state = health_slot_state(endpoint->health_state);
 
-    if (endpoint->weight == 0 || state == BOARD_DRAINING)
+    if (endpoint->weight == 0 || state == HEALTH_STATE_DRAINING)
         return ENDPOINT_DRAINED;
-    if (state == BOARD_DOWN)
+    if (state == HEALTH_STATE_DOWN)
         return ENDPOINT_DOWN;
     const enum symptom symptom = endpoint_symptom(service, endpoint, now_ms);
     /* An operator who forces an endpoint up overrules its checks. */
     if (symptom == SYMPTOM_CHECK_REJECTED &&
-        board_slot_by(endpoint->board) == BOARD_BY_OPERATOR)
+        health_slot_by(endpoint->health_state) == HEALTH_STATE_BY_OPERATOR)
         return ENDPOINT_UP;
     return symptom == SYMPTOM_NONE ? ENDPOINT_UP : ENDPOINT_DOWN;
 }
@@ -84,7 +84,7 @@ struct service_state service_state_of(const struct target_service *service, uint
     }
     if (set->member_count == 0)
         state.health = health_without_members(service);
-    else if (service->tls != NULL && tls_dial_failure(service->tls) != NULL)
+    else if (service->tls != NULL && tls_upstream_failure(service->tls) != NULL)
         state.health = SERVICE_TLS_UNUSABLE;
     else if (state.up > 0)
         state.health = state.down > 0 ? SERVICE_DEGRADED : SERVICE_HEALTHY;
@@ -95,7 +95,7 @@ struct service_state service_state_of(const struct target_service *service, uint
 
 const char *service_state_problem(const struct service_state *state)
 {
-    static const char *const problems[] = {
+    static const char *const diagnostics[] = {
         [SERVICE_ALL_DOWN] = "no healthy endpoint: all endpoints are down",
         [SERVICE_ALL_DRAINED] =
             "no healthy endpoint: all endpoints are drained or have weight 0",
@@ -111,7 +111,7 @@ const char *service_state_problem(const struct service_state *state)
         return "no healthy endpoint: all endpoints are down, some because DNS lookups fail";
     if (state->health == SERVICE_ALL_DOWN && state->drained > 0)
         return "no healthy endpoint: all endpoints are down or drained";
-    return problems[state->health];
+    return diagnostics[state->health];
 }
 
 const char *service_state_name(const struct service_state *state)

@@ -4,8 +4,8 @@
 #ifndef GW_NODE_CONTROL_TRAFFIC_SERVICE_STATE_H
 #define GW_NODE_CONTROL_TRAFFIC_SERVICE_STATE_H
 
-#include "node/board/symptom.h"
-#include "node/snapshot/snapshot.h"
+#include "node/health_state/symptom.h"
+#include "node/runtime_config/runtime_config.h"
 
 enum endpoint_health {
     ENDPOINT_UP,

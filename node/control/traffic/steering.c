@@ -1,7 +1,7 @@
 /* Five times a second, and with all news, the nodes are written down as they stand; only
  * where that is another picture than before does the answering thread get it. The atlas of
  * the configuration is made on the pool, and only when the Cluster or a Region changed. */
-#include "node/control/traffic/steering_inner.h"
+#include "node/control/traffic/steering_internal.h"
 
 #include "base/hash.h"
 #include "base/log.h"
@@ -174,11 +174,11 @@ static bool write_chart(struct control *control, uint64_t now_ms)
         } else {
             describe_peer(control, entry, node, &load, now_ms);
         }
-        relays_weigh(control, slice_from_string(node->name),
-                     node->is_heard && node->is_ready &&
-                         (is_self || is_linked(control, node->id)) &&
-                         !region_is_shunned(control, slice_from_string(node->region)),
-                     load.busy);
+        relay_peers_weigh(control, slice_from_string(node->name),
+                          node->is_heard && node->is_ready &&
+                              (is_self || is_linked(control, node->id)) &&
+                              !region_is_avoided(control, slice_from_string(node->region)),
+                          load.busy);
         if (!node->is_heard || !node->is_ready || node->share == 0)
             continue;
         has_company |= !is_self;
@@ -325,7 +325,7 @@ static void map_run(struct job *job)
 {
     struct steering *steering = ((struct control *)job->owner)->steering;
 
-    steering->atlas = atlas_new(&steering->edition->catalog);
+    steering->steer_config = steer_config_new(&steering->catalog_version->catalog);
 }
 
 static void map_done(struct job *job)
@@ -334,15 +334,15 @@ static void map_done(struct job *job)
     struct steering *steering = control->steering;
 
     steering->is_mapping = false;
-    edition_unref(steering->edition);
-    steering->edition = NULL;
-    if (steering->atlas == NULL)
+    catalog_version_unref(steering->catalog_version);
+    steering->catalog_version = NULL;
+    if (steering->steer_config == NULL)
         log_event(LOG_ERROR, "steering", "DNS answers as configured before: out of memory");
     else if (steering->responder == NULL)
-        atlas_free(steering->atlas);
+        steer_config_free(steering->steer_config);
     else
-        responder_set_atlas(steering->responder, steering->atlas);
-    steering->atlas = NULL;
+        responder_set_steer_config(steering->responder, steering->steer_config);
+    steering->steer_config = NULL;
     if (steering->map_again && !control->is_ending)
         steering_follow(control);
 }
@@ -375,7 +375,7 @@ void steering_follow(struct control *control)
         return;
     steering->followed = now;
     steering->is_mapping = true;
-    steering->edition = edition_ref(control->visible);
+    steering->catalog_version = catalog_version_ref(control->visible);
     job_start(&steering->job, control->loop, map_run, map_done, control);
 }
 
@@ -403,7 +403,7 @@ static void close_ports(void)
 static enum result open_responder(struct control *control, struct error *err)
 {
     struct steering *steering = control->steering;
-    const bool needs_atlas =
+    const bool needs_steer_config =
         !control->is_started && restart_is_resumed() && control->options.dns_listen != NULL;
     const struct responder_options options = {
         .dns_listen = control->options.dns_listen,
@@ -412,7 +412,8 @@ static enum result open_responder(struct control *control, struct error *err)
         .owner = control,
         .line = steering->line,
         .chart = steering->has_settled ? &steering->next : NULL,
-        .atlas = needs_atlas ? atlas_new(&control->visible->catalog) : NULL};
+        .steer_config =
+            needs_steer_config ? steer_config_new(&control->visible->catalog) : NULL};
 
     if (responder_open(&options, &steering->responder, err) != GW_OK) {
         close_ports();
@@ -460,7 +461,7 @@ void steering_look(struct control *control)
     follow_role(control, now_ms);
     find_own_addresses(control, now_ms);
     take_load(control, now_ms);
-    steering_doubt(control, now_ms);
+    steering_penalty(control, now_ms);
     follow_readiness(control, write_chart(control, now_ms), now_ms);
     steering->weight = weigh(control, now_ms);
     for (size_t i = 0; i < steering->next.count; i++)

@@ -1,8 +1,8 @@
 /* What nodes tell each other for steering, in the status that each sends every second. */
-#include "node/control/traffic/steering_inner.h"
+#include "node/control/traffic/steering_internal.h"
 
+#include "model/formats/msgpack_read.h"
 #include "model/formats/units.h"
-#include "model/formats/wire.h"
 #include "node/control/restart.h"
 
 #include <arpa/inet.h>

@@ -125,15 +125,15 @@ const struct node_entry *nodes_by_name(const struct nodes *nodes, struct slice n
     return NULL;
 }
 
-static enum roster_wish wish_of(const char *role)
+static enum membership_plan_request request_of(const char *role)
 {
     if (strcmp(role, "voter") == 0)
-        return ROSTER_VOTER;
+        return MEMBERSHIP_PLAN_VOTER;
     if (strcmp(role, "standby") == 0)
-        return ROSTER_STANDBY;
+        return MEMBERSHIP_PLAN_STANDBY;
     if (strcmp(role, "witness") == 0)
-        return ROSTER_WITNESS;
-    return ROSTER_AUTO;
+        return MEMBERSHIP_PLAN_WITNESS;
+    return MEMBERSHIP_PLAN_AUTO;
 }
 
 void nodes_tell(const struct nodes *nodes, struct member *member)
@@ -145,7 +145,7 @@ void nodes_tell(const struct nodes *nodes, struct member *member)
         memset(&told[i], 0, sizeof told[i]);
         told[i].id = entry->id;
         snprintf(told[i].address, sizeof told[i].address, "%s", entry->peer);
-        told[i].wish = wish_of(entry->role);
+        told[i].wish = request_of(entry->role);
         told[i].region = hash_stable(slice_from_string(entry->region));
     }
     member_nodes_set(member, told, nodes->count, nodes->state.applied, nodes->format);
@@ -173,12 +173,12 @@ size_t nodes_regions(const struct nodes *nodes, const struct member_view *view,
 
     for (size_t i = 0; i < nodes->count && count < max; i++) {
         const struct node_entry *node = &nodes->items[i];
-        const enum roster_wish wish = wish_of(node->role);
+        const enum membership_plan_request wish = request_of(node->role);
         out[count] = (struct member_region){
             .node = slice_from_string(node->name),
             .region = slice_from_string(node->region),
-            .is_voter =
-                votes == NODES_WILLING && (wish == ROSTER_AUTO || wish == ROSTER_VOTER)};
+            .is_voter = votes == NODES_WILLING &&
+                        (wish == MEMBERSHIP_PLAN_AUTO || wish == MEMBERSHIP_PLAN_VOTER)};
         for (unsigned k = 0; view != NULL && k < view->replica.server_count; k++)
             out[count].is_voter |= view->replica.servers[k].id == node->id &&
                                    view->replica.servers[k].role == REPLICA_VOTER;

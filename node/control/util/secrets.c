@@ -4,7 +4,7 @@
 #include "model/formats/units.h"
 #include "model/kinds/secret_header.h"
 #include "model/schema/content.h"
-#include "node/control/util/file_marks.h"
+#include "node/control/util/file_stamp.h"
 #include "pki/certificate.h"
 #include "pki/chain.h"
 #include "pki/key.h"
@@ -38,7 +38,7 @@ enum result secrets_read(const struct secret_keys *keys, const struct resource *
     case BLOB_NODE_FILE:
         snprintf(file, sizeof file, "%.*s", SLICE_ARG(blob->value));
         if (marks != NULL)
-            file_marks_note(marks, file);
+            file_stamp_note(marks, file);
         if (keyfile_read_named(file, NODE_FILE_PRIVATE, out->limit - 1, out, err) != GW_OK)
             return err->code;
         return content_normalize_secret(out)
@@ -143,7 +143,7 @@ struct settling {
     const struct resource *old;
     int32_t item;
     struct secret_author *author;
-    struct problems *problems;
+    struct diagnostics *diagnostics;
 };
 
 /* A secret as the change has it. */
@@ -164,8 +164,8 @@ static void complain(const struct settling *settling, const char *path, const ch
     struct problem place = {.item = settling->item,
                             .path = slice_from_string(path),
                             .object = slice_from_string(object)};
-    problems_add(settling->problems, &place, "bad_content", "%s %s: %s", object, path,
-                 text);
+    diagnostics_add(settling->diagnostics, &place, "bad_content", "%s %s: %s", object, path,
+                    text);
 }
 
 /* Whether equal content may leave the stored text in place. An operator could otherwise
@@ -174,18 +174,20 @@ static void complain(const struct settling *settling, const char *path, const ch
 static bool may_keep(const struct settling *settling, const struct submission *given,
                      struct slice stored)
 {
-    const struct slice caller = settling->author->operator_name;
+    const struct slice downstream = settling->author->operator_name;
     char origin[SECRET_FINGERPRINT_SIZE];
 
     if (given->is_stored || given->is_private_key)
         return true;
-    if (caller.size == 0) /* an admin hands a secret over by sealing it for an operator */
+    if (downstream.size ==
+        0) /* an admin hands a secret over by sealing it for an operator */
         return given->owner.size == 0 || !settling->author->stores_owners ||
                slice_equal(given->owner, secret_owner(stored));
     if (!secret_has_origin(stored))
         return true;
     secret_origin(stored, origin);
-    return slice_equal(secret_owner(stored), caller) || strcmp(origin, given->origin) == 0;
+    return slice_equal(secret_owner(stored), downstream) ||
+           strcmp(origin, given->origin) == 0;
 }
 
 /* Takes over what is stored, if it is the same: *ret_is_kept. */
@@ -358,7 +360,7 @@ static void settle(void *context, const char *path, const struct field *field,
 
 void secrets_settle(const struct secret_keys *keys, struct change *change,
                     const struct catalog *before, struct secret_author *author,
-                    struct problems *problems)
+                    struct diagnostics *diagnostics)
 {
     for (size_t i = 0; i < change->count; i++) {
         struct change_item *item = &change->items[i];
@@ -369,7 +371,7 @@ void secrets_settle(const struct secret_keys *keys, struct change *change,
                                     .old = catalog_get(before, item->kind, item->name),
                                     .item = item->place,
                                     .author = author,
-                                    .problems = problems};
+                                    .diagnostics = diagnostics};
         secrets_each(item->resource, settle, &settling);
     }
 }

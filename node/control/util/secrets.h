@@ -23,7 +23,7 @@ struct secret_author {
 /* Problems are placed at the objects. */
 void secrets_settle(const struct secret_keys *keys, struct change *change,
                     const struct catalog *before, struct secret_author *author,
-                    struct problems *problems);
+                    struct diagnostics *diagnostics);
 /* After secrets_settle(): whether the secret is the operator's own. */
 bool secrets_is_owned(const struct secret_author *author, const struct blob *blob);
 /* Whether `old`, which may be NULL, has the same blob at `path`. */
@@ -39,7 +39,7 @@ bool secrets_of_are_old(const struct secret_keys *keys, const struct resource *r
 struct slice secrets_newly_sent_file(const struct resource *old,
                                      const struct resource *resource);
 /* Appends the content of the field at `path`, whatever its form; a file below the limit
- * of `out`, noted in `marks` (file_marks.h) unless that is NULL. */
+ * of `out`, noted in `marks` (file_stamp.h) unless that is NULL. */
 enum result secrets_read(const struct secret_keys *keys, const struct resource *resource,
                          const char *path, const struct blob *blob, struct buffer *marks,
                          struct buffer *out, struct error *err);

@@ -5,7 +5,7 @@
  * way round where it shrinks: a worker that sees half of it lets through less, not more. */
 #include "node/policy/limits/quota_table.h"
 
-#include "base/plant.h"
+#include "base/injected_bug.h"
 
 #include <stdlib.h>
 #include <sys/eventfd.h>
@@ -38,19 +38,19 @@ static bool change(_Atomic uint64_t *number, uint64_t from, uint64_t to)
 
 bool quota_table_init(struct quota_table *table)
 {
-    *table = (struct quota_table){.bell = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC),
+    *table = (struct quota_table){.wakeup = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC),
                                   .times = quota_times_of(&(struct quota_record){0})};
     /* calloc of this size maps pages of zeros: a cluster without such limits touches none.
      * A page begins a cache line, but for the allocator's 16 bytes. */
     table->places =
         calloc((size_t)QUOTA_TABLE_SETS * QUOTA_TABLE_WAYS, sizeof *table->places);
-    return table->places != NULL && table->bell >= 0;
+    return table->places != NULL && table->wakeup >= 0;
 }
 
 void quota_table_deinit(struct quota_table *table)
 {
-    if (table->places != NULL && table->bell >= 0)
-        close(table->bell);
+    if (table->places != NULL && table->wakeup >= 0)
+        close(table->wakeup);
     free(table->places);
     table->places = NULL;
 }
@@ -127,7 +127,7 @@ static void line_up(struct quota_table *table, struct quota_place *place, uint64
         &table->line, &first, number, memory_order_release, memory_order_relaxed));
     if (first == 0) {
         const uint64_t one = 1;
-        ssize_t written = write(table->bell, &one, sizeof one);
+        ssize_t written = write(table->wakeup, &one, sizeof one);
         (void)written; /* it fails only where it is readable already */
     }
 }

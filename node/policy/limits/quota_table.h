@@ -7,7 +7,7 @@
  * pace: as a time the bucket is as large as the whole limit's, so the number stays good
  * when the part changes.
  *
- * Any thread looks and books, without locks; one thread grants (quota_asker.h). A place is
+ * Any thread looks and books, without locks; one thread grants (quota_client.h). A place is
  * a cache line; there are 2^18, and memory comes with use. One that says no more than none
  * is free. Where all four of a set are needed, the one that is nearest to that gives way,
  * unless it knows of a grant: then the newcomer is refused. Both are counted. Time is
@@ -16,7 +16,7 @@
 #define GW_NODE_POLICY_LIMITS_QUOTA_TABLE_H
 
 #include "node/policy/limits/rate_table.h"
-#include "verdict/quota/quota.h"
+#include "resilience/quota/quota.h"
 
 #define QUOTA_TABLE_WAYS 4u
 #define QUOTA_TABLE_SETS (1u << 16)
@@ -40,7 +40,7 @@ struct quota_table {
     _Atomic uint32_t line;   /* place + 1 of the first; 0: nobody waits */
     _Atomic bool has_owner;  /* somebody answers: it is worth waiting */
     _Atomic uint64_t region; /* hash of this node's: part of the keys of its limits */
-    int bell;                /* eventfd: rings when somebody lines up where nobody was */
+    int wakeup;              /* eventfd: rings when somebody lines up where nobody was */
     _Atomic uint64_t evicted;
     struct quota_times times; /* in force; of the thread that grants */
 };

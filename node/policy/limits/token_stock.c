@@ -2,7 +2,7 @@
  * has at most one request to its owner under way. */
 #include "node/policy/limits/token_stock.h"
 
-#include "base/plant.h"
+#include "base/injected_bug.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -41,7 +41,7 @@ struct token_slot {
 #define GET(field)        atomic_load(&(field))
 #define SET(field, value) atomic_store(&(field), value)
 
-bool token_stock_init(struct token_stock *stock, unsigned set_bits, int bell)
+bool token_stock_init(struct token_stock *stock, unsigned set_bits, int wakeup)
 {
     const size_t count = (size_t)WAYS << set_bits;
 
@@ -49,7 +49,7 @@ bool token_stock_init(struct token_stock *stock, unsigned set_bits, int bell)
                                   .slots = calloc(count, sizeof *stock->slots),
                                   .active = calloc(count, sizeof *stock->active),
                                   .set_bits = set_bits,
-                                  .bell = bell};
+                                  .wakeup = wakeup};
     return stock->keys != NULL && stock->slots != NULL && stock->active != NULL;
 }
 
@@ -131,7 +131,7 @@ static void ring(struct token_stock *stock)
 
     if (GET(stock->has_rung) || atomic_exchange(&stock->has_rung, true))
         return;
-    ssize_t written = write(stock->bell, &one, sizeof one);
+    ssize_t written = write(stock->wakeup, &one, sizeof one);
     (void)written; /* it fails only when it is readable already */
 }
 

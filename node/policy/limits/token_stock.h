@@ -1,5 +1,5 @@
 /* The tokens of strict limits that this node has leased from their owners
- * (verdict/quota/token_owner.h).
+ * (resilience/quota/token_owner.h).
  *
  * A worker takes tokens from a key's stock. If there are none, its request waits, and the
  * health thread asks the owner. A busy key keeps a few spare tokens, so most of its
@@ -10,7 +10,7 @@
 #define GW_NODE_POLICY_LIMITS_TOKEN_STOCK_H
 
 #include "node/policy/limits/usage_table.h"
-#include "verdict/quota/token_message.h"
+#include "resilience/quota/token_message.h"
 
 #define TOKEN_STOCK_SET_BITS 13u /* 65,536 keys at a time */
 
@@ -27,7 +27,7 @@ struct token_stock {
     _Atomic uint64_t *keys;   /* owned */
     struct token_slot *slots; /* owned */
     unsigned set_bits;
-    int bell; /* borrowed eventfd: rings when a request begins to wait */
+    int wakeup; /* borrowed eventfd: rings when a request begins to wait */
     _Atomic uint8_t mode;
     _Atomic uint32_t
         arrivals;           /* slot + 1 of the first that the health thread has not seen */
@@ -51,7 +51,7 @@ struct token_rule {
 };
 
 /* False: out of memory. */
-bool token_stock_init(struct token_stock *stock, unsigned set_bits, int bell);
+bool token_stock_init(struct token_stock *stock, unsigned set_bits, int wakeup);
 void token_stock_deinit(struct token_stock *stock);
 
 /* What a request that arrived at `arrived_ns` would be told. With `ret_should_wait` it has

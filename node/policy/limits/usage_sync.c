@@ -2,8 +2,8 @@
  * the previous release answers with nothing, and is then sent no usage. */
 #include "node/policy/limits/usage_sync.h"
 
-#include "base/plant.h"
-#include "verdict/quota/quota.h"
+#include "base/injected_bug.h"
+#include "resilience/quota/quota.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -13,8 +13,8 @@
 #define GW_NODE_POLICY_LIMITS_USAGE_SYNC_H
 
 #include "node/policy/limits/usage_table.h"
-#include "verdict/quota/usage_backlog.h"
-#include "verdict/quota/usage_page.h"
+#include "resilience/quota/usage_backlog.h"
+#include "resilience/quota/usage_page.h"
 
 #define USAGE_REPORT_PREFIX SLICE("Qu")
 

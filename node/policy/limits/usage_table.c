@@ -4,8 +4,8 @@
  * writes nothing: usage survives a limit that is lowered and raised again. */
 #include "node/policy/limits/usage_table.h"
 
-#include "base/plant.h"
-#include "verdict/quota/quota.h"
+#include "base/injected_bug.h"
+#include "resilience/quota/quota.h"
 
 #include <stdlib.h>
 #include <sys/eventfd.h>
@@ -57,17 +57,17 @@ bool usage_table_init(struct usage_table *table, unsigned set_bits)
     *table = (struct usage_table){.keys = calloc(count, sizeof *table->keys),
                                   .slots = calloc(count, sizeof *table->slots),
                                   .set_bits = set_bits,
-                                  .bell = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC),
+                                  .wakeup = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC),
                                   .nodes = 1,
                                   .share = QUOTA_WHOLE,
                                   .least_share = QUOTA_WHOLE};
-    return table->keys != NULL && table->slots != NULL && table->bell >= 0;
+    return table->keys != NULL && table->slots != NULL && table->wakeup >= 0;
 }
 
 void usage_table_deinit(struct usage_table *table)
 {
-    if (table->set_bits != 0 && table->bell >= 0)
-        close(table->bell);
+    if (table->set_bits != 0 && table->wakeup >= 0)
+        close(table->wakeup);
     free(table->keys);
     free(table->slots);
     *table = (struct usage_table){0};
@@ -435,7 +435,7 @@ void usage_table_commit(struct usage_table *table, const struct usage_rule *rule
     if (nodes > 1 && !atomic_load(&table->has_rung) &&
         is_urgent(rule, slot, unreported * nodes, now_ns) &&
         !atomic_exchange(&table->has_rung, true)) {
-        ssize_t written = write(table->bell, &one, sizeof one);
+        ssize_t written = write(table->wakeup, &one, sizeof one);
         (void)written; /* it fails only when it is readable already */
     }
 }

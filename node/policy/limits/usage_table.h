@@ -1,9 +1,9 @@
 /* Usage of rate limits and calendar quotas on this node, for any number of limits.
  *
  * A key is a hash of a limit and a client. Its slot holds a full-sized bucket
- * (verdict/quota/bucket.h) with the requests that this node admitted and those that other
- * nodes reported. A key without a slot has a full bucket. Workers decide from the slot
- * alone, and queue it for the health thread, which reports and checkpoints the usage
+ * (resilience/quota/bucket.h) with the requests that this node admitted and those that
+ * other nodes reported. A key without a slot has a full bucket. Workers decide from the
+ * slot alone, and queue it for the health thread, which reports and checkpoints the usage
  * (usage_sync.h).
  *
  * The table has a fixed size, and memory comes with use. When all slots of a set are
@@ -16,7 +16,7 @@
 #define GW_NODE_POLICY_LIMITS_USAGE_TABLE_H
 
 #include "node/policy/limits/rate_table.h"
-#include "verdict/quota/usage_item.h"
+#include "resilience/quota/usage_item.h"
 
 #define USAGE_TABLE_WAYS     8u
 #define USAGE_TABLE_SET_BITS 17u /* 1,048,576 keys in 72 MiB */
@@ -34,8 +34,9 @@ enum usage_scope {
 };
 
 struct usage_rule {
-    struct rate_rule rate; /* of a calendar quota: the period, see verdict/quota/bucket.h */
-    uint64_t quota;        /* requests in that period; 0: this is a rate limit */
+    struct rate_rule
+        rate;       /* of a calendar quota: the period, see resilience/quota/bucket.h */
+    uint64_t quota; /* requests in that period; 0: this is a rate limit */
     enum usage_scope scope;
     bool is_durable; /* checkpointed */
 };
@@ -46,7 +47,7 @@ struct usage_table {
     _Atomic uint64_t *keys;   /* owned; a set is a cache line */
     struct usage_slot *slots; /* owned */
     unsigned set_bits;
-    int bell; /* eventfd: rings when usage should be reported at once */
+    int wakeup; /* eventfd: rings when usage should be reported at once */
 
     /* Set by the health thread. */
     _Atomic uint32_t nodes;       /* that serve traffic */

@@ -110,7 +110,7 @@ const struct target_service *affinity_service(struct exchange *exchange,
         return NULL;
     /* A login by NTLM or Negotiate is valid only at the service that accepted it. */
     for (uint32_t i = 0;
-         i < plan->split_count && !list_is_empty(&exchange->caller->peer->kept); i++)
+         i < plan->split_count && !list_is_empty(&exchange->downstream->peer->kept); i++)
         if (splits[i].weight > 0 && splits[i].service != NULL &&
             pin_endpoint(exchange,
                          &exchange->serving->services[splits[i].service->number]) !=

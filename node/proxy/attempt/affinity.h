@@ -5,7 +5,7 @@
 #define GW_NODE_PROXY_ATTEMPT_AFFINITY_H
 
 #include "http/h1_write.h"
-#include "node/snapshot/snapshot.h"
+#include "node/runtime_config/runtime_config.h"
 
 struct exchange;
 

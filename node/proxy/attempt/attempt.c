@@ -1,24 +1,24 @@
 /* One attempt after another: each takes or opens an upstream, sends the request, and
- * is booked with what became of it. What comes back is answer.c's; whether to try
+ * is booked with what became of it. What comes back is response.c's; whether to try
  * again, retry.c's. */
 #include "node/proxy/attempt/attempt.h"
 
-#include "node/proxy/attempt/admission.h"
-#include "node/proxy/attempt/choice.h"
-#include "node/proxy/attempt/detour.h"
+#include "node/proxy/attempt/breaker_check.h"
+#include "node/proxy/attempt/bulkhead_queue.h"
+#include "node/proxy/attempt/deadline_header.h"
 #include "node/proxy/attempt/evidence.h"
 #include "node/proxy/attempt/fallback.h"
-#include "node/proxy/attempt/gate.h"
 #include "node/proxy/attempt/hedge.h"
-#include "node/proxy/attempt/patience.h"
+#include "node/proxy/attempt/peer_relay_out.h"
+#include "node/proxy/attempt/pick_endpoint.h"
 #include "node/proxy/attempt/retry.h"
-#include "node/proxy/exchange/answer.h"
-#include "node/proxy/exchange/relay.h"
+#include "node/proxy/exchange/body_stream.h"
+#include "node/proxy/exchange/response.h"
 #include "node/proxy/exchange/tracing.h"
 #include "node/proxy/exchange/trailers.h"
 #include "node/proxy/exchange/tunnel.h"
+#include "node/proxy/upstream/connection_pool.h"
 #include "node/proxy/upstream/pin.h"
-#include "node/proxy/upstream/pool.h"
 #include "node/proxy/upstream/resolve.h"
 #include "node/proxy/upstream/upstream.h"
 
@@ -32,8 +32,9 @@ static const struct target_endpoint *target_of(const struct exchange *exchange)
 static void count_outcome(struct exchange *exchange, enum outcome outcome)
 {
     const struct target_endpoint *target = target_of(exchange);
-    counts_attempt(&exchange->worker->counts, &exchange->endpoint->counts,
-                   exchange->service->target->name, target->name, target->region, outcome);
+    worker_metrics_attempt(&exchange->worker->counts, &exchange->endpoint->counts,
+                           exchange->service->target->name, target->name, target->region,
+                           outcome);
 }
 
 static void tell_span(struct exchange *exchange, enum outcome outcome)
@@ -59,20 +60,21 @@ void attempt_end(struct exchange *exchange, enum outcome outcome, bool keep)
         return;
     if (exchange->phase == PHASE_UPLOAD) /* the response is complete */
         outcome = outcome_of_response(exchange);
-    uint64_t at_us = flow_desk_now_us(&exchange->worker->flows);
+    uint64_t at_us = io_batch_now_us(&exchange->worker->flows);
     uint64_t took_us =
         exchange->took_us > 0 ? exchange->took_us : at_us - exchange->attempt_us;
     pause_check(exchange->worker, &exchange->worker->pause, at_us / 1000);
     const enum outcome evidence = evidence_outcome(exchange, outcome);
-    choice_record(exchange, evidence, at_us);
+    pick_endpoint_record(exchange, evidence, at_us);
     if (evidence == OUTCOME_TIMEOUT && exchange->took_us == 0)
-        gate_took(exchange, took_us, at_us);
+        bulkhead_queue_took(exchange, took_us, at_us);
     count_outcome(exchange, outcome);
     tell_span(exchange, outcome);
     /* An injected black hole stands for a broken network: no connection was made. */
-    admission_ended(exchange, exchange->phase == PHASE_HOLE && evidence == OUTCOME_TIMEOUT
-                                  ? OUTCOME_CONNECT_FAILURE
-                                  : evidence);
+    breaker_check_ended(exchange,
+                        exchange->phase == PHASE_HOLE && evidence == OUTCOME_TIMEOUT
+                            ? OUTCOME_CONNECT_FAILURE
+                            : evidence);
     exchange->endpoint = NULL;
     list_remove(&exchange->at_endpoint);
     exchange->upstream = NULL;
@@ -80,7 +82,7 @@ void attempt_end(struct exchange *exchange, enum outcome outcome, bool keep)
     /* Another gateway takes a FIN for a half-close and keeps waiting. That is wanted only
      * if the deadline that it was sent is about to expire, so that it counts the timeout.
      */
-    if (upstream != NULL && detour_is_taken(exchange))
+    if (upstream != NULL && peer_relay_out_is_taken(exchange))
         upstream->closes_with_reset =
             outcome == OUTCOME_CANCELLED ||
             (outcome == OUTCOME_TIMEOUT && exchange->head_end == NULL);
@@ -118,19 +120,20 @@ void attempt_done(struct exchange *exchange)
 
 static void use(struct exchange *exchange, struct upstream *upstream)
 {
-    upstream_use(upstream, &answer_events, exchange, (enum http_method)exchange->method);
+    upstream_use(upstream, &response_events, exchange, (enum http_method)exchange->method);
     upstream->is_raw = exchange->is_raw;
     upstream->gives_trailers = trailers_reach_client(exchange);
     exchange->upstream = upstream;
-    gate_has_endpoint(exchange);
+    bulkhead_queue_has_endpoint(exchange);
 }
 
-void attempt_gather(struct exchange *exchange, struct gather *gather)
+void attempt_gather(struct exchange *exchange, struct send_vec *send_vec)
 {
-    patience_tell(exchange);
-    gather_init(gather, exchange->head, exchange->upstream_framing == HTTP_FRAMING_CHUNKED);
-    held_rewind(&exchange->held);
-    relay_gather_held(exchange, gather);
+    deadline_header_tell(exchange);
+    send_vec_init(send_vec, exchange->head,
+                  exchange->upstream_framing == HTTP_FRAMING_CHUNKED);
+    body_buffer_rewind(&exchange->held);
+    body_stream_gather_held(exchange, send_vec);
 }
 
 /* When the per-try timeout of the current attempt expires; UINT64_MAX: never. */
@@ -146,26 +149,27 @@ static uint64_t per_try_due_ms(const struct exchange *exchange)
 
 static void send_head(struct exchange *exchange)
 {
-    struct gather gather;
+    struct send_vec send_vec;
 
     tracing_tell(exchange, &exchange->span);
-    attempt_gather(exchange, &gather);
+    attempt_gather(exchange, &send_vec);
     exchange->phase = PHASE_SENT;
     exchange->upstream_broken = false;
-    enum flow_result result = upstream_send(exchange->upstream, &gather);
-    if (result == FLOW_FAILED) {
+    enum conn_result result = upstream_send(exchange->upstream, &send_vec);
+    if (result == CONN_FAILED) {
         attempt_fail(exchange, OUTCOME_RESET);
         return;
     }
     exchange->try_due_ms = per_try_due_ms(exchange);
-    if (result == FLOW_SENT || !gather_is_whole(&gather)) /* else none of it may leave */
-        relay_sent(exchange);
+    if (result == CONN_SENT ||
+        !send_vec_is_whole(&send_vec)) /* else none of it may leave */
+        body_stream_sent(exchange);
     exchange_touch(exchange);
     exchange_rearm(exchange);
-    if (result == FLOW_SENT && relay_held(exchange) == RELAY_FAILED)
+    if (result == CONN_SENT && body_stream_held(exchange) == BODY_STREAM_FAILED)
         exchange->upstream_broken = true; /* its answer, or its end, may yet come */
-    if (!exchange->body_done && result == FLOW_SENT)
-        caller_unblock(exchange->caller);
+    if (!exchange->body_done && result == CONN_SENT)
+        downstream_unblock(exchange->downstream);
 }
 
 /* A connection is on its way, or will be. */
@@ -198,7 +202,7 @@ static bool keeps_connecting(struct exchange *exchange)
 
 static struct pool_call call_of(const struct exchange *exchange)
 {
-    return (struct pool_call){.peer = exchange->caller->peer,
+    return (struct pool_call){.peer = exchange->downstream->peer,
                               .is_raw = exchange->is_raw,
                               .is_upgrade = exchange->upgrade.size > 0,
                               .is_grpc = exchange->is_grpc,
@@ -213,7 +217,8 @@ static void find_none(struct exchange *exchange)
     if (hedge_take_over(exchange)) /* a hedge must not outlive the current attempt */
         return;
     const uint32_t tried_count = exchange->tried_count - (exchange->tried_count > 0);
-    if (!places_wait(exchange, tried_count) && !gate_wait_endpoint(exchange, tried_count))
+    if (!endpoint_limit_wait(exchange, tried_count) &&
+        !bulkhead_queue_wait_endpoint(exchange, tried_count))
         exchange_fail(exchange, REASON_OVERLOADED);
 }
 
@@ -236,13 +241,13 @@ static void connect_to(struct exchange *exchange, const struct address *address)
             exchange_fail(exchange, REASON_OVERLOADED);
         return;
     }
-    if (upstream == NULL && !places_is_free(exchange->endpoint)) {
+    if (upstream == NULL && !endpoint_limit_is_free(exchange->endpoint)) {
         find_none(exchange);
         return;
     }
     if (upstream == NULL) {
-        const struct tls_dial *tls = exchange->endpoint->tls;
-        const bool is_tls_failure = tls != NULL && tls_dial_failure(tls) != NULL;
+        const struct tls_upstream *tls = exchange->endpoint->tls;
+        const bool is_tls_failure = tls != NULL && tls_upstream_failure(tls) != NULL;
         /* Ports run out for each destination, so another endpoint is worth a retry. */
         exchange->has_local_error =
             !is_tls_failure && exchange->worker->flows.failed_total == failed_total;
@@ -294,7 +299,7 @@ void attempt_connected(struct exchange *exchange, struct upstream *upstream, boo
     if (!is_there)
         fail_connect(exchange, upstream->tls_failed);
     else if (exchange->is_raw) {
-        admission_answered(exchange, 0);
+        breaker_check_answered(exchange, 0);
         tunnel_begin_raw(exchange);
     } else
         send_head(exchange);
@@ -307,8 +312,8 @@ static uint32_t enter_endpoint(struct exchange *exchange, uint64_t at_us)
 {
     uint32_t index;
 
-    while ((index = choice_for_attempt(exchange, at_us)) != BALANCE_NONE &&
-           !choice_enter(exchange->worker, exchange->service, index)) {
+    while ((index = pick_endpoint_for_attempt(exchange, at_us)) != BALANCE_NONE &&
+           !pick_endpoint_enter(exchange->worker, exchange->service, index)) {
         if (exchange->tried_count == BALANCE_TRIED_MAX)
             return BALANCE_NONE;
         exchange->tried[exchange->tried_count++] = index;
@@ -319,19 +324,20 @@ static uint32_t enter_endpoint(struct exchange *exchange, uint64_t at_us)
 void attempt_start(struct exchange *exchange)
 {
     const struct target_service *target = exchange->service->target;
-    uint64_t at_us = flow_desk_now_us(&exchange->worker->flows);
-    places_leave(exchange);
-    if (!admission_ask(exchange))
+    uint64_t at_us = io_batch_now_us(&exchange->worker->flows);
+    endpoint_limit_leave(exchange);
+    if (!breaker_check_ask(exchange))
         return;
     const uint32_t tried_count = exchange->tried_count;
-    uint32_t index =
-        gate_yields_endpoint(exchange) ? BALANCE_NONE : enter_endpoint(exchange, at_us);
+    uint32_t index = bulkhead_queue_yields_endpoint(exchange)
+                         ? BALANCE_NONE
+                         : enter_endpoint(exchange, at_us);
     if (index == BALANCE_NONE) {
         bool is_full = balance_available(&target->balance_set) > 0;
-        if (is_full && (places_wait(exchange, tried_count) ||
-                        gate_wait_endpoint(exchange, tried_count)))
+        if (is_full && (endpoint_limit_wait(exchange, tried_count) ||
+                        bulkhead_queue_wait_endpoint(exchange, tried_count)))
             return;
-        if (!is_full && detour_take(exchange) == DETOUR_TAKEN)
+        if (!is_full && peer_relay_out_take(exchange) == PEER_RELAY_OUT_TAKEN)
             return;
         if (!is_full && fallback_take(exchange, REASON_NO_ENDPOINT))
             return;
@@ -359,7 +365,7 @@ void attempt_start(struct exchange *exchange)
     hedge_arm(exchange);
     hang_watch_attempt(exchange);
 
-    if (board_slot_is_hole(target->endpoints[index].board, exchange->attempt_ms)) {
+    if (health_slot_is_hole(target->endpoints[index].health_state, exchange->attempt_ms)) {
         exchange->phase = PHASE_HOLE;
         exchange_touch(exchange);
         exchange->was_reused = false;
@@ -378,7 +384,8 @@ void attempt_start(struct exchange *exchange)
             await_connection(exchange);
         return;
     }
-    if (!choice_has_connection(exchange->service, index, exchange->caller->peer)) {
+    if (!pick_endpoint_has_connection(exchange->service, index,
+                                      exchange->downstream->peer)) {
         find_none(exchange);
         return;
     }
@@ -395,7 +402,8 @@ void attempt_fail(struct exchange *exchange, enum outcome outcome)
         exchange->is_unprocessed = false;
         upstream_close(exchange->upstream);
         exchange->upstream = NULL;
-        counts_retry(&exchange->worker->counts, &live->counts, live->name, RETRY_STALE);
+        worker_metrics_retry(&exchange->worker->counts, &live->counts, live->name,
+                             RETRY_STALE);
         connect_fresh(exchange);
         return;
     }
@@ -411,7 +419,7 @@ void attempt_fail(struct exchange *exchange, enum outcome outcome)
         return;
     if (retry_later(exchange, outcome, 0))
         return;
-    if (detour_is_taken(exchange) && exchange->held_is_all &&
+    if (peer_relay_out_is_taken(exchange) && exchange->held_is_all &&
         fallback_take(exchange, REASON_REGION_PATH))
         return;
     exchange_fail(exchange, retry_reason(outcome));
@@ -421,7 +429,7 @@ void attempt_due(struct exchange *exchange)
 {
     switch (exchange->phase) {
     case PHASE_QUEUE:
-        gate_due(exchange);
+        bulkhead_queue_due(exchange);
         break;
     case PHASE_WAIT:
         if (retry_resume(exchange))

@@ -5,8 +5,8 @@
 #define GW_NODE_PROXY_ATTEMPT_ATTEMPT_H
 
 #include "node/proxy/exchange/exchange.h"
-#include "node/proxy/io/gather.h"
-#include "node/proxy/worker/counts.h"
+#include "node/proxy/io/send_vec.h"
+#include "node/proxy/worker/worker_metrics.h"
 
 void attempt_start(struct exchange *exchange);
 /* NULL: the name has no address. */
@@ -16,7 +16,7 @@ void attempt_resolved(struct exchange *exchange, const struct address *address);
 void attempt_connected(struct exchange *exchange, struct upstream *upstream, bool is_there);
 
 /* All that there is of the request so far, to be sent. */
-void attempt_gather(struct exchange *exchange, struct gather *gather);
+void attempt_gather(struct exchange *exchange, struct send_vec *send_vec);
 
 /* Books what became of it and lets go of the connection. */
 void attempt_end(struct exchange *exchange, enum outcome outcome, bool keep);

@@ -2,7 +2,7 @@
  * failing endpoints keep a trickle of requests, so that their recovery is noticed. */
 #include "node/proxy/attempt/ejected.h"
 
-#include "node/board/failure_run.h"
+#include "node/health_state/failure_run.h"
 
 #define EJECTED_TRIAL_MS 1000u
 #define FAILING_TRIAL_MS 2000u
@@ -10,8 +10,8 @@
 static bool do_all_in_use_fail(const struct balance_call *call, uint64_t now_ms)
 {
     for (uint32_t i = 0; i < call->set->member_count; i++) {
-        const struct board_slot *slot = call->set->members[i].board;
-        if (board_slot_share(slot) == BOARD_ALL &&
+        const struct health_slot *slot = call->set->members[i].health_state;
+        if (health_slot_share(slot) == HEALTH_STATE_ALL &&
             !failure_run_is_failing(slot, call->client, now_ms))
             return false;
     }
@@ -23,8 +23,8 @@ static bool is_candidate(const struct balance_call *call,
 {
     const struct endpoint_live *live = call->live[member->index];
 
-    if (!board_slot_allows_extra_trials(member->board) ||
-        (member->region & call->shunned) != 0 ||
+    if (!health_slot_allows_extra_trials(member->health_state) ||
+        (member->region & call->avoided) != 0 ||
         endpoint_live_is_full(live, call->in_flight_max))
         return false;
     for (uint32_t i = 0; i < call->tried_count; i++)
@@ -42,7 +42,7 @@ static uint32_t draw(const struct balance_call *call, bool must_be_serving, uint
     for (uint32_t i = 0; i < call->set->member_count; i++) {
         const struct balance_member *member = &call->set->members[i];
         if (is_candidate(call, member, now_ms) &&
-            (!must_be_serving || failure_run_is_serving(member->board, now_ms)) &&
+            (!must_be_serving || failure_run_is_serving(member->health_state, now_ms)) &&
             rng_below(call->rng, ++count) == 0)
             chosen = member->index;
     }
@@ -53,7 +53,7 @@ uint32_t ejected_replace(const struct balance_call *call,
                          const struct target_service *target, uint32_t picked)
 {
     const uint64_t now_ms = call->now_us / 1000;
-    struct board_slot *failing = target->endpoints[picked].board;
+    struct health_slot *failing = target->endpoints[picked].health_state;
 
     if (!failure_run_is_failing(failing, call->client, now_ms) ||
         !do_all_in_use_fail(call, now_ms) ||
@@ -65,8 +65,8 @@ uint32_t ejected_replace(const struct balance_call *call,
     for (uint32_t i = 0; i < call->set->member_count; i++) {
         const struct balance_member *member = &call->set->members[i];
         if (is_candidate(call, member, now_ms) &&
-            failure_run_take_trial(target->endpoints[member->index].board, EJECTED_TRIAL_MS,
-                                   now_ms))
+            failure_run_take_trial(target->endpoints[member->index].health_state,
+                                   EJECTED_TRIAL_MS, now_ms))
             return member->index;
     }
     return picked;

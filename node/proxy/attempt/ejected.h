@@ -7,7 +7,7 @@
 #define GW_NODE_PROXY_ATTEMPT_EJECTED_H
 
 #include "node/balance/balance.h"
-#include "node/snapshot/snapshot.h"
+#include "node/runtime_config/runtime_config.h"
 
 /* Returns the index of the endpoint to use instead of `picked`, or `picked` itself. */
 uint32_t ejected_replace(const struct balance_call *call,

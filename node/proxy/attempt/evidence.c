@@ -36,7 +36,8 @@ bool evidence_is_deadline_short(const struct exchange *exchange, uint64_t began_
             (!exchange->is_guest && due_ms < began_ms + exchange->plan->timeout_ms / 2));
 }
 
-/* The upstream knows the deadline (patience.h), and may give up shortly before it. */
+/* The upstream knows the deadline (deadline_header.h), and may give up shortly before it.
+ */
 static bool is_near_short_deadline(const struct exchange *exchange, uint64_t began_ms)
 {
     return evidence_is_deadline_short(exchange, began_ms) &&
@@ -51,7 +52,7 @@ static bool is_near_short_deadline(const struct exchange *exchange, uint64_t beg
 static bool waits_for_body(const struct exchange *exchange)
 {
     return !exchange->body_done && !exchange->is_raw &&
-           (!exchange->caller->is_blocked || exchange->upstream_broken);
+           (!exchange->downstream->is_blocked || exchange->upstream_broken);
 }
 
 /* How long the attempt waited for the request body. */

@@ -14,7 +14,7 @@
 #define GW_NODE_PROXY_ATTEMPT_EVIDENCE_H
 
 #include "node/proxy/exchange/exchange.h"
-#include "node/proxy/worker/counts.h"
+#include "node/proxy/worker/worker_metrics.h"
 
 /* What is known of any attempt, including hedges and subrequests. */
 struct evidence_attempt {

@@ -5,9 +5,9 @@
 
 #include "base/hash.h"
 #include "node/proxy/attempt/attempt.h"
-#include "node/proxy/attempt/gate.h"
+#include "node/proxy/attempt/bulkhead_queue.h"
 #include "node/proxy/exchange/exchange.h"
-#include "node/proxy/exchange/forwarded.h"
+#include "node/proxy/exchange/header_rewrite.h"
 
 /* How long a request holds a slot before it may be preempted, by what is lost. */
 #define UPLOAD_AGE_MS     100u  /* the upstream does not have the whole request */
@@ -20,8 +20,9 @@
 
 static uint64_t identify(const struct exchange *exchange)
 {
-    const struct peer *peer = exchange->caller->peer;
-    const bool is_proxy = !exchange->is_raw && forwarded_is_trusted(exchange->caller);
+    const struct peer *peer = exchange->downstream->peer;
+    const bool is_proxy =
+        !exchange->is_raw && header_rewrite_is_trusted(exchange->downstream);
     const bool is_proxy_subject =
         is_proxy && exchange->consumer.data == peer_subject(peer).data;
 
@@ -31,7 +32,8 @@ static uint64_t identify(const struct exchange *exchange)
         return hash_keyed(exchange->consumer);
     if (is_proxy && exchange->forwarded_client == 0)
         return MANY_CLIENTS;
-    if (exchange->client >> 56 == 6) /* an IPv6 client has a whole network (admission.c) */
+    if (exchange->client >> 56 ==
+        6) /* an IPv6 client has a whole network (breaker_check.c) */
         return exchange->client;
     return is_proxy ? exchange->forwarded_client : hash_keyed(peer_ip(peer));
 }
@@ -48,7 +50,7 @@ static uint64_t key_of(struct exchange *exchange, const struct fair_share *share
 
 static uint32_t held_by(const struct worker *worker, uint64_t key)
 {
-    return key == 0 ? 0 : crowd_count(&worker->ledger->crowd, key);
+    return key == 0 ? 0 : in_flight_table_count(&worker->shared_counters->crowd, key);
 }
 
 void fair_share_take(struct exchange *exchange, unsigned index, struct fair_share *share)
@@ -63,8 +65,10 @@ void fair_share_take(struct exchange *exchange, unsigned index, struct fair_shar
         list_append(&worker->slot_holders, &claim->in_holders);
     if (key == 0)
         return;
-    crowd_enter(&worker->ledger->crowd, key, CROWD_MOST, &claim->slots[index].place);
-    if (key != top && crowd_place_count(claim->slots[index].place) > held_by(worker, top))
+    in_flight_table_enter(&worker->shared_counters->crowd, key, IN_FLIGHT_TABLE_MOST,
+                          &claim->slots[index].place);
+    if (key != top &&
+        in_flight_table_place_count(claim->slots[index].place) > held_by(worker, top))
         atomic_store(&share->top, key);
 }
 
@@ -75,7 +79,7 @@ void fair_share_give(struct exchange *exchange, unsigned index)
     if (claim->slots[index].share == NULL)
         return;
     atomic_fetch_sub(&claim->slots[index].share->total, 1);
-    crowd_leave(claim->slots[index].place);
+    in_flight_table_leave(claim->slots[index].place);
     claim->slots[index].share = NULL;
     claim->slots[index].place = NULL;
     if (claim->slots[1 - index].share == NULL)
@@ -103,7 +107,7 @@ enum fair_share_standing fair_share_standing(struct exchange *exchange,
 
 void fair_share_ask(struct exchange *exchange, struct fair_share *share)
 {
-    struct ledger *ledger = exchange->worker->ledger;
+    struct shared_counters *shared_counters = exchange->worker->shared_counters;
     struct fair_share_claim *claim = &exchange->claim;
     const uint64_t now_ms = core_now_ms(exchange->worker);
 
@@ -114,7 +118,7 @@ void fair_share_ask(struct exchange *exchange, struct fair_share *share)
             (half_ms < FAIR_SHARE_GRACE_MAX_MS ? half_ms : FAIR_SHARE_GRACE_MAX_MS);
         claim->asks_at = share;
         atomic_fetch_add(&share->askers, 1);
-        atomic_fetch_add(&ledger->commons.slot_askers, 1);
+        atomic_fetch_add(&shared_counters->shared_zone.slot_askers, 1);
     }
     atomic_store(&share->full, atomic_load(&share->total));
     /* The largest client may be a load balancer whose requests end by themselves. */
@@ -123,7 +127,7 @@ void fair_share_ask(struct exchange *exchange, struct fair_share *share)
     atomic_store(&share->tier, exchange->tier);
     if (atomic_load(&share->wanted) < atomic_load(&share->askers))
         atomic_fetch_add(&share->wanted, 1);
-    commons_call(&ledger->commons, NULL);
+    shared_zone_call(&shared_counters->shared_zone, NULL);
 }
 
 void fair_share_withdraw(struct exchange *exchange)
@@ -133,7 +137,7 @@ void fair_share_withdraw(struct exchange *exchange)
     if (share == NULL)
         return;
     exchange->claim.asks_at = NULL;
-    atomic_fetch_sub(&exchange->worker->ledger->commons.slot_askers, 1);
+    atomic_fetch_sub(&exchange->worker->shared_counters->shared_zone.slot_askers, 1);
     const uint32_t askers = atomic_fetch_sub(&share->askers, 1) - 1;
     if (atomic_load(&share->wanted) > askers)
         atomic_store(&share->wanted, askers);
@@ -189,7 +193,8 @@ static int find_wanted_slot(const struct exchange *exchange)
         struct fair_share *share = exchange->claim.slots[i].share;
         if (share != NULL && atomic_load(&share->wanted) > 0 &&
             exchange->tier <= atomic_load(&share->tier) &&
-            is_majority(crowd_place_count(exchange->claim.slots[i].place), share) &&
+            is_majority(in_flight_table_place_count(exchange->claim.slots[i].place),
+                        share) &&
             take_wanted(share))
             return i;
     }
@@ -200,13 +205,13 @@ static int find_wanted_slot(const struct exchange *exchange)
 static void preempt(struct exchange *exchange, int index)
 {
     if (exchange->phase == PHASE_FLUSH) {
-        gate_leave(exchange);
+        bulkhead_queue_leave(exchange);
         return;
     }
     const bool is_safe = is_uploading(exchange) || is_repeatable(exchange);
-    gate_report_slot(exchange, (unsigned)index);
+    bulkhead_queue_report_slot(exchange, (unsigned)index);
     attempt_cancel(exchange);
-    gate_leave(exchange); /* the client may not read its response */
+    bulkhead_queue_leave(exchange); /* the client may not read its response */
     exchange->reason_detail = SLICE("preempted");
     exchange->is_body_unwanted = true;
     exchange_fail(exchange, is_safe ? REASON_BULKHEAD_FULL : REASON_REQUEST_TIMEOUT);
@@ -237,7 +242,7 @@ void fair_share_run(struct worker *worker)
     static const uint32_t ages_ms[] = {0, UPLOAD_AGE_MS, IDEMPOTENT_AGE_MS, OTHER_AGE_MS};
 
     /* Wake-ups are frequent at a full bulkhead, and each walk visits all slot holders. */
-    if (atomic_load(&worker->ledger->commons.slot_askers) == 0 ||
+    if (atomic_load(&worker->shared_counters->shared_zone.slot_askers) == 0 ||
         core_now_ms(worker) < worker->preempt_from_ms)
         return;
     worker->preempt_from_ms = core_now_ms(worker) + FAIR_SHARE_POLL_MS / 5;

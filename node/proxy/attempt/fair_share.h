@@ -10,7 +10,7 @@
 #define GW_NODE_PROXY_ATTEMPT_FAIR_SHARE_H
 
 #include "base/list.h"
-#include "node/policy/limits/crowd.h"
+#include "node/policy/limits/in_flight_table.h"
 
 /* How often a waiting request asks for a preemption. */
 #define FAIR_SHARE_POLL_MS 25u
@@ -35,9 +35,9 @@ struct fair_share {
 /* An exchange's part. Starts as zeros. */
 struct fair_share_claim {
     struct {
-        struct fair_share *share; /* NULL: no slot is counted */
-        crowd_place *place;       /* NULL: the client is not known */
-    } slots[2];                   /* the route's, the service's */
+        struct fair_share *share;     /* NULL: no slot is counted */
+        in_flight_table_place *place; /* NULL: the client is not known */
+    } slots[2];                       /* the route's, the service's */
     struct list_link in_holders;
     struct fair_share *asks_at; /* NULL: it does not wait for a preemption */
     uint64_t client;            /* 0: not computed yet */

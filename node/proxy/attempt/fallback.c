@@ -2,10 +2,10 @@
  * bulkhead and endpoints. Its key for hash is not: the request's head is gone. */
 #include "node/proxy/attempt/fallback.h"
 
-#include "node/proxy/attempt/admission.h"
-#include "node/proxy/attempt/detour.h"
-#include "node/proxy/attempt/gate.h"
-#include "node/proxy/exchange/reply.h"
+#include "node/proxy/attempt/breaker_check.h"
+#include "node/proxy/attempt/bulkhead_queue.h"
+#include "node/proxy/attempt/peer_relay_out.h"
+#include "node/proxy/exchange/local_reply.h"
 
 bool fallback_prepare(struct exchange *exchange, const struct template_vars *vars)
 {
@@ -37,7 +37,7 @@ bool fallback_prepare(struct exchange *exchange, const struct template_vars *var
     return true;
 }
 
-void fallback_change(struct exchange *exchange, struct serving_service *service)
+void fallback_change(struct exchange *exchange, struct worker_config_service *service)
 {
     struct service_live *before = exchange->service->live;
 
@@ -46,8 +46,8 @@ void fallback_change(struct exchange *exchange, struct serving_service *service)
         retry_budget_give(&before->budget);
     }
     retry_budget_leave(&before->budget);
-    admission_leave(exchange);
-    gate_leave_service(exchange);
+    breaker_check_leave(exchange);
+    bulkhead_queue_leave_service(exchange);
     exchange->service = service;
     retry_budget_enter(&exchange->service->live->budget);
     exchange->affinity.has_key = false;
@@ -62,26 +62,26 @@ bool fallback_take(struct exchange *exchange, enum reason reason)
     if (fallback == NULL || exchange->is_fallback ||
         (exchange->is_raw && fallback->service == NULL)) /* nobody there to read it */
         return false;
-    const struct serving_service *first =
-        detour_is_taken(exchange) ? exchange->detour_for : exchange->service;
-    struct serving_service *service =
+    const struct worker_config_service *first =
+        peer_relay_out_is_taken(exchange) ? exchange->relay_out_for : exchange->service;
+    struct worker_config_service *service =
         fallback->service == NULL
             ? NULL
-            : serving_other(exchange->serving, first->target, fallback->service);
+            : worker_config_other(exchange->serving, first->target, fallback->service);
     /* With no endpoint in the region, the first failure tells the client more. */
     if (service != NULL && first->target->is_strictly_local &&
         service->target->balance_set.member_count == 0)
         return false;
     exchange->is_fallback = true;
-    detour_leave(exchange);
+    peer_relay_out_leave(exchange);
     if (service != NULL) {
         fallback_change(exchange, service);
-        gate_enter(exchange);
+        bulkhead_queue_enter(exchange);
         return true;
     }
     exchange->reason = (uint8_t)reason;
     exchange->reply = fallback->respond;
     exchange->body_discard = true;
-    reply_plan(exchange, NULL);
+    local_reply_plan(exchange, NULL);
     return true;
 }

@@ -4,11 +4,11 @@
 
 #include "base/hash.h"
 #include "base/log.h"
-#include "node/proxy/attempt/admission.h"
-#include "node/proxy/attempt/choice.h"
+#include "node/proxy/attempt/breaker_check.h"
 #include "node/proxy/attempt/evidence.h"
 #include "node/proxy/attempt/hedge.h"
-#include "node/proxy/upstream/pool.h"
+#include "node/proxy/attempt/pick_endpoint.h"
+#include "node/proxy/upstream/connection_pool.h"
 #include "node/proxy/upstream/upstream.h"
 
 #define CHECK_MS    100u  /* the shortest time between two checks of a request */
@@ -54,7 +54,7 @@ void hang_read_request(struct exchange *exchange, const struct http_message *mes
 {
     if (!exchange->service->target->detects_hangs || exchange->accepts_events)
         return;
-    const uint64_t class = admission_class_of(exchange, message);
+    const uint64_t class = breaker_check_class_of(exchange, message);
     exchange->hang.class = hash_stable_seeded(exchange->plan->route, class) | 1;
 }
 
@@ -112,7 +112,7 @@ struct suspicion *hang_suspicion(const struct exchange *exchange,
  * waited in a confirmed hang of either. */
 static bool note_partial_response(const struct exchange *exchange)
 {
-    const struct serving_service *service = exchange->service;
+    const struct worker_config_service *service = exchange->service;
     const uint64_t now_ms = core_now_ms(exchange->worker);
     bool was_hung = false;
 
@@ -134,7 +134,7 @@ static bool note_partial_response(const struct exchange *exchange)
     return was_hung;
 }
 
-void hang_note_response(const struct serving_service *service, uint32_t index)
+void hang_note_response(const struct worker_config_service *service, uint32_t index)
 {
     const struct endpoint *endpoint = service->endpoints[index];
     const uint64_t now_ms = core_now_ms(endpoint->worker);
@@ -190,7 +190,7 @@ static void suspect(const struct exchange *exchange, enum scope scope, uint32_t 
  * evidence. So it is added up while no endpoint of the region responds. */
 static void judge_region(const struct exchange *exchange, enum scope scope, uint64_t now_ms)
 {
-    const struct serving_service *service = exchange->service;
+    const struct worker_config_service *service = exchange->service;
     const struct target_endpoint *endpoints = service->target->endpoints;
     const struct slice region = endpoints[exchange->endpoint_index].region;
     const uint64_t regions = service->target->balance_set.regions;
@@ -258,7 +258,7 @@ static void resend(struct exchange *exchange, uint32_t limit_ms, uint64_t now_ms
         watch->resends == RESENDS_MAX || !may_resend(exchange) ||
         (exchange->hedges != NULL && now_ms < watch->resent_ms + limit_ms))
         return;
-    const uint32_t index = choice_for_resend(exchange, now_ms * 1000);
+    const uint32_t index = pick_endpoint_for_resend(exchange, now_ms * 1000);
     if (index == BALANCE_NONE ||
         (!watch->is_trial && !suspicion_take_resend(suspicion, now_ms)))
         return;

@@ -13,7 +13,7 @@
 #include "http/message.h"
 
 struct exchange;
-struct serving_service;
+struct worker_config_service;
 struct suspicion;
 
 /* Part of struct exchange. */
@@ -44,6 +44,6 @@ bool hang_resend_won(struct exchange *exchange, uint64_t took_ms);
 /* The response headers of the current attempt have arrived. */
 void hang_read_response(struct exchange *exchange, unsigned status);
 /* The endpoint has responded to a request. */
-void hang_note_response(const struct serving_service *service, uint32_t index);
+void hang_note_response(const struct worker_config_service *service, uint32_t index);
 
 #endif

@@ -3,18 +3,18 @@
  * request for the endpoints, so it is off unless a policy says so, and has a budget. */
 #include "node/proxy/attempt/hedge.h"
 
-#include "base/instant.h"
-#include "node/proxy/attempt/admission.h"
+#include "base/time.h"
 #include "node/proxy/attempt/attempt.h"
-#include "node/proxy/attempt/choice.h"
-#include "node/proxy/attempt/detour.h"
+#include "node/proxy/attempt/breaker_check.h"
 #include "node/proxy/attempt/evidence.h"
-#include "node/proxy/exchange/answer.h"
+#include "node/proxy/attempt/peer_relay_out.h"
+#include "node/proxy/attempt/pick_endpoint.h"
 #include "node/proxy/exchange/interim.h"
+#include "node/proxy/exchange/response.h"
 #include "node/proxy/exchange/tracing.h"
 #include "node/proxy/exchange/trailers.h"
+#include "node/proxy/upstream/connection_pool.h"
 #include "node/proxy/upstream/pin.h"
-#include "node/proxy/upstream/pool.h"
 #include "node/proxy/upstream/resolve.h"
 #include "node/proxy/upstream/upstream.h"
 
@@ -56,14 +56,14 @@ static void end(struct hedge *hedge, enum outcome outcome)
                                              .was_reused = hedge->was_reused};
     const enum outcome evidence = evidence_hedge_outcome(exchange, &attempt, outcome);
 
-    choice_leave(exchange->worker, exchange->service, hedge->index, hedge->attempt_us,
-                 outcome, evidence, 0);
+    pick_endpoint_leave(exchange->worker, exchange->service, hedge->index,
+                        hedge->attempt_us, outcome, evidence, 0);
     if (hedge->span.id != 0)
         tracing_attempt_end(exchange, &hedge->span,
                             &(struct attempt_end){.endpoint_index = hedge->index,
                                                   .begun_us = hedge->attempt_us,
                                                   .outcome = outcome});
-    admission_hedge_ended(exchange, hedge->index, evidence);
+    breaker_check_hedge_ended(exchange, hedge->index, evidence);
     upstream_close(hedge->upstream);
     release(hedge);
 }
@@ -105,7 +105,7 @@ static void take_over(struct hedge *hedge)
     exchange->is_unprocessed = exchange->has_local_error = false;
     exchange->was_reused = hedge->was_reused;
     exchange->upstream_broken = hedge->is_broken;
-    hedge->upstream->events = &answer_events;
+    hedge->upstream->events = &response_events;
     hedge->upstream->user = exchange;
     exchange->phase = hedge->is_sent ? PHASE_SENT : PHASE_CONNECT;
     if (!hedge->is_sent)
@@ -131,19 +131,19 @@ static void count(struct exchange *exchange, enum hedge_result result)
 {
     struct service_live *live = exchange->service->live;
 
-    counts_hedge(&exchange->worker->counts, &live->counts, live->name, result);
+    worker_metrics_hedge(&exchange->worker->counts, &live->counts, live->name, result);
 }
 
 /* ---- what its upstream says ---- */
 
 static void send_all(struct hedge *hedge)
 {
-    struct gather gather;
+    struct send_vec send_vec;
 
     tracing_tell(hedge->exchange, &hedge->span);
-    attempt_gather(hedge->exchange, &gather);
+    attempt_gather(hedge->exchange, &send_vec);
     hedge->is_sent = true;
-    if (upstream_send(hedge->upstream, &gather) == FLOW_FAILED)
+    if (upstream_send(hedge->upstream, &send_vec) == CONN_FAILED)
         end(hedge, OUTCOME_RESET);
 }
 
@@ -213,7 +213,7 @@ static void on_answered(struct upstream *upstream, const struct http_message *me
     else
         attempt_cancel(exchange);
     take_over(hedge);
-    answer_events.answered(upstream, message, rest);
+    response_events.answered(upstream, message, rest);
 }
 
 static void on_received(struct upstream *upstream, struct slice data)
@@ -253,7 +253,7 @@ static const struct upstream_events hedge_events = {.connected = on_connected,
 static bool may_go_elsewhere(const struct exchange *exchange)
 {
     /* Another endpoint does not have the client's login, and would answer 401 first. */
-    return !detour_is_taken(exchange) && exchange->upgrade.size == 0 &&
+    return !peer_relay_out_is_taken(exchange) && exchange->upgrade.size == 0 &&
            !exchange->has_connection_auth &&
            pin_endpoint(exchange, exchange->service) == BALANCE_NONE;
 }
@@ -321,12 +321,12 @@ static const struct address *address_of(struct endpoint *endpoint, struct addres
 static void begin(struct exchange *exchange, uint32_t index, uint64_t at_us, bool is_resend)
 {
     struct endpoint *endpoint = exchange->service->endpoints[index];
-    const struct pool_call call = {.peer = exchange->caller->peer,
+    const struct pool_call call = {.peer = exchange->downstream->peer,
                                    .client = exchange->forwarded_client};
     const struct address *address;
     struct address room;
 
-    if (!choice_enter(exchange->worker, exchange->service, index))
+    if (!pick_endpoint_enter(exchange->worker, exchange->service, index))
         return;
     struct upstream *upstream = pool_take(endpoint, &call);
     bool was_reused = upstream != NULL && upstream->is_connected;
@@ -361,12 +361,12 @@ static void begin(struct exchange *exchange, uint32_t index, uint64_t at_us, boo
 
 void hedge_start(struct exchange *exchange)
 {
-    uint64_t at_us = instant_monotonic_us();
+    uint64_t at_us = time_monotonic_us();
 
     exchange->hedge_due_ms = UINT64_MAX;
     if (!has_whole_body(exchange))
         return;
-    uint32_t index = choice_for_hedge(exchange, at_us);
+    uint32_t index = pick_endpoint_for_hedge(exchange, at_us);
     if (index == BALANCE_NONE)
         return;
     exchange->hedge_count++;
@@ -386,5 +386,5 @@ void hedge_resend(struct exchange *exchange, uint32_t index)
 {
     if (exchange->tried_count < BALANCE_TRIED_MAX)
         exchange->tried[exchange->tried_count++] = index;
-    begin(exchange, index, instant_monotonic_us(), true);
+    begin(exchange, index, time_monotonic_us(), true);
 }

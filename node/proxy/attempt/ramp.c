@@ -3,9 +3,9 @@
  * exceed the bound by one. */
 #include "node/proxy/attempt/ramp.h"
 
-#include "base/instant.h"
-#include "node/proxy/attempt/admission.h"
-#include "node/proxy/attempt/gate.h"
+#include "base/time.h"
+#include "node/proxy/attempt/breaker_check.h"
+#include "node/proxy/attempt/bulkhead_queue.h"
 
 #define IN_FLIGHT_BASE 1024 /* stands in for a bulkhead that is not configured */
 #define IN_FLIGHT_MIN  100
@@ -16,22 +16,22 @@
 static uint32_t share_of(const struct exchange *exchange)
 {
     const struct target_service *target = exchange->service->target;
-    const struct board_slot *route =
-        target->bulkhead.in_flight == 0 ? admission_route(exchange) : NULL;
-    const uint32_t share = board_slot_share(target->board);
+    const struct health_slot *route =
+        target->bulkhead.in_flight == 0 ? breaker_check_route(exchange) : NULL;
+    const uint32_t share = health_slot_share(target->health_state);
 
-    return route != NULL && board_slot_share(route) < share ? board_slot_share(route)
-                                                            : share;
+    return route != NULL && health_slot_share(route) < share ? health_slot_share(route)
+                                                             : share;
 }
 
 bool ramp_applies(const struct exchange *exchange)
 {
     const struct target_service *target = exchange->service->target;
 
-    if (board_slot_is_calm(target->board) && exchange->ramp_due_ms == 0)
+    if (health_slot_is_calm(target->health_state) && exchange->ramp_due_ms == 0)
         return false;
     return target->concurrency.most == 0 &&
-           (exchange->ramp_due_ms != 0 || share_of(exchange) < BOARD_ALL);
+           (exchange->ramp_due_ms != 0 || share_of(exchange) < HEALTH_STATE_ALL);
 }
 
 /* UINT32_MAX: none. When the ramp has ended, the waiting requests still take only free
@@ -40,12 +40,12 @@ static uint32_t bound_of(const struct exchange *exchange)
 {
     const uint32_t limit = exchange->service->target->bulkhead.in_flight;
     const uint32_t share = share_of(exchange);
-    const uint32_t part =
-        (uint32_t)((uint64_t)(limit > 0 ? limit : IN_FLIGHT_BASE) * share / BOARD_ALL);
+    const uint32_t part = (uint32_t)((uint64_t)(limit > 0 ? limit : IN_FLIGHT_BASE) *
+                                     share / HEALTH_STATE_ALL);
 
     if (limit > 0 && limit <= IN_FLIGHT_MIN)
         return UINT32_MAX;
-    if (share == BOARD_ALL)
+    if (share == HEALTH_STATE_ALL)
         return limit > 0 ? limit : UINT32_MAX;
     return part > IN_FLIGHT_MIN ? part : IN_FLIGHT_MIN;
 }
@@ -61,10 +61,10 @@ static uint64_t longest_wait_ms(const struct exchange *exchange, uint64_t now_ms
 
 bool ramp_delays(struct exchange *exchange)
 {
-    const struct gate_node *node = exchange->service->live->gate.node;
+    const struct bulkhead_queue_node *node = exchange->service->live->gate.node;
     const uint64_t now_ms = core_now_ms(exchange->worker);
 
-    if (admission_is_trial(exchange) ||
+    if (breaker_check_is_trial(exchange) ||
         atomic_load(&node->bulkhead.in_flight) < bound_of(exchange))
         return false;
     if (exchange->ramp_due_ms == 0)
@@ -72,7 +72,7 @@ bool ramp_delays(struct exchange *exchange)
     if (now_ms >= exchange->ramp_due_ms)
         return false;
     exchange->phase = PHASE_QUEUE;
-    exchange->waits_since_us = instant_monotonic_us();
+    exchange->waits_since_us = time_monotonic_us();
     exchange->try_due_ms = core_after(exchange->worker, POLL_MS);
     exchange_rearm(exchange);
     return true;
@@ -80,9 +80,9 @@ bool ramp_delays(struct exchange *exchange)
 
 void ramp_resume(struct exchange *exchange)
 {
-    exchange->waited_us += instant_monotonic_us() - exchange->waits_since_us;
+    exchange->waited_us += time_monotonic_us() - exchange->waits_since_us;
     exchange->try_due_ms = UINT64_MAX;
     /* The request was admitted, and is asked again only if a breaker has opened since. */
     exchange->is_admitted = share_of(exchange) > 0;
-    gate_enter(exchange);
+    bulkhead_queue_enter(exchange);
 }

@@ -13,10 +13,10 @@
 #include "node/proxy/attempt/retry.h"
 
 #include "base/hash.h"
-#include "node/proxy/attempt/admission.h"
-#include "node/proxy/attempt/choice.h"
-#include "node/proxy/attempt/detour.h"
-#include "node/proxy/upstream/pool.h"
+#include "node/proxy/attempt/breaker_check.h"
+#include "node/proxy/attempt/peer_relay_out.h"
+#include "node/proxy/attempt/pick_endpoint.h"
+#include "node/proxy/upstream/connection_pool.h"
 #include "node/proxy/upstream/upstream.h"
 
 /* Who is told to come back later than this gets the answer: even where a route has no
@@ -91,7 +91,8 @@ void retry_read_request(struct exchange *exchange, const struct http_message *me
         (retry->status_count == 0 && !retry->status_5xx && !retry->grpc_unavailable))
         return;
     exchange->retry.throttle_class =
-        hash_stable_seeded(exchange->plan->route, admission_class_of(exchange, message)) |
+        hash_stable_seeded(exchange->plan->route,
+                           breaker_check_class_of(exchange, message)) |
         1;
 }
 
@@ -166,19 +167,19 @@ static bool is_failover(const struct exchange *exchange, enum outcome outcome)
     if (exchange->tried_count == BALANCE_TRIED_MAX &&
         !suspicion_is_refusing(last_suspicion(exchange), now_ms))
         return false;
-    return choice_is_left(exchange) ||
+    return pick_endpoint_is_left(exchange) ||
            (outcome == OUTCOME_CONNECT_FAILURE &&
             now_ms < exchange->started_us / 1000 +
                          exchange->service->target->connect_timeout_ms &&
-            choice_has_last_resort(exchange));
+            pick_endpoint_has_last_resort(exchange));
 }
 
 /* An error response is not given up for an endpoint that probably refuses connections. */
 static bool has_endpoint_left(const struct exchange *exchange, enum outcome outcome)
 {
-    return choice_is_left(exchange) || choice_has_address_left(exchange) ||
-           (is_connect_failure(outcome) ? choice_has_last_resort(exchange)
-                                        : choice_has_ejected(exchange));
+    return pick_endpoint_is_left(exchange) || pick_endpoint_has_address_left(exchange) ||
+           (is_connect_failure(outcome) ? pick_endpoint_has_last_resort(exchange)
+                                        : pick_endpoint_has_ejected(exchange));
 }
 
 bool retry_has_alternative(const struct exchange *exchange)
@@ -186,27 +187,27 @@ bool retry_has_alternative(const struct exchange *exchange)
     const bool is_planned = retry_is_planned(exchange, OUTCOME_CONNECT_FAILURE);
 
     return exchange->held_is_all &&
-           (((is_planned || may_fail_over(exchange)) && choice_is_left(exchange)) ||
-            (is_planned && choice_has_address_left(exchange)));
+           (((is_planned || may_fail_over(exchange)) && pick_endpoint_is_left(exchange)) ||
+            (is_planned && pick_endpoint_has_address_left(exchange)));
 }
 
 /* A crashed endpoint refuses connections. One that was restarted at once shows by losing
  * several requests together, which an overloaded Service does at all of its endpoints. */
-bool retry_was_crash(const struct serving_service *service, uint32_t index,
+bool retry_was_crash(const struct worker_config_service *service, uint32_t index,
                      uint64_t sent_ms, uint64_t now_ms)
 {
     const struct suspicion *suspicion = service->lives[index]->suspicion;
 
     return suspicion_is_refusing(suspicion, now_ms) ||
            (suspicion_lost_together(suspicion, sent_ms) &&
-            choice_has_stable_endpoint(service, now_ms));
+            pick_endpoint_has_stable_endpoint(service, now_ms));
 }
 
 static void count_result(struct exchange *exchange, enum retry_result result)
 {
     struct service_live *live = exchange->service->live;
 
-    counts_retry(&exchange->worker->counts, &live->counts, live->name, result);
+    worker_metrics_retry(&exchange->worker->counts, &live->counts, live->name, result);
 }
 
 static void count_retry(struct exchange *exchange, enum outcome outcome)
@@ -234,7 +235,7 @@ static bool take_budget(struct exchange *exchange)
 static bool suspects_crash(struct exchange *exchange, enum outcome outcome)
 {
     if (outcome != OUTCOME_RESET || exchange->retry.has_suspected_crash ||
-        detour_is_taken(exchange))
+        peer_relay_out_is_taken(exchange))
         return false;
     exchange->retry.has_suspected_crash = exchange->retry.awaits_crash = true;
     reconnect_check(exchange->service->endpoints[exchange->endpoint_index]);

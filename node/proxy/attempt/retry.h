@@ -4,7 +4,7 @@
 #define GW_NODE_PROXY_ATTEMPT_RETRY_H
 
 #include "node/proxy/exchange/exchange.h"
-#include "node/proxy/worker/counts.h"
+#include "node/proxy/worker/worker_metrics.h"
 
 /* What a client is told of it. */
 enum reason retry_reason(enum outcome outcome);
@@ -32,7 +32,7 @@ bool retry_resume(struct exchange *exchange);
 /* Whether a connect that takes long could be given up in favour of another endpoint. */
 bool retry_has_alternative(const struct exchange *exchange);
 /* Whether the endpoint has crashed while a request sent at `sent_ms` was in flight. */
-bool retry_was_crash(const struct serving_service *service, uint32_t index,
+bool retry_was_crash(const struct worker_config_service *service, uint32_t index,
                      uint64_t sent_ms, uint64_t now_ms);
 /* A kept connection had died before this request: one more, beside plan and budget. */
 bool retry_is_stale(const struct exchange *exchange, enum outcome outcome);

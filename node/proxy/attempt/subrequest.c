@@ -6,9 +6,9 @@
  * stays in rotation until a health check removes it. */
 #include "node/proxy/attempt/subrequest.h"
 
-#include "base/instant.h"
-#include "node/proxy/attempt/choice.h"
+#include "base/time.h"
 #include "node/proxy/attempt/evidence.h"
+#include "node/proxy/attempt/pick_endpoint.h"
 #include "node/proxy/attempt/retry.h"
 #include "node/proxy/exchange/interim.h"
 #include "node/proxy/upstream/resolve.h"
@@ -55,7 +55,7 @@ static enum outcome evidence_of(struct subrequest *subrequest, enum outcome outc
                                              .was_reused = subrequest->was_reused,
                                              .is_unprocessed = subrequest->is_unprocessed};
 
-    pause_check(worker, &worker->pause, instant_monotonic_ms());
+    pause_check(worker, &worker->pause, time_monotonic_ms());
     return subrequest->has_local_error ? OUTCOME_CANCELLED
                                        : evidence_failure(worker, &attempt, outcome);
 }
@@ -63,9 +63,9 @@ static enum outcome evidence_of(struct subrequest *subrequest, enum outcome outc
 static void end_attempt(struct subrequest *subrequest, enum outcome outcome)
 {
     if (subrequest->is_at_endpoint)
-        choice_leave(subrequest->worker, subrequest->service, subrequest->endpoint_index,
-                     subrequest->began_us, outcome, evidence_of(subrequest, outcome),
-                     subrequest->status);
+        pick_endpoint_leave(subrequest->worker, subrequest->service,
+                            subrequest->endpoint_index, subrequest->began_us, outcome,
+                            evidence_of(subrequest, outcome), subrequest->status);
     subrequest->is_at_endpoint = false;
     subrequest->is_unprocessed = subrequest->has_local_error = false;
     close_upstream(subrequest);
@@ -132,7 +132,7 @@ static bool retry(struct subrequest *subrequest, enum outcome outcome, bool is_u
     if (needs_budget && !subrequest->is_retrying &&
         !retry_budget_take(&live->budget, target->retry_ratio, target->retry_floor,
                            target->is_retry_floor_per_worker)) {
-        counts_retry(&worker->counts, &live->counts, live->name, RETRY_OVER_BUDGET);
+        worker_metrics_retry(&worker->counts, &live->counts, live->name, RETRY_OVER_BUDGET);
         return false;
     }
     const bool holds_budget = needs_budget || subrequest->is_retrying;
@@ -141,7 +141,7 @@ static bool retry(struct subrequest *subrequest, enum outcome outcome, bool is_u
     subrequest->is_retrying = holds_budget;
     subrequest->retries += !is_free;
     subrequest->status = 0;
-    counts_retry(&worker->counts, &live->counts, live->name, RETRY_SENT);
+    worker_metrics_retry(&worker->counts, &live->counts, live->name, RETRY_SENT);
     wake_at(subrequest, due_ms);
     return true;
 }
@@ -156,7 +156,8 @@ static void fail(struct subrequest *subrequest, enum outcome outcome, bool is_un
          (subrequest->was_reused && retry_is_safe_resend(subrequest->upstream)))) {
         subrequest->was_resent = true;
         close_upstream(subrequest);
-        counts_retry(&subrequest->worker->counts, &live->counts, live->name, RETRY_STALE);
+        worker_metrics_retry(&subrequest->worker->counts, &live->counts, live->name,
+                             RETRY_STALE);
         connect_fresh(subrequest);
         return;
     }
@@ -172,18 +173,18 @@ static void fail(struct subrequest *subrequest, enum outcome outcome, bool is_un
 static void send_request(struct subrequest *subrequest)
 {
     const struct target_service *target = subrequest->service->target;
-    struct gather gather;
+    struct send_vec send_vec;
 
     if (!subrequest->type->write(subrequest, &target->endpoints[subrequest->endpoint_index],
-                                 &gather)) {
+                                 &send_vec)) {
         finish(subrequest, SUBREQUEST_INVALID);
         return;
     }
-    gather.is_last = true;
+    send_vec.is_last = true;
     subrequest->is_sent = true;
     subrequest->interim_count = 0;
     wake_at(subrequest, UINT64_MAX);
-    if (upstream_send(subrequest->upstream, &gather) == FLOW_FAILED)
+    if (upstream_send(subrequest->upstream, &send_vec) == CONN_FAILED)
         fail(subrequest, OUTCOME_RESET, false);
 }
 
@@ -257,11 +258,11 @@ static void connect_fresh(struct subrequest *subrequest)
     subrequest->lacks_socket = worker->flows.denied_total != denied_total;
     if (upstream != NULL) {
         use(subrequest, upstream);
-    } else if (subrequest->lacks_socket || !places_is_free(endpoint)) {
+    } else if (subrequest->lacks_socket || !endpoint_limit_is_free(endpoint)) {
         wait_for_capacity(subrequest);
     } else {
         const bool is_tls_failure =
-            endpoint->tls != NULL && tls_dial_failure(endpoint->tls) != NULL;
+            endpoint->tls != NULL && tls_upstream_failure(endpoint->tls) != NULL;
         subrequest->has_local_error =
             !is_tls_failure && worker->flows.failed_total == failed_total;
         fail_connect(subrequest, is_tls_failure);
@@ -274,13 +275,13 @@ static uint32_t enter_endpoint(struct subrequest *subrequest)
     const struct pool_call *call = &subrequest->call;
 
     for (uint32_t count = subrequest->tried_count; count < BALANCE_TRIED_MAX; count++) {
-        const uint32_t index = choice_for_subrequest(
+        const uint32_t index = pick_endpoint_for_subrequest(
             subrequest->worker, subrequest->service, &subrequest->affinity,
             subrequest->tried, count, subrequest->began_us);
         if (index == BALANCE_NONE ||
-            (choice_has_connection(subrequest->service, index,
-                                   call->is_copy ? NULL : call->peer) &&
-             choice_enter(subrequest->worker, subrequest->service, index)))
+            (pick_endpoint_has_connection(subrequest->service, index,
+                                          call->is_copy ? NULL : call->peer) &&
+             pick_endpoint_enter(subrequest->worker, subrequest->service, index)))
             return index;
         subrequest->tried[count] = index;
     }
@@ -291,11 +292,11 @@ static uint32_t enter_endpoint(struct subrequest *subrequest)
 static bool is_admitted(const struct subrequest *subrequest)
 {
     const struct target_service *target = subrequest->service->target;
-    const bool is_panic = board_slot_is_panic(target->board);
+    const bool is_panic = health_slot_is_panic(target->health_state);
 
     if (subrequest->call.is_copy)
-        return board_slot_share(target->board) == BOARD_ALL;
-    return board_slot_share(target->board) > 0 &&
+        return health_slot_share(target->health_state) == HEALTH_STATE_ALL;
+    return health_slot_share(target->health_state) > 0 &&
            !(is_panic && target->panic == PANIC_NONE);
 }
 
@@ -305,7 +306,7 @@ static void begin_attempt(struct subrequest *subrequest)
         finish(subrequest, SUBREQUEST_NOT_SENT);
         return;
     }
-    subrequest->began_us = instant_monotonic_us();
+    subrequest->began_us = time_monotonic_us();
     const uint32_t index = enter_endpoint(subrequest);
     if (index == BALANCE_NONE) {
         if (has_other_endpoint(subrequest))

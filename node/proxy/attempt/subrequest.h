@@ -8,7 +8,7 @@
 #define GW_NODE_PROXY_ATTEMPT_SUBREQUEST_H
 
 #include "node/proxy/exchange/exchange.h"
-#include "node/proxy/upstream/pool.h"
+#include "node/proxy/upstream/connection_pool.h"
 
 struct subrequest;
 
@@ -24,7 +24,7 @@ enum subrequest_result {
 struct subrequest_type {
     /* Fills in the whole request, once per attempt. False: it cannot be written. */
     bool (*write)(struct subrequest *subrequest, const struct target_endpoint *endpoint,
-                  struct gather *ret_gather);
+                  struct send_vec *ret_gather);
     void (*on_end)(struct subrequest *subrequest, enum subrequest_result result);
     /* The head of the final response, borrowed. `write` is not called after this. False
      * ends with SUBREQUEST_INVALID. */
@@ -36,7 +36,7 @@ struct subrequest {
     /* Set by the owner; the rest starts as zero. */
     const struct subrequest_type *type;
     struct worker *worker;
-    struct serving_service *service;
+    struct worker_config_service *service;
     const struct retry_plan *retry; /* the route's */
     struct pool_call call;          /* its peer must outlive the subrequest */
     struct affinity affinity;

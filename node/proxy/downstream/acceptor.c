@@ -28,8 +28,9 @@ static void acceptor_free_if_done(struct acceptor *acceptor)
         return;
     deadline_stop(&acceptor->drained);
     list_remove(&acceptor->link);
-    serving_unpin(acceptor->serving);
-    commons_unref(&acceptor->worker->ledger->commons, acceptor->node_connections);
+    worker_config_unpin(acceptor->serving);
+    shared_zone_unref(&acceptor->worker->shared_counters->shared_zone,
+                      acceptor->node_connections);
     free(acceptor);
 }
 
@@ -60,26 +61,26 @@ static void on_drained(struct deadline *deadline, uint64_t now_ms)
         struct client *client = container_of(link, struct client, link);
         if (client->peer.acceptor != acceptor)
             continue;
-        if (client->session == NULL && !flow_is_writing(&client->flow) &&
+        if (client->session == NULL && !conn_is_writing(&client->conn) &&
             (client->state == CLIENT_IDLE || client->state == CLIENT_LINGER)) {
             client_close(client);
             continue;
         }
-        door_count(acceptor, DOOR_DRAIN);
+        conn_limit_count(acceptor, CONN_LIMIT_DRAIN);
         client->peer.end_reason = REASON_DRAINED;
         client_abort(client);
     }
 }
 
 static struct acceptor *acceptor_new(struct worker *worker, const char *name,
-                                     const struct snapshot_listener *config)
+                                     const struct runtime_config_listener *config)
 {
     struct acceptor *acceptor = calloc(1, sizeof *acceptor);
     if (acceptor == NULL)
         return NULL;
     acceptor->node_connections =
-        commons_ref(&worker->ledger->commons, 'l', slice_from_string(name),
-                    sizeof *acceptor->node_connections);
+        shared_zone_ref(&worker->shared_counters->shared_zone, 'l', slice_from_string(name),
+                        sizeof *acceptor->node_connections);
     if (acceptor->node_connections == NULL) {
         free(acceptor);
         return NULL;
@@ -88,11 +89,11 @@ static struct acceptor *acceptor_new(struct worker *worker, const char *name,
     snprintf(acceptor->name, sizeof acceptor->name, "%s", name);
     list_init(&acceptor->sockets);
     deadline_init(&acceptor->drained, &worker->loop, on_drained);
-    acceptor->active =
-        counts_connections(&worker->counts, slice_from_string(name), SLICE("http/1.1"));
+    acceptor->active = worker_metrics_connections(&worker->counts, slice_from_string(name),
+                                                  SLICE("http/1.1"));
     acceptor->active_h2 =
-        counts_connections(&worker->counts, slice_from_string(name), SLICE("h2"));
-    acceptor->serving = serving_pin(worker->serving);
+        worker_metrics_connections(&worker->counts, slice_from_string(name), SLICE("h2"));
+    acceptor->serving = worker_config_pin(worker->serving);
     acceptor->config = config;
     list_append(&worker->acceptors, &acceptor->link);
     return acceptor;
@@ -191,8 +192,8 @@ static struct acceptor *acceptor_named(struct worker *worker, const char *name)
 /* The sockets of one Listener: what is not among them is closed. */
 static void update(struct worker *worker, const struct worker_socket *sockets, size_t count)
 {
-    const struct snapshot_listener *config = snapshot_listener_named(
-        worker->serving->snapshot, slice_from_string(sockets[0].listener));
+    const struct runtime_config_listener *config = runtime_config_listener_named(
+        worker->serving->runtime, slice_from_string(sockets[0].listener));
     struct acceptor *acceptor = acceptor_named(worker, sockets[0].listener);
     bool is_refused = config == NULL || worker->is_stopping ||
                       worker->drain >= DRAIN_CLOSED ||
@@ -235,21 +236,21 @@ static void update(struct worker *worker, const struct worker_socket *sockets, s
 void acceptor_update_all(struct worker *worker, const struct worker_socket *sockets,
                          size_t count)
 {
-    struct snapshot *snapshot = worker->serving->snapshot;
+    struct runtime_config *runtime = worker->serving->runtime;
     list_each (&worker->acceptors, link) {
         struct acceptor *acceptor = container_of(link, struct acceptor, link);
         if (acceptor->is_closing)
             continue;
-        const struct snapshot_listener *config =
-            snapshot_listener_named(snapshot, slice_from_string(acceptor->name));
+        const struct runtime_config_listener *config =
+            runtime_config_listener_named(runtime, slice_from_string(acceptor->name));
         if (config == NULL) {
             retire(acceptor);
             continue;
         }
-        struct serving *before = acceptor->serving;
-        acceptor->serving = serving_pin(worker->serving);
+        struct worker_config *before = acceptor->serving;
+        acceptor->serving = worker_config_pin(worker->serving);
         acceptor->config = config;
-        serving_unpin(before);
+        worker_config_unpin(before);
     }
     for (size_t i = 0; i < count;) {
         size_t more = 1;
@@ -264,15 +265,15 @@ void acceptor_update_all(struct worker *worker, const struct worker_socket *sock
 
 void acceptor_relay(struct worker *worker, int fd)
 {
-    const struct snapshot_relay *relay =
-        worker->serving == NULL ? NULL : snapshot_relay(worker->serving->snapshot);
+    const struct runtime_config_relay *relay =
+        worker->serving == NULL ? NULL : runtime_config_relay(worker->serving->runtime);
     struct acceptor *acceptor =
         relay == NULL || worker->is_stopping || worker->drain >= DRAIN_CLOSED
             ? NULL
-            : acceptor_named(worker, SNAPSHOT_RELAY);
+            : acceptor_named(worker, RUNTIME_CONFIG_RELAY);
     if (acceptor == NULL && relay != NULL && !worker->is_stopping &&
         worker->drain < DRAIN_CLOSED)
-        acceptor = acceptor_new(worker, SNAPSHOT_RELAY, &relay->listener);
+        acceptor = acceptor_new(worker, RUNTIME_CONFIG_RELAY, &relay->listener);
     if (acceptor == NULL) {
         close(fd);
         return;

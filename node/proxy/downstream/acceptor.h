@@ -9,7 +9,7 @@
 
 #include "net/socket/listener.h"
 #include "node/proxy/io/deadline.h"
-#include "node/proxy/upstream/serving.h"
+#include "node/proxy/upstream/worker_config.h"
 
 struct acceptor {
     struct list_link sockets; /* struct acceptor_socket: those that are accepted from */
@@ -18,13 +18,14 @@ struct acceptor {
     struct list_link link;
     char name[64];
     uint16_t port;
-    struct serving *serving;                /* pinned */
-    const struct snapshot_listener *config; /* in it */
-    unsigned client_count, h2_count;        /* those of HTTP/2 among them */
-    _Atomic uint32_t *node_connections;     /* of the Listener on all workers; shares */
+    struct worker_config *serving;                /* pinned */
+    const struct runtime_config_listener *config; /* in it */
+    unsigned client_count, h2_count;              /* those of HTTP/2 among them */
+    _Atomic uint32_t *node_connections; /* of the Listener on all workers; shares */
     struct metric_cell *active, *active_h2;
-    struct metric_cell *handshakes[COUNTS_HANDSHAKES]; /* NULL before the first */
-    struct metric_cell *limited[DOOR_LIMIT_COUNT];     /* NULL before the first (door.c) */
+    struct metric_cell *handshakes[WORKER_METRICS_HANDSHAKES]; /* NULL before the first */
+    struct metric_cell
+        *limited[CONN_LIMIT_LIMIT_COUNT]; /* NULL before the first (conn_limit.c) */
     struct metric_cell *hellos_refused[HELLO_REFUSAL_COUNT]; /* the same */
     struct deadline drained; /* set once its Listener is gone */
     bool is_closing;         /* accepts no more; clients are told to go */

@@ -8,47 +8,47 @@
 #include "node/proxy/downstream/client.h"
 
 #include "model/kinds/kind_listener.h"
-#include "net/tls/tls_serve.h"
+#include "net/tls/tls_server.h"
 #include "node/proxy/downstream/client_time.h"
 #include "node/proxy/downstream/h2_session.h"
-#include "node/proxy/downstream/hello.h"
+#include "node/proxy/downstream/tls_passthrough.h"
 #include "node/proxy/exchange/exchange.h"
-#include "node/proxy/exchange/forwarded.h"
-#include "node/proxy/exchange/reply.h"
+#include "node/proxy/exchange/header_rewrite.h"
+#include "node/proxy/exchange/local_reply.h"
 #include "node/proxy/exchange/tunnel.h"
 #include "node/proxy/exchange/upload.h"
-#include "node/proxy/io/preface.h"
-#include "node/proxy/upstream/outlet.h"
+#include "node/proxy/io/proxy_protocol.h"
+#include "node/proxy/upstream/upstream_conn.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-static struct client *client_of_flow(struct flow *flow)
+static struct client *client_of_flow(struct conn *conn)
 {
-    return container_of(flow, struct client, flow);
+    return container_of(conn, struct client, conn);
 }
 
-struct client *client_of_caller(struct caller *caller)
+struct client *client_of_downstream(struct downstream *downstream)
 {
-    return container_of(caller, struct client, caller);
+    return container_of(downstream, struct client, downstream);
 }
 
 /* ---- memory ---- */
 
-static void on_closed(struct flow *flow)
+static void on_closed(struct conn *conn)
 {
-    struct client *client = client_of_flow(flow);
-    struct worker *worker = client->caller.worker;
+    struct client *client = client_of_flow(conn);
+    struct worker *worker = client->downstream.worker;
     struct acceptor *acceptor = client->peer.acceptor;
     block_give(&worker->blocks, client->carry);
     block_give(&worker->blocks, client->hello);
     client->carry = client->hello = NULL;
-    badge_free(client->peer.badge);
-    badge_free(client->peer.unused_badge);
-    client->peer.badge = client->peer.unused_badge = NULL;
-    intake_reset(&client->intake, &worker->blocks);
-    door_leave(worker, client->place);
+    client_cert_free(client->peer.client_cert);
+    client_cert_free(client->peer.unused_client_cert);
+    client->peer.client_cert = client->peer.unused_client_cert = NULL;
+    head_reader_reset(&client->head_reader, &worker->blocks);
+    conn_limit_leave(worker, client->place);
     client->next_free = worker->free_clients;
     worker->free_clients = client;
     acceptor_client_gone(acceptor);
@@ -66,67 +66,70 @@ void client_free_all(struct worker *worker)
 static void forget(struct client *client)
 {
     h2_session_close(client->session);
-    if (client->caller.exchange != NULL)
-        exchange_client_gone(client->caller.exchange);
-    outlet_part(&client->peer);
+    if (client->downstream.exchange != NULL)
+        exchange_client_gone(client->downstream.exchange);
+    upstream_conn_part(&client->peer);
     deadline_stop(&client->deadline);
-    revocation_forget(&client->caller.worker->revocation, &client->link);
+    revocation_forget(&client->downstream.worker->revocation, &client->link);
     list_remove(&client->link);
 }
 
 void client_close(struct client *client)
 {
-    if (!client->flow.is_open)
+    if (!client->conn.is_open)
         return;
     forget(client);
-    flow_close(&client->flow);
+    conn_close(&client->conn);
 }
 
 void client_abort(struct client *client)
 {
-    if (!client->flow.is_open)
+    if (!client->conn.is_open)
         return;
     forget(client);
-    flow_reset(&client->flow);
+    conn_reset(&client->conn);
 }
 
 /* ---- sending ---- */
 
-enum flow_result client_send(struct client *client, uv_buf_t *bufs, unsigned count)
+enum conn_result client_send(struct client *client, uv_buf_t *bufs, unsigned count)
 {
-    return client_time_watch_stall(client, flow_send(&client->flow, bufs, count, NULL));
+    return client_time_watch_stall(client, conn_send(&client->conn, bufs, count, NULL));
 }
 
 void client_shutdown(struct client *client)
 {
-    flow_shutdown(&client->flow);
+    conn_shutdown(&client->conn);
     client_time_watch_stall(client,
-                            flow_is_writing(&client->flow) ? FLOW_QUEUED : FLOW_SENT);
+                            conn_is_writing(&client->conn) ? CONN_QUEUED : CONN_SENT);
 }
 
-static enum flow_result send_answer(struct caller *caller, struct gather *gather)
+static enum conn_result send_answer(struct downstream *downstream,
+                                    struct send_vec *send_vec)
 {
-    struct client *client = client_of_caller(caller);
+    struct client *client = client_of_downstream(downstream);
     unsigned count;
-    uv_buf_t *bufs = gather_frame(gather, &count);
+    uv_buf_t *bufs = send_vec_frame(send_vec, &count);
     /* Who is told to stay away waits behind others next time; a proxy speaks for many. */
-    if (caller->exchange != NULL && reason_shuts_out((enum reason)caller->exchange->reason))
-        client->flow.is_suspect = !forwarded_is_trusted(caller);
+    if (downstream->exchange != NULL &&
+        reason_shuts_out((enum reason)downstream->exchange->reason))
+        client->conn.is_suspect = !header_rewrite_is_trusted(downstream);
     if (client->half_close == HALF_CLOSE_TIMED && count > 0)
         client->half_close = HALF_CLOSE_ANSWERED;
     if (count == 0) /* the end of a body whose length was told */
-        return caller->type->is_writing(caller) ? FLOW_QUEUED : FLOW_SENT;
-    if (gather_is_whole(gather) && caller->exchange != NULL && caller->exchange->body_done)
+        return downstream->type->is_writing(downstream) ? CONN_QUEUED : CONN_SENT;
+    if (send_vec_is_whole(send_vec) && downstream->exchange != NULL &&
+        downstream->exchange->body_done)
         return client_time_watch_stall(client,
-                                       flow_send_whole(&client->flow, bufs, count, NULL));
+                                       conn_send_whole(&client->conn, bufs, count, NULL));
     return client_send(client, bufs, count);
 }
 
-static bool is_writing(const struct caller *caller)
+static bool is_writing(const struct downstream *downstream)
 {
     const struct client *client =
-        container_of((struct caller *)(uintptr_t)caller, struct client, caller);
-    return flow_is_writing(&client->flow);
+        container_of((struct downstream *)(uintptr_t)downstream, struct client, downstream);
+    return conn_is_writing(&client->conn);
 }
 
 /* Our side is done; what the client still sends is read and dropped for a while. */
@@ -134,22 +137,22 @@ void client_end(struct client *client)
 {
     h2_session_close(client->session);
     client->state = CLIENT_LINGER;
-    if (flow_is_writing(&client->flow))
+    if (conn_is_writing(&client->conn))
         return; /* on_drained comes here again */
     if (client->is_at_end) {
         client_close(client);
         return;
     }
-    flow_shutdown(&client->flow);
-    flow_set_bulk(&client->flow, false);
+    conn_shutdown(&client->conn);
+    conn_set_bulk(&client->conn, false);
     client_time_linger(client);
-    if (!flow_read(&client->flow))
+    if (!conn_read(&client->conn))
         client_close(client);
 }
 
-static void on_drained(struct flow *flow, int error)
+static void on_drained(struct conn *conn, int error)
 {
-    struct client *client = client_of_flow(flow);
+    struct client *client = client_of_flow(conn);
     if (error != 0) {
         client_close(client);
         return;
@@ -159,9 +162,9 @@ static void on_drained(struct flow *flow, int error)
         client_end(client);
     else if (client->session != NULL)
         h2_session_drained(client->session);
-    else if (client->caller.exchange != NULL) {
+    else if (client->downstream.exchange != NULL) {
         client_time_watch_drained(client);
-        exchange_drained(client->caller.exchange);
+        exchange_drained(client->downstream.exchange);
     }
 }
 
@@ -176,7 +179,7 @@ static size_t carry_size(const struct client *client)
 static void keep(struct client *client, struct slice data)
 {
     struct block *carry = client->carry;
-    struct blocks *blocks = &client->caller.worker->blocks;
+    struct buffer_pool *blocks = &client->downstream.worker->blocks;
     if (data.size == 0) {
         block_give(blocks, carry);
         client->carry = NULL;
@@ -197,20 +200,21 @@ static void keep(struct client *client, struct slice data)
 /* Returns false when no more can be done with what there is. */
 static bool parse(struct client *client, struct slice *data)
 {
-    struct worker *worker = client->caller.worker;
-    const struct snapshot_listener *config = client->peer.acceptor->config;
-    const struct intake_rules rules = {
+    struct worker *worker = client->downstream.worker;
+    const struct runtime_config_listener *config = client->peer.acceptor->config;
+    const struct head_reader_rules rules = {
         .limits = {.head_bytes = config->header_bytes,
                    .target_bytes = config->target_bytes},
         .header_count = config->header_count,
     };
     const struct http_message *message;
     struct slice rest;
-    enum h1_result result = intake_feed(&client->intake, &worker->blocks, worker->request,
-                                        &rules, *data, &message, &rest);
+    enum h1_result result =
+        head_reader_feed(&client->head_reader, &worker->blocks, worker->request, &rules,
+                         *data, &message, &rest);
     if (result == H1_MORE) {
         *data = (struct slice){NULL, 0};
-        client->flow.is_suspect |= client->state == CLIENT_HEAD; /* it drips */
+        client->conn.is_suspect |= client->state == CLIENT_HEAD; /* it drips */
         if (client->state != CLIENT_HEAD) {
             client->state = CLIENT_HEAD;
             deadline_set(&client->deadline, core_after(worker, config->header_timeout_ms));
@@ -219,29 +223,29 @@ static bool parse(struct client *client, struct slice *data)
     }
     client->state = CLIENT_EXCHANGE;
     client->half_close = HALF_CLOSE_NONE;
-    client->flow.is_suspect = false;
+    client->conn.is_suspect = false;
     deadline_set(&client->deadline, UINT64_MAX);
     if (result != H1_DONE) {
         *data = (struct slice){NULL, 0};
-        reply_malformed(&client->caller, (unsigned)h1_result_http_status(result),
-                        reason_from_word(h1_result_reason(result)));
+        local_reply_malformed(&client->downstream, (unsigned)h1_result_http_status(result),
+                              reason_from_word(h1_result_reason(result)));
         return false;
     }
-    struct block *state = client->intake.state;
-    if (client->intake.bytes != NULL) {
+    struct block *state = client->head_reader.state;
+    if (client->head_reader.bytes != NULL) {
         /* The head came in pieces: what follows it becomes the carry. */
         block_give(&worker->blocks, client->carry);
-        client->carry = client->intake.bytes;
+        client->carry = client->head_reader.bytes;
         client->carry_at = client->carry->size - rest.size;
-        client->intake.bytes = client->intake.state = NULL;
+        client->head_reader.bytes = client->head_reader.state = NULL;
     } else {
         state = NULL;
     }
-    exchange_begin(&client->caller, message, &rest);
+    exchange_begin(&client->downstream, message, &rest);
     block_give(&worker->blocks, state);
     client_time_watch_body(client);
-    client->flow.will_answer =
-        client->caller.exchange != NULL && client->caller.exchange->body_done;
+    client->conn.will_answer =
+        client->downstream.exchange != NULL && client->downstream.exchange->body_done;
     *data = rest;
     return true;
 }
@@ -250,24 +254,24 @@ static void feed(struct client *client, struct slice data)
 {
     assert(!client->is_feeding);
     client->is_feeding = true;
-    while (data.size > 0 && client->flow.is_open && client->state != CLIENT_LINGER) {
-        struct exchange *exchange = client->caller.exchange;
+    while (data.size > 0 && client->conn.is_open && client->state != CLIENT_LINGER) {
+        struct exchange *exchange = client->downstream.exchange;
         if (exchange == NULL) {
             if (!parse(client, &data))
                 break;
             continue;
         }
         if (exchange->body_done || exchange->phase == PHASE_FLUSH ||
-            client->caller.is_blocked)
+            client->downstream.is_blocked)
             break;
         const size_t before = data.size;
         exchange_body(exchange, &data);
-        pace_add(&client->pace, before - data.size);
-        if (client->caller.is_blocked)
-            pace_excuse(&client->pace);
+        min_body_rate_add(&client->pace, before - data.size);
+        if (client->downstream.is_blocked)
+            min_body_rate_excuse(&client->pace);
     }
     client->is_feeding = false;
-    if (!client->flow.is_open)
+    if (!client->conn.is_open)
         return;
     if (client->state == CLIENT_LINGER)
         data.size = 0;
@@ -277,28 +281,28 @@ static void feed(struct client *client, struct slice data)
 /* Reads on if there is room for it. */
 static void set_reading(struct client *client)
 {
-    if (client->flow.has_fin || client->is_at_end)
+    if (client->conn.has_fin || client->is_at_end)
         client_time_watch_half_close(client);
-    if (!client->flow.is_open || client->is_at_end || client->state == CLIENT_LINGER)
+    if (!client->conn.is_open || client->is_at_end || client->state == CLIENT_LINGER)
         return;
-    const struct exchange *exchange = client->caller.exchange;
+    const struct exchange *exchange = client->downstream.exchange;
     bool body_waits = exchange != NULL && !exchange->body_done;
     /* Requests sent ahead are held too; the first bytes of one are read, since with them
      * comes the end of a client that has gone. */
-    flow_set_bulk(&client->flow, client->session == NULL && exchange != NULL &&
+    conn_set_bulk(&client->conn, client->session == NULL && exchange != NULL &&
                                      !exchange->body_discard &&
                                      (body_waits || client->carry != NULL));
-    if ((body_waits && client->caller.is_blocked) ||
+    if ((body_waits && client->downstream.is_blocked) ||
         carry_size(client) >= CLIENT_CARRY_BYTES)
-        flow_pause(&client->flow);
-    else if (!flow_read(&client->flow))
+        conn_pause(&client->conn);
+    else if (!conn_read(&client->conn))
         client_close(client);
 }
 
 /* The end of input has come and nothing is under way: no request can follow. */
 static void close_at_end(struct client *client)
 {
-    if (client->flow.is_open && client->is_at_end && client->caller.exchange == NULL &&
+    if (client->conn.is_open && client->is_at_end && client->downstream.exchange == NULL &&
         client->state != CLIENT_LINGER)
         client_close(client);
 }
@@ -306,7 +310,7 @@ static void close_at_end(struct client *client)
 /* The client has stopped sending in the middle of a body whose response is complete. */
 static bool has_cut_upload(const struct client *client)
 {
-    const struct exchange *exchange = client->caller.exchange;
+    const struct exchange *exchange = client->downstream.exchange;
 
     return client->is_at_end && client->carry == NULL && exchange != NULL &&
            exchange->phase == PHASE_UPLOAD && !exchange->body_done;
@@ -315,11 +319,11 @@ static bool has_cut_upload(const struct client *client)
 /* Goes on with what was kept. */
 static void resume(struct client *client)
 {
-    if (client->is_feeding || !client->flow.is_open)
+    if (client->is_feeding || !client->conn.is_open)
         return;
     if (client->carry != NULL)
         feed(client, slice_from(block_slice(client->carry), client->carry_at));
-    struct exchange *exchange = client->caller.exchange;
+    struct exchange *exchange = client->downstream.exchange;
     if (client->is_at_end && client->carry == NULL && exchange != NULL &&
         exchange->phase == PHASE_TUNNEL) /* the end may have come before there was one */
         tunnel_client_ended(exchange);
@@ -329,21 +333,21 @@ static void resume(struct client *client)
     set_reading(client);
 }
 
-static void unblock(struct caller *caller)
+static void unblock(struct downstream *downstream)
 {
-    struct client *client = client_of_caller(caller);
-    client->caller.is_blocked = false;
+    struct client *client = client_of_downstream(downstream);
+    client->downstream.is_blocked = false;
     resume(client);
 }
 
-static void exchange_done(struct caller *caller)
+static void exchange_done(struct downstream *downstream)
 {
-    struct client *client = client_of_caller(caller);
+    struct client *client = client_of_downstream(downstream);
     client->served++;
-    client->caller.is_blocked = false;
-    if (!client->flow.is_open)
+    client->downstream.is_blocked = false;
+    if (!client->conn.is_open)
         return;
-    if (client->caller.wants_close) {
+    if (client->downstream.wants_close) {
         client_end(client);
         return;
     }
@@ -352,23 +356,23 @@ static void exchange_done(struct caller *caller)
     resume(client);
 }
 
-static void abort_caller(struct caller *caller)
+static void abort_downstream(struct downstream *downstream)
 {
-    client_abort(client_of_caller(caller));
+    client_abort(client_of_downstream(downstream));
 }
 
-static void close_caller(struct caller *caller)
+static void close_downstream(struct downstream *downstream)
 {
-    client_close(client_of_caller(caller));
+    client_close(client_of_downstream(downstream));
 }
 
-static const struct caller_type caller_type = {
+static const struct downstream_type downstream_type = {
     .send = send_answer,
     .is_writing = is_writing,
     .unblock = unblock,
     .done = exchange_done,
-    .abort = abort_caller,
-    .close = close_caller,
+    .abort = abort_downstream,
+    .close = close_downstream,
 };
 
 /* A client may close its sending side and still read the response (RFC 9112 §9.6). It may
@@ -382,7 +386,7 @@ static bool needs_no_more(const struct exchange *exchange)
 static void on_end(struct client *client, int error)
 {
     client->is_at_end = true;
-    struct exchange *exchange = client->caller.exchange;
+    struct exchange *exchange = client->downstream.exchange;
     if (error == UV_EOF && exchange != NULL && exchange->phase == PHASE_TUNNEL) {
         tunnel_client_ended(exchange);
         return;
@@ -400,10 +404,10 @@ static void on_end(struct client *client, int error)
 }
 
 /* A tunnel first passes on the bytes that it has not read yet. */
-static void on_hung_up(struct flow *flow, bool has_failed)
+static void on_hung_up(struct conn *conn, bool has_failed)
 {
-    struct client *client = client_of_flow(flow);
-    const struct exchange *exchange = client->caller.exchange;
+    struct client *client = client_of_flow(conn);
+    const struct exchange *exchange = client->downstream.exchange;
 
     if (exchange == NULL || exchange->is_raw || exchange->phase == PHASE_TUNNEL)
         return;
@@ -422,10 +426,10 @@ static bool is_preface(struct slice data)
 /* The first bytes: HTTP/2, or too few to tell; else false. */
 static bool begins_http2(struct client *client, struct slice data)
 {
-    const struct snapshot_listener *config = client->peer.acceptor->config;
+    const struct runtime_config_listener *config = client->peer.acceptor->config;
     struct slice all = data;
     if (client->carry != NULL) {
-        if (!block_append(&client->caller.worker->blocks, &client->carry, data)) {
+        if (!block_append(&client->downstream.worker->blocks, &client->carry, data)) {
             client_close(client);
             return true;
         }
@@ -452,7 +456,7 @@ static bool begins_http2(struct client *client, struct slice data)
         h2_session_receive(client->session, all);
     else
         client_close(client);
-    block_give(&client->caller.worker->blocks, carry);
+    block_give(&client->downstream.worker->blocks, carry);
     return true;
 }
 
@@ -473,7 +477,7 @@ static void receive(struct client *client, struct slice data)
             memmove(carry->data, carry->data + client->carry_at, carry->size);
             client->carry_at = 0;
         }
-        if (!block_append(&client->caller.worker->blocks, &client->carry, data)) {
+        if (!block_append(&client->downstream.worker->blocks, &client->carry, data)) {
             client_close(client);
             return;
         }
@@ -486,31 +490,31 @@ static void receive(struct client *client, struct slice data)
  * waits for that byte. */
 static bool begins_http(struct client *client)
 {
-    const struct snapshot_listener *config = client->peer.acceptor->config;
+    const struct runtime_config_listener *config = client->peer.acceptor->config;
     if (config->mode == LISTENER_TLS_PASSTHROUGH)
         client->state = CLIENT_HELLO;
     if (config->tcp == NULL)
         return config->mode == LISTENER_HTTP;
     client->state = CLIENT_EXCHANGE;
     deadline_set(&client->deadline, UINT64_MAX);
-    exchange_begin_raw(&client->caller, config->tcp, SLICE("tcp"),
-                       client->flow.tls == NULL ? (struct slice){NULL, 0}
-                                                : flow_tls_server_name(&client->flow));
+    exchange_begin_raw(&client->downstream, config->tcp, SLICE("tcp"),
+                       client->conn.tls == NULL ? (struct slice){NULL, 0}
+                                                : conn_tls_server_name(&client->conn));
     return false;
 }
 
 /* TLS begins here, where the Listener has it. */
 static bool begin_tls(struct client *client)
 {
-    const struct snapshot_listener *config = client->peer.acceptor->config;
+    const struct runtime_config_listener *config = client->peer.acceptor->config;
     return config->tls == NULL ||
-           flow_secure_server(&client->flow, &client->caller.worker->tls,
-                              tls_serve_session(config->tls));
+           conn_secure_server(&client->conn, &client->downstream.worker->tls,
+                              tls_server_session(config->tls));
 }
 
 static void read_hello(struct client *client, struct slice data)
 {
-    hello_take(client, data);
+    tls_passthrough_take(client, data);
     if (client->state == CLIENT_EXCHANGE) /* more than the carry may hold has come */
         set_reading(client);
 }
@@ -533,11 +537,11 @@ static void begin_behind(struct client *client, struct slice data)
         client_close(client);
     else if (!is_tls)
         begins_http(client);
-    while (data.size > 0 && client->flow.is_open) {
-        struct slice piece = is_tls ? slice_sub(data, 0, FLOW_TLS_READ_BYTES) : data;
+    while (data.size > 0 && client->conn.is_open) {
+        struct slice piece = is_tls ? slice_sub(data, 0, CONN_TLS_READ_BYTES) : data;
         data = slice_from(data, piece.size);
         if (is_tls)
-            flow_tls_received(&client->flow, piece, 0);
+            conn_tls_received(&client->conn, piece, 0);
         else
             take(client, piece);
     }
@@ -545,7 +549,7 @@ static void begin_behind(struct client *client, struct slice data)
 
 static void read_preface(struct client *client, struct slice data)
 {
-    struct worker *worker = client->caller.worker;
+    struct worker *worker = client->downstream.worker;
     struct block *carry;
     if (client->carry != NULL) {
         if (!block_append(&worker->blocks, &client->carry, data)) {
@@ -554,14 +558,14 @@ static void read_preface(struct client *client, struct slice data)
         }
         data = block_slice(client->carry);
     }
-    switch (preface_take(worker, &client->peer, &data)) {
-    case PREFACE_MORE:
+    switch (proxy_protocol_take(worker, &client->peer, &data)) {
+    case PROXY_PROTOCOL_MORE:
         keep(client, data);
         return;
-    case PREFACE_BAD:
+    case PROXY_PROTOCOL_BAD:
         client_close(client);
         return;
-    case PREFACE_DONE:
+    case PROXY_PROTOCOL_DONE:
         break;
     }
     carry = client->carry;
@@ -571,9 +575,9 @@ static void read_preface(struct client *client, struct slice data)
     block_give(&worker->blocks, carry);
 }
 
-static void on_read(struct flow *flow, struct slice data, int error)
+static void on_read(struct conn *conn, struct slice data, int error)
 {
-    struct client *client = client_of_flow(flow);
+    struct client *client = client_of_flow(conn);
     if (error != 0)
         on_end(client, error);
     else if (client->state == CLIENT_PREFACE)
@@ -582,42 +586,42 @@ static void on_read(struct flow *flow, struct slice data, int error)
         take(client, data);
 }
 
-static void on_connected(struct flow *flow, int error)
+static void on_connected(struct conn *conn, int error)
 {
-    (void)flow, (void)error; /* never: this side accepts */
+    (void)conn, (void)error; /* never: this side accepts */
 }
 
-static void on_secured(struct flow *flow, int error)
+static void on_secured(struct conn *conn, int error)
 {
-    struct client *client = client_of_flow(flow);
-    struct worker *worker = client->caller.worker;
+    struct client *client = client_of_flow(conn);
+    struct worker *worker = client->downstream.worker;
     struct acceptor *acceptor = client->peer.acceptor;
-    X509 *certificate = error == 0 ? flow_tls_peer(flow) : NULL;
+    X509 *certificate = error == 0 ? conn_tls_peer(conn) : NULL;
 
     if (certificate != NULL) {
-        client->peer.badge = badge_new(certificate);
-        if (client->peer.badge == NULL) /* nobody is let in as nobody */
+        client->peer.client_cert = client_cert_new(certificate);
+        if (client->peer.client_cert == NULL) /* nobody is let in as nobody */
             error = UV_ENOMEM;
     }
     if (error == 0 && !revocation_admit_handshake(client))
         error = UV_EPROTO;
-    counts_handshake(&worker->counts, acceptor->handshakes,
-                     slice_from_string(acceptor->name),
-                     error != 0                  ? HANDSHAKE_FAILED
-                     : flow_tls_is_resumed(flow) ? HANDSHAKE_RESUMED
-                                                 : HANDSHAKE_FULL);
+    worker_metrics_handshake(&worker->counts, acceptor->handshakes,
+                             slice_from_string(acceptor->name),
+                             error != 0                  ? HANDSHAKE_FAILED
+                             : conn_tls_is_resumed(conn) ? HANDSHAKE_RESUMED
+                                                         : HANDSHAKE_FULL);
     if (error != 0) {
         client_close(client);
         return;
     }
     deadline_set(&client->deadline,
                  core_after(worker, acceptor->config->header_timeout_ms));
-    if (begins_http(client) && slice_equal(flow_tls_protocol(flow), SLICE("h2")) &&
+    if (begins_http(client) && slice_equal(conn_tls_protocol(conn), SLICE("h2")) &&
         !h2_session_open(client))
         client_close(client);
 }
 
-static const struct flow_events events = {.read = on_read,
+static const struct conn_events events = {.read = on_read,
                                           .drained = on_drained,
                                           .connected = on_connected,
                                           .secured = on_secured,
@@ -629,13 +633,13 @@ static const struct flow_events events = {.read = on_read,
 void client_open(struct acceptor *acceptor, int fd)
 {
     struct worker *worker = acceptor->worker;
-    const struct snapshot_listener *config = acceptor->config;
+    const struct runtime_config_listener *config = acceptor->config;
     if (worker->is_stopping || config->failure.size > 0) { /* never in plain text instead */
         close(fd);
         return;
     }
-    struct door_place *place;
-    if (!door_admits(acceptor, fd, &place))
+    struct conn_limit_place *place;
+    if (!conn_limit_admits(acceptor, fd, &place))
         return;
     struct client *client = worker->free_clients;
     if (client != NULL) {
@@ -643,28 +647,28 @@ void client_open(struct acceptor *acceptor, int fd)
     } else {
         client = malloc(sizeof *client);
         if (client == NULL) {
-            door_leave(worker, place);
+            conn_limit_leave(worker, place);
             close(fd);
             return;
         }
         worker->allocated++;
     }
-    *client = (struct client){.peer = {.acceptor = acceptor, .flow = &client->flow},
+    *client = (struct client){.peer = {.acceptor = acceptor, .conn = &client->conn},
                               .place = place};
-    client->caller =
-        (struct caller){.type = &caller_type, .worker = worker, .peer = &client->peer};
+    client->downstream = (struct downstream){
+        .type = &downstream_type, .worker = worker, .peer = &client->peer};
     list_init(&client->peer.kept);
     deadline_init(&client->deadline, &worker->loop, client_time_due);
-    flow_init(&client->flow, &worker->flows, &events);
+    conn_init(&client->conn, &worker->flows, &events);
     acceptor->client_count++;
     worker->client_count++;
     acceptor_count(acceptor);
     list_append(&worker->clients, &client->link);
-    preface_peer(&client->peer, fd);
-    client->state = preface_is_due(&client->peer) ? CLIENT_PREFACE : CLIENT_IDLE;
-    flow_adopt(&client->flow, fd);
+    proxy_protocol_peer(&client->peer, fd);
+    client->state = proxy_protocol_is_due(&client->peer) ? CLIENT_PREFACE : CLIENT_IDLE;
+    conn_adopt(&client->conn, fd);
     if ((client->state != CLIENT_PREFACE && !begin_tls(client)) ||
-        !flow_read(&client->flow)) {
+        !conn_read(&client->conn)) {
         client_close(client);
         return;
     }

@@ -8,8 +8,8 @@
 #define GW_NODE_PROXY_DOWNSTREAM_CLIENT_H
 
 #include "node/proxy/downstream/acceptor.h"
-#include "node/proxy/downstream/pace.h"
-#include "node/proxy/exchange/caller.h"
+#include "node/proxy/downstream/min_body_rate.h"
+#include "node/proxy/exchange/downstream.h"
 
 struct h2_session;
 
@@ -23,7 +23,7 @@ struct h2_session;
 
 enum client_state {
     CLIENT_PREFACE,
-    CLIENT_HELLO, /* of TLS that is passed through (hello.h) */
+    CLIENT_HELLO, /* of TLS that is passed through (tls_passthrough.h) */
     CLIENT_IDLE,
     CLIENT_HEAD,
     CLIENT_EXCHANGE,
@@ -39,26 +39,26 @@ enum client_half_close {
 };
 
 struct client {
-    struct flow flow; /* first */
-    struct caller caller;
+    struct conn conn; /* first */
+    struct downstream downstream;
     struct peer peer;
     struct list_link link;
     struct client *next_free;
     struct deadline deadline;
     struct h2_session *session; /* HTTP/2; NULL: HTTP/1. Owned */
-    struct intake intake;
+    struct head_reader head_reader;
     struct block *hello;      /* its parser, of a hello in pieces; owned */
     struct block *carry;      /* read ahead; owned */
     size_t carry_at;          /* from here on it is unused */
     uint64_t linger_until_ms; /* the latest end of a lingering close; 0: not extended */
     uint64_t served;
-    struct pace pace;         /* of the body under way */
-    struct door_place *place; /* NULL: not counted */
-    uint8_t state;            /* enum client_state */
-    bool is_at_end;           /* the client said it is done sending */
-    uint8_t half_close;       /* enum client_half_close */
-    bool is_feeding;          /* client_feed is on the stack */
-    bool is_fresh;            /* its first bytes may begin HTTP/2 */
+    struct min_body_rate pace;      /* of the body under way */
+    struct conn_limit_place *place; /* NULL: not counted */
+    uint8_t state;                  /* enum client_state */
+    bool is_at_end;                 /* the client said it is done sending */
+    uint8_t half_close;             /* enum client_half_close */
+    bool is_feeding;                /* client_feed is on the stack */
+    bool is_fresh;                  /* its first bytes may begin HTTP/2 */
     /* HTTP/2 that is told to go. It opens windows while it reads, to which a closed socket
      * answers by a reset, and drops what it has not sent: so it stays until that has gone.
      */
@@ -69,9 +69,9 @@ struct client {
 /* Takes the descriptor. */
 void client_open(struct acceptor *acceptor, int fd);
 /* The connection of a caller that is one: a tunnel's is. */
-struct client *client_of_caller(struct caller *caller);
-/* Bytes as they are. FLOW_QUEUED: exchange_drained follows. */
-enum flow_result client_send(struct client *client, uv_buf_t *bufs, unsigned count);
+struct client *client_of_downstream(struct downstream *downstream);
+/* Bytes as they are. CONN_QUEUED: exchange_drained follows. */
+enum conn_result client_send(struct client *client, uv_buf_t *bufs, unsigned count);
 /* The end of a tunnel's bytes, once all have left. By TLS it may be queued as they are. */
 void client_shutdown(struct client *client);
 /* Ends with a reset, so that no answer cut short is taken for whole. */

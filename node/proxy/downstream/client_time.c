@@ -6,18 +6,18 @@
 #include "node/proxy/downstream/h2_session.h"
 #include "node/proxy/exchange/exchange.h"
 
-enum flow_result client_time_watch_stall(struct client *client, enum flow_result result)
+enum conn_result client_time_watch_stall(struct client *client, enum conn_result result)
 {
-    if (result == FLOW_QUEUED)
+    if (result == CONN_QUEUED)
         deadline_set(&client->deadline,
-                     core_after(client->caller.worker,
+                     core_after(client->downstream.worker,
                                 client->peer.acceptor->config->write_stall_ms));
     return result;
 }
 
 static bool awaits_body(const struct client *client)
 {
-    const struct exchange *exchange = client->caller.exchange;
+    const struct exchange *exchange = client->downstream.exchange;
 
     return exchange != NULL && !exchange->body_done && !exchange->is_raw &&
            exchange->phase != PHASE_TUNNEL && client->peer.acceptor->config->body_rate > 0;
@@ -25,17 +25,19 @@ static bool awaits_body(const struct client *client)
 
 static void begin_window(struct client *client)
 {
-    deadline_set(&client->deadline,
-                 core_after(client->caller.worker,
-                            pace_window_ms(client->peer.acceptor->config->body_grace_ms)));
+    deadline_set(
+        &client->deadline,
+        core_after(client->downstream.worker,
+                   min_body_rate_window_ms(client->peer.acceptor->config->body_grace_ms)));
 }
 
 void client_time_watch_body(struct client *client)
 {
     if (!awaits_body(client))
         return;
-    pace_begin(&client->pace, core_now_ms(client->caller.worker));
-    pace_add(&client->pace, client->caller.exchange->body_size); /* read with the head */
+    min_body_rate_begin(&client->pace, core_now_ms(client->downstream.worker));
+    min_body_rate_add(&client->pace,
+                      client->downstream.exchange->body_size); /* read with the head */
     if (client->deadline.due_ms == UINT64_MAX)
         begin_window(client);
 }
@@ -48,26 +50,26 @@ void client_time_watch_drained(struct client *client)
 
 void client_time_watch_half_close(struct client *client)
 {
-    const struct exchange *exchange = client->caller.exchange;
+    const struct exchange *exchange = client->downstream.exchange;
     const uint32_t wait_ms = client->peer.acceptor->config->half_close_ms;
 
     if (exchange == NULL || exchange->is_raw || exchange->phase == PHASE_TUNNEL ||
         exchange->phase == PHASE_UPLOAD || wait_ms == 0 ||
         client->half_close != HALF_CLOSE_NONE)
         return;
-    if (flow_is_writing(&client->flow)) {
+    if (conn_is_writing(&client->conn)) {
         client->half_close = HALF_CLOSE_ANSWERED;
         return;
     }
     client->half_close = HALF_CLOSE_TIMED;
-    deadline_set(&client->deadline, core_after(client->caller.worker, wait_ms));
+    deadline_set(&client->deadline, core_after(client->downstream.worker, wait_ms));
 }
 
 void client_time_linger(struct client *client)
 {
-    const uint64_t now_ms = core_now_ms(client->caller.worker);
+    const uint64_t now_ms = core_now_ms(client->downstream.worker);
 
-    if (!client->caller.has_unread_body) {
+    if (!client->downstream.has_unread_body) {
         deadline_set(&client->deadline, now_ms + CLIENT_LINGER_MS);
         return;
     }
@@ -82,7 +84,7 @@ void client_time_linger(struct client *client)
  * that is not waited for as long as ever. */
 static uint64_t idle_due_ms(const struct client *client)
 {
-    const struct worker *worker = client->caller.worker;
+    const struct worker *worker = client->downstream.worker;
     const struct acceptor *acceptor = client->peer.acceptor;
     const uint64_t due_ms = core_after(worker, acceptor->config->idle_ms);
 
@@ -96,7 +98,7 @@ static uint64_t idle_due_ms(const struct client *client)
 
 void client_time_watch_idle(struct client *client)
 {
-    client->is_untold = client->caller.worker->drain != DRAIN_NONE;
+    client->is_untold = client->downstream.worker->drain != DRAIN_NONE;
     deadline_set(&client->deadline, idle_due_ms(client));
 }
 
@@ -107,29 +109,31 @@ void client_time_dismiss(struct client *client)
         return;
     if (client->is_untold)
         deadline_set(&client->deadline, idle_due_ms(client));
-    else if (!client->is_seen_out || flow_unsent_bytes(&client->flow) == 0)
+    else if (!client->is_seen_out || conn_unsent_bytes(&client->conn) == 0)
         client_close(client);
 }
 
 /* Checks the rate of the body at the end of a window. */
 static void judge_body(struct client *client, uint64_t now_ms)
 {
-    struct exchange *exchange = client->caller.exchange;
-    const struct snapshot_listener *config = client->peer.acceptor->config;
+    struct exchange *exchange = client->downstream.exchange;
+    const struct runtime_config_listener *config = client->peer.acceptor->config;
     if (!awaits_body(client))
         return;
-    if (client->caller.is_blocked || exchange_excuses_slow_body(exchange) ||
-        client->flow.has_held)
-        pace_excuse(&client->pace);
-    pace_discount(&client->pace,
-                  pause_since_ms(&client->caller.worker->pause, client->pace.began_ms),
-                  config->body_grace_ms, now_ms);
-    client->flow.has_held = flow_is_held(&client->flow);
-    if (pace_holds(&client->pace, config->body_rate, config->body_grace_ms, now_ms)) {
+    if (client->downstream.is_blocked || exchange_excuses_slow_body(exchange) ||
+        client->conn.has_held)
+        min_body_rate_excuse(&client->pace);
+    min_body_rate_discount(
+        &client->pace,
+        pause_since_ms(&client->downstream.worker->pause, client->pace.began_ms),
+        config->body_grace_ms, now_ms);
+    client->conn.has_held = conn_is_held(&client->conn);
+    if (min_body_rate_holds(&client->pace, config->body_rate, config->body_grace_ms,
+                            now_ms)) {
         begin_window(client);
         return;
     }
-    door_count(client->peer.acceptor, DOOR_BODY_RATE);
+    conn_limit_count(client->peer.acceptor, CONN_LIMIT_BODY_RATE);
     attempt_cancel(exchange);
     exchange_fail(exchange, REASON_BODY_TOO_SLOW);
 }
@@ -137,7 +141,7 @@ static void judge_body(struct client *client, uint64_t now_ms)
 /* The request goes on while its body still moves to the upstream. */
 static void judge_half_close(struct client *client, uint64_t now_ms)
 {
-    const struct exchange *exchange = client->caller.exchange;
+    const struct exchange *exchange = client->downstream.exchange;
     const uint64_t due_ms =
         exchange->active_ms + client->peer.acceptor->config->half_close_ms;
 
@@ -152,7 +156,7 @@ static void judge_half_close(struct client *client, uint64_t now_ms)
 /* Sets the deadline again if the client has accepted bytes within `writeStall`. */
 static bool waits_for_reader(struct client *client, uint64_t now_ms)
 {
-    const uint64_t due_ms = flow_delivered_ms(&client->flow, now_ms) +
+    const uint64_t due_ms = conn_delivered_ms(&client->conn, now_ms) +
                             client->peer.acceptor->config->write_stall_ms;
 
     if (due_ms <= now_ms)
@@ -168,32 +172,32 @@ void client_time_due(struct deadline *deadline, uint64_t now_ms)
         h2_session_due(client->session, now_ms);
         return;
     }
-    if (client->state == CLIENT_EXCHANGE && !flow_is_writing(&client->flow)) {
-        if (client->half_close == HALF_CLOSE_TIMED && client->caller.exchange != NULL)
+    if (client->state == CLIENT_EXCHANGE && !conn_is_writing(&client->conn)) {
+        if (client->half_close == HALF_CLOSE_TIMED && client->downstream.exchange != NULL)
             judge_half_close(client, now_ms);
         else
             judge_body(client, now_ms);
         return;
     }
     if (client->state == CLIENT_EXCHANGE ||
-        (client->state == CLIENT_LINGER && flow_is_writing(&client->flow))) {
+        (client->state == CLIENT_LINGER && conn_is_writing(&client->conn))) {
         if (waits_for_reader(client, now_ms))
             return;
-        door_count(client->peer.acceptor, DOOR_WRITE_STALL);
+        conn_limit_count(client->peer.acceptor, CONN_LIMIT_WRITE_STALL);
         client->peer.end_reason = REASON_WRITE_STALL;
         client_abort(client);
         return;
     }
     if (client->state == CLIENT_HEAD || client->state == CLIENT_HELLO ||
         (client->state == CLIENT_IDLE && client->served == 0)) {
-        door_count(client->peer.acceptor, DOOR_HEADER_TIMEOUT);
-        flow_expire(&client->flow);
+        conn_limit_count(client->peer.acceptor, CONN_LIMIT_HEADER_TIMEOUT);
+        conn_expire(&client->conn);
         return;
     }
-    if (client->is_seen_out && flow_unsent_bytes(&client->flow) > 0 &&
+    if (client->is_seen_out && conn_unsent_bytes(&client->conn) > 0 &&
         waits_for_reader(client, now_ms))
         return;
     if (client->state == CLIENT_IDLE)
-        door_count(client->peer.acceptor, DOOR_IDLE);
+        conn_limit_count(client->peer.acceptor, CONN_LIMIT_IDLE);
     client_close(client);
 }

@@ -7,7 +7,7 @@
 #include "node/proxy/downstream/client.h"
 
 /* What was queued has to move within `writeStall`. Returns `result`. */
-enum flow_result client_time_watch_stall(struct client *client, enum flow_result result);
+enum conn_result client_time_watch_stall(struct client *client, enum conn_result result);
 /* A body is to come: looks at how fast it does, unless the deadline is in use. */
 void client_time_watch_body(struct client *client);
 /* The queue is empty, so the deadline is free again for the exchange's other limits. */

@@ -5,7 +5,7 @@
 #ifndef GW_NODE_PROXY_DOWNSTREAM_DRAIN_H
 #define GW_NODE_PROXY_DOWNSTREAM_DRAIN_H
 
-#include "node/proxy/worker/core.h"
+#include "node/proxy/worker/worker_internal.h"
 
 void drain_start(struct worker *worker, uint32_t delay_ms, uint32_t wait_ms,
                  bool is_handed_over);

@@ -25,7 +25,7 @@
 #define RAPID_RESET_MS   10u
 #define RESET_GRANTS_MAX 1000u
 
-static bool is_over(struct h2_rate *rate, struct snapshot_rate limit, uint64_t now_ms)
+static bool is_over(struct h2_rate *rate, struct runtime_config_rate limit, uint64_t now_ms)
 {
     if (limit.per_ms == 0)
         return false;
@@ -49,7 +49,7 @@ void h2_flood_end_session(struct h2_session *session, enum h2_excess excess)
 
     if (session->going == H2_ENDING)
         return;
-    counts_h2_excess(&h2_session_worker(session)->counts, excess);
+    worker_metrics_h2_excess(&h2_session_worker(session)->counts, excess);
     limit_report(h2_session_worker(session), limits[excess].kind,
                  slice_from_string(peer->acceptor->name));
     peer->end_reason = (uint8_t)limits[excess].reason;
@@ -81,7 +81,7 @@ void h2_flood_count_refusal(struct h2_session *session, int32_t id)
 {
     struct worker *worker = h2_session_worker(session);
 
-    counts_reason(&worker->counts, worker->counts.unmatched, REASON_HTTP2_STREAMS);
+    worker_metrics_reason(&worker->counts, worker->counts.unmatched, REASON_HTTP2_STREAMS);
     limit_report(worker, LIMIT_KIND_H2_STREAMS,
                  slice_from_string(session->client->peer.acceptor->name));
     h2_flood_tolerate_up_to(session, id);

@@ -136,8 +136,8 @@ static void check_frame(struct h2_session *session, int32_t id)
                                    : stream->is_reset || !stream->request_ended;
     if (may_come)
         return;
-    counts_reason(&h2_session_worker(session)->counts,
-                  h2_session_worker(session)->counts.unmatched, REASON_BAD_REQUEST);
+    worker_metrics_reason(&h2_session_worker(session)->counts,
+                          h2_session_worker(session)->counts.unmatched, REASON_BAD_REQUEST);
     nghttp2_session_terminate_session(session->nghttp2, NGHTTP2_STREAM_CLOSED);
     session->going = H2_ENDING;
 }
@@ -148,14 +148,14 @@ static int on_invalid_frame(nghttp2_session *nghttp2, const nghttp2_frame *frame
 {
     struct h2_session *session = user_data;
     struct h2_stream *stream = h2_session_stream(nghttp2, frame->hd.stream_id);
-    struct counts *counts = &h2_session_worker(session)->counts;
+    struct worker_metrics *counts = &h2_session_worker(session)->counts;
     if (frame->hd.type == NGHTTP2_HEADERS && frame->hd.stream_id > session->highest_id &&
         session->stream_count >= session->max_streams) {
         if (error_code != NGHTTP2_ERR_REFUSED_STREAM) /* that ends only the stream */
             session->client->peer.end_reason = REASON_HTTP2_STREAMS;
         h2_flood_count_refusal(session, frame->hd.stream_id);
     } else {
-        counts_reason(counts, counts->unmatched, REASON_BAD_REQUEST);
+        worker_metrics_reason(counts, counts->unmatched, REASON_BAD_REQUEST);
     }
     if (stream != NULL)
         session->in_head = session->in_head == stream ? NULL : session->in_head;
@@ -233,7 +233,7 @@ static bool write_out(struct h2_session *session)
     struct worker *worker = h2_session_worker(session);
     uv_buf_t buf = uv_buf_init(worker->h2_out, (unsigned)worker->h2_out_size);
     worker->h2_out_size = 0;
-    return flow_send(&session->client->flow, &buf, 1, NULL) != FLOW_FAILED;
+    return conn_send(&session->client->conn, &buf, 1, NULL) != CONN_FAILED;
 }
 
 /* Writes `http2.streams` into the first entry of the first frame, which is SETTINGS (RFC
@@ -270,7 +270,7 @@ static bool gather_frames(struct h2_session *session)
             return true;
         if (!write_out(session))
             return false;
-        if (flow_is_writing(&session->client->flow))
+        if (conn_is_writing(&session->client->conn))
             return true; /* the rest once it is not */
     }
 }
@@ -288,7 +288,7 @@ static void flush(struct h2_session *session)
     struct client *client = session->client;
 
     list_remove(&session->in_flush);
-    if (!flow_is_writing(&client->flow)) {
+    if (!conn_is_writing(&client->conn)) {
         bool is_fine = gather_frames(session);
         if (!is_fine) {
             h2_session_worker(session)->h2_out_size = 0;
@@ -337,8 +337,8 @@ static bool feed(struct h2_session *session, struct slice data)
     if (used == NGHTTP2_ERR_FLOODED) {
         h2_flood_end_session(session, H2_EXCESS_CONTROL);
     } else if (used < 0) {
-        struct counts *counts = &h2_session_worker(session)->counts;
-        counts_reason(counts, counts->unmatched, REASON_BAD_REQUEST);
+        struct worker_metrics *counts = &h2_session_worker(session)->counts;
+        worker_metrics_reason(counts, counts->unmatched, REASON_BAD_REQUEST);
         client_close(session->client);
         return false;
     }
@@ -400,12 +400,12 @@ static bool awaits_head(const struct h2_session *session)
 void h2_session_rearm(struct h2_session *session)
 {
     struct client *client = session->client;
-    const struct snapshot_listener *config = h2_session_config(session);
+    const struct runtime_config_listener *config = h2_session_config(session);
     struct worker *worker = h2_session_worker(session);
     uint64_t due_ms = UINT64_MAX;
 
     client->state = session->stream_count == 0 ? CLIENT_IDLE : CLIENT_EXCHANGE;
-    if (flow_is_writing(&client->flow) || session->pending_count > 0) {
+    if (conn_is_writing(&client->conn) || session->pending_count > 0) {
         if (session->stall_due_ms == 0)
             session->stall_due_ms = core_after(worker, config->write_stall_ms);
         due_ms = session->stall_due_ms;
@@ -442,14 +442,14 @@ static void look_for_stalls(struct h2_session *session, uint64_t now_ms)
 {
     struct client *client = session->client;
     const uint32_t stall_ms = h2_session_config(session)->write_stall_ms;
-    const uint64_t delivered_ms = flow_delivered_ms(&client->flow, now_ms);
-    const bool is_socket_empty = flow_unsent_bytes(&client->flow) == 0;
+    const uint64_t delivered_ms = conn_delivered_ms(&client->conn, now_ms);
+    const bool is_socket_empty = conn_unsent_bytes(&client->conn) == 0;
     uint64_t oldest_ms = now_ms;
 
-    if (flow_is_writing(&client->flow))
+    if (conn_is_writing(&client->conn))
         oldest_ms = delivered_ms > session->data_ms ? delivered_ms : session->data_ms;
     if (oldest_ms + stall_ms <= now_ms) {
-        door_count(client->peer.acceptor, DOOR_WRITE_STALL);
+        conn_limit_count(client->peer.acceptor, CONN_LIMIT_WRITE_STALL);
         client->peer.end_reason = REASON_WRITE_STALL;
         client_abort(client);
         return;
@@ -460,8 +460,8 @@ static void look_for_stalls(struct h2_session *session, uint64_t now_ms)
             continue;
         const uint64_t moved_ms = stream_progress_ms(stream, delivered_ms, is_socket_empty);
         if (moved_ms + stall_ms <= now_ms) {
-            door_count(client->peer.acceptor, DOOR_WRITE_STALL);
-            stream->caller.end_reason = REASON_WRITE_STALL;
+            conn_limit_count(client->peer.acceptor, CONN_LIMIT_WRITE_STALL);
+            stream->downstream.end_reason = REASON_WRITE_STALL;
             h2_stream_reset(stream, NGHTTP2_CANCEL);
         } else if (moved_ms < oldest_ms) {
             oldest_ms = moved_ms;
@@ -482,8 +482,9 @@ void h2_session_due(struct h2_session *session, uint64_t now_ms)
         h2_session_rearm(session); /* it came in this turn, whose flush is still to come */
     } else {
         /* Idle too long, or a head that does not end, or does not come at all. */
-        door_count(session->client->peer.acceptor,
-                   awaits_head(session) ? DOOR_HEADER_TIMEOUT : DOOR_IDLE);
+        conn_limit_count(session->client->peer.acceptor, awaits_head(session)
+                                                             ? CONN_LIMIT_HEADER_TIMEOUT
+                                                             : CONN_LIMIT_IDLE);
         session->client->peer.end_reason = REASON_HEADER_TIMEOUT; /* idle: no requests */
         /* A slow reader may still be receiving its last response. */
         session->client->is_seen_out |= !awaits_head(session);
@@ -509,8 +510,8 @@ void h2_session_drain(struct h2_session *session)
 
 bool h2_session_open(struct client *client)
 {
-    struct worker *worker = client->caller.worker;
-    const struct snapshot_listener *config = client->peer.acceptor->config;
+    struct worker *worker = client->downstream.worker;
+    const struct runtime_config_listener *config = client->peer.acceptor->config;
     struct h2_session *session = worker->free_h2_sessions;
     uint32_t window = (uint32_t)config->h2_stream_window;
     int32_t connection_window = (int32_t)config->h2_connection_window;

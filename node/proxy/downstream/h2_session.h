@@ -9,7 +9,7 @@
 #define GW_NODE_PROXY_DOWNSTREAM_H2_SESSION_H
 
 #include "node/proxy/downstream/client.h"
-#include "node/proxy/worker/core.h"
+#include "node/proxy/worker/worker_internal.h"
 
 #include <nghttp2/nghttp2.h>
 
@@ -71,10 +71,10 @@ struct h2_session {
 
 static inline struct worker *h2_session_worker(const struct h2_session *session)
 {
-    return session->client->caller.worker;
+    return session->client->downstream.worker;
 }
 
-static inline const struct snapshot_listener *
+static inline const struct runtime_config_listener *
 h2_session_config(const struct h2_session *session)
 {
     return session->client->peer.acceptor->config;

@@ -3,21 +3,21 @@
 #include "node/proxy/downstream/h2_stream.h"
 
 #include "node/proxy/attempt/attempt.h"
+#include "node/proxy/exchange/body_stream.h"
 #include "node/proxy/exchange/exchange.h"
-#include "node/proxy/exchange/relay.h"
-#include "node/proxy/exchange/reply.h"
+#include "node/proxy/exchange/local_reply.h"
 #include "node/proxy/exchange/trailers.h"
 
 #include <stdlib.h>
 
-static struct h2_stream *stream_of(struct caller *caller)
+static struct h2_stream *stream_of(struct downstream *downstream)
 {
-    return container_of(caller, struct h2_stream, caller);
+    return container_of(downstream, struct h2_stream, downstream);
 }
 
 static struct worker *worker_of(const struct h2_stream *stream)
 {
-    return stream->caller.worker;
+    return stream->downstream.worker;
 }
 
 static nghttp2_session *nghttp2_of(const struct h2_stream *stream)
@@ -25,18 +25,18 @@ static nghttp2_session *nghttp2_of(const struct h2_stream *stream)
     return stream->session->nghttp2;
 }
 
-static const struct snapshot_listener *config_of(const struct h2_stream *stream)
+static const struct runtime_config_listener *config_of(const struct h2_stream *stream)
 {
-    return stream->caller.peer->acceptor->config;
+    return stream->downstream.peer->acceptor->config;
 }
 
 /* ---- the body ---- */
 
 /* The window opens for what the exchange has taken, once there is memory for more. */
-static void open_window(struct valve_wait *wait)
+static void open_window(struct backpressure_wait *wait)
 {
     struct h2_stream *stream = container_of(wait, struct h2_stream, window);
-    if (stream->owed == 0 || !valve_admits(&worker_of(stream)->valve, wait))
+    if (stream->owed == 0 || !backpressure_admits(&worker_of(stream)->backpressure, wait))
         return;
     nghttp2_session_consume(nghttp2_of(stream), stream->id, stream->owed);
     stream->owed = 0;
@@ -72,7 +72,8 @@ static void release_window(struct h2_stream *stream)
 
 static void consume(struct h2_stream *stream, size_t size)
 {
-    if (!stream->request_ended && !stream->awaits_end && stream->caller.exchange != NULL)
+    if (!stream->request_ended && !stream->awaits_end &&
+        stream->downstream.exchange != NULL)
         grow_window(stream, size);
     stream->owed += size;
     open_window(&stream->window);
@@ -82,7 +83,7 @@ static void consume(struct h2_stream *stream, size_t size)
 static void forget_window(struct h2_stream *stream)
 {
     release_window(stream);
-    valve_leave(&worker_of(stream)->valve, &stream->window);
+    backpressure_leave(&worker_of(stream)->backpressure, &stream->window);
     if (stream->owed > 0)
         nghttp2_session_consume_connection(nghttp2_of(stream), stream->owed);
     stream->owed = 0;
@@ -106,7 +107,7 @@ static void drop_carry(struct h2_stream *stream)
 /* A grown window holds hundreds of blocks, so the chain is not walked for each frame. */
 static bool keep(struct h2_stream *stream, struct slice data)
 {
-    struct blocks *blocks = &worker_of(stream)->blocks;
+    struct buffer_pool *blocks = &worker_of(stream)->blocks;
     while (data.size > 0) {
         if (stream->carry == NULL || block_room(stream->carry_last) == 0) {
             struct block *next =
@@ -130,8 +131,8 @@ static bool keep(struct h2_stream *stream, struct slice data)
 
 static bool takes_body(const struct h2_stream *stream)
 {
-    const struct exchange *exchange = stream->caller.exchange;
-    return exchange != NULL && !stream->caller.is_blocked && !exchange->body_done &&
+    const struct exchange *exchange = stream->downstream.exchange;
+    return exchange != NULL && !stream->downstream.is_blocked && !exchange->body_done &&
            exchange->phase != PHASE_FLUSH;
 }
 
@@ -139,7 +140,7 @@ static bool takes_body(const struct h2_stream *stream)
 static void give(struct h2_stream *stream, struct slice *data)
 {
     size_t before = data->size;
-    exchange_body(stream->caller.exchange, data);
+    exchange_body(stream->downstream.exchange, data);
     consume(stream, before - data->size);
 }
 
@@ -160,10 +161,10 @@ static void feed(struct h2_stream *stream)
         stream->carry = block->next;
         stream->carry_at = 0;
         if (stream->request_ended && stream->carry == NULL)
-            exchange_body_ends(stream->caller.exchange);
+            exchange_body_ends(stream->downstream.exchange);
         give(stream, &data);
         data.size += withheld;
-        if (data.size > 0 && stream->caller.exchange != NULL) {
+        if (data.size > 0 && stream->downstream.exchange != NULL) {
             block->next = stream->carry;
             stream->carry = block;
             stream->carry_at = block->size - data.size;
@@ -175,7 +176,7 @@ static void feed(struct h2_stream *stream)
     }
     if (stream->carry == NULL && stream->request_ended && takes_body(stream)) {
         struct slice none = {"", 0};
-        exchange_body_ends(stream->caller.exchange);
+        exchange_body_ends(stream->downstream.exchange);
         give(stream, &none);
     }
     if (stream->carry == NULL && stream->request_ended)
@@ -190,28 +191,28 @@ static void feed(struct h2_stream *stream)
 static bool is_held(const struct h2_stream *stream)
 {
     return !stream->awaits_end &&
-           (stream->caller.is_blocked || stream->carry != NULL ||
+           (stream->downstream.is_blocked || stream->carry != NULL ||
             nghttp2_session_get_local_window_size(nghttp2_of(stream)) <= 0);
 }
 
 static void begin_window(struct h2_stream *stream, uint64_t now_ms)
 {
     if (is_held(stream))
-        pace_excuse(&stream->pace);
+        min_body_rate_excuse(&stream->pace);
     deadline_set(&stream->deadline,
-                 now_ms + pace_window_ms(config_of(stream)->body_grace_ms));
+                 now_ms + min_body_rate_window_ms(config_of(stream)->body_grace_ms));
 }
 
 /* A call of gRPC may well have nothing to say for a while: `idle` and its own deadline
  * bound that. */
 static void watch_body(struct h2_stream *stream)
 {
-    const struct exchange *exchange = stream->caller.exchange;
+    const struct exchange *exchange = stream->downstream.exchange;
     const uint64_t now_ms = core_now_ms(worker_of(stream));
     if (exchange == NULL || exchange->body_done || exchange->is_grpc ||
         config_of(stream)->body_rate == 0)
         return;
-    pace_begin(&stream->pace, now_ms);
+    min_body_rate_begin(&stream->pace, now_ms);
     begin_window(stream, now_ms);
 }
 
@@ -219,7 +220,7 @@ static void watch_body(struct h2_stream *stream)
 static void on_window(struct deadline *deadline, uint64_t now_ms)
 {
     struct h2_stream *stream = container_of(deadline, struct h2_stream, deadline);
-    struct exchange *exchange = stream->caller.exchange;
+    struct exchange *exchange = stream->downstream.exchange;
     if (stream->is_answered && exchange == NULL) {
         if (!stream->request_ended)
             h2_stream_reset(stream, NGHTTP2_NO_ERROR);
@@ -229,24 +230,24 @@ static void on_window(struct deadline *deadline, uint64_t now_ms)
         return;
     if (is_held(stream) || exchange_excuses_slow_body(exchange) ||
         stream->session->shut_ms >= stream->pace.began_ms)
-        pace_excuse(&stream->pace);
-    pace_discount(&stream->pace,
-                  pause_since_ms(&exchange->worker->pause, stream->pace.began_ms),
-                  config_of(stream)->body_grace_ms, now_ms);
-    if (pace_holds(&stream->pace, config_of(stream)->body_rate,
-                   config_of(stream)->body_grace_ms, now_ms)) {
+        min_body_rate_excuse(&stream->pace);
+    min_body_rate_discount(&stream->pace,
+                           pause_since_ms(&exchange->worker->pause, stream->pace.began_ms),
+                           config_of(stream)->body_grace_ms, now_ms);
+    if (min_body_rate_holds(&stream->pace, config_of(stream)->body_rate,
+                            config_of(stream)->body_grace_ms, now_ms)) {
         begin_window(stream, now_ms);
         return;
     }
-    door_count(stream->caller.peer->acceptor, DOOR_BODY_RATE);
+    conn_limit_count(stream->downstream.peer->acceptor, CONN_LIMIT_BODY_RATE);
     attempt_cancel(exchange);
     exchange_fail(exchange, REASON_BODY_TOO_SLOW);
 }
 
 void h2_stream_data(struct h2_stream *stream, struct slice data)
 {
-    struct exchange *exchange = stream->caller.exchange;
-    pace_add(&stream->pace, data.size);
+    struct exchange *exchange = stream->downstream.exchange;
+    min_body_rate_add(&stream->pace, data.size);
     /* With the last byte of its length the upstream acts on a request, which one byte more
      * makes malformed (RFC 9113 §8.1.1). So the last piece waits, at the cost of a copy. */
     if (stream->length_left > 0 && data.size <= stream->length_left) {
@@ -261,7 +262,7 @@ void h2_stream_data(struct h2_stream *stream, struct slice data)
         while (data.size > 0 && takes_body(stream))
             give(stream, &data);
         stream->is_feeding = false;
-        exchange = stream->caller.exchange;
+        exchange = stream->downstream.exchange;
     }
     if (data.size == 0)
         return;
@@ -269,7 +270,7 @@ void h2_stream_data(struct h2_stream *stream, struct slice data)
         nghttp2_session_consume_connection(nghttp2_of(stream), data.size);
         return;
     }
-    pace_excuse(&stream->pace);
+    min_body_rate_excuse(&stream->pace);
     if (nghttp2_session_get_local_window_size(nghttp2_of(stream)) <= 0)
         stream->session->shut_ms = core_now_ms(worker_of(stream));
     if (!keep(stream, data)) {
@@ -289,8 +290,8 @@ void h2_stream_end(struct h2_stream *stream)
 
 void h2_stream_field(struct h2_stream *stream, struct slice name, struct slice value)
 {
-    struct blocks *blocks = &worker_of(stream)->blocks;
-    const struct snapshot_listener *config = config_of(stream);
+    struct buffer_pool *blocks = &worker_of(stream)->blocks;
+    const struct runtime_config_listener *config = config_of(stream);
     size_t size = name.size + value.size;
 
     stream->decoded_bytes += size + 4; /* as a line of HTTP/1 */
@@ -326,7 +327,7 @@ static void forget_head(struct h2_stream *stream)
 
 static void take_trailers(struct h2_stream *stream)
 {
-    struct exchange *exchange = stream->caller.exchange;
+    struct exchange *exchange = stream->downstream.exchange;
     struct slice lines;
     bool is_right =
         !stream->is_over_limit && h2_head_trailers(&stream->fields, false, &lines);
@@ -357,15 +358,16 @@ void h2_stream_head(struct h2_stream *stream, bool is_end)
                                  !is_end);
     stream->request_ended = is_end;
     if (result == H1_BAD) {
-        counts_reason(&worker->counts, worker->counts.unmatched, REASON_BAD_REQUEST);
+        worker_metrics_reason(&worker->counts, worker->counts.unmatched,
+                              REASON_BAD_REQUEST);
         h2_stream_reset(stream, NGHTTP2_PROTOCOL_ERROR);
     } else if (result != H1_DONE) {
-        reply_malformed(&stream->caller, (unsigned)h1_result_http_status(result),
-                        reason_from_word(h1_result_reason(result)));
+        local_reply_malformed(&stream->downstream, (unsigned)h1_result_http_status(result),
+                              reason_from_word(h1_result_reason(result)));
     } else {
         if (message->framing == HTTP_FRAMING_LENGTH)
             stream->length_left = message->content_length;
-        exchange_begin(&stream->caller, message, &rest);
+        exchange_begin(&stream->downstream, message, &rest);
         watch_body(stream);
     }
     forget_head(stream);
@@ -455,7 +457,7 @@ static ssize_t read_answer(nghttp2_session *nghttp2, int32_t id, uint8_t *buf,
 
 size_t h2_stream_take(struct h2_stream *stream, char *to, size_t size)
 {
-    struct blocks *blocks = &worker_of(stream)->blocks;
+    struct buffer_pool *blocks = &worker_of(stream)->blocks;
     size_t taken = 0;
     stream->moved_ms = stream->session->data_ms = core_now_ms(worker_of(stream));
     stream->is_delivered = false;
@@ -480,7 +482,7 @@ size_t h2_stream_take(struct h2_stream *stream, char *to, size_t size)
 
 static bool append(struct h2_stream *stream, struct slice data)
 {
-    struct blocks *blocks = &worker_of(stream)->blocks;
+    struct buffer_pool *blocks = &worker_of(stream)->blocks;
     if (data.size > 0 && stream->out_bytes == 0) {
         stream->session->pending_count++;
         stream->moved_ms = core_now_ms(worker_of(stream));
@@ -517,35 +519,36 @@ static bool keep_lines(struct h2_stream *stream, struct slice end)
                         slice_sub(end, frame, end.size - frame - 2));
 }
 
-static enum flow_result send_answer(struct caller *caller, struct gather *gather)
+static enum conn_result send_answer(struct downstream *downstream,
+                                    struct send_vec *send_vec)
 {
-    struct h2_stream *stream = stream_of(caller);
+    struct h2_stream *stream = stream_of(downstream);
 
     if (stream->is_reset || stream->session->going == H2_ENDING)
-        return FLOW_FAILED;
-    for (unsigned i = GATHER_PIECES; i < gather->count; i++)
-        if (!append(stream, slice_of(gather->bufs[i].base, gather->bufs[i].len)))
-            return FLOW_FAILED;
-    if (gather->is_last) {
-        if (!keep_lines(stream, gather->end))
-            return FLOW_FAILED;
+        return CONN_FAILED;
+    for (unsigned i = SEND_VEC_PIECES; i < send_vec->count; i++)
+        if (!append(stream, slice_of(send_vec->bufs[i].base, send_vec->bufs[i].len)))
+            return CONN_FAILED;
+    if (send_vec->is_last) {
+        if (!keep_lines(stream, send_vec->end))
+            return CONN_FAILED;
         stream->answer_ended = true;
     }
-    if (gather->head.size > 0) {
-        bool is_all = gather->is_last && gather->bytes == 0 && stream->lines == NULL;
-        if (!submit_head(stream, gather->head, is_all))
-            return FLOW_FAILED;
+    if (send_vec->head.size > 0) {
+        bool is_all = send_vec->is_last && send_vec->bytes == 0 && stream->lines == NULL;
+        if (!submit_head(stream, send_vec->head, is_all))
+            return CONN_FAILED;
     } else if (stream->is_deferred) {
         stream->is_deferred = false;
         nghttp2_session_resume_data(nghttp2_of(stream), stream->id);
     }
     h2_session_wants_flush(stream->session);
     if (stream->out_bytes < H2_STREAM_FULL_BYTES)
-        return FLOW_SENT;
+        return CONN_SENT;
     if (!stream->is_waiting)
         list_append(&stream->session->waiting, &stream->in_waiting);
     stream->is_waiting = true;
-    return FLOW_QUEUED;
+    return CONN_QUEUED;
 }
 
 void h2_stream_drained(struct h2_stream *stream)
@@ -554,20 +557,21 @@ void h2_stream_drained(struct h2_stream *stream)
         return;
     stream->is_waiting = false;
     list_remove(&stream->in_waiting);
-    if (stream->caller.exchange != NULL)
-        exchange_drained(stream->caller.exchange);
+    if (stream->downstream.exchange != NULL)
+        exchange_drained(stream->downstream.exchange);
 }
 
-static bool is_writing(const struct caller *caller)
+static bool is_writing(const struct downstream *downstream)
 {
-    return container_of((struct caller *)(uintptr_t)caller, struct h2_stream, caller)
+    return container_of((struct downstream *)(uintptr_t)downstream, struct h2_stream,
+                        downstream)
         ->is_waiting;
 }
 
-static void unblock(struct caller *caller)
+static void unblock(struct downstream *downstream)
 {
-    caller->is_blocked = false;
-    feed(stream_of(caller));
+    downstream->is_blocked = false;
+    feed(stream_of(downstream));
 }
 
 /* ---- the end ---- */
@@ -577,7 +581,8 @@ static void unblock(struct caller *caller)
  */
 static void linger(struct h2_stream *stream)
 {
-    if (stream->is_answered && !stream->request_ended && stream->caller.exchange == NULL)
+    if (stream->is_answered && !stream->request_ended &&
+        stream->downstream.exchange == NULL)
         deadline_set(&stream->deadline, stream->answered_ms + CLIENT_LINGER_MS);
 }
 
@@ -589,22 +594,22 @@ void h2_stream_answered(struct h2_stream *stream)
     linger(stream);
 }
 
-static void done(struct caller *caller)
+static void done(struct downstream *downstream)
 {
-    struct h2_stream *stream = stream_of(caller);
-    struct worker *worker = caller->worker;
-    caller->is_blocked = false;
+    struct h2_stream *stream = stream_of(downstream);
+    struct worker *worker = downstream->worker;
+    downstream->is_blocked = false;
     drop_carry(stream);
     linger(stream);
     stream->session->client->served++;
     if (worker->drain != DRAIN_NONE || worker->is_on_leave ||
-        caller->peer->acceptor->is_closing)
+        downstream->peer->acceptor->is_closing)
         h2_session_drain(stream->session);
 }
 
 void h2_stream_reset(struct h2_stream *stream, uint32_t error_code)
 {
-    struct exchange *exchange = stream->caller.exchange;
+    struct exchange *exchange = stream->downstream.exchange;
     if (stream->is_reset)
         return;
     stream->is_reset = true;
@@ -616,12 +621,12 @@ void h2_stream_reset(struct h2_stream *stream, uint32_t error_code)
     h2_session_wants_flush(stream->session);
 }
 
-static void abort_answer(struct caller *caller)
+static void abort_answer(struct downstream *downstream)
 {
-    h2_stream_reset(stream_of(caller), NGHTTP2_INTERNAL_ERROR);
+    h2_stream_reset(stream_of(downstream), NGHTTP2_INTERNAL_ERROR);
 }
 
-static const struct caller_type caller_type = {
+static const struct downstream_type downstream_type = {
     .protocol = {"HTTP/2", 6},
     .send = send_answer,
     .is_writing = is_writing,
@@ -633,7 +638,7 @@ static const struct caller_type caller_type = {
 
 struct h2_stream *h2_stream_open(struct h2_session *session, int32_t id)
 {
-    struct worker *worker = session->client->caller.worker;
+    struct worker *worker = session->client->downstream.worker;
     struct h2_stream *stream = worker->free_h2_streams;
     if (stream != NULL) {
         worker->free_h2_streams = stream->next_free;
@@ -645,8 +650,8 @@ struct h2_stream *h2_stream_open(struct h2_session *session, int32_t id)
     }
     *stream =
         (struct h2_stream){.session = session, .id = id, .window = {.go_on = open_window}};
-    stream->caller = (struct caller){
-        .type = &caller_type, .worker = worker, .peer = &session->client->peer};
+    stream->downstream = (struct downstream){
+        .type = &downstream_type, .worker = worker, .peer = &session->client->peer};
     stream->opened_ms = core_now_ms(worker);
     h2_fields_init(&stream->fields, NULL, 0);
     deadline_init(&stream->deadline, &worker->loop, on_window);
@@ -659,7 +664,7 @@ struct h2_stream *h2_stream_open(struct h2_session *session, int32_t id)
  * what a slow upstream has not read yet, which is at most the stream's window. */
 static void hand_over_body(struct h2_stream *stream)
 {
-    struct exchange *exchange = stream->caller.exchange;
+    struct exchange *exchange = stream->downstream.exchange;
     size_t at = stream->carry_at;
     bool is_held = true;
 
@@ -670,12 +675,12 @@ static void hand_over_body(struct h2_stream *stream)
          block = block->next) {
         if (block->next == NULL)
             exchange_body_ends(exchange);
-        is_held = relay_hold_rest(exchange, slice_from(block_slice(block), at));
+        is_held = body_stream_hold_rest(exchange, slice_from(block_slice(block), at));
         at = 0;
     }
     if (stream->carry == NULL) {
         exchange_body_ends(exchange);
-        is_held = relay_hold_rest(exchange, SLICE(""));
+        is_held = body_stream_hold_rest(exchange, SLICE(""));
     }
     if (is_held)
         return;
@@ -692,8 +697,8 @@ void h2_stream_close(struct h2_stream *stream)
     struct worker *worker = worker_of(stream);
     stream->is_reset = true;
     hand_over_body(stream);
-    if (stream->caller.exchange != NULL)
-        exchange_client_gone(stream->caller.exchange);
+    if (stream->downstream.exchange != NULL)
+        exchange_client_gone(stream->downstream.exchange);
     drop_carry(stream);
     forget_window(stream);
     forget_head(stream);

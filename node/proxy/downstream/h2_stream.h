@@ -1,4 +1,4 @@
-/* A stream of HTTP/2: one request, and who asked for it (caller.h).
+/* A stream of HTTP/2: one request, and who asked for it (downstream.h).
  *
  * Of its answer it holds what flow control does not let go yet, up to a limit, above
  * which the upstream is read no more; of its body what the exchange does not take,
@@ -9,7 +9,7 @@
 
 #include "http/h2_head.h"
 #include "node/proxy/downstream/h2_session.h"
-#include "node/proxy/downstream/pace.h"
+#include "node/proxy/downstream/min_body_rate.h"
 #include "node/proxy/io/h2_window.h"
 
 /* Of an answer: above this its source waits, at the lower one it goes on. */
@@ -17,7 +17,7 @@
 #define H2_STREAM_LOW_BYTES  ((size_t)16 << 10)
 
 struct h2_stream {
-    struct caller caller;
+    struct downstream downstream;
     struct h2_session *session;
     struct list_link link;
     struct list_link in_waiting;
@@ -34,15 +34,15 @@ struct h2_stream {
     size_t carry_at;          /* of its first */
     uint64_t length_left;     /* of a length that was told: what has not come yet */
     size_t owed;              /* taken by the exchange; its window is not opened yet */
-    struct valve_wait window; /* for that */
+    struct backpressure_wait window; /* for that */
     struct h2_window growth;
     bool is_over_limit; /* the head */
     bool has_head;      /* what comes now are trailers */
     bool request_ended; /* END_STREAM has come */
     bool awaits_end;    /* all of that length has come, END_STREAM has not */
     bool is_feeding;
-    struct pace pace;         /* of the body that comes */
-    struct deadline deadline; /* the end of its window */
+    struct min_body_rate pace; /* of the body that comes */
+    struct deadline deadline;  /* the end of its window */
 
     /* Out. */
     struct block *out; /* chain of what is not in frames yet; owned */

@@ -1,28 +1,28 @@
 /* An exchange from its allocation to its release: the request body and the end.
  * exchange_begin.c starts it, and exchange_time.c has its timeouts. */
-#include "node/proxy/exchange/exchange_inner.h"
+#include "node/proxy/exchange/exchange_internal.h"
 
 #include "base/hash.h"
-#include "base/instant.h"
-#include "node/proxy/attempt/admission.h"
+#include "base/time.h"
 #include "node/proxy/attempt/attempt.h"
-#include "node/proxy/attempt/detour.h"
-#include "node/proxy/attempt/gate.h"
-#include "node/proxy/attempt/guest.h"
+#include "node/proxy/attempt/breaker_check.h"
+#include "node/proxy/attempt/bulkhead_queue.h"
 #include "node/proxy/attempt/hedge.h"
-#include "node/proxy/exchange/access.h"
-#include "node/proxy/exchange/answer.h"
+#include "node/proxy/attempt/peer_relay_in.h"
+#include "node/proxy/attempt/peer_relay_out.h"
+#include "node/proxy/exchange/access_format.h"
+#include "node/proxy/exchange/body_stream.h"
 #include "node/proxy/exchange/exchange_time.h"
-#include "node/proxy/exchange/relay.h"
-#include "node/proxy/exchange/reply.h"
+#include "node/proxy/exchange/local_reply.h"
 #include "node/proxy/exchange/request_buffer.h"
+#include "node/proxy/exchange/response.h"
 #include "node/proxy/exchange/tracing.h"
 #include "node/proxy/exchange/tunnel.h"
 #include "node/proxy/exchange/upload.h"
 #include "node/proxy/filters/ban.h"
 #include "node/proxy/filters/compress.h"
+#include "node/proxy/filters/forward_auth.h"
 #include "node/proxy/filters/in_flight.h"
-#include "node/proxy/filters/inquiry.h"
 #include "node/proxy/filters/mirror.h"
 #include "node/proxy/filters/password_check.h"
 #include "node/proxy/filters/rate_wait.h"
@@ -31,9 +31,9 @@
 
 /* ---- memory ---- */
 
-struct exchange *exchange_take(struct caller *caller)
+struct exchange *exchange_take(struct downstream *downstream)
 {
-    struct worker *worker = caller->worker;
+    struct worker *worker = downstream->worker;
     struct exchange *exchange = worker->free_exchanges;
     if (exchange != NULL) {
         worker->free_exchanges = exchange->next_free;
@@ -50,19 +50,19 @@ struct exchange *exchange_take(struct caller *caller)
     size_t kept = offsetof(struct exchange, phase);
     memset((char *)exchange + kept, 0, sizeof *exchange - kept);
     exchange->worker = worker;
-    exchange->caller = caller;
-    exchange->serving = serving_pin(caller->peer->acceptor->serving);
+    exchange->downstream = downstream;
+    exchange->serving = worker_config_pin(downstream->peer->acceptor->serving);
     exchange->plan = NULL;
     exchange->route = worker->counts.unmatched;
     exchange->next_free = NULL;
     exchange->total_due_ms = exchange->try_due_ms = exchange->hedge_due_ms = UINT64_MAX;
     exchange->grpc_due_ms = UINT64_MAX;
     exchange->phase = PHASE_WAIT;
-    exchange->consumer = peer_subject(caller->peer);
-    exchange->started_us = flow_desk_read_clock(&worker->flows);
+    exchange->consumer = peer_subject(downstream->peer);
+    exchange->started_us = io_batch_read_clock(&worker->flows);
     pause_check(worker, &worker->pause, exchange->started_us / 1000);
     overload_note(&worker->overload, exchange->started_us, core_now_ms(worker));
-    caller->exchange = exchange;
+    downstream->exchange = exchange;
     worker->exchange_count++;
     worker->exchanges_begun++;
     return exchange;
@@ -72,21 +72,21 @@ void exchange_release_slots(struct exchange *exchange)
 {
     password_check_drop(exchange);
     rate_wait_drop(exchange);
-    inquiry_drop(exchange);
+    forward_auth_drop(exchange);
     mirror_drop(exchange);
     hedge_cancel(exchange);
     compress_drop(exchange);
-    admission_leave(exchange);
-    gate_leave(exchange);
+    breaker_check_leave(exchange);
+    bulkhead_queue_leave(exchange);
     in_flight_leave(exchange);
-    guest_leave(exchange);
-    detour_end(exchange);
+    peer_relay_in_leave(exchange);
+    peer_relay_out_end(exchange);
     if (exchange->is_retrying)
         retry_budget_give(&exchange->service->live->budget);
     if (exchange->is_in_budget)
         retry_budget_leave(&exchange->service->live->budget);
     exchange->is_retrying = exchange->is_in_budget = false;
-    held_drop(&exchange->held, &exchange->worker->blocks);
+    body_buffer_drop(&exchange->held, &exchange->worker->blocks);
 }
 
 void exchange_release(struct exchange *exchange)
@@ -97,11 +97,11 @@ void exchange_release(struct exchange *exchange)
     block_give(&worker->blocks, exchange->answer_trailers);
     exchange->body_trailers = exchange->answer_trailers = NULL;
     deadline_set(&exchange->deadline, UINT64_MAX);
-    serving_unpin(exchange->serving);
+    worker_config_unpin(exchange->serving);
     arena_reset(&exchange->arena);
     exchange->phase = PHASE_FREE;
-    exchange->caller->exchange = NULL;
-    exchange->caller = NULL;
+    exchange->downstream->exchange = NULL;
+    exchange->downstream = NULL;
     exchange->next_free = worker->free_exchanges;
     worker->free_exchanges = exchange;
     worker->exchange_count--;
@@ -121,25 +121,26 @@ void exchange_free_all(struct worker *worker)
 /* ---- the end ---- */
 
 /* Of a client: his address was noted when the call was routed (ban.c). */
-static void feel_pulse(const struct exchange *exchange, uint64_t took_us)
+static void feel_route_stat(const struct exchange *exchange, uint64_t took_us)
 {
     const struct plan *plan = exchange->plan;
 
-    if (plan == NULL || plan->pulse == 0)
+    if (plan == NULL || plan->route_stat == 0)
         return;
     const uint64_t paused_us =
         1000 * pause_since_ms(&exchange->worker->pause, exchange->started_us / 1000);
     took_us -= paused_us < took_us ? paused_us : took_us;
-    pulses_add(&exchange->worker->ledger->pulses, plan->pulse, exchange->status, took_us,
-               hash_keyed(slice_of((const char *)exchange->client_ip,
-                                   exchange->is_client_ip6 ? 8 : 4)));
+    route_stats_add(&exchange->worker->shared_counters->route_stats, plan->route_stat,
+                    exchange->status, took_us,
+                    hash_keyed(slice_of((const char *)exchange->client_ip,
+                                        exchange->is_client_ip6 ? 8 : 4)));
     /* For the client, a failed auth service or owner of a limit is a server error. */
     if (exchange->is_watched && exchange->reason != REASON_BANNED)
-        pulses_add_client(&exchange->worker->ledger->pulses, plan->pulse,
-                          exchange->is_auth_unavailable || exchange->is_rate_undecided
-                              ? 503
-                              : exchange->status,
-                          took_us, exchange->client_ip, exchange->is_client_ip6);
+        route_stats_add_client(
+            &exchange->worker->shared_counters->route_stats, plan->route_stat,
+            exchange->is_auth_unavailable || exchange->is_rate_undecided ? 503
+                                                                         : exchange->status,
+            took_us, exchange->client_ip, exchange->is_client_ip6);
 }
 
 void exchange_count_for_bans(struct exchange *exchange)
@@ -153,13 +154,13 @@ void exchange_count_for_bans(struct exchange *exchange)
 static void count_as_lost(const struct exchange *exchange)
 {
     if (!exchange->is_guest)
-        failure_times_add(&exchange->worker->ledger->failure_times,
+        failure_times_add(&exchange->worker->shared_counters->failure_times,
                           exchange->started_us / 1000);
 }
 
 void exchange_account(struct exchange *exchange)
 {
-    struct counts *counts = &exchange->worker->counts;
+    struct worker_metrics *counts = &exchange->worker->counts;
     if (exchange->is_accounted)
         return;
     exchange->is_accounted = true;
@@ -169,21 +170,22 @@ void exchange_account(struct exchange *exchange)
     if (exchange->reason != REASON_NONE)
         limit_report_exchange(exchange);
     if (exchange->is_raw) {
-        counts_raw(counts, exchange->route, (enum reason)exchange->reason);
+        worker_metrics_raw(counts, exchange->route, (enum reason)exchange->reason);
         access_end(exchange);
         return;
     }
-    const uint64_t took_us = instant_monotonic_us() - exchange->started_us;
-    counts_request(counts, exchange->route, (enum http_method)exchange->method,
-                   exchange->status, took_us, exchange->body_size, exchange->answer_size);
+    const uint64_t took_us = time_monotonic_us() - exchange->started_us;
+    worker_metrics_request(counts, exchange->route, (enum http_method)exchange->method,
+                           exchange->status, took_us, exchange->body_size,
+                           exchange->answer_size);
     if (exchange->status >= 500 || exchange->status == 0)
         count_as_lost(exchange);
     if (exchange->status == 101)
-        counts_tunnel(counts, exchange->route, false);
+        worker_metrics_tunnel(counts, exchange->route, false);
     if (exchange->reason != REASON_NONE)
-        counts_reason(counts, exchange->route, (enum reason)exchange->reason);
+        worker_metrics_reason(counts, exchange->route, (enum reason)exchange->reason);
     exchange_count_for_bans(exchange);
-    feel_pulse(exchange, took_us);
+    feel_route_stat(exchange, took_us);
     tracing_end(exchange);
     access_end(exchange);
 }
@@ -200,25 +202,25 @@ static bool abandons_body(const struct exchange *exchange)
 
 bool exchange_decide_close(const struct exchange *exchange)
 {
-    struct caller *caller = exchange->caller;
-    caller->wants_close |=
+    struct downstream *downstream = exchange->downstream;
+    downstream->wants_close |=
         !exchange->client_keep_alive || exchange->worker->drain != DRAIN_NONE ||
-        exchange->worker->is_on_leave || caller->peer->acceptor->is_closing ||
+        exchange->worker->is_on_leave || downstream->peer->acceptor->is_closing ||
         exchange->worker->overload.keeps_no_connection || abandons_body(exchange);
-    return caller->wants_close;
+    return downstream->wants_close;
 }
 
 static void exchange_over(struct exchange *exchange)
 {
-    struct caller *caller = exchange->caller;
+    struct downstream *downstream = exchange->downstream;
     if (!exchange->client_keep_alive || !exchange->body_done)
-        caller->wants_close = true;
-    caller->has_unread_body = !exchange->body_done && !exchange->is_raw &&
-                              exchange->status != 101 && !exchange->is_body_overdue &&
-                              exchange->reason != REASON_BODY_TOO_SLOW;
+        downstream->wants_close = true;
+    downstream->has_unread_body = !exchange->body_done && !exchange->is_raw &&
+                                  exchange->status != 101 && !exchange->is_body_overdue &&
+                                  exchange->reason != REASON_BODY_TOO_SLOW;
     exchange_account(exchange);
     exchange_release(exchange);
-    caller_done(caller);
+    downstream_done(downstream);
 }
 
 void exchange_close(struct exchange *exchange, bool is_queued)
@@ -250,7 +252,7 @@ void exchange_drained(struct exchange *exchange)
     else if (exchange->upstream != NULL && exchange->phase == PHASE_RELAY) {
         exchange_touch(exchange);
         if (!upstream_read(exchange->upstream))
-            answer_ended(exchange, UPSTREAM_RESET);
+            response_ended(exchange, UPSTREAM_RESET);
     }
 }
 
@@ -263,14 +265,14 @@ static enum reason blame_memory(struct exchange *exchange)
 /* Why the client's connection or stream ended. The gateway itself may have ended it. */
 static enum reason reason_of_end(struct exchange *exchange)
 {
-    const struct caller *caller = exchange->caller;
+    const struct downstream *downstream = exchange->downstream;
 
-    if (caller->end_reason != REASON_NONE)
-        return (enum reason)caller->end_reason;
-    if (caller->peer->end_reason != REASON_NONE)
-        return (enum reason)caller->peer->end_reason;
-    return budget_take_denial(exchange->worker) ? blame_memory(exchange)
-                                                : REASON_CLIENT_CLOSED;
+    if (downstream->end_reason != REASON_NONE)
+        return (enum reason)downstream->end_reason;
+    if (downstream->peer->end_reason != REASON_NONE)
+        return (enum reason)downstream->peer->end_reason;
+    return memory_limit_take_denial(exchange->worker) ? blame_memory(exchange)
+                                                      : REASON_CLIENT_CLOSED;
 }
 
 void exchange_client_gone(struct exchange *exchange)
@@ -294,29 +296,29 @@ void exchange_client_gone(struct exchange *exchange)
 
 void exchange_fail(struct exchange *exchange, enum reason reason)
 {
-    struct caller *caller = exchange->caller;
+    struct downstream *downstream = exchange->downstream;
     if (exchange->phase == PHASE_UPLOAD) {
         upload_abort(exchange, reason);
         return;
     }
     hedge_cancel(exchange);
-    gate_stand_down(exchange);
-    if (reason == REASON_UPSTREAM_RESET && budget_take_denial(exchange->worker))
+    bulkhead_queue_stand_down(exchange);
+    if (reason == REASON_UPSTREAM_RESET && memory_limit_take_denial(exchange->worker))
         reason = blame_memory(exchange);
-    if (detour_is_taken(exchange) && !exchange->answer_started)
-        reason = detour_reason(exchange, reason);
+    if (peer_relay_out_is_taken(exchange) && !exchange->answer_started)
+        reason = peer_relay_out_reason(exchange, reason);
     if (!exchange->answer_started && !exchange->is_raw) {
         exchange->body_discard = true;
         compress_undo(exchange);
-        reply_problem(exchange, reason, 0);
+        local_reply_problem(exchange, reason, 0);
         return;
     }
-    if (reply_grpc_trailers(exchange, reason))
+    if (local_reply_grpc_trailers(exchange, reason))
         return;
     exchange->reason = (uint8_t)reason;
     exchange_account(exchange);
     exchange_release(exchange);
-    caller_abort(caller);
+    downstream_abort(downstream);
 }
 
 void exchange_cut(struct exchange *exchange)
@@ -345,15 +347,15 @@ void exchange_body(struct exchange *exchange, struct slice *data)
     }
     if (exchange->is_raw ||
         exchange->phase == PHASE_ASKED) { /* until there is an upstream */
-        exchange->caller->is_blocked = true;
+        exchange->downstream->is_blocked = true;
         return;
     }
     if (data->size > 0)
         exchange->expects = false;
     switch (data->size > 0 && exchange_is_empty_stream(exchange)
-                ? RELAY_BAD
-                : relay_request(exchange, data)) {
-    case RELAY_OK:
+                ? BODY_STREAM_BAD
+                : body_stream_request(exchange, data)) {
+    case BODY_STREAM_OK:
         if (exchange->is_buffering && exchange->body_done && !exchange->body_discard) {
             request_buffer_end(exchange);
             exchange_dispatch(exchange);
@@ -361,24 +363,24 @@ void exchange_body(struct exchange *exchange, struct slice *data)
             exchange_rearm(exchange); /* the wait for response headers begins */
         }
         return;
-    case RELAY_BLOCKED:
-        exchange->caller->is_blocked = true;
+    case BODY_STREAM_BLOCKED:
+        exchange->downstream->is_blocked = true;
         return;
-    case RELAY_FAILED:
+    case BODY_STREAM_FAILED:
         exchange->upstream_broken = true;
-        exchange->caller->is_blocked = true;
+        exchange->downstream->is_blocked = true;
         return;
-    case RELAY_TOO_LARGE:
+    case BODY_STREAM_TOO_LARGE:
         reason = REASON_BODY_TOO_LARGE;
         break;
-    case RELAY_NO_MEMORY:
+    case BODY_STREAM_NO_MEMORY:
         reason = blame_memory(exchange);
         break;
-    case RELAY_BAD:
+    case BODY_STREAM_BAD:
         break;
     }
     /* The body cannot be read on, so the connection ends with the answer. */
-    exchange->caller->wants_close = true;
+    exchange->downstream->wants_close = true;
     attempt_cancel(exchange);
     exchange_fail(exchange, reason);
 }

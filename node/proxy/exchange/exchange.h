@@ -2,28 +2,28 @@
  * kernel. It pins a serving, owns an arena, and keeps one deadline on the wheel.
  *
  * The rooms: exchange.c begins, decides and ends; attempt.c tries upstreams;
- * answer.c takes what they say; relay.c moves bodies; forwarded.c writes heads;
- * reply.c answers for the gateway. Exchanges are kept and used again, arena
+ * response.c takes what they say; body_stream.c moves bodies; header_rewrite.c writes
+ * heads; local_reply.c answers for the gateway. Exchanges are kept and used again, arena
  * included, so that a warm worker allocates nothing for one. The worker's thread only. */
 #ifndef GW_NODE_PROXY_EXCHANGE_EXCHANGE_H
 #define GW_NODE_PROXY_EXCHANGE_EXCHANGE_H
 
 #include "http/chunked.h"
 #include "http/grpc.h"
-#include "node/board/extra_trial.h"
+#include "node/health_state/extra_trial.h"
 #include "node/proxy/attempt/affinity.h"
 #include "node/proxy/attempt/fair_share.h"
 #include "node/proxy/attempt/hang.h"
 #include "node/proxy/downstream/acceptor.h"
-#include "node/proxy/exchange/caller.h"
-#include "node/proxy/io/held.h"
+#include "node/proxy/exchange/downstream.h"
+#include "node/proxy/io/body_buffer.h"
 
 #define EXCHANGE_FAILURES 5u /* told of: as many as there may be retries */
 #define EXCHANGE_GATES    2u /* the route's bulkhead, then the service's */
 
 enum exchange_phase {
     PHASE_FREE,
-    PHASE_ASKED,   /* somebody is asked who calls, see pending.h */
+    PHASE_ASKED,   /* somebody is asked who calls, see auth_wait.h */
     PHASE_QUEUE,   /* for a place in a bulkhead */
     PHASE_WAIT,    /* for a retry's time */
     PHASE_RESOLVE, /* for a name */
@@ -66,9 +66,9 @@ struct retry_state {
 
 struct exchange {
     struct worker *worker;
-    struct caller *caller;
-    struct serving *serving; /* pinned */
-    const struct plan *plan; /* NULL: none */
+    struct downstream *downstream;
+    struct worker_config *serving; /* pinned */
+    const struct plan *plan;       /* NULL: none */
     struct route_counts *route;
     struct exchange *next_free;
     struct arena arena;
@@ -86,10 +86,10 @@ struct exchange {
     struct slice
         consumer; /* who calls, as far as he was asked or has shown a certificate */
     const struct consumer_rate *own_rate; /* of him; the snapshot's; NULL: none */
-    struct slice log_part; /* of the access log's line, see access.h; in the arena */
+    struct slice log_part; /* of the access log's line, see access_format.h; in the arena */
     bool is_sampled;       /* it gets a line whatever becomes of it */
     struct trace *trace;   /* in the arena; NULL: there are none (tracing.h) */
-    uint64_t started_us;   /* instant_monotonic_us */
+    uint64_t started_us;   /* time_monotonic_us */
     uint64_t total_due_ms, try_due_ms, active_ms;
     uint64_t connect_due_ms;             /* `try_due_ms` may be earlier, for a failover */
     uint32_t idle_ms, header_timeout_ms; /* 0: none */
@@ -105,7 +105,7 @@ struct exchange {
     uint64_t body_left, body_size, body_limit;
     struct chunked body_chunked;
     struct grpc_messages grpc_messages; /* see body_limit.h */
-    struct held held;                   /* of the body: not sent yet, or kept */
+    struct body_buffer held;            /* of the body: not sent yet, or kept */
     bool held_is_all;         /* it is everything of the body so far: can be sent again */
     bool keep_held;           /* worth keeping once sent */
     bool is_repeatable;       /* its method is one of `retry` */
@@ -123,32 +123,32 @@ struct exchange {
 
     /* Attempts. */
     struct slice head; /* for the upstream; in the arena */
-    char *head_end;    /* of it, where each attempt writes anew (patience.h); or NULL */
-    struct serving_service *service;
+    char *head_end; /* of it, where each attempt writes anew (deadline_header.h); or NULL */
+    struct worker_config_service *service;
     struct affinity affinity;
     uint64_t forwarded_client; /* see pool_call.client */
     bool has_connection_auth;  /* NTLM or Negotiate credentials go upstream (pin.h) */
-    struct gate *gates[EXCHANGE_GATES]; /* passed */
-    uint8_t gate_count;                 /* passed, or none there */
-    struct gate *waits_at;
+    struct bulkhead_queue *gates[EXCHANGE_GATES]; /* passed */
+    uint8_t gate_count;                           /* passed, or none there */
+    struct bulkhead_queue *waits_at;
     struct fair_share_claim claim;
     bool goes_first;    /* in that queue, before the client that holds most slots */
     bool is_over_queue; /* the queue was full: it waits only for a preemption */
     uint64_t
         ramp_due_ms; /* the end of its wait for a ramp (ramp.h); 0: it has not waited */
-    uint64_t waits_since_us, waited_us;  /* waited_us: at gates passed */
-    struct list_link in_queue;           /* of that gate, or of those that may go on */
-    struct pending *pending;             /* while authentication is pending; in the arena */
-    struct inquiry *inquiry;             /* in the arena; NULL: none (inquiry.c) */
-    struct password_waiter *password;    /* in the arena; NULL: none */
-    const struct inquiry_answer *denial; /* the auth service's, to relay; NULL: none */
-    struct slice auth_cookies;           /* its Set-Cookie lines, for any response */
-    struct mirror *mirror;               /* a copy not sent yet; owned (mirror.c) */
-    const struct location_map *location; /* in the arena; NULL: none (location.h) */
+    uint64_t waits_since_us, waited_us; /* waited_us: at gates passed */
+    struct list_link in_queue;          /* of that gate, or of those that may go on */
+    struct auth_wait *pending;          /* while authentication is pending; in the arena */
+    struct forward_auth *forward_auth;  /* in the arena; NULL: none (forward_auth.c) */
+    struct password_waiter *password;   /* in the arena; NULL: none */
+    const struct forward_auth_answer *denial; /* the auth service's, to relay; NULL: none */
+    struct slice auth_cookies;                /* its Set-Cookie lines, for any response */
+    struct mirror *mirror;                    /* a copy not sent yet; owned (mirror.c) */
+    const struct location_map *location;      /* in the arena; NULL: none (location.h) */
     struct exchange_change *changes;
     uint32_t change_count;
-    uint32_t plain_changes;           /* without what tells of the compression */
-    const struct plan *reply;         /* whose answer reply_plan gives; NULL: the plan's */
+    uint32_t plain_changes;   /* without what tells of the compression */
+    const struct plan *reply; /* whose answer local_reply_plan gives; NULL: the plan's */
     const struct slice *reply_values; /* of its headers, then its body; made early */
     uint64_t retry_after_s;           /* told with a problem; 0: not */
     const char *tls_failure;    /* static: why TLS failed in the last attempt, or NULL */
@@ -159,7 +159,8 @@ struct exchange {
     bool is_rate_undecided;        /* it got 429 without being known to be over a limit */
     struct list_link in_rate_wait; /* see rate_wait.h */
     uint64_t rate_due_ms;          /* of that; 0: it has not waited */
-    crowd_place **crowd_places;    /* where it counts, see in_flight.h; in the arena */
+    in_flight_table_place *
+        *crowd_places; /* where it counts, see in_flight.h; in the arena */
     uint32_t crowd_count;
     uint8_t client_ip[16]; /* network order; only where bans are asked (ban.c) */
     bool is_client_ip6;
@@ -170,20 +171,20 @@ struct exchange {
     struct grant *grant;       /* in the arena; may be NULL */
     struct slice forwarded_ip; /* in the arena; empty unless a trusted proxy sent it */
     struct revocation_mark revocation;
-    /* See detour.h. */
-    struct serving_service
-        *detour_for;          /* reached by another gateway; NULL: none is asked */
+    /* See peer_relay_out.h. */
+    struct worker_config_service
+        *relay_out_for;       /* reached by another gateway; NULL: none is asked */
     struct slice direct_head; /* as without the detour */
     char *direct_end;
     uint8_t told_reason; /* enum reason: why the other gateway answered by itself */
     bool is_surplus;     /* this node has too much to do: any gateway will do */
     bool is_counted_surplus;
-    /* See guest.h. */
+    /* See peer_relay_in.h. */
     bool is_guest;              /* another gateway relays it to this one */
     uint8_t tier;               /* its importance; a guest's is what the other one said */
     struct service_live *hosts; /* where it counts as such */
-    struct board_slot *guest_route; /* of the route that it matched there; may be NULL */
-    /* See admission.h. */
+    struct health_slot *guest_route; /* of the route that it matched there; may be NULL */
+    /* See breaker_check.h. */
     uint64_t client;
     uint64_t request_class; /* 0: not classified */
     struct extra_trial extra_trial;
@@ -242,20 +243,20 @@ struct exchange {
     bool is_counted_for_bans;
 
     /* Stands in for a client that left while its body is still forwarded (upload.h). */
-    struct caller detached;
+    struct downstream detached;
     struct list_link in_detached;
 };
 
 /* A connection of bytes, to go where the plan's service is: the caller has told what
  * stands in the log. The exchange may be over on return, and with it the caller. */
-void exchange_begin_raw(struct caller *caller, const struct plan *plan,
+void exchange_begin_raw(struct downstream *downstream, const struct plan *plan,
                         struct slice protocol, struct slice server_name);
 /* One that goes nowhere: it is counted and in the log, and is the caller's to end. */
-void exchange_refuse_raw(struct caller *caller, enum reason reason, struct slice protocol,
-                         struct slice server_name);
+void exchange_refuse_raw(struct downstream *downstream, enum reason reason,
+                         struct slice protocol, struct slice server_name);
 /* A request's head has come; `*rest` is what followed and loses what is taken
  * of it. The message is borrowed for the call. The exchange may be over on return. */
-void exchange_begin(struct caller *caller, const struct http_message *message,
+void exchange_begin(struct downstream *downstream, const struct http_message *message,
                     struct slice *rest);
 /* More of the body. Takes what it can from *data; the exchange may be over on return. */
 void exchange_body(struct exchange *exchange, struct slice *data);

@@ -4,46 +4,46 @@
  * bytes are in the read buffer: routing, the head for the upstream (which is
  * kept: attempts repeat it), the values of response headers. After that the
  * head's bytes are gone. */
-#include "node/proxy/exchange/exchange_inner.h"
+#include "node/proxy/exchange/exchange_internal.h"
 
 #include "base/hash.h"
 #include "http/field_lines.h"
 #include "http/grpc.h"
 #include "http/uri.h"
 #include "model/kinds/kind_service.h"
-#include "node/proxy/attempt/admission.h"
-#include "node/proxy/attempt/detour.h"
+#include "node/proxy/attempt/breaker_check.h"
+#include "node/proxy/attempt/bulkhead_queue.h"
+#include "node/proxy/attempt/deadline_header.h"
 #include "node/proxy/attempt/fallback.h"
-#include "node/proxy/attempt/gate.h"
-#include "node/proxy/attempt/guest.h"
-#include "node/proxy/attempt/patience.h"
+#include "node/proxy/attempt/peer_relay_in.h"
+#include "node/proxy/attempt/peer_relay_out.h"
 #include "node/proxy/attempt/retry.h"
-#include "node/proxy/exchange/access.h"
-#include "node/proxy/exchange/answer.h"
+#include "node/proxy/exchange/access_format.h"
 #include "node/proxy/exchange/body_limit.h"
-#include "node/proxy/exchange/forwarded.h"
+#include "node/proxy/exchange/body_stream.h"
+#include "node/proxy/exchange/header_rewrite.h"
+#include "node/proxy/exchange/local_reply.h"
 #include "node/proxy/exchange/location.h"
 #include "node/proxy/exchange/public_url.h"
-#include "node/proxy/exchange/relay.h"
-#include "node/proxy/exchange/reply.h"
 #include "node/proxy/exchange/request_buffer.h"
+#include "node/proxy/exchange/response.h"
 #include "node/proxy/exchange/tracing.h"
 #include "node/proxy/exchange/tunnel.h"
+#include "node/proxy/filters/auth.h"
+#include "node/proxy/filters/auth_wait.h"
 #include "node/proxy/filters/ban.h"
 #include "node/proxy/filters/compress.h"
 #include "node/proxy/filters/cors.h"
 #include "node/proxy/filters/grant.h"
-#include "node/proxy/filters/guard.h"
+#include "node/proxy/filters/identity_headers.h"
 #include "node/proxy/filters/in_flight.h"
 #include "node/proxy/filters/mirror.h"
-#include "node/proxy/filters/nametag.h"
-#include "node/proxy/filters/pending.h"
-#include "node/proxy/filters/rate.h"
+#include "node/proxy/filters/rate_limit.h"
 #include "node/proxy/filters/secret_headers.h"
 #include "node/proxy/upstream/pin.h"
 #include "node/proxy/worker/request_id.h"
-#include "node/snapshot/request_method.h"
-#include "node/snapshot/request_path.h"
+#include "node/runtime_config/request_method.h"
+#include "node/runtime_config/request_path.h"
 
 #include <assert.h>
 
@@ -85,7 +85,8 @@ static bool expand_changes(struct exchange *exchange, const struct template_vars
 /* The body's framing and limit. */
 static bool begin_body(struct exchange *exchange, const struct http_message *message)
 {
-    const struct snapshot_listener *config = exchange->caller->peer->acceptor->config;
+    const struct runtime_config_listener *config =
+        exchange->downstream->peer->acceptor->config;
     exchange->framing = message->framing;
     exchange->upstream_framing = message->framing;
     if (message->framing == HTTP_FRAMING_STREAM)
@@ -117,8 +118,8 @@ static void refuse(struct exchange *exchange, enum reason reason, uint32_t allow
 {
     exchange->body_discard = true;
     if (!exchange->body_done)
-        relay_request(exchange, rest);
-    reply_problem(exchange, reason, allowed);
+        body_stream_request(exchange, rest);
+    local_reply_problem(exchange, reason, allowed);
 }
 
 /* RFC 9110 §7.4: a request for a name that the connection was not made for. Who asked
@@ -126,11 +127,12 @@ static void refuse(struct exchange *exchange, enum reason reason, uint32_t allow
  * says; so is who asked for none. A proxy that is believed says Host for others. */
 static bool is_misdirected(const struct exchange *exchange, struct slice host)
 {
-    const struct peer *peer = exchange->caller->peer;
-    struct slice asked = flow_tls_server_name(peer->flow);
+    const struct peer *peer = exchange->downstream->peer;
+    struct slice asked = conn_tls_server_name(peer->conn);
 
     return asked.size > 0 && host.size > 0 && !slice_equal_nocase(asked, host) &&
-           !forwarded_is_trusted(exchange->caller) && !flow_tls_covers(peer->flow, host);
+           !header_rewrite_is_trusted(exchange->downstream) &&
+           !conn_tls_covers(peer->conn, host);
 }
 
 /* Asked before all else, since it costs least. */
@@ -182,10 +184,10 @@ static enum reason write_head(struct exchange *exchange, const struct http_messa
     if (plan->rewrites_location && !location_prepare(exchange, message, host))
         return REASON_OVERLOADED;
     h1_write_init(&out, exchange->worker->head, CORE_HEAD_BYTES);
-    forwarded_request(&out, exchange, message, target, host, vars);
+    header_rewrite_request(&out, exchange, message, target, host, vars);
     if (match_state_has_failed(&exchange->match))
         return REASON_REGEX_LIMIT;
-    return !out.failed && patience_keep_head(exchange, h1_write_slice(&out))
+    return !out.failed && deadline_header_keep_head(exchange, h1_write_slice(&out))
                ? REASON_NONE
                : REASON_HEADER_TOO_LARGE;
 }
@@ -198,16 +200,16 @@ static enum reason choose_service(struct exchange *exchange,
     if (target == NULL)
         return REASON_NO_ENDPOINT;
     exchange->service = &exchange->serving->services[target->number];
-    admission_begin(exchange, vars->client_ip);
+    breaker_check_begin(exchange, vars->client_ip);
     return REASON_NONE;
 }
 
 void exchange_dispatch(struct exchange *exchange)
 {
     if (exchange->is_surplus)
-        detour_take_surplus(exchange);
+        peer_relay_out_take_surplus(exchange);
     else
-        gate_enter(exchange);
+        bulkhead_queue_enter(exchange);
 }
 
 static void proxy(struct exchange *exchange, const struct http_message *message,
@@ -216,7 +218,7 @@ static void proxy(struct exchange *exchange, const struct http_message *message,
     const struct plan *plan = exchange->plan;
     enum reason refusal = secret_headers_refusal(plan, message->method_name);
     if (refusal == REASON_NONE)
-        refusal = exchange->is_guest ? guest_admit(exchange, message)
+        refusal = exchange->is_guest ? peer_relay_in_admit(exchange, message)
                                      : choose_service(exchange, vars);
     if (refusal == REASON_NONE && exchange->is_grpc &&
         !body_limit_admits(exchange, SLICE("")))
@@ -246,7 +248,7 @@ static void proxy(struct exchange *exchange, const struct http_message *message,
     /* Without its status a call of gRPC fails, whatever its library forgot to say. */
     exchange->wants_trailers =
         (message->te_trailers && message->te_listed) || exchange->is_grpc;
-    patience_begin(exchange, message);
+    deadline_header_begin(exchange, message);
     enum reason reason = write_head(exchange, message, vars);
     if (reason != REASON_NONE) {
         refuse(exchange, reason, 0, rest);
@@ -258,7 +260,7 @@ static void proxy(struct exchange *exchange, const struct http_message *message,
         return;
     }
     hang_read_request(exchange, message);
-    admission_read_request(exchange, message);
+    breaker_check_read_request(exchange, message);
     retry_read_request(exchange, message);
     exchange->accepts_gzip = compress_is_wanted(exchange, message);
     exchange->is_repeatable = retry_plan_has_method(
@@ -310,32 +312,32 @@ static void answer_here(struct exchange *exchange, struct slice *rest)
     }
     exchange->body_discard = true;
     if (!exchange->body_done)
-        relay_request(exchange, rest);
-    reply_options(exchange, allowed);
+        body_stream_request(exchange, rest);
+    local_reply_options(exchange, allowed);
 }
 
-void exchange_begin_raw(struct caller *caller, const struct plan *plan,
+void exchange_begin_raw(struct downstream *downstream, const struct plan *plan,
                         struct slice protocol, struct slice server_name)
 {
-    struct exchange *exchange = exchange_take(caller);
+    struct exchange *exchange = exchange_take(downstream);
     if (exchange == NULL) {
-        caller_abort(caller);
+        downstream_abort(downstream);
         return;
     }
     exchange->is_raw = true;
     exchange->held_is_all = true; /* nothing is sent before there is a connection */
     exchange->plan = plan;
     exchange->tier = plan->tier;
-    exchange->route = serving_route(exchange->serving, plan);
+    exchange->route = worker_config_route(exchange->serving, plan);
     exchange->idle_ms = plan->idle_ms;
-    caller->is_blocked = true;
+    downstream->is_blocked = true;
     access_begin_raw(exchange, protocol, server_name);
     access_routed(exchange);
-    if (ban_refuses(exchange, peer_ip(caller->peer))) {
+    if (ban_refuses(exchange, peer_ip(downstream->peer))) {
         exchange_fail(exchange, REASON_BANNED);
         return;
     }
-    if (is_denied(exchange, peer_ip(caller->peer))) {
+    if (is_denied(exchange, peer_ip(downstream->peer))) {
         exchange_fail(exchange, REASON_ADDRESS_DENIED);
         return;
     }
@@ -348,7 +350,7 @@ void exchange_begin_raw(struct caller *caller, const struct plan *plan,
         exchange_fail(exchange, REASON_FORBIDDEN);
         return;
     }
-    if (is_in_maintenance(exchange, peer_ip(caller->peer))) {
+    if (is_in_maintenance(exchange, peer_ip(downstream->peer))) {
         exchange_fail(exchange, REASON_MAINTENANCE);
         return;
     }
@@ -357,24 +359,24 @@ void exchange_begin_raw(struct caller *caller, const struct plan *plan,
         return;
     }
     const struct target_service *target =
-        affinity_service(exchange, NULL, peer_ip(caller->peer));
+        affinity_service(exchange, NULL, peer_ip(downstream->peer));
     if (target == NULL) {
         exchange_fail(exchange, REASON_NO_ENDPOINT);
         return;
     }
     exchange->service = &exchange->serving->services[target->number];
-    admission_begin(exchange, peer_ip(caller->peer));
-    affinity_read(exchange, NULL, peer_ip(caller->peer));
+    breaker_check_begin(exchange, peer_ip(downstream->peer));
+    affinity_read(exchange, NULL, peer_ip(downstream->peer));
     retry_budget_enter(&exchange->service->live->budget);
     exchange->is_in_budget = true;
     exchange_touch(exchange);
-    gate_enter(exchange);
+    bulkhead_queue_enter(exchange);
 }
 
-void exchange_refuse_raw(struct caller *caller, enum reason reason, struct slice protocol,
-                         struct slice server_name)
+void exchange_refuse_raw(struct downstream *downstream, enum reason reason,
+                         struct slice protocol, struct slice server_name)
 {
-    struct exchange *exchange = exchange_take(caller);
+    struct exchange *exchange = exchange_take(downstream);
     if (exchange == NULL)
         return;
     exchange->is_raw = true;
@@ -397,14 +399,15 @@ static enum reason ask_all(struct exchange *exchange, struct route_query *query,
         return REASON_RATE_LIMITED;
     const struct plan_guard *guard = exchange->plan->guard;
     /* Where it matters who calls, that is found out first, also under load. */
-    bool is_by_caller = guard != NULL && guard->auth != NULL &&
-                        guard->auth->consumers != NULL && guard->auth->consumers->has_tiers;
-    if (!is_by_caller && !overload_admits(&exchange->worker->overload, exchange))
+    bool is_by_downstream = guard != NULL && guard->auth != NULL &&
+                            guard->auth->consumers != NULL &&
+                            guard->auth->consumers->has_tiers;
+    if (!is_by_downstream && !overload_admits(&exchange->worker->overload, exchange))
         return REASON_SHED;
-    if (guard != NULL && ((reason = guard_admit(exchange, query, vars)) != REASON_NONE ||
+    if (guard != NULL && ((reason = auth_admit(exchange, query, vars)) != REASON_NONE ||
                           exchange->phase == PHASE_ASKED))
         return reason;
-    if (is_by_caller && !overload_admits(&exchange->worker->overload, exchange))
+    if (is_by_downstream && !overload_admits(&exchange->worker->overload, exchange))
         return REASON_SHED;
     if (is_in_maintenance(exchange, vars->client_ip))
         return REASON_MAINTENANCE;
@@ -447,11 +450,11 @@ static void act(struct exchange *exchange, struct template_vars *vars, enum reas
     }
     exchange->body_discard = true;
     if (!exchange->body_done)
-        relay_request(exchange, rest);
+        body_stream_request(exchange, rest);
     if (is_preflight)
         cors_answer(exchange);
     else
-        reply_plan(exchange, vars);
+        local_reply_plan(exchange, vars);
 }
 
 /* The first time somebody is asked, the request is kept; its body waits with the client.
@@ -462,9 +465,9 @@ static bool waits(struct exchange *exchange, const struct route_query *query,
     if (exchange->phase != PHASE_ASKED)
         return false;
     if (exchange->pending == NULL)
-        exchange->pending = pending_keep(exchange, query, vars, fits);
+        exchange->pending = auth_wait_keep(exchange, query, vars, fits);
     if (exchange->pending != NULL) {
-        exchange->caller->is_blocked = true;
+        exchange->downstream->is_blocked = true;
         return true;
     }
     exchange->phase = PHASE_WAIT;
@@ -474,8 +477,8 @@ static bool waits(struct exchange *exchange, const struct route_query *query,
 
 void exchange_resume(struct exchange *exchange)
 {
-    struct pending *pending = exchange->pending;
-    struct caller *caller = exchange->caller;
+    struct auth_wait *pending = exchange->pending;
+    struct downstream *downstream = exchange->downstream;
     struct route_query query = pending->query;
     struct template_vars vars = pending->vars;
     struct slice none = {"", 0};
@@ -485,14 +488,14 @@ void exchange_resume(struct exchange *exchange)
     enum reason refusal = refusal_of(exchange, &query, &vars, pending->fits);
     if (waits(exchange, &query, &vars, pending->fits, &refusal))
         return;
-    caller->is_blocked = false;
+    downstream->is_blocked = false;
     act(exchange, &vars, refusal, false, &none);
-    if (exchange->phase != PHASE_FREE && caller->exchange == exchange &&
-        !caller->is_blocked)
-        caller_unblock(caller); /* for what came of the body meanwhile */
+    if (exchange->phase != PHASE_FREE && downstream->exchange == exchange &&
+        !downstream->is_blocked)
+        downstream_unblock(downstream); /* for what came of the body meanwhile */
 }
 
-static struct slice invalid_path_cause(const struct snapshot_listener *config)
+static struct slice invalid_path_cause(const struct runtime_config_listener *config)
 {
     if (config->normalizes_paths)
         return SLICE(
@@ -513,50 +516,50 @@ static void refuse_path(struct exchange *exchange, enum result result, struct sl
     }
     exchange->reason_detail =
         result == GW_LIMIT ? SLICE("the path has too many readings") : detail;
-    exchange->caller->wants_close = true;
+    exchange->downstream->wants_close = true;
     if (result == GW_LIMIT)
         cause =
             SLICE("the path mixes too many kinds of separators and escapes to be checked");
     refuse(exchange, bad_request(exchange, cause), 0, rest);
 }
 
-void exchange_begin(struct caller *caller, const struct http_message *message,
+void exchange_begin(struct downstream *downstream, const struct http_message *message,
                     struct slice *rest)
 {
-    struct worker *worker = caller->worker;
-    snapshot_expect(caller->peer->acceptor->serving->snapshot, message->host_name);
-    struct exchange *exchange = exchange_take(caller);
+    struct worker *worker = downstream->worker;
+    runtime_config_expect(downstream->peer->acceptor->serving->runtime, message->host_name);
+    struct exchange *exchange = exchange_take(downstream);
     if (exchange == NULL) {
-        reply_malformed(caller, 503, REASON_OVERLOADED);
+        local_reply_malformed(downstream, 503, REASON_OVERLOADED);
         return;
     }
     exchange->method = message->method;
     exchange->minor = message->minor;
     exchange->client_keep_alive = message->keep_alive;
-    exchange->is_guest = guest_is(caller);
-    exchange->is_grpc = (caller->type->protocol.size > 0 || exchange->is_guest) &&
+    exchange->is_guest = peer_relay_in_is(downstream);
+    exchange->is_grpc = (downstream->type->protocol.size > 0 || exchange->is_guest) &&
                         grpc_is_call(message_value(message, HTTP_HEADER_CONTENT_TYPE));
     exchange->request_id =
         request_id_make(worker, &exchange->arena,
                         message_header(message, HTTP_HEADER_X_REQUEST_ID) != NULL &&
-                                forwarded_is_trusted(caller)
+                                header_rewrite_is_trusted(downstream)
                             ? message_value(message, HTTP_HEADER_X_REQUEST_ID)
                             : (struct slice){NULL, 0});
 
     access_begin(exchange, message);
     tracing_begin(exchange, message);
     if (!exchange->is_guest) /* what another gateway says of who calls is so */
-        message = nametag_cleanse(exchange, message);
+        message = identity_headers_cleanse(exchange, message);
     if (message != NULL && message->host.size == 0)
         message = public_url_add_host(exchange, message);
     if (message == NULL) {
-        caller->wants_close = true;
-        reply_problem(exchange, REASON_OVERLOADED, 0);
+        downstream->wants_close = true;
+        local_reply_problem(exchange, REASON_OVERLOADED, 0);
         return;
     }
     char lower[URI_HOST_MAX + 1];
     bool fits = begin_body(exchange, message);
-    if (budget_is_spent(worker)) {
+    if (memory_limit_is_spent(worker)) {
         refuse(exchange, REASON_OVERLOADED, 0, rest);
         return;
     }
@@ -566,7 +569,7 @@ void exchange_begin(struct caller *caller, const struct http_message *message,
         return;
     }
     struct route_query query = {
-        .listener = caller->peer->acceptor->config,
+        .listener = downstream->peer->acceptor->config,
         .host = uri_host_normalise(message->host_name, lower),
         .query = message->query,
         .message = message,
@@ -580,23 +583,23 @@ void exchange_begin(struct caller *caller, const struct http_message *message,
     }
     if (query.listener->https_redirects != NULL)
         query.is_forwarded_https =
-            slice_equal(forwarded_scheme(caller, message), SLICE("https"));
-    if (peer_is_secure(caller->peer) && !exchange->is_guest &&
+            slice_equal(header_rewrite_scheme(downstream, message), SLICE("https"));
+    if (peer_is_secure(downstream->peer) && !exchange->is_guest &&
         is_misdirected(exchange, query.host)) {
-        exchange->route = serving_route(exchange->serving, NULL);
+        exchange->route = worker_config_route(exchange->serving, NULL);
         refuse(exchange, REASON_MISDIRECTED, 0, rest);
         return;
     }
     uint32_t allowed = 0;
-    const struct snapshot *snapshot = exchange->serving->snapshot;
+    const struct runtime_config *runtime = exchange->serving->runtime;
     const struct plan *preflight =
-        exchange->is_guest ? NULL : cors_preflight_plan(snapshot, &query);
-    const struct plan *plan = exchange->is_guest ? &snapshot_relay(snapshot)->plan
+        exchange->is_guest ? NULL : cors_preflight_plan(runtime, &query);
+    const struct plan *plan = exchange->is_guest ? &runtime_config_relay(runtime)->plan
                               : preflight != NULL
                                   ? preflight
-                                  : snapshot_plan(snapshot, &query, &allowed);
+                                  : runtime_config_plan(runtime, &query, &allowed);
     if (plan != NULL && !exchange->is_guest && preflight == NULL)
-        path_result = request_path_check(snapshot, &query, plan, &exchange->arena);
+        path_result = request_path_check(runtime, &query, plan, &exchange->arena);
     if (match_state_has_failed(&exchange->match)) {
         refuse(exchange, REASON_REGEX_LIMIT, 0, rest);
         return;
@@ -610,16 +613,16 @@ void exchange_begin(struct caller *caller, const struct http_message *message,
     }
     exchange->plan = plan;
     exchange->tier = plan == NULL ? 0 : plan->tier;
-    exchange->route = serving_route(exchange->serving, exchange->plan);
+    exchange->route = worker_config_route(exchange->serving, exchange->plan);
     access_routed(exchange);
     tracing_routed(exchange, message);
-    const struct slice client_ip = forwarded_client_ip(caller, message);
-    if (client_ip.data != caller->peer->ip_text) {
+    const struct slice client_ip = header_rewrite_client_ip(downstream, message);
+    if (client_ip.data != downstream->peer->ip_text) {
         exchange->forwarded_client = hash_keyed(client_ip);
         exchange->forwarded_ip = arena_copy(&exchange->arena, client_ip);
     }
-    if (revocation_closes(&caller->peer->revocation)) {
-        exchange->reason_detail = revocation_word(caller->peer->revocation.cause);
+    if (revocation_closes(&downstream->peer->revocation)) {
+        exchange->reason_detail = revocation_word(downstream->peer->revocation.cause);
         refuse(exchange, REASON_REVOKED, 0, rest);
         return;
     }
@@ -646,13 +649,13 @@ void exchange_begin(struct caller *caller, const struct http_message *message,
         return;
     }
     struct template_vars vars = {
-        .snapshot = exchange->serving->snapshot,
+        .runtime = exchange->serving->runtime,
         .plan = exchange->plan,
         .query = &query,
         .request_id = exchange->request_id,
         .client_ip = client_ip,
-        .scheme = forwarded_scheme(caller, message),
-        .cert_subject = peer_subject(caller->peer),
+        .scheme = header_rewrite_scheme(downstream, message),
+        .cert_subject = peer_subject(downstream->peer),
         .consumer = exchange->consumer,
     };
     /* A browser asks in advance for what will count when it comes. */

@@ -3,8 +3,8 @@
 #include "node/proxy/exchange/exchange_time.h"
 
 #include "node/proxy/attempt/attempt.h"
-#include "node/proxy/attempt/detour.h"
 #include "node/proxy/attempt/hedge.h"
+#include "node/proxy/attempt/peer_relay_out.h"
 #include "node/proxy/downstream/client.h"
 #include "node/proxy/exchange/tunnel.h"
 #include "node/proxy/exchange/upload.h"
@@ -37,7 +37,7 @@ static uint64_t progress_due_ms(const struct exchange *exchange)
 
     if (awaits_headers(exchange)) {
         limit_ms = exchange->header_timeout_ms;
-        if (limit_ms > 0 && detour_is_taken(exchange))
+        if (limit_ms > 0 && peer_relay_out_is_taken(exchange))
             limit_ms += RELAY_MARGIN_MS;
     } else if (exchange->phase == PHASE_UPLOAD) {
         limit_ms = upload_idle_ms(exchange);
@@ -78,18 +78,19 @@ static void note_progress(struct exchange *exchange, uint64_t at_ms)
  * the gateway does not read is not silence; `writeStall` limits a slow client. */
 static bool is_stalled(struct exchange *exchange, uint64_t now_ms)
 {
-    struct caller *caller = exchange->caller;
+    struct downstream *downstream = exchange->downstream;
 
     if (progress_due_ms(exchange) > now_ms)
         return false;
     if (!awaits_headers(exchange) &&
-        ((caller_is_writing(caller) && exchange->phase != PHASE_UPLOAD) ||
-         (!exchange->body_done && flow_is_held(caller->peer->flow))))
+        ((downstream_is_writing(downstream) && exchange->phase != PHASE_UPLOAD) ||
+         (!exchange->body_done && conn_is_held(downstream->peer->conn))))
         note_progress(exchange, now_ms);
     if (exchange->upstream != NULL && exchange->upstream->is_connected)
         note_progress(exchange, upstream_progress_ms(exchange->upstream, now_ms));
     if (exchange->phase == PHASE_TUNNEL)
-        note_progress(exchange, flow_delivered_ms(&client_of_caller(caller)->flow, now_ms));
+        note_progress(exchange,
+                      conn_delivered_ms(&client_of_downstream(downstream)->conn, now_ms));
     return progress_due_ms(exchange) <= now_ms;
 }
 
@@ -97,7 +98,7 @@ static bool is_stalled(struct exchange *exchange, uint64_t now_ms)
 static bool waits_for_client(const struct exchange *exchange)
 {
     return !exchange->body_done && exchange->phase != PHASE_RELAY &&
-           !exchange->caller->is_blocked && !exchange->expects;
+           !exchange->downstream->is_blocked && !exchange->expects;
 }
 
 static void end_at_deadline(struct exchange *exchange)
@@ -134,7 +135,8 @@ static bool has_outlived_hole(const struct exchange *exchange, uint64_t now_ms)
 {
     const struct target_service *target = exchange->service->target;
 
-    return !board_slot_is_hole(target->endpoints[exchange->endpoint_index].board, now_ms);
+    return !health_slot_is_hole(target->endpoints[exchange->endpoint_index].health_state,
+                                now_ms);
 }
 
 void exchange_time_due(struct deadline *deadline, uint64_t now_ms)

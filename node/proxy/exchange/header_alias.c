@@ -1,8 +1,8 @@
 #include "node/proxy/exchange/header_alias.h"
 
 #include "http/fields.h"
-#include "node/proxy/filters/nametag.h"
-#include "node/snapshot/router.h"
+#include "node/proxy/filters/identity_headers.h"
+#include "node/runtime_config/router.h"
 
 /* How a request's header name relates to configured ones; a set of bits. */
 enum { SAME = 1, ALIAS = 2 };
@@ -70,10 +70,10 @@ bool header_alias_is_dropped(const struct exchange *exchange, struct slice name)
     for (uint32_t i = 0; i < plan->request_header_count; i++)
         if (!plan->request_headers[i].add &&
             compare(name, plan->request_headers[i].name) == ALIAS)
-            return !nametag_is_ours(exchange, name);
+            return !identity_headers_is_ours(exchange, name);
     /* A spelling that the route itself reads has been checked. */
     return (compare_checked(plan, name) | compare_conditions(exchange, name)) == ALIAS &&
-           !nametag_is_ours(exchange, name);
+           !identity_headers_is_ours(exchange, name);
 }
 
 bool header_alias_is_checked(const struct plan *plan, struct slice name)

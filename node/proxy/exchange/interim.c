@@ -5,17 +5,17 @@
  * 100 is not sent. */
 #include "node/proxy/exchange/interim.h"
 
-#include "node/proxy/exchange/forwarded.h"
+#include "node/proxy/exchange/header_rewrite.h"
 
 enum interim_result interim_relay(struct exchange *exchange,
                                   const struct http_message *message)
 {
-    struct caller *caller = exchange->caller;
+    struct downstream *downstream = exchange->downstream;
     struct h1_write out;
 
     if (++exchange->interim_count > INTERIM_MAX)
         return INTERIM_TOO_MANY;
-    if (exchange->minor == 0 || caller_is_writing(caller))
+    if (exchange->minor == 0 || downstream_is_writing(downstream))
         return INTERIM_OK;
     if (message->status == 100) {
         if (!exchange->expects)
@@ -24,14 +24,14 @@ enum interim_result interim_relay(struct exchange *exchange,
     }
     exchange_touch(exchange);
     h1_write_init(&out, exchange->worker->head, CORE_HEAD_BYTES);
-    forwarded_interim(&out, exchange, message);
+    header_rewrite_interim(&out, exchange, message);
     if (out.failed)
         return INTERIM_OK;
-    struct gather gather;
-    gather_init(&gather, h1_write_slice(&out), false);
-    if (caller_send(caller, &gather) != FLOW_FAILED)
+    struct send_vec send_vec;
+    send_vec_init(&send_vec, h1_write_slice(&out), false);
+    if (downstream_send(downstream, &send_vec) != CONN_FAILED)
         return INTERIM_OK;
     exchange_client_gone(exchange);
-    caller_close(caller);
+    downstream_close(downstream);
     return INTERIM_GONE;
 }

@@ -3,7 +3,7 @@
 #include "node/proxy/exchange/location.h"
 
 #include "http/uri.h"
-#include "node/proxy/exchange/forwarded.h"
+#include "node/proxy/exchange/header_rewrite.h"
 #include "node/proxy/exchange/public_url.h"
 
 /* In the exchange's arena. The prefixes have no final slash. */
@@ -23,17 +23,17 @@ struct reference {
 bool location_prepare(struct exchange *exchange, const struct http_message *message,
                       struct slice upstream_host)
 {
-    const struct caller *caller = exchange->caller;
+    const struct downstream *downstream = exchange->downstream;
     const struct plan *plan = exchange->plan;
     struct arena *arena = &exchange->arena;
     struct location_map *map = arena_alloc(arena, sizeof *map);
 
     if (map == NULL)
         return false;
-    const bool is_trusted = forwarded_is_trusted(caller);
-    const struct slice scheme = forwarded_scheme(caller, message);
-    struct slice host = forwarded_host(caller, message, is_trusted);
-    const uint16_t port = public_url_port(caller, message, is_trusted, host, scheme);
+    const bool is_trusted = header_rewrite_is_trusted(downstream);
+    const struct slice scheme = header_rewrite_scheme(downstream, message);
+    struct slice host = header_rewrite_host(downstream, message, is_trusted);
+    const uint16_t port = public_url_port(downstream, message, is_trusted, host, scheme);
     /* A host without a port means the scheme's default, unless a proxy names the port. */
     if (is_trusted && message_header(message, HTTP_HEADER_X_FORWARDED_PORT) != NULL &&
         uri_host_port(host) == 0 && port != uri_default_port(scheme))
@@ -43,7 +43,7 @@ bool location_prepare(struct exchange *exchange, const struct http_message *mess
     *map = (struct location_map){
         .scheme = scheme,
         .host = host,
-        .prefix = public_url_prefix(caller, message, plan->matched_prefix, arena),
+        .prefix = public_url_prefix(downstream, message, plan->matched_prefix, arena),
         .upstream_host = arena_copy(arena, upstream_host),
         .upstream_prefix = uri_without_final_slash(plan->rewrite_prefix),
     };
@@ -113,7 +113,8 @@ static bool is_endpoint(const struct exchange *exchange, const struct uri_host *
                         uint16_t default_port)
 {
     const struct target_service *service =
-        (exchange->detour_for != NULL ? exchange->detour_for : exchange->service)->target;
+        (exchange->relay_out_for != NULL ? exchange->relay_out_for : exchange->service)
+            ->target;
     const uint16_t port = host->port != 0 ? host->port : default_port;
     const struct slice name =
         host->is_ipv6 ? slice_sub(host->host, 1, host->host.size - 2) : host->host;

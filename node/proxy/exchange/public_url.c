@@ -4,8 +4,8 @@
 
 #include "http/fields.h"
 #include "http/uri.h"
-#include "node/proxy/exchange/forwarded.h"
-#include "node/proxy/io/preface.h"
+#include "node/proxy/exchange/header_rewrite.h"
+#include "node/proxy/io/proxy_protocol.h"
 
 #include <arpa/inet.h>
 
@@ -18,10 +18,11 @@ static bool has_forwarding_header(const struct http_message *message)
            message_header(message, HTTP_HEADER_X_REAL_IP) != NULL;
 }
 
-uint16_t public_url_port(const struct caller *caller, const struct http_message *message,
-                         bool is_trusted, struct slice host, struct slice scheme)
+uint16_t public_url_port(const struct downstream *downstream,
+                         const struct http_message *message, bool is_trusted,
+                         struct slice host, struct slice scheme)
 {
-    const struct peer *peer = caller->peer;
+    const struct peer *peer = downstream->peer;
     uint16_t port = 0;
 
     if (is_trusted)
@@ -50,12 +51,12 @@ static size_t append_prefix(char *out, size_t size, struct slice prefix)
     return size + prefix.size;
 }
 
-struct slice public_url_prefix(const struct caller *caller,
+struct slice public_url_prefix(const struct downstream *downstream,
                                const struct http_message *message, struct slice own,
                                struct arena *arena)
 {
     const struct http_header *first =
-        forwarded_is_trusted(caller)
+        header_rewrite_is_trusted(downstream)
             ? message_header(message, HTTP_HEADER_X_FORWARDED_PREFIX)
             : NULL;
     size_t room = own.size + 1, size = 0;
@@ -84,7 +85,8 @@ const struct http_message *public_url_add_host(struct exchange *exchange,
     char ip[INET6_ADDRSTRLEN];
     bool is_ip6;
 
-    if (copy == NULL || !preface_find_target(exchange->caller->peer, &local, &is_ip6) ||
+    if (copy == NULL ||
+        !proxy_protocol_find_target(exchange->downstream->peer, &local, &is_ip6) ||
         inet_ntop(is_ip6 ? AF_INET6 : AF_INET, local.target, ip, sizeof ip) == NULL)
         return NULL;
     *copy = *message;

@@ -6,13 +6,14 @@
 #include "node/proxy/exchange/exchange.h"
 
 /* Returns the port that goes with `host` and `scheme`, which are the results of
- * forwarded_host and forwarded_scheme. */
-uint16_t public_url_port(const struct caller *caller, const struct http_message *message,
-                         bool is_trusted, struct slice host, struct slice scheme);
+ * header_rewrite_host and header_rewrite_scheme. */
+uint16_t public_url_port(const struct downstream *downstream,
+                         const struct http_message *message, bool is_trusted,
+                         struct slice host, struct slice scheme);
 
 /* Returns a trusted proxy's X-Forwarded-Prefix followed by `own`, without a final slash.
  * The result lives in the arena. Its data is NULL when out of memory. */
-struct slice public_url_prefix(const struct caller *caller,
+struct slice public_url_prefix(const struct downstream *downstream,
                                const struct http_message *message, struct slice own,
                                struct arena *arena);
 

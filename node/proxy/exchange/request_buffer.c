@@ -21,16 +21,16 @@ bool request_buffer_is_wanted(const struct exchange *exchange)
 
 bool request_buffer_continue(struct exchange *exchange)
 {
-    struct caller *caller = exchange->caller;
-    struct gather gather;
+    struct downstream *downstream = exchange->downstream;
+    struct send_vec send_vec;
 
     if (exchange->minor == 0) /* RFC 9110 §15.2 */
         return true;
-    gather_init(&gather, SLICE("HTTP/1.1 100 Continue\r\n\r\n"), false);
-    if (caller_send(caller, &gather) != FLOW_FAILED)
+    send_vec_init(&send_vec, SLICE("HTTP/1.1 100 Continue\r\n\r\n"), false);
+    if (downstream_send(downstream, &send_vec) != CONN_FAILED)
         return true;
     exchange_client_gone(exchange);
-    caller_close(caller);
+    downstream_close(downstream);
     return false;
 }
 
@@ -39,9 +39,9 @@ bool request_buffer_has_room(const struct exchange *exchange, size_t size)
     const uint64_t body_size = (uint64_t)exchange->held.size + size;
     const uint64_t limit = exchange->worker->budget.limit_bytes;
 
-    return body_size <= HELD_RUN_BYTES ||
+    return body_size <= BODY_BUFFER_RUN_BYTES ||
            (body_size <= UINT32_MAX &&
-            (limit == 0 || budget_used(exchange->worker) + size <= limit / 2));
+            (limit == 0 || memory_limit_used(exchange->worker) + size <= limit / 2));
 }
 
 size_t request_buffer_unchunk(char *request, size_t size, uint32_t body_size)

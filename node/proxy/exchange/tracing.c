@@ -3,15 +3,15 @@
  * time: two microseconds a span. */
 #include "node/proxy/exchange/tracing.h"
 
-#include "base/emit.h"
-#include "base/instant.h"
+#include "base/json_write.h"
+#include "base/time.h"
 #include "http/uri.h"
 #include "net/socket/address.h"
 #include "node/observe/spans.h"
-#include "node/proxy/attempt/detour.h"
-#include "node/proxy/exchange/forwarded.h"
+#include "node/proxy/attempt/peer_relay_out.h"
+#include "node/proxy/exchange/header_rewrite.h"
 #include "node/proxy/worker/redact.h"
-#include "node/snapshot/endpoint_name.h"
+#include "node/runtime_config/endpoint_name.h"
 
 #define SPAN_BYTES  (16u << 10)
 #define VALUE_BYTES 1024u
@@ -50,9 +50,9 @@ void tracing_sweep(struct worker *worker)
 
 /* ---- whose trace it is ---- */
 
-static const struct snapshot_settings *settings_of(const struct exchange *exchange)
+static const struct runtime_config_settings *settings_of(const struct exchange *exchange)
 {
-    return snapshot_settings(exchange->serving->snapshot);
+    return runtime_config_settings(exchange->serving->runtime);
 }
 
 /* Lines of one list (§3.3.1.1). One that cannot be read is dropped, all of it. */
@@ -85,7 +85,7 @@ static struct slice read_state(struct exchange *exchange,
  * stranger it counts only so often. */
 static bool is_granted(struct exchange *exchange)
 {
-    if (forwarded_is_trusted(exchange->caller))
+    if (header_rewrite_is_trusted(exchange->downstream))
         return true;
     if (exchange->worker->trace_wishes == 0)
         return false;
@@ -155,9 +155,9 @@ static struct slice method_of(const struct exchange *exchange)
 
 static struct slice version_of(const struct exchange *exchange)
 {
-    return exchange->caller->type->protocol.size > 0 ? SLICE("2")
-           : exchange->minor == 0                    ? SLICE("1.0")
-                                                     : SLICE("1.1");
+    return exchange->downstream->type->protocol.size > 0 ? SLICE("2")
+           : exchange->minor == 0                        ? SLICE("1.0")
+                                                         : SLICE("1.1");
 }
 
 static void put_server(struct emit *emit, const struct exchange *exchange,
@@ -172,13 +172,13 @@ static void put_server(struct emit *emit, const struct exchange *exchange,
                     slice_parse_u64(slice_from(host, end), &port);
     put(emit, "server.address", has_port ? slice_sub(host, 0, end - 1) : host);
     put_number(emit, "server.port",
-               has_port ? port : exchange->caller->peer->acceptor->port);
+               has_port ? port : exchange->downstream->peer->acceptor->port);
 }
 
 /* Of the request, into the arena. */
 static void tell_request(struct exchange *exchange, const struct http_message *message)
 {
-    const struct caller *caller = exchange->caller;
+    const struct downstream *downstream = exchange->downstream;
     struct buffer *text = &exchange->worker->span;
     char query[VALUE_BYTES];
     struct emit emit;
@@ -189,14 +189,14 @@ static void tell_request(struct exchange *exchange, const struct http_message *m
     put(&emit, "http.request.method", method_of(exchange));
     if (exchange->method == HTTP_METHOD_OTHER)
         put(&emit, "http.request.method_original", message->method_name);
-    put(&emit, "url.scheme", forwarded_scheme(caller, message));
+    put(&emit, "url.scheme", header_rewrite_scheme(downstream, message));
     put(&emit, "url.path", message->path);
     put(&emit, "url.query",
         redact_query(settings_of(exchange), message->query, query, sizeof query));
     put_server(&emit, exchange, message->host);
-    put(&emit, "client.address", forwarded_client_ip(caller, message));
-    put(&emit, "network.peer.address", peer_ip(caller->peer));
-    put_number(&emit, "network.peer.port", caller->peer->port);
+    put(&emit, "client.address", header_rewrite_client_ip(downstream, message));
+    put(&emit, "network.peer.address", peer_ip(downstream->peer));
+    put_number(&emit, "network.peer.port", downstream->peer->port);
     put(&emit, "network.protocol.version", version_of(exchange));
     put(&emit, "user_agent.original", message_value(message, HTTP_HEADER_USER_AGENT));
     if (!text->failed) /* without the bracket: more follow at the end */
@@ -242,7 +242,7 @@ static void put_times(struct emit *emit, const struct trace *trace, uint64_t beg
     emit_key(emit, "startTimeUnixNano");
     emit_u64_string(emit, (begun_us + trace->wall_us) * 1000);
     emit_key(emit, "endTimeUnixNano");
-    emit_u64_string(emit, (instant_monotonic_us() + trace->wall_us) * 1000);
+    emit_u64_string(emit, (time_monotonic_us() + trace->wall_us) * 1000);
 }
 
 static void end_span(struct emit *emit, struct worker *worker, bool has_failed)
@@ -287,7 +287,7 @@ static void decide(struct exchange *exchange, const struct http_message *message
 
 void tracing_begin(struct exchange *exchange, const struct http_message *message)
 {
-    const struct snapshot_settings *settings = settings_of(exchange);
+    const struct runtime_config_settings *settings = settings_of(exchange);
     struct worker *worker = exchange->worker;
 
     if (!settings->traces || worker->spans == NULL)
@@ -359,7 +359,7 @@ struct attempt_span tracing_attempt(struct exchange *exchange)
 void tracing_tell(struct exchange *exchange, const struct attempt_span *span)
 {
     /* A policy may have another word on it. */
-    if (span->id == 0 || forwarded_is_changed(exchange, SLICE("traceparent"), true))
+    if (span->id == 0 || header_rewrite_is_changed(exchange, SLICE("traceparent"), true))
         return;
     /* No value can hold the end of a line, so what is found is the header. */
     size_t at = slice_find(exchange->head, SLICE(HEAD_MARK));
@@ -420,11 +420,11 @@ void tracing_attempt_end(struct exchange *exchange, const struct attempt_span *s
     put(&emit, "gw.service", service->name);
     put(&emit, "gw.endpoint", endpoint->name);
     put(&emit, "gw.region", endpoint->region);
-    const uint32_t share = board_slot_share(service->board);
-    if (!detour_is_taken(exchange))
+    const uint32_t share = health_slot_share(service->health_state);
+    if (!peer_relay_out_is_taken(exchange))
         put(&emit, "gw.breaker",
-            share == BOARD_ALL ? SLICE("closed")
-            : share == 0       ? SLICE("open")
-                               : SLICE("recovering"));
+            share == HEALTH_STATE_ALL ? SLICE("closed")
+            : share == 0              ? SLICE("open")
+                                      : SLICE("recovering"));
     end_span(&emit, exchange->worker, has_failed);
 }

@@ -11,7 +11,7 @@
 
 #include "http/trace_context.h"
 #include "node/proxy/exchange/exchange.h"
-#include "node/proxy/worker/counts.h"
+#include "node/proxy/worker/worker_metrics.h"
 
 /* Strangers who may have all that they ask for traced, per second and node. Beyond that the
  * sample decides for them as for anybody. */

@@ -9,9 +9,9 @@
 #include "node/proxy/exchange/trailers.h"
 
 #include "http/fields.h"
-#include "node/proxy/exchange/forwarded.h"
 #include "node/proxy/exchange/header_alias.h"
-#include "node/proxy/filters/nametag.h"
+#include "node/proxy/exchange/header_rewrite.h"
+#include "node/proxy/filters/identity_headers.h"
 
 bool trailers_add(struct exchange *exchange, struct block **kept, struct slice piece)
 {
@@ -26,18 +26,19 @@ static bool may_pass(const struct exchange *exchange, struct slice name, bool is
     enum http_header_id id = http_header_id_of(name);
     if (!is_request && trailers_client_is_h2(exchange))
         return !http_header_is_hop_by_hop(id) && id != HTTP_HEADER_CONTENT_LENGTH &&
-               id != HTTP_HEADER_GW_RELAY && !forwarded_is_changed(exchange, name, false);
+               id != HTTP_HEADER_GW_RELAY &&
+               !header_rewrite_is_changed(exchange, name, false);
     if (id != HTTP_HEADER_OTHER && id != HTTP_HEADER_ETAG)
         return false;
     for (size_t i = 0; i < sizeof late / sizeof late[0]; i++)
         if (slice_equal_nocase(name, late[i]))
             return false;
-    if (is_request &&
-        (nametag_is_ours(exchange, name) || header_alias_is_checked(exchange->plan, name) ||
-         header_alias_is_dropped(exchange, name)))
+    if (is_request && (identity_headers_is_ours(exchange, name) ||
+                       header_alias_is_checked(exchange->plan, name) ||
+                       header_alias_is_dropped(exchange, name)))
         return false;
-    return !forwarded_is_disguised(name) &&
-           !forwarded_is_changed(exchange, name, is_request);
+    return !header_rewrite_is_disguised(name) &&
+           !header_rewrite_is_changed(exchange, name, is_request);
 }
 
 /* Takes a field off *rest. Its line ends become spaces, which joins folded lines. */

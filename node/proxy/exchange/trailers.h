@@ -16,7 +16,7 @@ struct slice trailers_value(const struct block *kept, struct slice name);
 
 static inline bool trailers_client_is_h2(const struct exchange *exchange)
 {
-    return exchange->caller->type->protocol.size > 0;
+    return exchange->downstream->type->protocol.size > 0;
 }
 
 /* Whether response trailers are passed on. An HTTP/1.1 client must have sent "TE:

@@ -3,15 +3,15 @@
  * before it has been. */
 #include "node/proxy/exchange/tunnel.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "http/fields.h"
 #include "node/proxy/attempt/attempt.h"
-#include "node/proxy/attempt/gate.h"
-#include "node/proxy/attempt/guest.h"
+#include "node/proxy/attempt/bulkhead_queue.h"
+#include "node/proxy/attempt/peer_relay_in.h"
 #include "node/proxy/downstream/client.h"
-#include "node/proxy/exchange/forwarded.h"
-#include "node/proxy/upstream/outlet.h"
+#include "node/proxy/exchange/header_rewrite.h"
 #include "node/proxy/upstream/upstream.h"
+#include "node/proxy/upstream/upstream_conn.h"
 
 /* ---- the agreement ---- */
 
@@ -83,7 +83,7 @@ bool tunnel_accepts(const struct exchange *exchange, const struct http_message *
 /* Streams are not upgraded (RFC 9113 §8.6), so it is a connection. */
 static struct client *client_of(const struct exchange *exchange)
 {
-    return client_of_caller(exchange->caller);
+    return client_of_downstream(exchange->downstream);
 }
 
 static void gone(struct exchange *exchange)
@@ -95,17 +95,17 @@ static void gone(struct exchange *exchange)
 
 static void finish(struct exchange *exchange)
 {
-    exchange->caller->wants_close = true;
+    exchange->downstream->wants_close = true;
     attempt_done(exchange);
-    exchange_finish(exchange, flow_is_writing(&client_of(exchange)->flow));
+    exchange_finish(exchange, conn_is_writing(&client_of(exchange)->conn));
 }
 
 /* Passes ends on, and is over when both have been. */
 static void settle(struct exchange *exchange)
 {
-    struct flow *client = &client_of(exchange)->flow;
+    struct conn *client = &client_of(exchange)->conn;
     struct upstream *upstream = exchange->upstream;
-    bool is_client_flushed = !flow_is_writing(client);
+    bool is_client_flushed = !conn_is_writing(client);
     bool is_upstream_flushed = !upstream_is_writing(upstream);
 
     /* The long default is for connections that both sides keep open. */
@@ -151,8 +151,8 @@ static void allow_silence(struct exchange *exchange)
 
     if (!exchange->is_guest)
         exchange->idle_ms = progress->tunnel_idle_ms;
-    tcp_socket_keep_alive(client_of(exchange)->flow.fd, progress->tcp_keep_alive_ms);
-    outlet_keep_alive(exchange->upstream, progress->tcp_keep_alive_ms);
+    tcp_socket_keep_alive(client_of(exchange)->conn.fd, progress->tcp_keep_alive_ms);
+    upstream_conn_keep_alive(exchange->upstream, progress->tcp_keep_alive_ms);
 }
 
 void tunnel_begin(struct exchange *exchange, const struct http_message *message,
@@ -163,7 +163,7 @@ void tunnel_begin(struct exchange *exchange, const struct http_message *message,
     struct h1_write out;
 
     h1_write_init(&out, worker->head, CORE_HEAD_BYTES);
-    forwarded_switch(&out, exchange, message);
+    header_rewrite_switch(&out, exchange, message);
     if (out.failed) {
         attempt_fail(exchange, OUTCOME_INVALID);
         return;
@@ -176,31 +176,32 @@ void tunnel_begin(struct exchange *exchange, const struct http_message *message,
     exchange->body_done = false; /* bytes come, for as long as they do */
     exchange->held_is_all = false;
     exchange->total_due_ms = UINT64_MAX;
-    counts_tunnel(&worker->counts, exchange->route, true);
+    worker_metrics_tunnel(&worker->counts, exchange->route, true);
     leave_budget(exchange);
-    gate_leave(exchange); /* nor are those that last for hours what a bulkhead is for */
-    guest_leave(exchange);
+    bulkhead_queue_leave(
+        exchange); /* nor are those that last for hours what a bulkhead is for */
+    peer_relay_in_leave(exchange);
     exchange_touch(exchange);
 
-    uv_buf_t bufs[2] = {uv_buf_init(out.data, (unsigned)out.size), flow_buf(rest)};
+    uv_buf_t bufs[2] = {uv_buf_init(out.data, (unsigned)out.size), conn_buf(rest)};
     exchange->answer_size += rest.size;
     switch (client_send(client, bufs, rest.size > 0 ? 2 : 1)) {
-    case FLOW_FAILED:
+    case CONN_FAILED:
         gone(exchange);
         return;
-    case FLOW_QUEUED:
+    case CONN_QUEUED:
         upstream_pause(exchange->upstream);
         break;
-    case FLOW_SENT:
+    case CONN_SENT:
         break;
     }
     exchange_rearm(exchange);
-    caller_unblock(&client->caller);
+    downstream_unblock(&client->downstream);
 }
 
 void tunnel_begin_raw(struct exchange *exchange)
 {
-    exchange->took_us = instant_monotonic_us() - exchange->attempt_us;
+    exchange->took_us = time_monotonic_us() - exchange->attempt_us;
     exchange->phase = PHASE_TUNNEL;
     allow_silence(exchange);
     exchange->reason = REASON_NONE;
@@ -208,49 +209,49 @@ void tunnel_begin_raw(struct exchange *exchange)
     leave_budget(exchange);
     exchange_touch(exchange);
     exchange_rearm(exchange);
-    caller_unblock(exchange->caller);
+    downstream_unblock(exchange->downstream);
 }
 
 void tunnel_from_client(struct exchange *exchange, struct slice *data)
 {
     struct upstream *upstream = exchange->upstream;
-    struct gather gather;
+    struct send_vec send_vec;
 
     if (upstream_is_writing(upstream)) {
-        exchange->caller->is_blocked = true;
+        exchange->downstream->is_blocked = true;
         return;
     }
     exchange_touch(exchange);
     exchange->body_size += data->size;
-    gather_init(&gather, (struct slice){NULL, 0}, false);
-    gather_piece(&gather, *data);
+    send_vec_init(&send_vec, (struct slice){NULL, 0}, false);
+    send_vec_piece(&send_vec, *data);
     *data = slice_from(*data, data->size);
-    switch (upstream_send(upstream, &gather)) {
-    case FLOW_FAILED:
+    switch (upstream_send(upstream, &send_vec)) {
+    case CONN_FAILED:
         attempt_fail(exchange, OUTCOME_RESET);
         break;
-    case FLOW_QUEUED:
-        exchange->caller->is_blocked = true;
+    case CONN_QUEUED:
+        exchange->downstream->is_blocked = true;
         break;
-    case FLOW_SENT:
+    case CONN_SENT:
         break;
     }
 }
 
 void tunnel_from_upstream(struct exchange *exchange, struct slice data)
 {
-    uv_buf_t buf = flow_buf(data);
+    uv_buf_t buf = conn_buf(data);
 
     exchange_touch(exchange);
     exchange->answer_size += data.size;
     switch (client_send(client_of(exchange), &buf, 1)) {
-    case FLOW_FAILED:
+    case CONN_FAILED:
         gone(exchange);
         break;
-    case FLOW_QUEUED:
+    case CONN_QUEUED:
         upstream_pause(exchange->upstream);
         break;
-    case FLOW_SENT:
+    case CONN_SENT:
         break;
     }
 }
@@ -268,7 +269,7 @@ void tunnel_client_drained(struct exchange *exchange)
 void tunnel_upstream_drained(struct exchange *exchange)
 {
     exchange_touch(exchange);
-    caller_unblock(exchange->caller); /* which tells of an end that has come */
+    downstream_unblock(exchange->downstream); /* which tells of an end that has come */
 }
 
 void tunnel_client_ended(struct exchange *exchange)

@@ -5,13 +5,13 @@
 #include "node/proxy/attempt/attempt.h"
 #include "node/proxy/downstream/client.h"
 #include "node/proxy/downstream/drain.h"
-#include "node/proxy/exchange/exchange_inner.h"
-#include "node/proxy/exchange/relay.h"
-#include "node/proxy/upstream/outlet.h"
+#include "node/proxy/exchange/body_stream.h"
+#include "node/proxy/exchange/exchange_internal.h"
+#include "node/proxy/upstream/upstream_conn.h"
 
 static bool is_stream(const struct exchange *exchange)
 {
-    return exchange->caller->type->protocol.size > 0;
+    return exchange->downstream->type->protocol.size > 0;
 }
 
 static bool is_forwarding(const struct exchange *exchange)
@@ -30,13 +30,14 @@ bool upload_is_unfinished(const struct exchange *exchange)
 static bool is_worth_forwarding(const struct exchange *exchange)
 {
     return is_forwarding(exchange) && !exchange->upstream_broken && !exchange->is_grpc &&
-           !(exchange->status >= 400 && exchange->caller->wants_close);
+           !(exchange->status >= 400 && exchange->downstream->wants_close);
 }
 
 /* Discarding serves only to reach the next request of an HTTP/1 connection. */
 static bool is_worth_discarding(const struct exchange *exchange)
 {
-    return !exchange->body_done && !is_stream(exchange) && !exchange->caller->wants_close;
+    return !exchange->body_done && !is_stream(exchange) &&
+           !exchange->downstream->wants_close;
 }
 
 /* The log shows why a body that the response accepted did not reach the upstream. */
@@ -52,13 +53,14 @@ static void end(struct exchange *exchange)
     /* `linger` does not limit a response that is still queued. */
     if (exchange->body_discard)
         exchange->total_due_ms = UINT64_MAX;
-    exchange_close(exchange, caller_is_writing(exchange->caller));
+    exchange_close(exchange, downstream_is_writing(exchange->downstream));
 }
 
 /* The request is logged, and frees its slots, without waiting for the discarded bytes. */
 static void discard(struct exchange *exchange)
 {
-    const struct snapshot_listener *config = exchange->caller->peer->acceptor->config;
+    const struct runtime_config_listener *config =
+        exchange->downstream->peer->acceptor->config;
 
     attempt_done(exchange);
     exchange_account(exchange);
@@ -68,24 +70,24 @@ static void discard(struct exchange *exchange)
     exchange->total_due_ms = core_after(exchange->worker, config->linger_ms);
     exchange_touch(exchange);
     exchange_rearm(exchange);
-    caller_unblock(exchange->caller);
+    downstream_unblock(exchange->downstream);
 }
 
 /* An upstream that did not read the body would take it for a request, so its connection is
  * reused only where a login depends on it. */
 static void forward(struct exchange *exchange)
 {
-    const struct outlet *outlet = outlet_of_http1(exchange->upstream);
+    const struct upstream_conn *upstream_conn = upstream_conn_of_http1(exchange->upstream);
 
-    exchange->upstream_unclean |= outlet != NULL && !outlet->pin.is_set;
+    exchange->upstream_unclean |= upstream_conn != NULL && !upstream_conn->pin.is_set;
     if (exchange->idle_ms == 0)
-        exchange->idle_ms = exchange->caller->peer->acceptor->config->idle_ms;
+        exchange->idle_ms = exchange->downstream->peer->acceptor->config->idle_ms;
     exchange_count_for_bans(exchange); /* a slow body must not delay a ban */
     exchange_touch(exchange);
     exchange_rearm(exchange);
-    if (!caller_is_writing(exchange->caller))
+    if (!downstream_is_writing(exchange->downstream))
         upload_client_drained(exchange);
-    caller_unblock(exchange->caller);
+    downstream_unblock(exchange->downstream);
 }
 
 bool upload_begin(struct exchange *exchange)
@@ -117,7 +119,7 @@ void upload_abort(struct exchange *exchange, enum reason reason)
 {
     note_loss(exchange, reason);
     exchange->upstream_broken = true;
-    exchange->caller->wants_close |= !exchange->body_done;
+    exchange->downstream->wants_close |= !exchange->body_done;
     exchange->is_body_overdue =
         reason == REASON_REQUEST_TIMEOUT || reason == REASON_BODY_TOO_SLOW;
     end(exchange);
@@ -133,24 +135,24 @@ static void advance(struct exchange *exchange)
 
 void upload_body(struct exchange *exchange, struct slice *data)
 {
-    switch (relay_request(exchange, data)) {
-    case RELAY_OK:
+    switch (body_stream_request(exchange, data)) {
+    case BODY_STREAM_OK:
         advance(exchange);
         break;
-    case RELAY_BLOCKED:
-        exchange->caller->is_blocked = true;
+    case BODY_STREAM_BLOCKED:
+        exchange->downstream->is_blocked = true;
         exchange_rearm(exchange);
         break;
-    case RELAY_FAILED:
+    case BODY_STREAM_FAILED:
         stop_forwarding(exchange, REASON_UPSTREAM_RESET);
         break;
-    case RELAY_TOO_LARGE:
+    case BODY_STREAM_TOO_LARGE:
         upload_abort(exchange, REASON_BODY_TOO_LARGE);
         break;
-    case RELAY_NO_MEMORY:
+    case BODY_STREAM_NO_MEMORY:
         upload_abort(exchange, REASON_OVERLOADED);
         break;
-    case RELAY_BAD:
+    case BODY_STREAM_BAD:
         upload_abort(exchange, REASON_BAD_REQUEST);
         break;
     }
@@ -158,15 +160,16 @@ void upload_body(struct exchange *exchange, struct slice *data)
 
 void upload_upstream_drained(struct exchange *exchange, bool is_broken)
 {
-    const enum relay_result result = is_broken ? RELAY_FAILED : relay_held(exchange);
+    const enum body_stream_result result =
+        is_broken ? BODY_STREAM_FAILED : body_stream_held(exchange);
 
     exchange_touch(exchange);
-    if (result == RELAY_FAILED)
+    if (result == BODY_STREAM_FAILED)
         stop_forwarding(exchange, REASON_UPSTREAM_RESET);
     else if (exchange->body_done)
         advance(exchange);
-    else if (result == RELAY_OK)
-        caller_unblock(exchange->caller);
+    else if (result == BODY_STREAM_OK)
+        downstream_unblock(exchange->downstream);
 }
 
 /* An upstream may decline the rest of a body by closing (RFC 9112 §9.6, RFC 9113 §8.1). An
@@ -179,13 +182,14 @@ void upload_upstream_ended(struct exchange *exchange)
 /* A response to an HTTP/1.0 client may be delimited by the FIN. */
 void upload_client_drained(struct exchange *exchange)
 {
-    if (exchange->minor == 0 && !is_stream(exchange) && exchange->caller->wants_close)
-        client_shutdown(client_of_caller(exchange->caller));
+    if (exchange->minor == 0 && !is_stream(exchange) && exchange->downstream->wants_close)
+        client_shutdown(client_of_downstream(exchange->downstream));
 }
 
 static bool waits_for_upstream(const struct exchange *exchange)
 {
-    return is_forwarding(exchange) && (exchange->body_done || exchange->caller->is_blocked);
+    return is_forwarding(exchange) &&
+           (exchange->body_done || exchange->downstream->is_blocked);
 }
 
 /* Many clients read a rejection only after they have sent everything, and some HTTP/2
@@ -208,21 +212,21 @@ void upload_stalled(struct exchange *exchange)
 
 /* ---- without a client ---- */
 
-static bool detached_is_writing(const struct caller *caller)
+static bool detached_is_writing(const struct downstream *downstream)
 {
-    (void)caller;
+    (void)downstream;
     return false;
 }
 
-static void detached_done(struct caller *caller)
+static void detached_done(struct downstream *downstream)
 {
-    list_remove(&container_of(caller, struct exchange, detached)->in_detached);
-    drain_check(caller->worker);
+    list_remove(&container_of(downstream, struct exchange, detached)->in_detached);
+    drain_check(downstream->worker);
 }
 
 /* The response and the body are complete, so nothing else is called, and `peer` is NULL. */
-static const struct caller_type detached_type = {.is_writing = detached_is_writing,
-                                                 .done = detached_done};
+static const struct downstream_type detached_type = {.is_writing = detached_is_writing,
+                                                     .done = detached_done};
 
 void upload_client_gone(struct exchange *exchange)
 {
@@ -238,10 +242,10 @@ void upload_client_gone(struct exchange *exchange)
         exchange_release(exchange);
         return;
     }
-    exchange->caller->exchange = NULL;
+    exchange->downstream->exchange = NULL;
     exchange->detached =
-        (struct caller){.type = &detached_type, .worker = worker, .exchange = exchange};
-    exchange->caller = &exchange->detached;
+        (struct downstream){.type = &detached_type, .worker = worker, .exchange = exchange};
+    exchange->downstream = &exchange->detached;
     list_append(&worker->detached_uploads, &exchange->in_detached);
     upload_upstream_drained(exchange, false);
 }

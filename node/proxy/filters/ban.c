@@ -2,35 +2,37 @@
  * What is refused for a ban is not booked either, or no ban would ever end. */
 #include "node/proxy/filters/ban.h"
 
-#include "node/proxy/attempt/admission.h"
+#include "node/proxy/attempt/breaker_check.h"
 #include "node/proxy/downstream/acceptor.h"
-#include "node/proxy/exchange/forwarded.h"
+#include "node/proxy/exchange/header_rewrite.h"
 
-static bool is_among(const struct banned *banned, const struct snapshot *snapshot,
+static bool is_among(const struct banned *banned, const struct runtime_config *runtime,
                      const uint8_t *ip, bool is_ip6)
 {
     return banned != NULL && cidr_set_has(banned->set, ip, is_ip6) &&
-           !cidr_set_has(snapshot_settings(snapshot)->never_ban, ip, is_ip6);
+           !cidr_set_has(runtime_config_settings(runtime)->never_ban, ip, is_ip6);
 }
 
 bool ban_refuses(struct exchange *exchange, struct slice client_ip)
 {
     const struct worker *worker = exchange->worker;
     const struct plan *plan = exchange->plan;
-    const bool counts = plan != NULL && (plan->ban_count > 0 || plan->pulse != 0);
+    const bool counts = plan != NULL && (plan->ban_count > 0 || plan->route_stat != 0);
 
     if (worker->banned == NULL && !counts)
         return false;
-    const bool is_peer = client_ip.data == exchange->caller->peer->ip_text;
-    admission_address(exchange, client_ip, exchange->client_ip, &exchange->is_client_ip6);
-    const bool is_out = is_among(worker->banned, exchange->serving->snapshot,
+    const bool is_peer = client_ip.data == exchange->downstream->peer->ip_text;
+    breaker_check_address(exchange, client_ip, exchange->client_ip,
+                          &exchange->is_client_ip6);
+    const bool is_out = is_among(worker->banned, exchange->serving->runtime,
                                  exchange->client_ip, exchange->is_client_ip6);
     if (!is_out && !counts)
         return false;
     if (plan != NULL &&
         addresses_allow(plan->ban_exemptions, plan->ban_exemption_count, client_ip))
         return false;
-    exchange->is_watched = counts && !(is_peer && forwarded_is_trusted(exchange->caller));
+    exchange->is_watched =
+        counts && !(is_peer && header_rewrite_is_trusted(exchange->downstream));
     return is_out;
 }
 
@@ -40,7 +42,7 @@ bool ban_throttles(struct exchange *exchange)
     const struct banned *banned = exchange->worker->banned;
 
     if (banned == NULL || anomaly == NULL || anomaly->action != ANOMALY_THROTTLES ||
-        !is_among(banned->throttled, exchange->serving->snapshot, exchange->client_ip,
+        !is_among(banned->throttled, exchange->serving->runtime, exchange->client_ip,
                   exchange->is_client_ip6))
         return false;
     exchange->is_watched = false;
@@ -51,10 +53,10 @@ bool ban_throttles(struct exchange *exchange)
 static bool is_banned_on_all_routes(const struct acceptor *acceptor, const uint8_t *ip,
                                     bool is_ip6)
 {
-    const struct snapshot *snapshot = acceptor->worker->serving->snapshot;
-    const struct snapshot_settings *settings = snapshot_settings(snapshot);
+    const struct runtime_config *runtime = acceptor->worker->serving->runtime;
+    const struct runtime_config_settings *settings = runtime_config_settings(runtime);
 
-    if (!is_among(acceptor->worker->banned, snapshot, ip, is_ip6) ||
+    if (!is_among(acceptor->worker->banned, runtime, ip, is_ip6) ||
         cidr_set_has(acceptor->config->trusted_proxies, ip, is_ip6))
         return false;
     for (uint32_t i = 0; i < settings->allowed_count; i++)
@@ -84,14 +86,15 @@ bool ban_covers_request(const struct exchange *exchange, const struct plan *plan
                         struct slice client_ip)
 {
     const struct worker *worker = exchange->worker;
-    const bool is_peer = client_ip.data == exchange->caller->peer->ip_text;
+    const bool is_peer = client_ip.data == exchange->downstream->peer->ip_text;
     uint8_t ip[16];
     bool is_ip6;
 
-    if (worker->banned == NULL || (is_peer && forwarded_is_trusted(exchange->caller)))
+    if (worker->banned == NULL ||
+        (is_peer && header_rewrite_is_trusted(exchange->downstream)))
         return false;
-    admission_address(exchange, client_ip, ip, &is_ip6);
-    return is_among(worker->banned, worker->serving->snapshot, ip, is_ip6) &&
+    breaker_check_address(exchange, client_ip, ip, &is_ip6);
+    return is_among(worker->banned, worker->serving->runtime, ip, is_ip6) &&
            !addresses_allow(plan->ban_exemptions, plan->ban_exemption_count, client_ip);
 }
 
@@ -112,8 +115,9 @@ void ban_book(struct exchange *exchange)
         return;
     for (uint32_t i = 0; i < plan->ban_count; i++)
         if (ban_plan_has(&plan->bans[i], exchange->status) &&
-            !cidr_set_has(snapshot_settings(exchange->serving->snapshot)->never_ban,
+            !cidr_set_has(runtime_config_settings(exchange->serving->runtime)->never_ban,
                           exchange->client_ip, exchange->is_client_ip6))
-            strikes_add(&worker->ledger->strikes, &plan->bans[i], exchange->client_ip,
-                        exchange->is_client_ip6, core_now_ms(worker));
+            failure_table_add(&worker->shared_counters->strikes, &plan->bans[i],
+                              exchange->client_ip, exchange->is_client_ip6,
+                              core_now_ms(worker));
 }

@@ -173,35 +173,36 @@ void compress_free_all(struct worker *worker)
 }
 
 /* One chunk, with the head before and the end behind it, if it is time for those. */
-static enum flow_result send_chunk(struct exchange *exchange, struct slice *head,
+static enum conn_result send_chunk(struct exchange *exchange, struct slice *head,
                                    struct slice bytes, bool is_last)
 {
-    struct gather gather;
+    struct send_vec send_vec;
 
-    gather_init(&gather, *head, true);
+    send_vec_init(&send_vec, *head, true);
     head->size = 0;
     if (bytes.size > 0)
-        gather_piece(&gather, bytes);
-    gather.is_last = is_last;
+        send_vec_piece(&send_vec, bytes);
+    send_vec.is_last = is_last;
     if (is_last)
-        gather.end = trailers_end(exchange, &exchange->answer_trailers, false);
-    if (gather_is_empty(&gather))
-        return FLOW_SENT;
+        send_vec.end = trailers_end(exchange, &exchange->answer_trailers, false);
+    if (send_vec_is_empty(&send_vec))
+        return CONN_SENT;
     exchange->answer_started = true;
-    return caller_send(exchange->caller, &gather);
+    return downstream_send(exchange->downstream, &send_vec);
 }
 
 /* Compresses behind the *filled bytes of the buffer; sends when it is full, or at a
  * flush or the end. */
-static enum relay_result send_all(struct exchange *exchange, struct slice *head,
-                                  struct slice input, enum gzip_flush flush, size_t *filled)
+static enum body_stream_result send_all(struct exchange *exchange, struct slice *head,
+                                        struct slice input, enum gzip_flush flush,
+                                        size_t *filled)
 {
     char *out = exchange->worker->gzip_out;
-    enum relay_result result = RELAY_OK;
+    enum body_stream_result result = BODY_STREAM_OK;
     bool is_all;
 
     if (!activate(exchange->worker, exchange->gzip))
-        return RELAY_FAILED;
+        return BODY_STREAM_FAILED;
     do {
         size_t size;
         is_all = gzip_write(exchange->gzip->gzip, &input, flush, out + *filled,
@@ -209,41 +210,41 @@ static enum relay_result send_all(struct exchange *exchange, struct slice *head,
         *filled += size;
         if (is_all && flush == GZIP_MORE)
             break;
-        enum flow_result sent = send_chunk(exchange, head, slice_of(out, *filled),
+        enum conn_result sent = send_chunk(exchange, head, slice_of(out, *filled),
                                            is_all && flush == GZIP_FINISH);
         *filled = 0;
-        if (sent == FLOW_FAILED)
-            return RELAY_FAILED;
-        if (sent == FLOW_QUEUED)
-            result = RELAY_BLOCKED;
+        if (sent == CONN_FAILED)
+            return BODY_STREAM_FAILED;
+        if (sent == CONN_QUEUED)
+            result = BODY_STREAM_BLOCKED;
     } while (!is_all);
     return result;
 }
 
-enum relay_result compress_answer(struct exchange *exchange, struct slice head,
-                                  struct slice *data)
+enum body_stream_result compress_answer(struct exchange *exchange, struct slice head,
+                                        struct slice *data)
 {
-    enum relay_result result = RELAY_OK;
+    enum body_stream_result result = BODY_STREAM_OK;
     size_t filled = 0;
 
     exchange_touch(exchange);
     do {
         struct slice piece;
-        if (relay_answer_piece(exchange, data, &piece) != RELAY_OK)
-            return RELAY_BAD;
+        if (body_stream_answer_piece(exchange, data, &piece) != BODY_STREAM_OK)
+            return BODY_STREAM_BAD;
         enum gzip_flush flush = exchange->answer_done ? GZIP_FINISH
                                 : data->size == 0     ? GZIP_FLUSH
                                                       : GZIP_MORE;
-        enum relay_result sent = send_all(exchange, &head, piece, flush, &filled);
-        if (sent == RELAY_FAILED)
-            return RELAY_FAILED;
-        if (sent == RELAY_BLOCKED)
-            result = RELAY_BLOCKED;
+        enum body_stream_result sent = send_all(exchange, &head, piece, flush, &filled);
+        if (sent == BODY_STREAM_FAILED)
+            return BODY_STREAM_FAILED;
+        if (sent == BODY_STREAM_BLOCKED)
+            result = BODY_STREAM_BLOCKED;
     } while (data->size > 0 && !exchange->answer_done);
     return result;
 }
 
-enum relay_result compress_end(struct exchange *exchange)
+enum body_stream_result compress_end(struct exchange *exchange)
 {
     struct slice none = {NULL, 0};
     size_t filled = 0;

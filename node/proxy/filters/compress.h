@@ -4,7 +4,7 @@
 #ifndef GW_NODE_PROXY_FILTERS_COMPRESS_H
 #define GW_NODE_PROXY_FILTERS_COMPRESS_H
 
-#include "node/proxy/exchange/relay.h"
+#include "node/proxy/exchange/body_stream.h"
 
 /* Header changes that compress_begin makes at most. */
 #define COMPRESS_CHANGES 4u
@@ -14,10 +14,10 @@ bool compress_is_wanted(const struct exchange *exchange,
                         const struct http_message *request);
 /* Decides whether to compress the response, and changes its headers, which have room. */
 void compress_begin(struct exchange *exchange, const struct http_message *answer);
-/* As relay_answer and relay_answer_end, for an exchange with a stream. */
-enum relay_result compress_answer(struct exchange *exchange, struct slice head,
-                                  struct slice *data);
-enum relay_result compress_end(struct exchange *exchange);
+/* As body_stream_answer and body_stream_answer_end, for an exchange with a stream. */
+enum body_stream_result compress_answer(struct exchange *exchange, struct slice head,
+                                        struct slice *data);
+enum body_stream_result compress_end(struct exchange *exchange);
 /* Nothing of the answer has gone, nor will: another one takes its place. */
 void compress_undo(struct exchange *exchange);
 /* The exchange is over. */

@@ -2,13 +2,13 @@
  * duplicates. Vary names every request header that the response depends on. */
 #include "node/proxy/filters/cors.h"
 
-#include "node/proxy/exchange/reply.h"
+#include "node/proxy/exchange/local_reply.h"
 
 #define ALLOW_ORIGIN    SLICE("access-control-allow-origin")
 #define REQUEST_METHOD  SLICE("access-control-request-method")
 #define REQUEST_HEADERS SLICE("access-control-request-headers")
 
-const struct plan *cors_preflight_plan(const struct snapshot *snapshot,
+const struct plan *cors_preflight_plan(const struct runtime_config *runtime,
                                        const struct route_query *query)
 {
     const struct http_message *message = query->message;
@@ -25,7 +25,7 @@ const struct plan *cors_preflight_plan(const struct snapshot *snapshot,
     asked.method_name = method->value;
     struct route_query asked_query = *query;
     asked_query.message = &asked;
-    const struct plan *plan = snapshot_plan(snapshot, &asked_query, &allowed);
+    const struct plan *plan = runtime_config_plan(runtime, &asked_query, &allowed);
     return plan != NULL && plan->cors != NULL ? plan : NULL;
 }
 
@@ -121,5 +121,5 @@ void cors_answer(struct exchange *exchange)
     static const struct plan answer = {.action = PLAN_RESPOND, .status = 204};
 
     exchange->reply = &answer;
-    reply_plan(exchange, NULL);
+    local_reply_plan(exchange, NULL);
 }

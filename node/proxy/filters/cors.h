@@ -10,7 +10,7 @@
 
 /* A preflight asks for another call: returns the plan of that one if it has cors; NULL: it
  * is no preflight, or is to be routed like any OPTIONS. */
-const struct plan *cors_preflight_plan(const struct snapshot *snapshot,
+const struct plan *cors_preflight_plan(const struct runtime_config *runtime,
                                        const struct route_query *query);
 /* What cors of the exchange's plan, if any, makes of the answer, behind its changes, which
  * have room. */

@@ -3,12 +3,12 @@
  * of a certificate: it limits when a request may begin. */
 #include "node/proxy/filters/grant.h"
 
+#include "node/proxy/filters/auth_methods.h"
+#include "node/proxy/filters/auth_wait.h"
 #include "node/proxy/filters/ban.h"
 #include "node/proxy/filters/password_check.h"
-#include "node/proxy/filters/pending.h"
-#include "node/proxy/filters/proof.h"
-#include "node/snapshot/lookup.h"
-#include "node/snapshot/router.h"
+#include "node/runtime_config/lookup.h"
+#include "node/runtime_config/router.h"
 
 #include <openssl/evp.h>
 
@@ -24,10 +24,10 @@ struct grant {
 struct recheck {
     struct exchange *exchange;
     struct arena *scratch;
-    const struct snapshot *snapshot; /* the newest */
-    const struct plan *plan;         /* in it; NULL: the route is gone */
-    const struct auth_plan *auth;    /* that admitted the request; may be NULL */
-    struct principal principal;      /* by the credentials that are still valid */
+    const struct runtime_config *runtime; /* the newest */
+    const struct plan *plan;              /* in it; NULL: the route is gone */
+    const struct auth_plan *auth;         /* that admitted the request; may be NULL */
+    struct principal principal;           /* by the credentials that are still valid */
     struct jwt jwt;
     enum revocation_cause cause; /* of the first credential that is not valid */
     bool has_valid, had_consumer, keeps_consumer;
@@ -89,7 +89,7 @@ bool grant_keep_head(struct exchange *exchange, const struct http_message *messa
         return true;
     struct http_message *head = arena_alloc(&exchange->arena, sizeof *head);
     if (head == NULL || grant_of(exchange) == NULL ||
-        !pending_copy_head(&exchange->arena, message, head))
+        !auth_wait_copy_head(&exchange->arena, message, head))
         return false;
     exchange->grant->head = head;
     return true;
@@ -99,8 +99,8 @@ bool grant_keep_head(struct exchange *exchange, const struct http_message *messa
 
 /* Routes the request, without headers and query if its head was not kept. */
 static const struct plan *route_again(const struct exchange *exchange,
-                                      const struct snapshot *snapshot,
-                                      const struct snapshot_listener *listener)
+                                      const struct runtime_config *runtime,
+                                      const struct runtime_config_listener *listener)
 {
     const struct grant *grant = exchange->grant;
     const struct http_message bare = {.method = exchange->method,
@@ -114,19 +114,20 @@ static const struct plan *route_again(const struct exchange *exchange,
                                       .is_forwarded_https = true};
     uint32_t allowed;
 
-    return exchange->is_raw ? snapshot_plan_of_name(snapshot, listener, grant->host)
-                            : snapshot_plan(snapshot, &query, &allowed);
+    return exchange->is_raw ? runtime_config_plan_of_name(runtime, listener, grant->host)
+                            : runtime_config_plan(runtime, &query, &allowed);
 }
 
 /* The route that would take the request now, or else the route of the same name. */
 static const struct plan *current_plan(const struct exchange *exchange,
-                                       const struct snapshot *snapshot)
+                                       const struct runtime_config *runtime)
 {
-    const struct slice name = slice_from_string(exchange->caller->peer->acceptor->name);
-    const struct snapshot *old = exchange->serving->snapshot;
-    const struct snapshot_listener *listener = snapshot_listener_named(snapshot, name);
+    const struct slice name = slice_from_string(exchange->downstream->peer->acceptor->name);
+    const struct runtime_config *old = exchange->serving->runtime;
+    const struct runtime_config_listener *listener =
+        runtime_config_listener_named(runtime, name);
 
-    if (snapshot == old)
+    if (runtime == old)
         return exchange->plan;
     if (listener == NULL)
         return NULL;
@@ -135,18 +136,18 @@ static const struct plan *current_plan(const struct exchange *exchange,
     /* If the old snapshot gives another route, a head that was not kept decided. */
     if (exchange->grant != NULL && exchange->grant->has_target &&
         (exchange->grant->head != NULL ||
-         route_again(exchange, old, snapshot_listener_named(old, name)) ==
+         route_again(exchange, old, runtime_config_listener_named(old, name)) ==
              exchange->plan)) {
-        const struct plan *plan = route_again(exchange, snapshot, listener);
+        const struct plan *plan = route_again(exchange, runtime, listener);
         if (plan != NULL)
             return plan;
     }
-    return lookup_route(snapshot, listener, exchange->plan->route);
+    return lookup_route(runtime, listener, exchange->plan->route);
 }
 
 struct slice grant_current_route(const struct exchange *exchange)
 {
-    const struct plan *plan = current_plan(exchange, exchange->worker->serving->snapshot);
+    const struct plan *plan = current_plan(exchange, exchange->worker->serving->runtime);
 
     return (plan != NULL ? plan : exchange->plan)->route;
 }
@@ -188,7 +189,7 @@ static const struct credential *find(const struct recheck *recheck,
                                      enum credential_kind kind, struct slice text)
 {
     const struct credential *credential =
-        consumers_find(lookup_consumers(recheck->snapshot), kind, text,
+        consumers_find(lookup_consumers(recheck->runtime), kind, text,
                        core_wall_ms(recheck->exchange->worker));
 
     return credential == NULL || credential->is_ambiguous ? NULL : credential;
@@ -271,7 +272,7 @@ static bool has_signing_key(const struct recheck *recheck)
 {
     const struct auth_plan *auth = auth_of(recheck->plan);
     uint32_t count;
-    const struct key_set *sets = lookup_key_sets(recheck->snapshot, &count);
+    const struct key_set *sets = lookup_key_sets(recheck->runtime, &count);
 
     if (auth != NULL && auth->jwt != NULL)
         return accepts_token(recheck, auth->jwt->keys);
@@ -304,20 +305,21 @@ static void check_token(struct recheck *recheck, const struct grant_credentials 
 
 static void check_certificate(struct recheck *recheck)
 {
-    const struct peer *peer = recheck->exchange->caller->peer;
+    const struct peer *peer = recheck->exchange->downstream->peer;
     struct auth_plan newest = *recheck->auth;
-    struct hearing before = {.auth = recheck->auth,
-                             .badge =
-                                 peer->badge != NULL ? peer->badge : peer->unused_badge};
-    struct hearing now = {.auth = &newest, .badge = peer->badge};
+    struct auth_ctx before = {.auth = recheck->auth,
+                              .client_cert = peer->client_cert != NULL
+                                                 ? peer->client_cert
+                                                 : peer->unused_client_cert};
+    struct auth_ctx now = {.auth = &newest, .client_cert = peer->client_cert};
 
-    newest.consumers = lookup_consumers(recheck->snapshot);
-    proof_by_certificate(&before);
+    newest.consumers = lookup_consumers(recheck->runtime);
+    auth_method_by_certificate(&before);
     recheck->had_consumer |= before.principal.known != NULL;
-    const enum proof proof = proof_by_certificate(&now);
-    if (proof == PROOF_GOOD)
+    const enum auth_method proof = auth_method_by_certificate(&now);
+    if (proof == AUTH_METHOD_GOOD)
         check_owner(recheck, before.principal.known, now.principal.known);
-    else if (proof == PROOF_BAD)
+    else if (proof == AUTH_METHOD_BAD)
         reject(recheck,
                now.is_disabled ? REVOCATION_CONSUMER_DISABLED : REVOCATION_CREDENTIAL);
     else if (recheck->plan == NULL || auth_of(recheck->plan) != NULL)
@@ -374,7 +376,7 @@ static bool is_forbidden(const struct recheck *recheck)
     const struct authorize_call call = {.method = exchange->grant->method,
                                         .path = exchange->grant->path,
                                         .client_ip = grant_client_ip(exchange),
-                                        .subject = peer_subject(exchange->caller->peer),
+                                        .subject = peer_subject(exchange->downstream->peer),
                                         .principal = &recheck->principal,
                                         .arena = recheck->scratch};
 
@@ -389,12 +391,12 @@ static bool is_forbidden(const struct recheck *recheck)
 
 enum revocation_cause grant_check(struct exchange *exchange, struct arena *scratch)
 {
-    const struct snapshot *snapshot = exchange->worker->serving->snapshot;
+    const struct runtime_config *runtime = exchange->worker->serving->runtime;
     const struct slice client_ip = grant_client_ip(exchange);
     struct recheck recheck = {.exchange = exchange,
                               .scratch = scratch,
-                              .snapshot = snapshot,
-                              .plan = current_plan(exchange, snapshot),
+                              .runtime = runtime,
+                              .plan = current_plan(exchange, runtime),
                               .auth = auth_of(exchange->plan)};
 
     if (ban_covers_request(exchange, recheck.plan != NULL ? recheck.plan : exchange->plan,

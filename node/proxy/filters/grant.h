@@ -46,7 +46,7 @@ static inline bool grant_begin(struct exchange *exchange, const struct route_que
 static inline struct slice grant_client_ip(const struct exchange *exchange)
 {
     return exchange->forwarded_ip.size > 0 ? exchange->forwarded_ip
-                                           : peer_ip(exchange->caller->peer);
+                                           : peer_ip(exchange->downstream->peer);
 }
 
 /* The name of the Route whose rules grant_check() applies. If there is none, the name of

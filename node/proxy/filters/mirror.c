@@ -5,14 +5,14 @@
 #include "http/connection_auth.h"
 #include "node/proxy/attempt/subrequest.h"
 #include "node/proxy/exchange/request_buffer.h"
-#include "node/proxy/io/preface.h"
+#include "node/proxy/io/proxy_protocol.h"
 
 #include <stdlib.h>
 
 struct mirror {
     struct subrequest subrequest;
-    struct serving *serving; /* pinned */
-    struct gate *gate;       /* in which it holds a place; NULL: none */
+    struct worker_config *serving; /* pinned */
+    struct bulkhead_queue *gate;   /* in which it holds a place; NULL: none */
     struct mirror *next_free;
     struct list_link link; /* of the worker's, once sent */
     struct peer peer;      /* the client's addresses, for the PROXY protocol */
@@ -50,8 +50,8 @@ static void mirror_release(struct mirror *mirror)
     block_give(&worker->blocks, mirror->bytes);
     list_remove(&mirror->link);
     if (mirror->gate != NULL)
-        gate_give(worker, mirror->gate);
-    serving_unpin(mirror->serving);
+        bulkhead_queue_give(worker, mirror->gate);
+    worker_config_unpin(mirror->serving);
     mirror->next_free = worker->free_mirrors;
     worker->free_mirrors = mirror;
 }
@@ -68,17 +68,19 @@ void mirror_free_all(struct worker *worker)
 
 /* ---- the request ---- */
 
-static void count_dropped(struct worker *worker, const struct serving_service *service)
+static void count_dropped(struct worker *worker,
+                          const struct worker_config_service *service)
 {
-    counts_mirror_dropped(&worker->counts, &service->live->counts, service->live->name);
+    worker_metrics_mirror_dropped(&worker->counts, &service->live->counts,
+                                  service->live->name);
 }
 
 /* Copies for a slow mirror pile up, so they stop well before a limit that clients share. */
 static bool has_spare_capacity(struct worker *worker)
 {
-    return sockets_publish(worker) < worker->sockets.full / 4 * 3 &&
+    return fd_limit_publish(worker) < worker->sockets.full / 4 * 3 &&
            (worker->budget.limit_bytes == 0 ||
-            budget_used(worker) < worker->budget.limit_bytes / 2);
+            memory_limit_used(worker) < worker->budget.limit_bytes / 2);
 }
 
 void mirror_begin(struct exchange *exchange, const struct template_vars *vars)
@@ -90,14 +92,14 @@ void mirror_begin(struct exchange *exchange, const struct template_vars *vars)
         (plan->mirror_share < ENDPOINT_SHARE_ALL &&
          rng_below(&worker->rng, ENDPOINT_SHARE_ALL) >= plan->mirror_share))
         return;
-    struct serving_service *service =
-        serving_other(exchange->serving, exchange->service->target, plan->mirror);
+    struct worker_config_service *service =
+        worker_config_other(exchange->serving, exchange->service->target, plan->mirror);
     struct mirror *mirror = has_spare_capacity(worker) ? mirror_take(worker) : NULL;
     if (mirror == NULL) {
         count_dropped(worker, service);
         return;
     }
-    mirror->serving = serving_pin(exchange->serving);
+    mirror->serving = worker_config_pin(exchange->serving);
     mirror->subrequest.service = service;
     mirror->subrequest.retry = &plan->retry;
     mirror->subrequest.method = exchange->method;
@@ -110,7 +112,7 @@ void mirror_begin(struct exchange *exchange, const struct template_vars *vars)
     affinity_read_for(service->target, vars->query, vars->client_ip,
                       &mirror->subrequest.affinity);
     if (service->target->introduces != 0)
-        preface_copy_peer(exchange->caller->peer, &mirror->peer);
+        proxy_protocol_copy_peer(exchange->downstream->peer, &mirror->peer);
     mirror->is_chunked = exchange->upstream_framing == HTTP_FRAMING_CHUNKED;
     mirror->limit_ms = plan->timeout_ms == 0 || plan->timeout_ms > MIRROR_MAX_MS
                            ? MIRROR_MAX_MS
@@ -164,15 +166,16 @@ static struct mirror *mirror_of(struct subrequest *subrequest)
 }
 
 static bool write_request(struct subrequest *subrequest,
-                          const struct target_endpoint *endpoint, struct gather *ret_gather)
+                          const struct target_endpoint *endpoint,
+                          struct send_vec *ret_gather)
 {
     const struct mirror *mirror = mirror_of(subrequest);
     const struct slice bytes = block_slice(mirror->bytes);
 
     (void)endpoint;
-    gather_init(ret_gather, slice_sub(bytes, 0, mirror->head_size), mirror->is_chunked);
+    send_vec_init(ret_gather, slice_sub(bytes, 0, mirror->head_size), mirror->is_chunked);
     if (bytes.size > mirror->head_size)
-        gather_piece(ret_gather, slice_from(bytes, mirror->head_size));
+        send_vec_piece(ret_gather, slice_from(bytes, mirror->head_size));
     if (mirror->is_chunked)
         ret_gather->end = CHUNKED_LAST;
     return true;
@@ -218,7 +221,7 @@ void mirror_send(struct exchange *exchange)
         unchunk(mirror);
     exchange->mirror = NULL;
     list_append(&worker->mirrors, &mirror->link);
-    if (gate_try(worker, mirror->subrequest.service, &mirror->gate))
+    if (bulkhead_queue_try(worker, mirror->subrequest.service, &mirror->gate))
         subrequest_start(&mirror->subrequest, mirror->limit_ms);
     else
         on_end(&mirror->subrequest, SUBREQUEST_NOT_SENT);

@@ -8,8 +8,8 @@
 #include "node/proxy/filters/password_check.h"
 
 #include "base/hash.h"
-#include "node/proxy/attempt/admission.h"
-#include "node/proxy/filters/guard.h"
+#include "node/proxy/attempt/breaker_check.h"
+#include "node/proxy/filters/auth.h"
 #include "pki/password.h"
 #include "pki/random.h"
 
@@ -25,7 +25,7 @@ struct job {
     struct password_checker *checker;
     struct list_link link;    /* in the queue */
     struct list_link waiters; /* struct password_waiter */
-    uint8_t key[GUARD_HASH];
+    uint8_t key[AUTH_HASH];
     uint16_t *by_address, *by_user; /* the checker's counters */
     bool is_decoy;
     bool matches; /* written on the pool */
@@ -51,7 +51,7 @@ struct password_checker {
     struct list_link ready; /* waiters to resume when the running job ends */
     uint64_t halved_ms;
     uint16_t by_address[COUNTERS], by_user[COUNTERS];
-    uint8_t cache[CACHE_SETS][CACHE_WAYS][GUARD_HASH]; /* most recently used first */
+    uint8_t cache[CACHE_SETS][CACHE_WAYS][AUTH_HASH]; /* most recently used first */
 };
 
 static struct password_checker *checker_of(struct worker *worker)
@@ -80,31 +80,31 @@ void password_checker_free(struct password_checker *checker)
 /* ---- the cache ---- */
 
 static bool make_key(const struct password_checker *checker, struct arena *arena,
-                     const struct password_query *query, uint8_t ret_key[GUARD_HASH])
+                     const struct password_query *query, uint8_t ret_key[AUTH_HASH])
 {
     struct slice text = arena_printf(arena, "%s %d %.*s %.*s:%.*s", checker->secret,
                                      query->is_decoy, SLICE_ARG(query->hash),
                                      SLICE_ARG(query->user), SLICE_ARG(query->password));
-    const bool is_made = text.data != NULL && guard_hash(checker->worker, text, ret_key);
+    const bool is_made = text.data != NULL && auth_hash(checker->worker, text, ret_key);
 
     random_wipe((void *)(uintptr_t)text.data, text.size);
     return is_made;
 }
 
 /* Moves the key to the front of its set, if it is there or `inserts` is set. */
-static bool cache_touch(struct password_checker *checker, const uint8_t key[GUARD_HASH],
+static bool cache_touch(struct password_checker *checker, const uint8_t key[AUTH_HASH],
                         bool inserts)
 {
-    uint8_t(*set)[GUARD_HASH] =
+    uint8_t(*set)[AUTH_HASH] =
         checker->cache[(unsigned)(key[0] << 8 | key[1]) % CACHE_SETS];
     size_t way = 0;
 
-    while (way < CACHE_WAYS && memcmp(set[way], key, GUARD_HASH) != 0)
+    while (way < CACHE_WAYS && memcmp(set[way], key, AUTH_HASH) != 0)
         way++;
     if (way == CACHE_WAYS && !inserts)
         return false;
-    memmove(set + 1, set, (way < CACHE_WAYS ? way : CACHE_WAYS - 1) * GUARD_HASH);
-    memcpy(set[0], key, GUARD_HASH);
+    memmove(set + 1, set, (way < CACHE_WAYS ? way : CACHE_WAYS - 1) * AUTH_HASH);
+    memcpy(set[0], key, AUTH_HASH);
     return true;
 }
 
@@ -229,13 +229,13 @@ static void start_next(struct password_checker *checker)
         abort(); /* only for a missing callback */
 }
 
-static struct job *find_job(struct password_checker *checker, const uint8_t key[GUARD_HASH])
+static struct job *find_job(struct password_checker *checker, const uint8_t key[AUTH_HASH])
 {
-    if (checker->running != NULL && memcmp(checker->running->key, key, GUARD_HASH) == 0)
+    if (checker->running != NULL && memcmp(checker->running->key, key, AUTH_HASH) == 0)
         return checker->running;
     list_each (&checker->queue, link) {
         struct job *job = container_of(link, struct job, link);
-        if (memcmp(job->key, key, GUARD_HASH) == 0)
+        if (memcmp(job->key, key, AUTH_HASH) == 0)
             return job;
     }
     return NULL;
@@ -244,8 +244,7 @@ static struct job *find_job(struct password_checker *checker, const uint8_t key[
 /* Returns NULL if the queue has no room for this job, or there is no memory. */
 static struct job *add_job(struct password_checker *checker,
                            const struct exchange *exchange,
-                           const struct password_query *query,
-                           const uint8_t key[GUARD_HASH])
+                           const struct password_query *query, const uint8_t key[AUTH_HASH])
 {
     struct job *job = malloc(sizeof *job + query->hash.size + query->password.size);
     uint8_t ip[16];
@@ -254,7 +253,7 @@ static struct job *add_job(struct password_checker *checker,
     if (job == NULL)
         return NULL;
     decay_counters(checker);
-    admission_address(exchange, query->client_ip, ip, &is_ip6);
+    breaker_check_address(exchange, query->client_ip, ip, &is_ip6);
     *job = (struct job){.checker = checker,
                         .by_address = count_check(checker, checker->by_address,
                                                   slice_of(ip, is_ip6 ? 8 : 4)),
@@ -263,7 +262,7 @@ static struct job *add_job(struct password_checker *checker,
                         .hash_size = query->hash.size,
                         .password_size = query->password.size};
     list_init(&job->waiters);
-    memcpy(job->key, key, GUARD_HASH);
+    memcpy(job->key, key, AUTH_HASH);
     memcpy(job->text, query->hash.data, query->hash.size);
     memcpy(job->text + job->hash_size, query->password.data, query->password.size);
     list_append(&checker->queue, &job->link);
@@ -279,7 +278,7 @@ enum password_state password_check(struct exchange *exchange,
                                    const struct password_query *query)
 {
     struct password_checker *checker = checker_of(exchange->worker);
-    uint8_t key[GUARD_HASH];
+    uint8_t key[AUTH_HASH];
 
     if (exchange->password != NULL)
         return exchange->password->state;

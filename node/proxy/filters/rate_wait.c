@@ -1,9 +1,9 @@
-/* The health thread wakes all workers when an owner has answered (commons.h). One deadline
- * serves all requests: they may wait equally long, so the first is due first. */
+/* The health thread wakes all workers when an owner has answered (shared_zone.h). One
+ * deadline serves all requests: they may wait equally long, so the first is due first. */
 #include "node/proxy/filters/rate_wait.h"
 
-#include "node/policy/limits/ledger.h"
-#include "node/proxy/worker/core.h"
+#include "node/policy/limits/shared_counters.h"
+#include "node/proxy/worker/worker_internal.h"
 
 #define WAIT_MAX 8192u /* of a worker */
 
@@ -30,7 +30,7 @@ bool rate_wait_begin(struct exchange *exchange, uint32_t most_ms)
         return false;
     list_append(&worker->rate_waits, &exchange->in_rate_wait);
     worker->rate_wait_count++;
-    atomic_fetch_add(&worker->ledger->quota_waiting, 1);
+    atomic_fetch_add(&worker->shared_counters->quota_waiting, 1);
     if (worker->rate_deadline.due_ms == UINT64_MAX)
         deadline_set(&worker->rate_deadline, exchange->rate_due_ms);
     exchange->phase = PHASE_ASKED;
@@ -45,7 +45,7 @@ void rate_wait_drop(struct exchange *exchange)
         return;
     list_remove(&exchange->in_rate_wait);
     worker->rate_wait_count--;
-    atomic_fetch_sub(&worker->ledger->quota_waiting, 1);
+    atomic_fetch_sub(&worker->shared_counters->quota_waiting, 1);
 }
 
 void rate_wait_run(struct worker *worker)

@@ -4,9 +4,9 @@
  * ends no request. */
 #include "node/proxy/filters/revocation.h"
 
-#include "base/instant.h"
 #include "base/log.h"
-#include "net/tls/tls_serve.h"
+#include "base/time.h"
+#include "net/tls/tls_server.h"
 #include "node/proxy/attempt/attempt.h"
 #include "node/proxy/downstream/h2_stream.h"
 #include "node/proxy/filters/ban.h"
@@ -55,7 +55,7 @@ static void report_exchange(const struct exchange *exchange, enum revocation_tar
     count(exchange->worker, target, cause);
     log_event(LOG_INFO, "proxy", "access revoked", LOG_STR("kind", target_words[target]),
               LOG_SLICE("cause", revocation_word(cause)),
-              LOG_STR("listener", exchange->caller->peer->acceptor->name),
+              LOG_STR("listener", exchange->downstream->peer->acceptor->name),
               LOG_SLICE("client", grant_client_ip(exchange)),
               LOG_SLICE("consumer", exchange->consumer),
               LOG_SLICE("route", grant_current_route(exchange)),
@@ -68,7 +68,7 @@ static void report_connection(const struct client *client)
     const struct peer *peer = &client->peer;
     const enum revocation_cause cause = peer->revocation.cause;
 
-    count(client->caller.worker, REVOCATION_OF_CONNECTION, cause);
+    count(client->downstream.worker, REVOCATION_OF_CONNECTION, cause);
     log_event(LOG_INFO, "proxy", "access revoked",
               LOG_STR("kind", target_words[REVOCATION_OF_CONNECTION]),
               LOG_SLICE("cause", revocation_word(cause)),
@@ -108,16 +108,16 @@ static bool update_mark(const struct acceptor *acceptor, struct revocation_mark 
 
 static void end_exchange(struct exchange *exchange, bool is_tunnel)
 {
-    struct caller *caller = exchange->caller;
+    struct downstream *downstream = exchange->downstream;
 
     report_exchange(exchange, is_tunnel ? REVOCATION_OF_TUNNEL : REVOCATION_OF_REQUEST);
     exchange->reason_detail = revocation_word(exchange->revocation.cause);
     if (is_tunnel || exchange->endpoint == NULL) {
-        caller->end_reason = REASON_REVOKED;
-        caller_abort(caller);
+        downstream->end_reason = REASON_REVOKED;
+        downstream_abort(downstream);
         return;
     }
-    caller->wants_close = true;
+    downstream->wants_close = true;
     attempt_cancel(exchange);
     exchange_fail(exchange, REASON_REVOKED);
 }
@@ -133,7 +133,7 @@ static void check_exchange(struct exchange *exchange)
 {
     if (exchange == NULL || is_finishing(exchange))
         return;
-    const struct peer *peer = exchange->caller->peer;
+    const struct peer *peer = exchange->downstream->peer;
     struct arena *scratch = &exchange->worker->revocation.scratch;
     const bool is_tunnel = exchange->is_raw || exchange->phase == PHASE_TUNNEL;
     enum revocation_cause cause = exchange->revocation.cause;
@@ -155,29 +155,31 @@ static void check_exchange(struct exchange *exchange)
 static enum revocation_cause check_certificate(struct client *client)
 {
     struct peer *peer = &client->peer;
-    const struct snapshot_listener *listener = snapshot_listener_named(
-        client->caller.worker->serving->snapshot, slice_from_string(peer->acceptor->name));
+    const struct runtime_config_listener *listener =
+        runtime_config_listener_named(client->downstream.worker->serving->runtime,
+                                      slice_from_string(peer->acceptor->name));
 
     if (listener == NULL || listener->tls == NULL ||
-        peer->trust_id == tls_serve_trust_id(listener->tls))
+        peer->trust_id == tls_server_trust_id(listener->tls))
         return REVOCATION_NONE;
-    peer->trust_id = tls_serve_trust_id(listener->tls);
-    const enum tls_serve_client mode = tls_serve_client_mode(listener->tls);
-    struct badge *badge = peer->badge != NULL ? peer->badge : peer->unused_badge;
-    if (badge == NULL)
-        return mode == TLS_SERVE_CLIENT_REQUIRED ? REVOCATION_CERTIFICATE_REQUIRED
-                                                 : REVOCATION_NONE;
-    peer->badge = mode == TLS_SERVE_CLIENT_NONE ? NULL : badge;
-    peer->unused_badge = mode == TLS_SERVE_CLIENT_NONE ? badge : NULL;
-    return mode == TLS_SERVE_CLIENT_NONE ||
-                   tls_serve_trusts(listener->tls, flow_tls_ssl(&client->flow))
+    peer->trust_id = tls_server_trust_id(listener->tls);
+    const enum tls_server_client mode = tls_server_client_mode(listener->tls);
+    struct client_cert *client_cert =
+        peer->client_cert != NULL ? peer->client_cert : peer->unused_client_cert;
+    if (client_cert == NULL)
+        return mode == TLS_SERVER_CLIENT_REQUIRED ? REVOCATION_CERTIFICATE_REQUIRED
+                                                  : REVOCATION_NONE;
+    peer->client_cert = mode == TLS_SERVER_CLIENT_NONE ? NULL : client_cert;
+    peer->unused_client_cert = mode == TLS_SERVER_CLIENT_NONE ? client_cert : NULL;
+    return mode == TLS_SERVER_CLIENT_NONE ||
+                   tls_server_trusts(listener->tls, conn_tls_ssl(&client->conn))
                ? REVOCATION_NONE
                : REVOCATION_CLIENT_CA;
 }
 
 bool revocation_admit_handshake(struct client *client)
 {
-    client->peer.trust_id = tls_serve_session_trust_id(flow_tls_ssl(&client->flow));
+    client->peer.trust_id = tls_server_session_trust_id(conn_tls_ssl(&client->conn));
     return client->peer.acceptor->config->is_relay ||
            check_certificate(client) == REVOCATION_NONE;
 }
@@ -195,12 +197,12 @@ static enum revocation_cause check_connection(struct client *client)
 static void check_exchanges(struct client *client)
 {
     if (client->session == NULL) {
-        check_exchange(client->caller.exchange);
+        check_exchange(client->downstream.exchange);
         return;
     }
     /* A stream that is reset stays in the list until the session is flushed. */
     list_each (&client->session->streams, link) {
-        check_exchange(container_of(link, struct h2_stream, link)->caller.exchange);
+        check_exchange(container_of(link, struct h2_stream, link)->downstream.exchange);
     }
 }
 
@@ -224,12 +226,12 @@ static void check_client(struct client *client)
     const bool is_due = update_mark(client->peer.acceptor, mark, check_connection(client));
     const bool closes = revocation_closes(mark);
     check_exchanges(client);
-    if (!client->flow.is_open || (!closes && !is_due))
+    if (!client->conn.is_open || (!closes && !is_due))
         return;
     if (!was_closing)
         report_connection(client);
-    client->caller.wants_close = true;
-    if (is_due || (client->session == NULL && client->caller.exchange == NULL)) {
+    client->downstream.wants_close = true;
+    if (is_due || (client->session == NULL && client->downstream.exchange == NULL)) {
         client->peer.end_reason = REASON_REVOKED;
         client_close(client);
     } else if (client->session != NULL) {
@@ -269,7 +271,7 @@ static void on_timer(struct wheel_timer *timer, uint64_t now_ms)
 {
     struct worker *worker = container_of(timer, struct worker, revocation.timer);
     struct revocation *revocation = &worker->revocation;
-    const uint64_t until_us = instant_monotonic_us() + SLICE_US;
+    const uint64_t until_us = time_monotonic_us() + SLICE_US;
 
     if (revocation->next == NULL)
         begin_scan(worker, now_ms);
@@ -277,7 +279,7 @@ static void on_timer(struct wheel_timer *timer, uint64_t now_ms)
         struct client *client = container_of(revocation->next, struct client, link);
         revocation->next = client->link.next;
         check_client(client);
-        if (revocation->next != &worker->clients && instant_monotonic_us() >= until_us) {
+        if (revocation->next != &worker->clients && time_monotonic_us() >= until_us) {
             loop_start_timer(&worker->loop, timer, 1);
             return;
         }

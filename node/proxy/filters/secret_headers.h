@@ -3,7 +3,7 @@
 #define GW_NODE_PROXY_FILTERS_SECRET_HEADERS_H
 
 #include "node/proxy/worker/reason.h"
-#include "node/snapshot/snapshot.h"
+#include "node/runtime_config/runtime_config.h"
 
 /* The methods for the Allow header of a 405. */
 #define SECRET_HEADERS_METHODS (~(1u << HTTP_METHOD_CONNECT | 1u << HTTP_METHOD_TRACE))

@@ -3,7 +3,7 @@
  * shows the rate of its link. */
 #include "node/proxy/io/h2_window.h"
 
-#include "node/proxy/worker/core.h"
+#include "node/proxy/worker/worker_internal.h"
 
 #define HORIZON_MS 1000u
 /* Of the node's buffer memory, windows may reserve one part in so many. One step takes at
@@ -25,14 +25,14 @@ static uint64_t reserve(struct worker *worker, uint64_t wanted, uint64_t least)
     const uint64_t limit = worker->budget.limit_bytes == 0
                                ? UINT64_MAX
                                : worker->budget.limit_bytes / MEMORY_PART;
-    uint64_t reserved = atomic_load(&worker->ledger->window_bytes), granted;
+    uint64_t reserved = atomic_load(&worker->shared_counters->window_bytes), granted;
 
     do {
         granted = reserved < limit ? lesser(wanted, (limit - reserved) / STEP_PART) : 0;
         if (granted < least)
             return 0;
-    } while (!atomic_compare_exchange_weak(&worker->ledger->window_bytes, &reserved,
-                                           reserved + granted));
+    } while (!atomic_compare_exchange_weak(&worker->shared_counters->window_bytes,
+                                           &reserved, reserved + granted));
     return granted;
 }
 
@@ -64,6 +64,6 @@ uint32_t h2_window_consume(struct h2_window *window, struct worker *worker, size
 void h2_window_release(struct h2_window *window, struct worker *worker)
 {
     if (window->extra_bytes > 0)
-        atomic_fetch_sub(&worker->ledger->window_bytes, window->extra_bytes);
+        atomic_fetch_sub(&worker->shared_counters->window_bytes, window->extra_bytes);
     *window = (struct h2_window){0};
 }

@@ -5,8 +5,8 @@
 
 #include "http/connection_auth.h"
 #include "node/proxy/exchange/exchange.h"
-#include "node/proxy/upstream/h2_outlet.h"
-#include "node/proxy/upstream/pool.h"
+#include "node/proxy/upstream/connection_pool.h"
+#include "node/proxy/upstream/upstream_h2.h"
 
 static bool sets_credentials(const struct plan *plan)
 {
@@ -26,83 +26,87 @@ void pin_read_request(struct exchange *exchange, const struct http_message *mess
 
 void pin_read_response(struct exchange *exchange, const struct http_message *message)
 {
-    struct outlet *outlet = outlet_of_http1(exchange->upstream);
+    struct upstream_conn *upstream_conn = upstream_conn_of_http1(exchange->upstream);
 
-    if (outlet == NULL)
+    if (upstream_conn == NULL)
         return;
-    outlet->pin.is_challenged = message->status == 401;
+    upstream_conn->pin.is_challenged = message->status == 401;
     if (connection_auth_in_message(message, HTTP_HEADER_WWW_AUTHENTICATE))
-        pin_set(outlet, &(struct pool_call){.peer = exchange->caller->peer,
-                                            .client = exchange->forwarded_client});
+        pin_set(upstream_conn, &(struct pool_call){.peer = exchange->downstream->peer,
+                                                   .client = exchange->forwarded_client});
 }
 
-void pin_set(struct outlet *outlet, const struct pool_call *call)
+void pin_set(struct upstream_conn *upstream_conn, const struct pool_call *call)
 {
-    if (outlet->pin.is_set)
+    if (upstream_conn->pin.is_set)
         return;
-    outlet->pin.is_set = true;
-    outlet->pin.client = call->client;
-    outlet->peer = call->is_copy ? NULL : call->peer;
-    list_remove(&outlet->in_peer);
-    if (outlet->peer != NULL)
-        list_prepend(&outlet->peer->kept, &outlet->in_peer);
+    upstream_conn->pin.is_set = true;
+    upstream_conn->pin.client = call->client;
+    upstream_conn->peer = call->is_copy ? NULL : call->peer;
+    list_remove(&upstream_conn->in_peer);
+    if (upstream_conn->peer != NULL)
+        list_prepend(&upstream_conn->peer->kept, &upstream_conn->in_peer);
 }
 
-static bool is_idle(const struct outlet *outlet)
+static bool is_idle(const struct upstream_conn *upstream_conn)
 {
-    return outlet->h2 == NULL ? list_is_linked(&outlet->idle)
-                              : outlet->h2->call_count == 0 && !outlet->h2->is_leaving;
+    return upstream_conn->h2 == NULL
+               ? list_is_linked(&upstream_conn->idle)
+               : upstream_conn->h2->call_count == 0 && !upstream_conn->h2->is_leaving;
 }
 
-void pin_keep(struct outlet *outlet)
+void pin_keep(struct upstream_conn *upstream_conn)
 {
-    const struct acceptor *acceptor = outlet->peer->acceptor;
+    const struct acceptor *acceptor = upstream_conn->peer->acceptor;
     unsigned count = 0;
 
-    list_each (&outlet->peer->kept, link) {
-        struct outlet *other = container_of(link, struct outlet, in_peer);
+    list_each (&upstream_conn->peer->kept, link) {
+        struct upstream_conn *other = container_of(link, struct upstream_conn, in_peer);
         if (!other->pin.is_set || !is_idle(other) || ++count <= PIN_IDLE_MAX)
             continue;
         limit_report(acceptor->worker, LIMIT_KIND_PINNED,
                      slice_from_string(acceptor->name));
         if (other->h2 == NULL)
-            outlet_close(other);
+            upstream_conn_close(other);
         else
-            h2_outlet_leave(other->h2);
+            upstream_h2_leave(other->h2);
     }
 }
 
 /* Credentials continue a login that was challenged. A request without them needs a
  * connection that is logged in. */
-static bool is_preferred(const struct outlet *outlet, bool has_connection_auth)
+static bool is_preferred(const struct upstream_conn *upstream_conn,
+                         bool has_connection_auth)
 {
-    return outlet->pin.is_challenged == has_connection_auth;
+    return upstream_conn->pin.is_challenged == has_connection_auth;
 }
 
-struct outlet *pin_find(const struct endpoint *endpoint, const struct pool_call *call,
-                        bool allows_http2)
+struct upstream_conn *pin_find(const struct endpoint *endpoint,
+                               const struct pool_call *call, bool allows_http2)
 {
-    struct outlet *found = NULL;
+    struct upstream_conn *found = NULL;
 
     if (call->peer == NULL || call->is_copy)
         return NULL;
     list_each (&call->peer->kept, link) {
-        struct outlet *outlet = container_of(link, struct outlet, in_peer);
-        if (!outlet->pin.is_set || outlet->pin.client != call->client ||
-            outlet->upstream.endpoint != endpoint)
+        struct upstream_conn *upstream_conn =
+            container_of(link, struct upstream_conn, in_peer);
+        if (!upstream_conn->pin.is_set || upstream_conn->pin.client != call->client ||
+            upstream_conn->upstream.endpoint != endpoint)
             continue;
-        if (outlet->h2 == NULL ? !list_is_linked(&outlet->idle)
-                               : !allows_http2 || !h2_outlet_is_available(outlet->h2))
+        if (upstream_conn->h2 == NULL
+                ? !list_is_linked(&upstream_conn->idle)
+                : !allows_http2 || !upstream_h2_is_available(upstream_conn->h2))
             continue;
-        if (is_preferred(outlet, call->has_connection_auth))
-            return outlet;
+        if (is_preferred(upstream_conn, call->has_connection_auth))
+            return upstream_conn;
         if (found == NULL)
-            found = outlet;
+            found = upstream_conn;
     }
     return found;
 }
 
-static uint32_t index_of(const struct serving_service *service,
+static uint32_t index_of(const struct worker_config_service *service,
                          const struct endpoint *endpoint)
 {
     for (uint32_t i = 0; i < service->target->endpoint_count; i++)
@@ -112,16 +116,19 @@ static uint32_t index_of(const struct serving_service *service,
 }
 
 uint32_t pin_endpoint(const struct exchange *exchange,
-                      const struct serving_service *service)
+                      const struct worker_config_service *service)
 {
     uint32_t found = BALANCE_NONE;
 
-    list_each (&exchange->caller->peer->kept, link) {
-        const struct outlet *outlet = container_of(link, struct outlet, in_peer);
-        if (!outlet->pin.is_set || outlet->pin.client != exchange->forwarded_client)
+    list_each (&exchange->downstream->peer->kept, link) {
+        const struct upstream_conn *upstream_conn =
+            container_of(link, struct upstream_conn, in_peer);
+        if (!upstream_conn->pin.is_set ||
+            upstream_conn->pin.client != exchange->forwarded_client)
             continue;
-        uint32_t index = index_of(service, outlet->upstream.endpoint);
-        if (index != BALANCE_NONE && is_preferred(outlet, exchange->has_connection_auth))
+        uint32_t index = index_of(service, upstream_conn->upstream.endpoint);
+        if (index != BALANCE_NONE &&
+            is_preferred(upstream_conn, exchange->has_connection_auth))
             return index;
         if (found == BALANCE_NONE)
             found = index;

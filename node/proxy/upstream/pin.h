@@ -14,9 +14,9 @@
 
 struct endpoint;
 struct exchange;
-struct outlet;
+struct upstream_conn;
 struct pool_call;
-struct serving_service;
+struct worker_config_service;
 struct upstream;
 
 struct pin {
@@ -32,15 +32,15 @@ void pin_read_response(struct exchange *exchange, const struct http_message *mes
 
 /* Pins the connection to the client of the call. A mirrored request has no client, so its
  * connection closes after the response. */
-void pin_set(struct outlet *outlet, const struct pool_call *call);
+void pin_set(struct upstream_conn *upstream_conn, const struct pool_call *call);
 /* Enforces PIN_IDLE_MAX for the client of this pinned connection. */
-void pin_keep(struct outlet *outlet);
+void pin_keep(struct upstream_conn *upstream_conn);
 /* The client's pinned connection that can take the call now; NULL: there is none. */
-struct outlet *pin_find(const struct endpoint *endpoint, const struct pool_call *call,
-                        bool allows_http2);
+struct upstream_conn *pin_find(const struct endpoint *endpoint,
+                               const struct pool_call *call, bool allows_http2);
 /* The index of the service's endpoint at which the request's client has a pinned
  * connection, idle or busy; BALANCE_NONE: there is none. */
 uint32_t pin_endpoint(const struct exchange *exchange,
-                      const struct serving_service *service);
+                      const struct worker_config_service *service);
 
 #endif

@@ -3,7 +3,7 @@
 #include "node/proxy/upstream/reconnect.h"
 
 #include "base/log.h"
-#include "node/proxy/upstream/pool.h"
+#include "node/proxy/upstream/connection_pool.h"
 #include "node/proxy/upstream/resolve.h"
 #include "node/proxy/upstream/upstream.h"
 
@@ -105,7 +105,7 @@ static void connect_once(struct endpoint *endpoint)
     const enum resolver_result resolved =
         endpoint->resolver == NULL ? RESOLVER_READY
                                    : resolver_get(endpoint->resolver, NULL, &address);
-    if (resolved == RESOLVER_WAITS || !places_is_free(endpoint))
+    if (resolved == RESOLVER_WAITS || !endpoint_limit_is_free(endpoint))
         return;
     struct upstream *upstream =
         resolved == RESOLVER_READY ? pool_connect(endpoint, &address, &call) : NULL;

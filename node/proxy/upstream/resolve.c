@@ -5,7 +5,7 @@
 #include "net/stream/connector.h"
 #include "node/proxy/attempt/attempt.h"
 #include "node/proxy/exchange/exchange.h"
-#include "node/proxy/upstream/pool.h"
+#include "node/proxy/upstream/connection_pool.h"
 
 #include <stdlib.h>
 
@@ -22,7 +22,7 @@ struct known_address {
 struct resolver_race {
     struct connector connector;
     struct resolver *resolver;
-    struct flow *flow; /* NULL: abandoned */
+    struct conn *conn; /* NULL: abandoned */
     struct resolver_race **slot;
     struct resolver_race *next_free;
 };
@@ -201,18 +201,18 @@ static void on_raced(struct connector *connector, int fd, int error)
 {
     struct resolver_race *race = connector->owner;
     struct resolver *resolver = race->resolver;
-    struct flow *flow = race->flow;
+    struct conn *conn = race->conn;
 
     if (fd >= 0)
         note_winner(resolver, connector);
-    if (flow != NULL)
+    if (conn != NULL)
         *race->slot = NULL;
     resolver->worker->flows.socket_count--;
     resolver->race_count--;
     race->next_free = resolver->free_races;
     resolver->free_races = race;
-    if (flow != NULL)
-        flow_take_connected(flow, fd, error);
+    if (conn != NULL)
+        conn_take_connected(conn, fd, error);
 }
 
 /* Writes `first`, the other addresses that have not failed, and then the rest. */
@@ -234,25 +234,25 @@ static size_t order_addresses(const struct resolver *resolver, const struct addr
     return count;
 }
 
-bool resolver_connect(struct resolver *resolver, struct flow *flow,
+bool resolver_connect(struct resolver *resolver, struct conn *conn,
                       const struct address *first, struct resolver_race **slot)
 {
     struct address addresses[ADDRESS_LOOKUP_MAX];
-    struct flow_desk *desk = flow->desk;
+    struct io_batch *io = conn->io;
 
-    /* At the limit of sockets, flow_connect() fails and counts it. */
-    if (resolver == NULL || resolver->count < 2 || desk->socket_count >= desk->socket_limit)
-        return flow_connect(flow, first);
+    /* At the limit of sockets, conn_connect() fails and counts it. */
+    if (resolver == NULL || resolver->count < 2 || io->socket_count >= io->socket_limit)
+        return conn_connect(conn, first);
     struct resolver_race *race = resolver->free_races;
     if (race != NULL)
         resolver->free_races = race->next_free;
     else if ((race = malloc(sizeof *race)) == NULL)
-        return flow_connect(flow, first);
+        return conn_connect(conn, first);
     race->resolver = resolver;
-    race->flow = flow;
+    race->conn = conn;
     race->slot = slot;
     *slot = race;
-    desk->socket_count++;
+    io->socket_count++;
     resolver->race_count++;
     connector_start(&race->connector, &resolver->worker->uv, addresses,
                     order_addresses(resolver, first, addresses),
@@ -265,7 +265,7 @@ void resolver_abandon(struct resolver_race *race)
     if (race == NULL)
         return;
     *race->slot = NULL;
-    race->flow = NULL;
+    race->conn = NULL;
     connector_cancel(&race->connector);
 }
 

@@ -6,10 +6,10 @@
 #define GW_NODE_PROXY_UPSTREAM_RESOLVE_H
 
 #include "net/socket/address.h"
-#include "node/proxy/worker/core.h"
+#include "node/proxy/worker/worker_internal.h"
 
 struct endpoint;
-struct flow;
+struct conn;
 struct resolver;
 struct resolver_race;
 
@@ -32,10 +32,10 @@ enum resolver_result {
 enum resolver_result resolver_get(struct resolver *resolver, struct exchange *exchange,
                                   struct address *ret_address);
 
-/* As flow_connect(). If the name has more addresses than `first`, they are all tried
+/* As conn_connect(). If the name has more addresses than `first`, they are all tried
  * (net/stream/connector.h), and *slot is set until one has connected or all have failed.
  * `resolver` is NULL for an endpoint without a name. */
-bool resolver_connect(struct resolver *resolver, struct flow *flow,
+bool resolver_connect(struct resolver *resolver, struct conn *conn,
                       const struct address *first, struct resolver_race **slot);
 /* For a flow that closes while it connects. Accepts NULL. */
 void resolver_abandon(struct resolver_race *race);

@@ -3,7 +3,7 @@
 
 #include "base/hash.h"
 #include "base/log.h"
-#include "node/proxy/upstream/pool.h"
+#include "node/proxy/upstream/connection_pool.h"
 
 #include <stdatomic.h>
 

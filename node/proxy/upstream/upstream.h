@@ -1,15 +1,15 @@
 /* What an attempt, or a copy, speaks to: one request and its answer at an endpoint,
- * whatever carries it: a connection of its own (HTTP/1, outlet.h) or a stream that
+ * whatever carries it: a connection of its own (HTTP/1, upstream_conn.h) or a stream that
  * shares one.
  *
- * A request goes down piece by piece (gather.h); framing is the matter of who sends.
+ * A request goes down piece by piece (send_vec.h); framing is the matter of who sends.
  * What comes back is told by events, each of which may end the use of the upstream:
  * after one, `user` says whether it did. The worker's thread only. */
 #ifndef GW_NODE_PROXY_UPSTREAM_UPSTREAM_H
 #define GW_NODE_PROXY_UPSTREAM_UPSTREAM_H
 
 #include "http/message.h"
-#include "node/proxy/io/gather.h"
+#include "node/proxy/io/send_vec.h"
 
 struct endpoint;
 struct upstream;
@@ -47,7 +47,7 @@ struct upstream_events {
 };
 
 struct upstream_type {
-    enum flow_result (*send)(struct upstream *upstream, struct gather *gather);
+    enum conn_result (*send)(struct upstream *upstream, struct send_vec *send_vec);
     bool (*is_writing)(const struct upstream *upstream);
     bool (*is_sending)(const struct upstream *upstream);
     bool (*read)(struct upstream *upstream);
@@ -90,13 +90,13 @@ static inline void upstream_use(struct upstream *upstream,
     upstream->gives_trailers = upstream->is_raw = false;
     upstream->has_sent = upstream->has_answered = false;
 }
-/* A head first, then pieces, then the end, in as few calls as may be. FLOW_QUEUED:
- * `drained` follows, and until then nothing more is sent. FLOW_FAILED: its answer, or
+/* A head first, then pieces, then the end, in as few calls as may be. CONN_QUEUED:
+ * `drained` follows, and until then nothing more is sent. CONN_FAILED: its answer, or
  * its end, may yet come. */
-static inline enum flow_result upstream_send(struct upstream *upstream,
-                                             struct gather *gather)
+static inline enum conn_result upstream_send(struct upstream *upstream,
+                                             struct send_vec *send_vec)
 {
-    return upstream->type->send(upstream, gather);
+    return upstream->type->send(upstream, send_vec);
 }
 static inline bool upstream_is_writing(const struct upstream *upstream)
 {

@@ -6,8 +6,8 @@
 #include "node/proxy/downstream/client.h"
 #include "node/proxy/downstream/h2_stream.h"
 #include "node/proxy/exchange/exchange.h"
-#include "node/proxy/upstream/h2_call.h"
-#include "node/proxy/upstream/outlet.h"
+#include "node/proxy/upstream/upstream_conn.h"
+#include "node/proxy/upstream/upstream_h2_stream.h"
 
 #define FREE_FACTOR 8u
 #define SPARED_PART 4u /* a Service that holds less than a quarter is never refused */
@@ -52,9 +52,11 @@ static void publish(struct worker *worker, struct usage usage)
     struct headroom *headroom = &worker->headroom;
 
     if (usage.sockets != headroom->sockets)
-        atomic_fetch_add(&worker->ledger->busy_sockets, usage.sockets - headroom->sockets);
+        atomic_fetch_add(&worker->shared_counters->busy_sockets,
+                         usage.sockets - headroom->sockets);
     if (usage.bytes != headroom->bytes)
-        atomic_fetch_add(&worker->ledger->busy_bytes, usage.bytes - headroom->bytes);
+        atomic_fetch_add(&worker->shared_counters->busy_bytes,
+                         usage.bytes - headroom->bytes);
     headroom->sockets = usage.sockets;
     headroom->bytes = usage.bytes;
 }
@@ -63,8 +65,9 @@ void headroom_update(struct worker *worker, uint64_t open_sockets)
 {
     const struct usage limits = limits_of(worker);
 
-    worker->headroom.is_low = (limits.sockets > 0 && open_sockets >= limits.sockets / 2) ||
-                              (limits.bytes > 0 && budget_used(worker) >= limits.bytes / 2);
+    worker->headroom.is_low =
+        (limits.sockets > 0 && open_sockets >= limits.sockets / 2) ||
+        (limits.bytes > 0 && memory_limit_used(worker) >= limits.bytes / 2);
     publish(worker, worker->headroom.is_low ? busy_on(worker) : (struct usage){0});
 }
 
@@ -77,9 +80,11 @@ static struct usage busy_on_node(const struct worker *worker)
 {
     const struct usage own = busy_on(worker);
 
-    return (struct usage){
-        own.sockets + atomic_load(&worker->ledger->busy_sockets) - worker->headroom.sockets,
-        own.bytes + atomic_load(&worker->ledger->busy_bytes) - worker->headroom.bytes};
+    return (struct usage){own.sockets +
+                              atomic_load(&worker->shared_counters->busy_sockets) -
+                              worker->headroom.sockets,
+                          own.bytes + atomic_load(&worker->shared_counters->busy_bytes) -
+                              worker->headroom.bytes};
 }
 
 /* ---- a Service ---- */
@@ -93,40 +98,42 @@ static uint64_t chain_bytes(const struct block *block)
     return bytes;
 }
 
-static void add_connection(struct usage *sum, const struct flow *flow)
+static void add_connection(struct usage *sum, const struct conn *conn)
 {
     sum->sockets++;
     sum->bytes +=
-        chain_bytes(flow->queue) + (flow_is_secure(flow) ? FLOW_TLS_REST_BYTES : 0);
+        chain_bytes(conn->queue) + (conn_is_secure(conn) ? CONN_TLS_REST_BYTES : 0);
 }
 
 static void add_request(struct usage *sum, const struct exchange *exchange)
 {
-    struct caller *caller = exchange->caller;
+    struct downstream *downstream = exchange->downstream;
     struct upstream *upstream = exchange->upstream;
 
     sum->bytes += sizeof *exchange + chain_bytes(exchange->held.first);
-    if (caller->type->protocol.size == 0) {
-        add_connection(sum, caller->peer->flow);
+    if (downstream->type->protocol.size == 0) {
+        add_connection(sum, downstream->peer->conn);
         sum->bytes += sizeof(struct client);
     } else {
-        const struct h2_stream *stream = container_of(caller, struct h2_stream, caller);
+        const struct h2_stream *stream =
+            container_of(downstream, struct h2_stream, downstream);
         sum->bytes += chain_bytes(stream->carry) + chain_bytes(stream->out);
     }
     if (upstream == NULL) {
         sum->sockets += exchange->service->target->protocol == SERVICE_HTTP_1_1;
     } else if (upstream->type->is_http2) {
-        const struct h2_call *call = container_of(upstream, struct h2_call, upstream);
+        const struct upstream_h2_stream *call =
+            container_of(upstream, struct upstream_h2_stream, upstream);
         sum->bytes += chain_bytes(call->out) + chain_bytes(call->in);
     } else {
-        add_connection(sum, &outlet_of_http1(upstream)->flow);
+        add_connection(sum, &upstream_conn_of_http1(upstream)->conn);
     }
 }
 
 /* Tunnels are left out: they do not end sooner if requests are refused. */
 static struct usage held_by_service(const struct exchange *exchange)
 {
-    const struct serving_service *service = exchange->service;
+    const struct worker_config_service *service = exchange->service;
     struct usage sum = {0};
     uint64_t count = 0, visits = 0;
 
@@ -171,7 +178,7 @@ bool headroom_refuses(struct exchange *exchange)
     limit_report(worker, LIMIT_KIND_SERVICE_BULKHEAD, exchange->service->target->name);
     limit_report_node(worker, lacks_sockets ? LIMIT_KIND_SOCKETS : LIMIT_KIND_MEMORY);
     exchange->reason_detail = lacks_sockets ? SLICE("sockets") : SLICE("memory");
-    exchange->caller->wants_close = true; /* or idle clients would take what is free */
+    exchange->downstream->wants_close = true; /* or idle clients would take what is free */
     exchange_fail(exchange, REASON_BULKHEAD_FULL);
     return true;
 }

@@ -12,8 +12,8 @@ void limit_report_flush(struct worker *worker)
     for (unsigned i = 0; i < report->batch_count; i++) {
         const struct limit_batch *batch = &report->batches[i];
         if (batch->count > 0)
-            limit_hits_add(&worker->ledger->limit_hits, batch->kind, batch->name,
-                           batch->count, instant_monotonic_ms());
+            limit_hits_add(&worker->shared_counters->limit_hits, batch->kind, batch->name,
+                           batch->count, time_monotonic_ms());
     }
     report->batch_count = 0;
 }
@@ -35,8 +35,8 @@ void limit_report(struct worker *worker, enum limit_kind kind, struct slice name
     struct limit_batch *batch = &report->batches[report->batch_count++];
     *batch = (struct limit_batch){.kind = kind};
     snprintf(batch->name, sizeof batch->name, "%.*s", SLICE_ARG(name));
-    limit_hits_add(&worker->ledger->limit_hits, kind, batch->name, 1,
-                   instant_monotonic_ms());
+    limit_hits_add(&worker->shared_counters->limit_hits, kind, batch->name, 1,
+                   time_monotonic_ms());
 }
 
 void limit_report_node(struct worker *worker, enum limit_kind kind)
@@ -44,7 +44,7 @@ void limit_report_node(struct worker *worker, enum limit_kind kind)
     limit_report(worker, kind, slice_from_string(worker->node_name));
 }
 
-static bool has_full_endpoint(const struct serving_service *service)
+static bool has_full_endpoint(const struct worker_config_service *service)
 {
     const struct target_service *target = service->target;
 
@@ -58,11 +58,11 @@ static bool has_full_endpoint(const struct serving_service *service)
 static enum limit_kind overload_cause(const struct exchange *exchange)
 {
     const struct worker *worker = exchange->worker;
-    const struct serving_service *service = exchange->service;
+    const struct worker_config_service *service = exchange->service;
 
     if (slice_equal(exchange->reason_detail, SLICE("password_queue")))
         return LIMIT_KIND_PASSWORD_QUEUE;
-    if (service == NULL || budget_is_spent(worker) ||
+    if (service == NULL || memory_limit_is_spent(worker) ||
         slice_equal(exchange->reason_detail, SLICE("memory")))
         return LIMIT_KIND_MEMORY;
     if (worker->flows.socket_count >= worker->flows.socket_limit)

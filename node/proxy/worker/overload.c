@@ -3,7 +3,7 @@
  * before its turn, makes the next one longer. */
 #include "node/proxy/worker/overload.h"
 
-#include "node/proxy/attempt/detour.h"
+#include "node/proxy/attempt/peer_relay_out.h"
 #include "node/proxy/exchange/exchange.h"
 
 #include <assert.h>
@@ -45,7 +45,7 @@ void overload_init(struct worker *worker, struct metrics *metrics,
 void overload_set(struct worker *worker)
 {
     worker->overload.fine_us =
-        snapshot_settings(worker->serving->snapshot)->loop_lag_ms * UINT64_C(1000);
+        runtime_config_settings(worker->serving->runtime)->loop_lag_ms * UINT64_C(1000);
 }
 
 unsigned overload_buffers(const struct worker *worker)
@@ -53,7 +53,7 @@ unsigned overload_buffers(const struct worker *worker)
     const uint64_t limit = worker->budget.limit_bytes;
 
     return limit == 0 ? 0
-                      : (unsigned)(budget_used(worker) * 100 / limit * 100 /
+                      : (unsigned)(memory_limit_used(worker) * 100 / limit * 100 /
                                    OVERLOAD_BUFFERS_FINE);
 }
 
@@ -69,7 +69,7 @@ void overload_update(struct worker *worker, uint64_t now_ms)
         load = buffers;
     overload->update_ms = now_ms + SHEDDING_UPDATE_MS;
     overload->late_us = 0;
-    overload->ration.excess = board_excess(worker->board);
+    overload->ration.excess = health_state_excess(worker->health_state);
     shedding_update(&overload->shedding, load > 10000 ? 10000 : (uint32_t)load,
                     POLICY_TIERS, now_ms);
     metric_set(overload->level, overload->shedding.level);
@@ -82,7 +82,8 @@ void overload_sweep(struct worker *worker)
 
     if (overload->memory_used_bytes == NULL || memory_bytes == 0 || worker->serving == NULL)
         return;
-    const struct snapshot_settings *settings = snapshot_settings(worker->serving->snapshot);
+    const struct runtime_config_settings *settings =
+        runtime_config_settings(worker->serving->runtime);
     uint64_t used_bytes = overload->memory_used_bytes();
     uint64_t share = used_bytes / (memory_bytes / GW_SHARE_ALL + 1);
     overload->keeps_no_connection = share >= settings->keep_alive_off;
@@ -108,7 +109,7 @@ bool overload_decide(struct exchange *exchange)
 
     if (shedding_admits(&worker->overload.shedding, exchange->tier, &worker->rng))
         return true;
-    exchange->is_surplus = detour_has_room(exchange);
+    exchange->is_surplus = peer_relay_out_has_room(exchange);
     if (!exchange->is_surplus)
         overload_shed(exchange);
     return exchange->is_surplus;

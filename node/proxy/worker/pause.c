@@ -2,7 +2,7 @@
  * Its start is not known exactly: up to one interval of sleep is counted with it. */
 #include "node/proxy/worker/pause.h"
 
-#include "node/proxy/worker/core.h"
+#include "node/proxy/worker/worker_internal.h"
 
 #include <time.h>
 

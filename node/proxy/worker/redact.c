@@ -48,8 +48,8 @@ static void add_pairs(struct text *text, struct slice pairs, char separator,
     }
 }
 
-struct slice redact_query(const struct snapshot_settings *settings, struct slice query,
-                          char *out, size_t room)
+struct slice redact_query(const struct runtime_config_settings *settings,
+                          struct slice query, char *out, size_t room)
 {
     struct text text = {.data = out, .room = room};
     if (settings->log_hidden_query.count == 0)
@@ -58,7 +58,7 @@ struct slice redact_query(const struct snapshot_settings *settings, struct slice
     return slice_of(text.data, text.size);
 }
 
-struct slice redact_target(const struct snapshot_settings *settings,
+struct slice redact_target(const struct runtime_config_settings *settings,
                            const struct http_message *message, char *out, size_t room)
 {
     struct text text = {.data = out, .room = room};
@@ -73,7 +73,7 @@ struct slice redact_target(const struct snapshot_settings *settings,
     return slice_of(text.data, text.size);
 }
 
-struct slice redact_header(const struct snapshot_settings *settings,
+struct slice redact_header(const struct runtime_config_settings *settings,
                            const struct http_message *message, struct slice name, char *out,
                            size_t room)
 {

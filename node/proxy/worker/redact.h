@@ -4,16 +4,16 @@
 #define GW_NODE_PROXY_WORKER_REDACT_H
 
 #include "http/message.h"
-#include "node/snapshot/snapshot.h"
+#include "node/runtime_config/runtime_config.h"
 
 /* Each gives a piece of the message, or of `out`, which has `room` bytes: what does not fit
  * is cut off. */
-struct slice redact_query(const struct snapshot_settings *settings, struct slice query,
-                          char *out, size_t room);
-struct slice redact_target(const struct snapshot_settings *settings,
+struct slice redact_query(const struct runtime_config_settings *settings,
+                          struct slice query, char *out, size_t room);
+struct slice redact_target(const struct runtime_config_settings *settings,
                            const struct http_message *message, char *out, size_t room);
 /* Empty: there is none. */
-struct slice redact_header(const struct snapshot_settings *settings,
+struct slice redact_header(const struct runtime_config_settings *settings,
                            const struct http_message *message, struct slice name, char *out,
                            size_t room);
 /* The same for a request from another gateway, whose value is always hidden. That gateway

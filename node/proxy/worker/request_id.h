@@ -4,7 +4,7 @@
 #define GW_NODE_PROXY_WORKER_REQUEST_ID_H
 
 #include "base/arena.h"
-#include "node/proxy/worker/core.h"
+#include "node/proxy/worker/worker_internal.h"
 
 #define REQUEST_ID_MAX 128
 

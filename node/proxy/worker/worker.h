@@ -9,23 +9,24 @@
 
 #include "net/socket/mailbox.h"
 #include "node/observe/metrics.h"
-#include "node/snapshot/snapshot.h"
+#include "node/runtime_config/runtime_config.h"
 
 struct access_log;
 struct banned;
-struct recall;
-struct ledger;
+struct recent_errors;
+struct shared_counters;
 struct spans;
 struct worker;
 
 struct worker_options {
     unsigned number;
-    unsigned count;                /* of workers on this node; 0 means 1 */
-    struct metrics *metrics;       /* shared registry; the worker writes its shard */
-    struct mailbox *control;       /* gets struct worker_mail */
-    struct ledger *ledger;         /* the same for all of a node; NULL: one of its own */
+    unsigned count;          /* of workers on this node; 0 means 1 */
+    struct metrics *metrics; /* shared registry; the worker writes its shard */
+    struct mailbox *control; /* gets struct worker_mail */
+    struct shared_counters
+        *shared_counters;          /* the same for all of a node; NULL: one of its own */
     struct access_log *access_log; /* has a writer of this number; NULL: none */
-    struct recall *recall;         /* borrowed; NULL: failed answers are forgotten */
+    struct recent_errors *recall;  /* borrowed; NULL: failed answers are forgotten */
     struct spans *spans;           /* borrowed; NULL: traces are not told of */
     struct slice node_name;        /* copied; in request ids */
     uint64_t descriptors;  /* that the process may have: sockets get most; 0: no limit */
@@ -56,7 +57,7 @@ struct worker_socket {
     int fd;
     uint64_t id; /* 0: like no other */
 };
-void worker_publish(struct worker *worker, struct snapshot *snapshot,
+void worker_publish(struct worker *worker, struct runtime_config *runtime,
                     const struct worker_socket *sockets, size_t socket_count);
 /* Thread-safe, takes the descriptor: another gateway's connection, which speaks TLS first.
  */

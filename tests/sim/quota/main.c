@@ -12,8 +12,8 @@
  * of stored format 6: parts in use are at most the whole, and never above
  *
  * GW_PLANT names a bug that must be found: --plants tries each. */
-#include "base/instant.h"
-#include "tests/sim/quota/cast.h"
+#include "base/time.h"
+#include "tests/sim/quota/fixture.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,8 +6,8 @@
 #define GW_TESTS_SIM_QUOTA_NETWORK_H
 
 #include "base/rng.h"
-#include "tests/sim/quota/cast.h"
-#include "verdict/quota/usage_page.h"
+#include "resilience/quota/usage_page.h"
+#include "tests/sim/quota/fixture.h"
 
 #define NETWORK_NODES   6u
 #define NETWORK_STEP_MS 5u

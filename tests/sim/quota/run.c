@@ -1,8 +1,8 @@
 /* The nodes, what goes between them, and what goes wrong. A step is 5 ms of true time. */
 #include "base/rng.h"
-#include "node/policy/limits/quota_asker.h"
-#include "tests/sim/quota/cast.h"
-#include "verdict/quota/quota_owner.h"
+#include "node/policy/limits/quota_client.h"
+#include "resilience/quota/quota_owner.h"
+#include "tests/sim/quota/fixture.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +18,7 @@
 #define ELECTION_S 1
 #define REGIONS    3u /* node i is in region i % REGIONS */
 
-enum letter_type { ASK, GRANT, PLEA, PING, CONFIRM, PONG };
+enum letter_type { ASK, GRANT, LEASE_REQUEST, PING, CONFIRM, PONG };
 struct letter {
     enum letter_type type;
     unsigned from, to;
@@ -33,7 +33,7 @@ struct node {
     uint64_t offset_ms, slept_ms; /* slept: CLOCK_MONOTONIC stood still */
     int drift;                    /* of ten thousand */
     struct quota_table table;
-    struct quota_asker *asker;
+    struct quota_client *asker;
     struct quota_owner *owner;
     struct quota_lead lead;
     struct quota_record record; /* visible here */
@@ -115,7 +115,7 @@ static void node_die(struct node *node)
     if (!node->is_up)
         return;
     quota_table_deinit(&node->table);
-    quota_asker_free(node->asker);
+    quota_client_free(node->asker);
     quota_owner_free(node->owner);
     node->is_up = false;
 }
@@ -128,7 +128,7 @@ static void node_live(struct world *world, unsigned i)
     node->start_ms = boot_ms(world, node) + quota_times_of(&world->log).floor_ms;
     node->table.start_ms = node->start_ms;
     node->table.has_owner = true;
-    node->asker = quota_asker_new(&node->table, i + 1);
+    node->asker = quota_client_new(&node->table, i + 1);
     node->owner = quota_owner_new(rng_next(&world->rng), 1000);
     node->paused_until_ms = 0;
     memset(node->waiting, 0, sizeof node->waiting);
@@ -191,7 +191,7 @@ static void node_turn(struct world *world, unsigned i)
                                      .asked_ms = now_ms,
                                      .version = node->record.version});
     }
-    uint32_t count = quota_asker_take(node->asker, now_ms, asks, 4);
+    uint32_t count = quota_client_take(node->asker, now_ms, asks, 4);
     for (uint32_t k = 0; k < count; k++) {
         if (owner_of(node) != NOBODY)
             send(world, &(struct letter){.type = ASK,
@@ -202,7 +202,7 @@ static void node_turn(struct world *world, unsigned i)
     }
 }
 
-static void lead_turn(struct world *world)
+static void leader_turn(struct world *world)
 {
     struct node *node = &world->nodes[world->leader];
     struct quota_node nodes[NODES];
@@ -227,7 +227,7 @@ static void take_ask(struct world *world, const struct letter *letter)
                             .from = letter->to,
                             .to = letter->from,
                             .asked_ms = letter->asked_ms};
-    struct quota_plea pleas[NODES];
+    struct quota_lease_request pleas[NODES];
     uint64_t now_ms = boot_ms(world, node);
 
     if (!quota_owner_ask(node->owner, &letter->ask, now_ms, &answer.grant))
@@ -235,7 +235,7 @@ static void take_ask(struct world *world, const struct letter *letter)
     send(world, &answer);
     uint32_t count = quota_owner_pleas(node->owner, KEY, now_ms, pleas, NODES);
     for (uint32_t i = 0; i < count; i++)
-        send(world, &(struct letter){.type = PLEA,
+        send(world, &(struct letter){.type = LEASE_REQUEST,
                                      .from = letter->to,
                                      .to = (unsigned)pleas[i].node - 1,
                                      .ask = pleas[i].ask});
@@ -251,10 +251,10 @@ static void take(struct world *world, struct letter *letter)
         take_ask(world, letter);
         break;
     case GRANT:
-        quota_asker_granted(node->asker, &letter->grant, letter->asked_ms, now_ms);
+        quota_client_granted(node->asker, &letter->grant, letter->asked_ms, now_ms);
         break;
-    case PLEA:
-        quota_asker_pleaded(node->asker, &letter->ask, now_ms);
+    case LEASE_REQUEST:
+        quota_client_pleaded(node->asker, &letter->ask, now_ms);
         break;
     case PING:
         if (letter->to != world->leader)
@@ -398,7 +398,7 @@ static void configure(struct world *world)
     world->unsettled_ms = world->now_ms;
 }
 
-static void troubles(struct world *world)
+static void active_alerts(struct world *world)
 {
     if (world->run->seed % 2 == 0 && !world->run->is_calm &&
         world->now_ms % 1000 == STEP_MS &&
@@ -573,11 +573,11 @@ bool quota_run(struct quota_run *run)
         world->level -= world->limit_per_ms * STEP_MS * 1.006;
         if (world->level < 0)
             world->level = 0;
-        troubles(world);
+        active_alerts(world);
         elect(world);
         deliver(world);
         if (world->leader != NOBODY && is_awake(world, world->leader))
-            lead_turn(world);
+            leader_turn(world);
         for (unsigned i = 0; i < world->count; i++) {
             if (is_awake(world, i))
                 node_turn(world, i);

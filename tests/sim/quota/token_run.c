@@ -5,9 +5,9 @@
  *
  * The choice of the owner is an oracle here; run.c simulates it. */
 #include "node/policy/limits/token_stock.h"
+#include "resilience/quota/token_owner.h"
+#include "resilience/quota/usage_backlog.h"
 #include "tests/sim/quota/network.h"
-#include "verdict/quota/token_owner.h"
-#include "verdict/quota/usage_backlog.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -106,12 +106,12 @@ static void depose(struct world *world)
 static void owner_turn(struct world *world)
 {
     struct network *network = &world->network;
-    const unsigned heir = (unsigned)rng_below(&network->rng, network->count);
+    const unsigned successor = (unsigned)rng_below(&network->rng, network->count);
 
     if (world->tokens != NULL && network->now_ms > world->alive_ms + 2000)
         depose(world);
-    if (world->tokens == NULL && network_has_quorum(network, heir))
-        appoint(world, heir);
+    if (world->tokens == NULL && network_has_quorum(network, successor))
+        appoint(world, successor);
     if (world->tokens == NULL || !network_has_quorum(network, world->owner))
         return;
     world->alive_ms = network->now_ms;

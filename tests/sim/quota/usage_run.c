@@ -7,8 +7,8 @@
  *   metered  has a calendar quota. No node ever counts more than it used, and in the end
  * all count what it used, less the last seconds of nodes that were killed */
 #include "node/policy/limits/usage_sync.h"
+#include "resilience/quota/quota.h"
 #include "tests/sim/quota/network.h"
-#include "verdict/quota/quota.h"
 
 #include <stdio.h>
 #include <stdlib.h>

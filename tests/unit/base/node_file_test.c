@@ -1,7 +1,7 @@
 /* Which files a resource may make a node read, and which it may serve. */
 #include "base/node_file.h"
 
-#include "base/off_limits.h"
+#include "base/path_denylist.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -20,7 +20,7 @@ static int set_up(void **state)
     static const char *const own[] = {"data", NULL};
 
     (void)state;
-    off_limits_set(own);
+    path_denylist_set(own);
     return mkdtemp(dir) == NULL || chdir(dir) != 0 ||
            system(
                "umask 022 && chmod 755 . && mkdir -p www www2 closed/open search data && "

@@ -17,35 +17,36 @@
 #define GW "apiVersion: gw/v1\n"
 
 /* The one resource of a text; NULL if it did not decode. */
-static inline struct resource *decode_text(const char *text, struct problems *problems)
+static inline struct resource *decode_text(const char *text,
+                                           struct diagnostics *diagnostics)
 {
     struct arena arena;
     arena_init(&arena, 0, 0);
     struct value *roots =
-        yaml_read(&arena, SLICE("test.yaml"), slice_from_string(text), problems);
+        yaml_read(&arena, SLICE("test.yaml"), slice_from_string(text), diagnostics);
     struct resource *resource =
         roots == NULL || roots->first == NULL
             ? NULL
-            : resource_decode(roots->first, SLICE("test.yaml"), 0, problems);
+            : resource_decode(roots->first, SLICE("test.yaml"), 0, diagnostics);
     arena_deinit(&arena);
     return resource;
 }
 
-static inline bool has_problem(const struct problems *problems, const char *code,
+static inline bool has_problem(const struct diagnostics *diagnostics, const char *code,
                                const char *part)
 {
-    for (size_t i = 0; i < problems->count; i++)
-        if (slice_equal(problems->items[i].code, slice_from_string(code)) &&
-            slice_find(problems->items[i].message, slice_from_string(part)) != SIZE_MAX)
+    for (size_t i = 0; i < diagnostics->count; i++)
+        if (slice_equal(diagnostics->items[i].code, slice_from_string(code)) &&
+            slice_find(diagnostics->items[i].message, slice_from_string(part)) != SIZE_MAX)
             return true;
     return false;
 }
 
-static inline void print_problems(const struct problems *problems)
+static inline void print_diagnostics(const struct diagnostics *diagnostics)
 {
     struct buffer out;
     buffer_init(&out, 0);
-    problems_print(problems, &out, NULL, NULL);
+    diagnostics_print(diagnostics, &out, NULL, NULL);
     fprintf(stderr, "%.*s", SLICE_ARG(buffer_slice(&out)));
     buffer_deinit(&out);
 }

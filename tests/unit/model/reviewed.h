@@ -14,37 +14,38 @@ struct reviewed {
 };
 
 static inline struct resource *decode_spec(const char *kind, const char *name,
-                                           const char *spec, struct problems *problems)
+                                           const char *spec,
+                                           struct diagnostics *diagnostics)
 {
     char text[2048];
 
     snprintf(text, sizeof text, GW "kind: %s\nmetadata: {name: %s}\nspec: {%s}\n", kind,
              name, spec);
-    return decode_text(text, problems);
+    return decode_text(text, diagnostics);
 }
 
 static inline bool is_as_expected(const char *kind, const char *spec,
                                   const struct reviewed *row)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct catalog catalog;
     struct buffer out;
 
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     catalog_init(&catalog);
     buffer_init(&out, 0);
-    struct resource *resource = decode_spec(kind, "x", spec, &problems);
+    struct resource *resource = decode_spec(kind, "x", spec, &diagnostics);
     if (resource != NULL)
         review_change(
             &catalog,
             &(struct change){.items = &(struct change_item){.kind = resource->kind,
                                                             .resource = resource},
                              .count = 1},
-            &problems);
-    problems_print(&problems, &out, NULL, NULL);
-    const enum outcome outcome = problems.errors > 0     ? ERROR
-                                 : problems.warnings > 0 ? WARNING
-                                                         : SILENT;
+            &diagnostics);
+    diagnostics_print(&diagnostics, &out, NULL, NULL);
+    const enum outcome outcome = diagnostics.errors > 0     ? ERROR
+                                 : diagnostics.warnings > 0 ? WARNING
+                                                            : SILENT;
     const bool is_right =
         outcome == row->outcome &&
         (row->part == NULL ||
@@ -56,7 +57,7 @@ static inline bool is_as_expected(const char *kind, const char *spec,
     resource_unref(resource);
     buffer_deinit(&out);
     catalog_deinit(&catalog);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     return is_right;
 }
 

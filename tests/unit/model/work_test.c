@@ -20,14 +20,14 @@ struct cost {
 /* A configuration of so many routes, all new. */
 static struct cost cost_of_routes(unsigned count)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct catalog before, after;
     struct change change;
     struct source source;
     struct buffer text;
     size_t changed;
 
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     catalog_init(&before);
     catalog_init(&after);
     change_init(&change);
@@ -44,13 +44,13 @@ static struct cost cost_of_routes(unsigned count)
             i * 7919 % 10007, i % 100, i);
     buffer_append_byte(&text, '\0');
     assert_true(
-        source_add(&source, SLICE("t"), slice_of(text.data, text.size - 1), &problems));
+        source_add(&source, SLICE("t"), slice_of(text.data, text.size - 1), &diagnostics));
 
     uint64_t start = steps;
-    assert_true(source_decode(&source, &change, &problems));
+    assert_true(source_decode(&source, &change, &diagnostics));
     uint64_t decoded = steps;
     assert_true(change_validate(&change, &before, NULL, 0, 1000, SLICE("me"), &after,
-                                &changed, &problems));
+                                &changed, &diagnostics));
     struct cost cost = {decoded - start, steps - decoded};
     assert_int_equal(catalog_count(&after, KIND_ROUTE), count);
 
@@ -61,7 +61,7 @@ static struct cost cost_of_routes(unsigned count)
     change_deinit(&change);
     catalog_deinit(&before);
     catalog_deinit(&after);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     return cost;
 }
 
@@ -80,17 +80,17 @@ static void each_of_ten_thousand_routes_costs_what_one_of_a_thousand_does(void *
 /* The steps that it takes to refuse a text for `code`. */
 static uint64_t cost_of_refusal(const char *text, const char *code, const char *limit)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct arena arena;
 
     arena_init(&arena, 0, 0);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     uint64_t start = steps;
-    assert_null(yaml_read(&arena, SLICE("t.yaml"), slice_from_string(text), &problems));
+    assert_null(yaml_read(&arena, SLICE("t.yaml"), slice_from_string(text), &diagnostics));
     uint64_t cost = steps - start;
-    assert_true(has_problem(&problems, code, limit));
+    assert_true(has_problem(&diagnostics, code, limit));
     printf("%s: refused in %llu steps\n", code, (unsigned long long)cost);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     arena_deinit(&arena);
     return cost;
 }

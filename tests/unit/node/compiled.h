@@ -2,7 +2,7 @@
 #ifndef GW_TESTS_UNIT_NODE_COMPILED_H
 #define GW_TESTS_UNIT_NODE_COMPILED_H
 
-#include "node/snapshot/snapshot.h"
+#include "node/runtime_config/runtime_config.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,13 +15,13 @@
     "}}\n"
 
 /* One reference; the test fails if it is refused. */
-__attribute__((format(printf, 2, 3))) static inline struct snapshot *
+__attribute__((format(printf, 2, 3))) static inline struct runtime_config *
 compiled(const struct compile_options *options, const char *format, ...)
 {
     static char text[16384];
-    struct snapshot *snapshot = NULL;
+    struct runtime_config *snapshot = NULL;
     struct error err = ERROR_NONE;
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct catalog catalog;
     struct arena arena;
     va_list args;
@@ -30,23 +30,23 @@ compiled(const struct compile_options *options, const char *format, ...)
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
     catalog_init(&catalog);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     arena_init(&arena, 0, 0);
     struct value *roots =
-        yaml_read(&arena, SLICE("test"), slice_from_string(text), &problems);
+        yaml_read(&arena, SLICE("test"), slice_from_string(text), &diagnostics);
     for (struct value *root = roots == NULL ? NULL : roots->first; root != NULL;
          root = root->next) {
-        struct resource *resource = resource_decode(root, SLICE("test"), 0, &problems);
+        struct resource *resource = resource_decode(root, SLICE("test"), 0, &diagnostics);
         assert_true(resource == NULL || catalog_put(&catalog, resource));
         resource_unref(resource);
     }
-    if (problems_failed(&problems))
+    if (diagnostics_failed(&diagnostics))
         fail_msg("the configuration is refused: %.*s",
-                 SLICE_ARG(problems_first(&problems)));
-    if (snapshot_compile(&catalog, options, &snapshot, &err) != GW_OK)
+                 SLICE_ARG(diagnostics_first(&diagnostics)));
+    if (runtime_config_compile(&catalog, options, &snapshot, &err) != GW_OK)
         fail_msg("the configuration is refused: %s", err.text);
     arena_deinit(&arena);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     catalog_deinit(&catalog);
     return snapshot;
 }

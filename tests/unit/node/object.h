@@ -9,19 +9,20 @@
  * if it is refused. */
 static inline void put_object(struct catalog *catalog, const char *text)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct arena arena;
 
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     arena_init(&arena, 0, 0);
-    struct value *roots = yaml_read(&arena, SLICE(""), slice_from_string(text), &problems);
+    struct value *roots =
+        yaml_read(&arena, SLICE(""), slice_from_string(text), &diagnostics);
     struct resource *resource =
-        roots == NULL ? NULL : resource_decode(roots->first, SLICE(""), 0, &problems);
+        roots == NULL ? NULL : resource_decode(roots->first, SLICE(""), 0, &diagnostics);
     if (resource == NULL)
         print_message("the configuration is refused: %.*s\n",
-                      SLICE_ARG(problems_first(&problems)));
+                      SLICE_ARG(diagnostics_first(&diagnostics)));
     arena_deinit(&arena);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     assert_non_null(resource);
     assert_true(catalog_put(catalog, resource));
     resource_unref(resource);

@@ -1,7 +1,7 @@
 /* Chains: their order, and what they are for. */
 #include "pki/chain.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "pki/certificate.h"
 #include "pki/key.h"
 
@@ -31,11 +31,10 @@ static int setup(void **state)
     assert_int_equal(key_generate(&ca_key, &err), GW_OK);
     assert_int_equal(key_generate(&key, &err), GW_OK);
     assert_int_equal(
-        certificate_make_ca(ca_key, subject.cluster_id, instant_wall_ms(), &ca, &err),
+        certificate_make_ca(ca_key, subject.cluster_id, time_wall_ms(), &ca, &err), GW_OK);
+    assert_int_equal(
+        certificate_sign(ca, ca_key, key, &subject, &list, 0, time_wall_ms(), &leaf, &err),
         GW_OK);
-    assert_int_equal(certificate_sign(ca, ca_key, key, &subject, &list, 0,
-                                      instant_wall_ms(), &leaf, &err),
-                     GW_OK);
     certificate_to_pem(ca, &ca_pem, &err);
     certificate_to_pem(leaf, &leaf_pem, &err);
     key_to_pem(key, &key_pem, &err);

@@ -97,7 +97,7 @@ static void random_delete(struct change *change)
         assert_true(change_delete(change, kinds[which].kind, slice_from_string(name)));
 }
 
-static void random_change(struct change *change, struct problems *problems)
+static void random_change(struct change *change, struct diagnostics *diagnostics)
 {
     struct source source;
     unsigned objects = below(4), deletes = below(10) < 3 ? 1 + below(3) : 0;
@@ -106,24 +106,25 @@ static void random_change(struct change *change, struct problems *problems)
     for (unsigned i = 0; i < objects; i++)
         random_object();
     source_init(&source);
-    if (text.size > 0 && source_add(&source, SLICE("t"), buffer_slice(&text), problems))
-        source_decode(&source, change, problems);
+    if (text.size > 0 && source_add(&source, SLICE("t"), buffer_slice(&text), diagnostics))
+        source_decode(&source, change, diagnostics);
     source_deinit(&source);
     for (unsigned i = 0; i < deletes; i++)
         random_delete(change);
     /* An object twice is the decoder's matter, not the check's. */
-    problems_deinit(problems);
-    problems_init(problems);
+    diagnostics_deinit(diagnostics);
+    diagnostics_init(diagnostics);
 }
 
-static void assert_same_problems(const struct problems *a, const struct problems *b)
+static void assert_same_diagnostics(const struct diagnostics *a,
+                                    const struct diagnostics *b)
 {
     struct buffer left, right;
 
     buffer_init(&left, 0);
     buffer_init(&right, 0);
-    problems_print(a, &left, NULL, NULL);
-    problems_print(b, &right, NULL, NULL);
+    diagnostics_print(a, &left, NULL, NULL);
+    diagnostics_print(b, &right, NULL, NULL);
     if (!slice_equal(buffer_slice(&left), buffer_slice(&right)))
         fail_msg("of\n%.*s\nby the walk:\n%.*s\nby the index:\n%.*s",
                  SLICE_ARG(buffer_slice(&text)), SLICE_ARG(buffer_slice(&left)),
@@ -150,14 +151,14 @@ static void assert_same_catalog(const struct catalog *a, const struct catalog *b
 }
 
 /* Two shelves hold the same, item by item. */
-static void assert_same_shelf(const struct shelf *a, const struct shelf *b)
+static void assert_same_cow_set(const struct cow_set *a, const struct cow_set *b)
 {
-    struct shelf_cursor left = shelf_first(a), right = shelf_first(b);
+    struct cow_set_cursor left = cow_set_first(a), right = cow_set_first(b);
     const struct resource *resource;
 
-    assert_int_equal(shelf_count(a), shelf_count(b));
-    while ((resource = shelf_next(&left)) != NULL)
-        assert_ptr_equal(shelf_next(&right), resource);
+    assert_int_equal(cow_set_count(a), cow_set_count(b));
+    while ((resource = cow_set_next(&left)) != NULL)
+        assert_ptr_equal(cow_set_next(&right), resource);
 }
 
 static void assert_index_is_right(const struct catalog *catalog)
@@ -170,8 +171,8 @@ static void assert_index_is_right(const struct catalog *catalog)
         catalog_each(catalog, (enum kind)kind, resource)
             assert_true(catalog_put(&fresh, resource));
     assert_true(catalog_index(&fresh));
-    assert_same_shelf(&fresh.referrers, &catalog->referrers);
-    assert_same_shelf(&fresh.matches, &catalog->matches);
+    assert_same_cow_set(&fresh.referrers, &catalog->referrers);
+    assert_same_cow_set(&fresh.matches, &catalog->matches);
     catalog_deinit(&fresh);
 }
 
@@ -189,14 +190,14 @@ static void the_index_agrees_with_the_walk(void **state)
     assert_true(catalog_index(&indexed));
     for (int round = 0; round < ROUNDS; round++) {
         struct change change;
-        struct problems by_walk, by_index;
+        struct diagnostics by_walk, by_index;
         struct catalog walked;
         struct catalog_undo undo = {0};
         struct arena arena;
 
         change_init(&change);
-        problems_init(&by_walk);
-        problems_init(&by_index);
+        diagnostics_init(&by_walk);
+        diagnostics_init(&by_index);
         arena_init(&arena, 0, 0);
         random_change(&change, &by_walk);
         catalog_clone(&plain, &walked);
@@ -206,7 +207,7 @@ static void the_index_agrees_with_the_walk(void **state)
         assert_same_catalog(&walked, &indexed);
         bool index = catalog_check(&indexed, &change, NULL, 0, &by_index);
         assert_int_equal(walk, index);
-        assert_same_problems(&by_walk, &by_index);
+        assert_same_diagnostics(&by_walk, &by_index);
         ties += has_problem(&by_walk, "ambiguous_route", "");
         in_use += has_problem(&by_walk, "in_use", "");
         /* Now and then a wrong state stands, as after a change of the rules. */
@@ -223,8 +224,8 @@ static void the_index_agrees_with_the_walk(void **state)
         if (round % 10 == 0)
             assert_index_is_right(&indexed);
         arena_deinit(&arena);
-        problems_deinit(&by_walk);
-        problems_deinit(&by_index);
+        diagnostics_deinit(&by_walk);
+        diagnostics_deinit(&by_index);
         change_deinit(&change);
     }
     printf("%d changes: %u good, %u with ties, %u in use\n", ROUNDS, good, ties, in_use);

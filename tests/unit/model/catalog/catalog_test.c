@@ -5,7 +5,7 @@
 
 static struct catalog before, after;
 static struct change change;
-static struct problems problems;
+static struct diagnostics diagnostics;
 
 static int setup(void **state)
 {
@@ -13,7 +13,7 @@ static int setup(void **state)
     catalog_init(&before);
     catalog_init(&after);
     change_init(&change);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     return 0;
 }
 
@@ -23,7 +23,7 @@ static int teardown(void **state)
     catalog_deinit(&before);
     catalog_deinit(&after);
     change_deinit(&change);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     return 0;
 }
 
@@ -32,8 +32,9 @@ static void add(const char *text)
 {
     struct source source;
     source_init(&source);
-    assert_true(source_add(&source, SLICE("t.yaml"), slice_from_string(text), &problems));
-    source_decode(&source, &change, &problems);
+    assert_true(
+        source_add(&source, SLICE("t.yaml"), slice_from_string(text), &diagnostics));
+    source_decode(&source, &change, &diagnostics);
     source_deinit(&source);
 }
 
@@ -41,15 +42,15 @@ static bool validate(void)
 {
     size_t changed;
     return change_validate(&change, &before, NULL, 0, 1000, SLICE("me"), &after, &changed,
-                           &problems);
+                           &diagnostics);
 }
 
 /* Makes what was validated the state before the next change. */
 static void next(void)
 {
-    if (problems.errors > 0)
-        print_problems(&problems);
-    assert_int_equal(problems.errors, 0);
+    if (diagnostics.errors > 0)
+        print_diagnostics(&diagnostics);
+    assert_int_equal(diagnostics.errors, 0);
     catalog_deinit(&before);
     before = after;
     catalog_init(&after);
@@ -71,16 +72,16 @@ static void references_must_exist_and_suggest(void **state)
                        "{endpoints: [{name: cart-us-1, address: \"x:1\", region: uss}]}")
             OBJECT("Route", "r", "{service: carts, policies: [p]}"));
     assert_false(validate());
-    assert_true(has_problem(&problems, "not_defined",
+    assert_true(has_problem(&diagnostics, "not_defined",
                             "Service/cart endpoint cart-us-1: region 'uss' not defined"));
     assert_true(
-        has_problem(&problems, "not_defined", "Route/r spec.service: service 'carts'"));
+        has_problem(&diagnostics, "not_defined", "Route/r spec.service: service 'carts'"));
     assert_true(
-        has_problem(&problems, "not_defined", "Route/r spec.policies[0]: policy 'p'"));
-    assert_int_equal(problems.errors, 3);
-    assert_int_equal(problems.items[0].item, 3);
-    assert_true(slice_equal(problems.items[0].hint, SLICE("did you mean 'us'?")));
-    assert_true(slice_equal(problems.items[0].path, SLICE("spec.endpoints[0].region")));
+        has_problem(&diagnostics, "not_defined", "Route/r spec.policies[0]: policy 'p'"));
+    assert_int_equal(diagnostics.errors, 3);
+    assert_int_equal(diagnostics.items[0].item, 3);
+    assert_true(slice_equal(diagnostics.items[0].hint, SLICE("did you mean 'us'?")));
+    assert_true(slice_equal(diagnostics.items[0].path, SLICE("spec.endpoints[0].region")));
 }
 
 static void what_did_not_decode_is_not_also_missing(void **state)
@@ -89,7 +90,7 @@ static void what_did_not_decode_is_not_also_missing(void **state)
     add(OBJECT("Service", "cart", "{balanse: random}")
             OBJECT("Route", "r", "{service: cart}"));
     assert_false(validate());
-    assert_int_equal(problems.errors, 1);
+    assert_int_equal(diagnostics.errors, 1);
 }
 
 static void an_object_with_an_error_has_its_references_checked(void **state)
@@ -103,18 +104,18 @@ static void an_object_with_an_error_has_its_references_checked(void **state)
                    "{service: helo, timeot: 5s, mirror: {service: nix, x: 1}}")
                 OBJECT("Route", "good", "{service: hello, match: {hosts: [x.example]}}"));
     assert_false(validate());
-    assert_true(has_problem(&problems, "unknown_field", "'timeot'"));
+    assert_true(has_problem(&diagnostics, "unknown_field", "'timeot'"));
     assert_true(
-        has_problem(&problems, "not_defined", "Route/r spec.service: service 'helo'"));
-    assert_true(has_problem(&problems, "not_defined", "service 'nix'"));
-    assert_true(has_problem(&problems, "not_defined", "endpoint a: region 'uss'"));
-    assert_true(has_problem(&problems, "required", "endpoint b: region is required"));
-    assert_false(has_problem(&problems, "required", "endpoint c"));
-    assert_false(has_problem(&problems, "not_defined", "'hello'"));
-    for (size_t i = 0; i < problems.count; i++)
-        if (slice_find(problems.items[i].message, SLICE("'helo'")) != SIZE_MAX)
+        has_problem(&diagnostics, "not_defined", "Route/r spec.service: service 'helo'"));
+    assert_true(has_problem(&diagnostics, "not_defined", "service 'nix'"));
+    assert_true(has_problem(&diagnostics, "not_defined", "endpoint a: region 'uss'"));
+    assert_true(has_problem(&diagnostics, "required", "endpoint b: region is required"));
+    assert_false(has_problem(&diagnostics, "required", "endpoint c"));
+    assert_false(has_problem(&diagnostics, "not_defined", "'hello'"));
+    for (size_t i = 0; i < diagnostics.count; i++)
+        if (slice_find(diagnostics.items[i].message, SLICE("'helo'")) != SIZE_MAX)
             assert_true(
-                slice_equal(problems.items[i].hint, SLICE("did you mean 'hello'?")));
+                slice_equal(diagnostics.items[i].hint, SLICE("did you mean 'hello'?")));
     assert_null(catalog_get(&after, KIND_ROUTE, SLICE("r")));
     assert_null(catalog_get(&after, KIND_SERVICE, SLICE("hello")));
     assert_int_equal(change.count, 3);
@@ -125,9 +126,9 @@ static void a_misspelt_field_is_read_as_the_one_that_was_meant(void **state)
     (void)state;
     add(OBJECT("Service", "hello", "{}") OBJECT("Route", "r", "{servise: helo}"));
     assert_false(validate());
-    assert_int_equal(problems.errors, 2); /* and none of "needs exactly one of" */
-    assert_true(has_problem(&problems, "unknown_field", "'servise'"));
-    assert_true(has_problem(&problems, "not_defined", "service 'helo'"));
+    assert_int_equal(diagnostics.errors, 2); /* and none of "needs exactly one of" */
+    assert_true(has_problem(&diagnostics, "unknown_field", "'servise'"));
+    assert_true(has_problem(&diagnostics, "not_defined", "service 'helo'"));
 }
 
 static void what_is_broken_is_never_put_or_packed(void **state)
@@ -143,7 +144,7 @@ static void what_is_broken_is_never_put_or_packed(void **state)
         SLICE("{\"apiVersion\":\"gw/v1\",\"kind\":\"Region\",\"metadata\":{\"name\":"
               "\"eu\"},\"spec\":{\"weigth\":5}}"),
         &err);
-    struct resource *broken = resource_decode_broken(root, SLICE(""), 1, &problems);
+    struct resource *broken = resource_decode_broken(root, SLICE(""), 1, &diagnostics);
     assert_non_null(broken);
     assert_true(broken->is_broken);
     assert_false(catalog_put(&before, broken));
@@ -170,13 +171,13 @@ static void a_leader_tells_both_errors_of_one_object(void **state)
         SLICE("{\"objects\":[{\"apiVersion\":\"gw/v1\",\"kind\":\"Route\",\"metadata\":"
               "{\"name\":\"r\"},\"spec\":{\"service\":\"helo\",\"timeot\":\"5s\"}}]}"),
         &err);
-    assert_false(change_decode(&change, body, &problems));
+    assert_false(change_decode(&change, body, &diagnostics));
     assert_false(validate());
-    assert_int_equal(problems.errors, 2);
-    assert_true(slice_equal(problems.items[0].path, SLICE("spec.timeot")));
-    assert_true(slice_equal(problems.items[1].path, SLICE("spec.service")));
-    assert_int_equal(problems.items[1].item, 1);
-    assert_true(slice_equal(problems.items[1].hint, SLICE("did you mean 'hello'?")));
+    assert_int_equal(diagnostics.errors, 2);
+    assert_true(slice_equal(diagnostics.items[0].path, SLICE("spec.timeot")));
+    assert_true(slice_equal(diagnostics.items[1].path, SLICE("spec.service")));
+    assert_int_equal(diagnostics.items[1].item, 1);
+    assert_true(slice_equal(diagnostics.items[1].hint, SLICE("did you mean 'hello'?")));
     assert_int_equal(catalog_count(&after, KIND_ROUTE), 0);
     arena_deinit(&arena);
 }
@@ -189,7 +190,8 @@ static void any_region_will_do_while_no_region_exists(void **state)
     next();
     add(OBJECT("Region", "eu", "{}"));
     assert_false(validate());
-    assert_true(has_problem(&problems, "not_defined", "endpoint cart-us-1: region 'us'"));
+    assert_true(
+        has_problem(&diagnostics, "not_defined", "endpoint cart-us-1: region 'us'"));
 }
 
 static void endpoints_need_a_region_once_two_exist(void **state)
@@ -202,7 +204,7 @@ static void endpoints_need_a_region_once_two_exist(void **state)
     add(OBJECT("Region", "us", "{}"));
     assert_false(validate());
     assert_true(
-        has_problem(&problems, "required", "Service/s endpoint a: region is required"));
+        has_problem(&diagnostics, "required", "Service/s endpoint a: region is required"));
 }
 
 static void deleting_what_is_referred_to_names_who_refers(void **state)
@@ -214,10 +216,10 @@ static void deleting_what_is_referred_to_names_who_refers(void **state)
     assert_true(change_delete(&change, KIND_SERVICE, SLICE("cart")));
     assert_false(validate());
     assert_true(
-        has_problem(&problems, "in_use",
+        has_problem(&diagnostics, "in_use",
                     "Service/cart cannot be deleted: Route/r refers to it (spec.service)"));
-    problems_deinit(&problems);
-    problems_init(&problems);
+    diagnostics_deinit(&diagnostics);
+    diagnostics_init(&diagnostics);
     catalog_deinit(&after);
     assert_true(change_delete(&change, KIND_ROUTE, SLICE("r")));
     assert_true(validate());
@@ -234,9 +236,9 @@ static void new_regions_are_checked_though_something_is_deleted(void **state)
     add(OBJECT("Region", "eu", "{}"));
     assert_true(change_delete(&change, KIND_ROUTE, SLICE("r")));
     assert_false(validate());
-    assert_true(has_problem(&problems, "not_defined",
+    assert_true(has_problem(&diagnostics, "not_defined",
                             "Service/cart endpoint cart-us-1: region 'us' not defined"));
-    assert_int_equal(problems.errors, 1);
+    assert_int_equal(diagnostics.errors, 1);
 }
 
 static void a_region_that_goes_while_another_comes_is_told_of_once(void **state)
@@ -248,8 +250,8 @@ static void a_region_that_goes_while_another_comes_is_told_of_once(void **state)
     add(OBJECT("Region", "eu", "{}"));
     assert_true(change_delete(&change, KIND_REGION, SLICE("us")));
     assert_false(validate());
-    assert_true(has_problem(&problems, "in_use", "Region/us cannot be deleted"));
-    assert_int_equal(problems.errors, 1);
+    assert_true(has_problem(&diagnostics, "in_use", "Region/us cannot be deleted"));
+    assert_int_equal(diagnostics.errors, 1);
 }
 
 static void deleting_what_is_not_there_is_an_error(void **state)
@@ -257,7 +259,7 @@ static void deleting_what_is_not_there_is_an_error(void **state)
     (void)state;
     assert_true(change_delete(&change, KIND_ROUTE, SLICE("r")));
     assert_false(validate());
-    assert_true(has_problem(&problems, "not_found", "Route/r: not found"));
+    assert_true(has_problem(&diagnostics, "not_found", "Route/r: not found"));
 }
 
 static void routes_that_tie_are_an_error_naming_both(void **state)
@@ -271,8 +273,8 @@ static void routes_that_tie_are_an_error_naming_both(void **state)
                         MATCH("e",
                               "{hosts: [x.example], path: {prefix: /a}, methods: [POST]}"));
     assert_false(validate());
-    assert_int_equal(problems.errors, 1);
-    assert_true(has_problem(&problems, "ambiguous_route", "Route/b and Route/a"));
+    assert_int_equal(diagnostics.errors, 1);
+    assert_true(has_problem(&diagnostics, "ambiguous_route", "Route/b and Route/a"));
 }
 
 static void routes_told_apart_by_a_header_do_not_tie(void **state)
@@ -283,12 +285,12 @@ static void routes_told_apart_by_a_header_do_not_tie(void **state)
                 MATCH("c", "{headers: [{name: v, present: false}]}")
                     MATCH("d", "{headers: [{name: w, exact: \"1\"}]}"));
     assert_false(validate());
-    assert_int_equal(problems.errors, 3); /* d with each of the others */
+    assert_int_equal(diagnostics.errors, 3); /* d with each of the others */
     assert_true(
-        has_problem(&problems, "ambiguous_route",
+        has_problem(&diagnostics, "ambiguous_route",
                     "a request with header 'w' equal to '1' and header 'v' equal to '2'"));
-    assert_true(has_problem(&problems, "ambiguous_route", "and no header 'v'"));
-    assert_false(has_problem(&problems, "ambiguous_route", "same requests"));
+    assert_true(has_problem(&diagnostics, "ambiguous_route", "and no header 'v'"));
+    assert_false(has_problem(&diagnostics, "ambiguous_route", "same requests"));
 }
 
 static void a_partial_tie_names_the_requests_that_match_both_routes(void **state)
@@ -299,10 +301,10 @@ static void a_partial_tie_names_the_requests_that_match_both_routes(void **state
                 MATCH("c", "{headers: [{name: v}, {name: w}]}")
                     MATCH("d", "{headers: [{name: w}, {name: v}]}"));
     assert_false(validate());
-    assert_true(has_problem(&problems, "ambiguous_route",
+    assert_true(has_problem(&diagnostics, "ambiguous_route",
                             "a request with method PUT can match both"));
     assert_true(
-        has_problem(&problems, "ambiguous_route", "Route/c match the same requests"));
+        has_problem(&diagnostics, "ambiguous_route", "Route/c match the same requests"));
 }
 
 static void a_route_that_names_a_passthrough_listener_matches_by_hosts_alone(void **state)
@@ -324,11 +326,13 @@ static void a_route_that_names_a_passthrough_listener_matches_by_hosts_alone(voi
                 ON("f", "headers: [{name: x, exact: y}]", "service: cart")
                     ON("g", "hosts: [g.example]", "respond: {}"));
     assert_false(validate());
-    assert_int_equal(problems.errors, 4);
-    assert_true(has_problem(&problems, "not_allowed", "match.path cannot be done there"));
-    assert_true(has_problem(&problems, "not_allowed", "Route/e spec.match.listeners[1]"));
-    assert_true(has_problem(&problems, "not_allowed", "match.headers"));
-    assert_true(has_problem(&problems, "not_allowed", "respond cannot"));
+    assert_int_equal(diagnostics.errors, 4);
+    assert_true(
+        has_problem(&diagnostics, "not_allowed", "match.path cannot be done there"));
+    assert_true(
+        has_problem(&diagnostics, "not_allowed", "Route/e spec.match.listeners[1]"));
+    assert_true(has_problem(&diagnostics, "not_allowed", "match.headers"));
+    assert_true(has_problem(&diagnostics, "not_allowed", "respond cannot"));
 }
 
 static void a_listener_becomes_passthrough_only_if_its_routes_allow(void **state)
@@ -340,8 +344,8 @@ static void a_listener_becomes_passthrough_only_if_its_routes_allow(void **state
     next();
     add(OBJECT("Listener", "pass", "{bind: \":1\", mode: tls-passthrough}"));
     assert_false(validate());
-    assert_int_equal(problems.errors, 1);
-    assert_true(has_problem(&problems, "not_allowed", "Route/d"));
+    assert_int_equal(diagnostics.errors, 1);
+    assert_true(has_problem(&diagnostics, "not_allowed", "Route/d"));
 }
 
 static void binds_must_not_clash(void **state)
@@ -351,8 +355,8 @@ static void binds_must_not_clash(void **state)
             OBJECT("Listener", "b", "{bind: \"127.0.0.1:80\"}")
                 OBJECT("Listener", "c", "{bind: \"127.0.0.1:81\"}"));
     assert_false(validate());
-    assert_int_equal(problems.errors, 1);
-    assert_true(has_problem(&problems, "bind_clash", "Listener/a"));
+    assert_int_equal(diagnostics.errors, 1);
+    assert_true(has_problem(&diagnostics, "bind_clash", "Listener/a"));
 }
 
 static void there_is_one_cluster_and_its_name_sticks(void **state)
@@ -363,7 +367,7 @@ static void there_is_one_cluster_and_its_name_sticks(void **state)
     next();
     add(OBJECT("Cluster", "other", "{}"));
     assert_false(validate());
-    assert_true(has_problem(&problems, "other_cluster", "this cluster is 'shop'"));
+    assert_true(has_problem(&diagnostics, "other_cluster", "this cluster is 'shop'"));
 }
 
 static void regions_that_leave_a_member_out_name_the_node(void **state)
@@ -374,9 +378,9 @@ static void regions_that_leave_a_member_out_name_the_node(void **state)
     size_t changed;
     add(REGIONS);
     assert_false(change_validate(&change, &before, members, 2, 1, SLICE("me"), &after,
-                                 &changed, &problems));
-    assert_int_equal(problems.errors, 1);
-    assert_true(has_problem(&problems, "member_region", "node 'ap-1'"));
+                                 &changed, &diagnostics));
+    assert_int_equal(diagnostics.errors, 1);
+    assert_true(has_problem(&diagnostics, "member_region", "node 'ap-1'"));
 }
 
 static void a_change_knows_what_it_changes(void **state)
@@ -388,7 +392,8 @@ static void a_change_knows_what_it_changes(void **state)
     next();
     add(SERVICE OBJECT("Route", "r", "{service: cart, priority: 1}")
             OBJECT("Policy", "p", "{}"));
-    assert_true(change_compare(&change, &before, 2000, SLICE("you"), &changed, &problems));
+    assert_true(
+        change_compare(&change, &before, 2000, SLICE("you"), &changed, &diagnostics));
     assert_int_equal(changed, 2);
     assert_int_equal(change_find(&change, KIND_SERVICE, SLICE("cart"))->action,
                      CHANGE_UNCHANGED);
@@ -416,25 +421,25 @@ static void an_apply_body_is_read_with_its_places(void **state)
             "\"message\":\"why\"}"),
         &err);
     assert_non_null(body);
-    assert_false(change_decode(&change, body, &problems));
+    assert_false(change_decode(&change, body, &diagnostics));
     assert_int_equal(change.count, 2);
     assert_true(slice_equal(change.message, SLICE("why")));
     struct buffer out;
     struct emit emit;
     buffer_init(&out, 0);
     emit_init(&emit, &out, false);
-    problems_emit(&problems, &emit, false);
+    diagnostics_emit(&diagnostics, &emit, false);
     assert_true(slice_find(buffer_slice(&out),
                            SLICE("\"path\":\"objects[1].spec.weigth\"")) != SIZE_MAX);
     /* and gwctl takes it in again */
-    struct problems back;
-    problems_init(&back);
-    problems_read(&back, json_read(&arena, buffer_slice(&out), &err), false);
+    struct diagnostics back;
+    diagnostics_init(&back);
+    diagnostics_read(&back, json_read(&arena, buffer_slice(&out), &err), false);
     assert_int_equal(back.errors, 1);
     assert_int_equal(back.items[0].item, 2);
     assert_true(slice_equal(back.items[0].path, SLICE("spec.weigth")));
     assert_true(slice_equal(back.items[0].hint, SLICE("did you mean 'weight'?")));
-    problems_deinit(&back);
+    diagnostics_deinit(&back);
     buffer_deinit(&out);
     arena_deinit(&arena);
 }
@@ -450,8 +455,8 @@ static void the_api_reads_no_files(void **state)
         SLICE("{\"apiVersion\":\"gw/v1\",\"kind\":\"Route\",\"metadata\":{\"name\":\"r\"},"
               "\"spec\":{\"respond\":{\"body\":{\"file\":\"/etc/passwd\"}}}}"),
         &err);
-    assert_null(resource_decode(root, SLICE(""), 0, &problems));
-    assert_true(has_problem(&problems, "content_not_read", "spec.respond.body"));
+    assert_null(resource_decode(root, SLICE(""), 0, &diagnostics));
+    assert_true(has_problem(&diagnostics, "content_not_read", "spec.respond.body"));
     arena_deinit(&arena);
 }
 
@@ -478,7 +483,7 @@ static void puts_and_deletes_keep_the_order_of_names(void **state)
     for (int i = 0; i < 200; i++) {
         snprintf(text, sizeof text, GW "kind: Policy\nmetadata: {name: p%d}\n",
                  i * 7919 % 211);
-        struct resource *resource = decode_text(text, &problems);
+        struct resource *resource = decode_text(text, &diagnostics);
         assert_true(catalog_put(&before, resource));
         resource_unref(resource);
     }
@@ -600,12 +605,12 @@ static void a_diff_tells_fields(void **state)
     struct resource *old = decode_text(GW "kind: Service\nmetadata: {name: s}\nspec: "
                                           "{drain: 5s, endpoints: [{name: a, address: "
                                           "\"x:1\"}]}\n",
-                                       &problems);
+                                       &diagnostics);
     struct resource *new =
         decode_text(GW "kind: Service\nmetadata: {name: s}\nspec: {connectTimeout: 1s, "
                        "endpoints: [{name: a, "
                        "address: \"x:2\"}, {name: b, address: \"y:1\"}]}\n",
-                    &problems);
+                    &diagnostics);
     struct buffer out;
     buffer_init(&out, 0);
     assert_int_equal(diff_print(&out, old, new), 4);

@@ -1,7 +1,7 @@
 #include "tests/unit/model/fixture.h"
 
 #include "model/catalog/selector.h"
-#include "model/schema/rows.h"
+#include "model/schema/schema_macros.h"
 
 /* Every field of a kind, most of them off their defaults. */
 static const char *const whole[] = {
@@ -147,11 +147,11 @@ static const char *const whole[] = {
 
 static void check_round_trip(const char *text)
 {
-    struct problems problems;
-    problems_init(&problems);
-    struct resource *first = decode_text(text, &problems);
+    struct diagnostics diagnostics;
+    diagnostics_init(&diagnostics);
+    struct resource *first = decode_text(text, &diagnostics);
     if (first == NULL)
-        print_problems(&problems);
+        print_diagnostics(&diagnostics);
     assert_non_null(first);
     resource_stamp(first, NULL, 1234567890123, SLICE("tester"));
 
@@ -177,16 +177,16 @@ static void check_round_trip(const char *text)
     resource_emit(&emit, second, RESOURCE_GET);
     struct value *tree = json_read(&arena, buffer_slice(&json), &err);
     assert_non_null(tree);
-    struct resource *third = resource_decode(tree, SLICE(""), 0, &problems);
+    struct resource *third = resource_decode(tree, SLICE(""), 0, &diagnostics);
     if (third == NULL)
-        print_problems(&problems);
+        print_diagnostics(&diagnostics);
     assert_non_null(third);
     assert_true(resource_equal(second, third));
 
     /* and as YAML, of which JSON is a part */
-    struct value *roots = yaml_read(&arena, SLICE(""), buffer_slice(&json), &problems);
+    struct value *roots = yaml_read(&arena, SLICE(""), buffer_slice(&json), &diagnostics);
     assert_non_null(roots);
-    struct resource *fourth = resource_decode(roots->first, SLICE(""), 0, &problems);
+    struct resource *fourth = resource_decode(roots->first, SLICE(""), 0, &diagnostics);
     assert_non_null(fourth);
     assert_true(resource_equal(third, fourth));
 
@@ -197,7 +197,7 @@ static void check_round_trip(const char *text)
     arena_deinit(&arena);
     buffer_deinit(&packed);
     buffer_deinit(&json);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
 }
 
 static void every_kind_with_every_field_comes_back_as_it_went(void **state)
@@ -246,11 +246,11 @@ static void the_round_trip_leaves_out_only_what_excludes_something_else(void **s
                        "rewrite.prefix rewrite.location fallback.service",
     };
     for (size_t i = 0; i < 6; i++) {
-        struct problems problems;
+        struct diagnostics diagnostics;
         struct buffer out;
-        problems_init(&problems);
+        diagnostics_init(&diagnostics);
         buffer_init(&out, 0);
-        struct resource *resource = decode_text(whole[i], &problems);
+        struct resource *resource = decode_text(whole[i], &diagnostics);
         collect_unset(kind_schema(resource->kind), resource->spec, &out);
         buffer_append_byte(&out, '\0');
         char text[4096] = "";
@@ -262,17 +262,17 @@ static void the_round_trip_leaves_out_only_what_excludes_something_else(void **s
         }
         resource_unref(resource);
         buffer_deinit(&out);
-        problems_deinit(&problems);
+        diagnostics_deinit(&diagnostics);
     }
 }
 
 static void defaults_are_there_without_being_set(void **state)
 {
     (void)state;
-    struct problems problems;
-    problems_init(&problems);
+    struct diagnostics diagnostics;
+    diagnostics_init(&diagnostics);
     struct resource *resource = decode_text(
-        GW "kind: Listener\nmetadata: {name: http}\nspec: {bind: \":80\"}\n", &problems);
+        GW "kind: Listener\nmetadata: {name: http}\nspec: {bind: \":80\"}\n", &diagnostics);
     const struct listener_spec *listener = resource->listener;
     assert_int_equal(listener->limits.header_bytes, 32 << 10);
     assert_int_equal(listener->protocols.count, 2);
@@ -281,32 +281,32 @@ static void defaults_are_there_without_being_set(void **state)
     assert_null(listener->tls);
     resource_unref(resource);
 
-    resource =
-        decode_text(GW "kind: Policy\nmetadata: {name: p}\nspec: {retry: {}}\n", &problems);
+    resource = decode_text(GW "kind: Policy\nmetadata: {name: p}\nspec: {retry: {}}\n",
+                           &diagnostics);
     assert_int_equal(resource->policy->retry->methods.count, 6);
     assert_true(resource->policy->timeout_ms == GW_ABSENT);
     assert_true(resource->policy->retry->per_try_ms == GW_ABSENT);
     assert_int_equal(resource->policy->importance, -1);
     resource_unref(resource);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
 }
 
 /* Expects exactly one error, of this code, at this place, holding `part`. */
 static void check_error(const char *text, uint32_t line, uint32_t column, const char *code,
                         const char *part, const char *hint)
 {
-    struct problems problems;
-    problems_init(&problems);
-    struct resource *resource = decode_text(text, &problems);
+    struct diagnostics diagnostics;
+    diagnostics_init(&diagnostics);
+    struct resource *resource = decode_text(text, &diagnostics);
     if (resource != NULL)
         fprintf(stderr, "decoded: %s", text);
     assert_null(resource);
-    if (problems.errors != 1 || !has_problem(&problems, code, part))
-        print_problems(&problems);
-    assert_int_equal(problems.errors, 1);
-    assert_true(has_problem(&problems, code, part));
-    for (size_t i = 0; i < problems.count; i++) {
-        const struct problem *problem = &problems.items[i];
+    if (diagnostics.errors != 1 || !has_problem(&diagnostics, code, part))
+        print_diagnostics(&diagnostics);
+    assert_int_equal(diagnostics.errors, 1);
+    assert_true(has_problem(&diagnostics, code, part));
+    for (size_t i = 0; i < diagnostics.count; i++) {
+        const struct problem *problem = &diagnostics.items[i];
         if (problem->is_warning)
             continue;
         assert_int_equal(problem->line, line);
@@ -314,7 +314,7 @@ static void check_error(const char *text, uint32_t line, uint32_t column, const 
         if (hint != NULL)
             assert_true(slice_equal(problem->hint, slice_from_string(hint)));
     }
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
 }
 
 #define ROUTE GW "kind: Route\nmetadata: {name: x}\nspec:\n  service: s\n"
@@ -417,15 +417,15 @@ static void errors_stand_where_they_are_and_suggest(void **state)
 static void all_errors_come_at_once(void **state)
 {
     (void)state;
-    struct problems problems;
-    problems_init(&problems);
+    struct diagnostics diagnostics;
+    diagnostics_init(&diagnostics);
     assert_null(decode_text(
         GW "kind: Service\nmetadata: {name: X, labls: {}}\nspec:\n"
            "  balanse: hash\n  drain: 5\n  connectTimeout: 0ms\n"
            "  endpoints: [{name: a}, {address: \"x:1\"}, {name: c, address: 5}]\n",
-        &problems));
-    assert_int_equal(problems.errors, 8);
-    problems_deinit(&problems);
+        &diagnostics));
+    assert_int_equal(diagnostics.errors, 8);
+    diagnostics_deinit(&diagnostics);
 }
 
 /* No kind has such a field. */
@@ -442,41 +442,41 @@ SCHEMA(later_schema, struct later, "Later", .fields = later_fields);
 static void what_has_no_effect_yet_is_a_warning_once(void **state)
 {
     (void)state;
-    struct problems problems;
-    problems_init(&problems);
+    struct diagnostics diagnostics;
+    diagnostics_init(&diagnostics);
     struct arena arena;
     arena_init(&arena, 0, 0);
     const struct value *roots =
-        yaml_read(&arena, SLICE("test.yaml"), SLICE("wait: 1s\n"), &problems);
+        yaml_read(&arena, SLICE("test.yaml"), SLICE("wait: 1s\n"), &diagnostics);
     for (int i = 0; i < 1000; i++) {
         struct decode decode = {
-            .arena = &arena, .problems = &problems, .object = SLICE("Later/x")};
+            .arena = &arena, .diagnostics = &diagnostics, .object = SLICE("Later/x")};
         struct later later = {0};
         assert_true(schema_decode(&decode, &later_schema, roots->first, &later));
     }
     arena_deinit(&arena);
-    assert_int_equal(problems.errors, 0);
-    assert_int_equal(problems.warnings, 1);
-    assert_true(has_problem(&problems, "no_effect", "wait has no effect yet"));
-    problems_deinit(&problems);
+    assert_int_equal(diagnostics.errors, 0);
+    assert_int_equal(diagnostics.warnings, 1);
+    assert_true(has_problem(&diagnostics, "no_effect", "wait has no effect yet"));
+    diagnostics_deinit(&diagnostics);
 }
 
-static void problems_print_as_compilers_do(void **state)
+static void diagnostics_print_as_compilers_do(void **state)
 {
     (void)state;
     struct source source;
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct change change;
     struct buffer out;
     source_init(&source);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     change_init(&change);
     buffer_init(&out, 0);
     assert_true(source_add(&source, SLICE("gateway.yaml"),
                            SLICE(ROUTE "  timeot: 800ms\n  match: {hosts: [a, \"_!\"]}\n"),
-                           &problems));
-    assert_false(source_decode(&source, &change, &problems));
-    source_print(&source, &problems, &out);
+                           &diagnostics));
+    assert_false(source_decode(&source, &change, &diagnostics));
+    source_print(&source, &diagnostics, &out);
     buffer_append_byte(&out, '\0');
     assert_string_equal(
         out.data,
@@ -491,7 +491,7 @@ static void problems_print_as_compilers_do(void **state)
         "2 errors; nothing applied\n");
     buffer_deinit(&out);
     change_deinit(&change);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     source_deinit(&source);
 }
 
@@ -518,18 +518,18 @@ static void unknown_numbers_of_a_newer_version_are_skipped_and_counted(void **st
 static void every_cut_of_a_record_is_refused(void **state)
 {
     (void)state;
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct buffer packed;
     struct error err;
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     buffer_init(&packed, 0);
-    struct resource *resource = decode_text(whole[4], &problems);
+    struct resource *resource = decode_text(whole[4], &diagnostics);
     resource_pack(&packed, resource);
     for (size_t i = 0; i < packed.size; i++)
         assert_null(resource_unpack(resource->key, slice_of(packed.data, i), 1, 1, &err));
     resource_unref(resource);
     buffer_deinit(&packed);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
 }
 
 static void a_selector_that_would_be_misread_is_rejected(void **state)
@@ -579,16 +579,16 @@ static void a_selector_that_would_be_misread_is_rejected(void **state)
 static void selectors_choose_by_label(void **state)
 {
     (void)state;
-    struct problems problems;
-    problems_init(&problems);
-    struct resource *resource = decode_text(whole[3], &problems);
+    struct diagnostics diagnostics;
+    diagnostics_init(&diagnostics);
+    struct resource *resource = decode_text(whole[3], &diagnostics);
     assert_true(selector_matches(SLICE("team=shop,tier!=b,!x"), resource));
     assert_true(selector_matches(SLICE("team"), resource));
     assert_false(selector_matches(SLICE("team=apps"), resource));
     assert_false(selector_matches(SLICE("!team"), resource));
     assert_true(slice_equal(resource->annotations.items[0].value, SLICE("price is ${x}")));
     resource_unref(resource);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
 }
 
 static void kinds_are_found_in_any_case_and_number(void **state)
@@ -632,7 +632,7 @@ int main(void)
         cmocka_unit_test(errors_stand_where_they_are_and_suggest),
         cmocka_unit_test(all_errors_come_at_once),
         cmocka_unit_test(what_has_no_effect_yet_is_a_warning_once),
-        cmocka_unit_test(problems_print_as_compilers_do),
+        cmocka_unit_test(diagnostics_print_as_compilers_do),
         cmocka_unit_test(unknown_numbers_of_a_newer_version_are_skipped_and_counted),
         cmocka_unit_test(every_cut_of_a_record_is_refused),
         cmocka_unit_test(selectors_choose_by_label),

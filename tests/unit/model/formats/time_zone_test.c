@@ -1,7 +1,7 @@
 /* The ends of local days and months, compared with the C library for the same zone. */
 #include "model/formats/time_zone.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -17,7 +17,7 @@ static uint64_t at(const char *text)
 {
     uint64_t wall_ms;
 
-    assert_true(instant_parse(slice_from_string(text), &wall_ms));
+    assert_true(time_parse(slice_from_string(text), &wall_ms));
     return wall_ms;
 }
 

@@ -30,43 +30,43 @@ static void a_reversed_claims_to_headers_is_accepted_with_a_warning(void **state
                  {CLAIMS("'https://my-shop/email': email"), false}};
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        struct problems problems;
-        problems_init(&problems);
-        struct resource *resource = decode_text(cases[i].yaml, &problems);
+        struct diagnostics diagnostics;
+        diagnostics_init(&diagnostics);
+        struct resource *resource = decode_text(cases[i].yaml, &diagnostics);
         assert_non_null(resource);
-        if (has_problem(&problems, "looks_reversed", "CLAIM: HEADER") != cases[i].warns)
+        if (has_problem(&diagnostics, "looks_reversed", "CLAIM: HEADER") != cases[i].warns)
             fail_msg("wrong result for %s", cases[i].yaml);
         resource_unref(resource);
-        problems_deinit(&problems);
+        diagnostics_deinit(&diagnostics);
     }
 }
 
 static void a_ban_without_statuses_is_accepted_with_a_warning(void **state)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
 
     (void)state;
-    problems_init(&problems);
-    resource_unref(decode_text(POLICY("ban: {after: 2}"), &problems));
-    assert_int_equal(problems.count, 0);
+    diagnostics_init(&diagnostics);
+    resource_unref(decode_text(POLICY("ban: {after: 2}"), &diagnostics));
+    assert_int_equal(diagnostics.count, 0);
     struct resource *resource =
-        decode_text(POLICY("ban: {after: 2, status: []}"), &problems);
+        decode_text(POLICY("ban: {after: 2, status: []}"), &diagnostics);
     assert_non_null(resource);
-    assert_true(has_problem(&problems, "no_effect", "no client is banned"));
+    assert_true(has_problem(&diagnostics, "no_effect", "no client is banned"));
     resource_unref(resource);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
 }
 
 static void a_rate_of_zero_is_one_error(void **state)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
 
     (void)state;
-    problems_init(&problems);
-    assert_null(decode_text(POLICY("rateLimit: {rate: 0/1s}"), &problems));
-    assert_int_equal(problems.count, 1);
-    assert_true(has_problem(&problems, "out_of_bounds", "at least one request"));
-    problems_deinit(&problems);
+    diagnostics_init(&diagnostics);
+    assert_null(decode_text(POLICY("rateLimit: {rate: 0/1s}"), &diagnostics));
+    assert_int_equal(diagnostics.count, 1);
+    assert_true(has_problem(&diagnostics, "out_of_bounds", "at least one request"));
+    diagnostics_deinit(&diagnostics);
 }
 
 static void a_rejection_names_its_cause(void **state)
@@ -79,12 +79,12 @@ static void a_rejection_names_its_cause(void **state)
         {BASIC(""), "exactly one of scrypt and bcrypt"}};
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        struct problems problems;
-        problems_init(&problems);
-        resource_unref(decode_text(cases[i][0], &problems));
-        if (!has_problem(&problems, "bad_value", cases[i][1]))
+        struct diagnostics diagnostics;
+        diagnostics_init(&diagnostics);
+        resource_unref(decode_text(cases[i][0], &diagnostics));
+        if (!has_problem(&diagnostics, "bad_value", cases[i][1]))
             fail_msg("no '%s' for %s", cases[i][1], cases[i][0]);
-        problems_deinit(&problems);
+        diagnostics_deinit(&diagnostics);
     }
 }
 
@@ -119,18 +119,18 @@ static void what_an_older_node_cannot_enforce_needs_format_7(void **state)
         {ROUTE("respond: {body: {inline: '${jwt.a.b}'}}"), 1}};
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        struct problems problems;
+        struct diagnostics diagnostics;
         unsigned count = 0;
-        problems_init(&problems);
-        struct resource *resource = decode_text(cases[i].yaml, &problems);
-        print_problems(&problems);
+        diagnostics_init(&diagnostics);
+        struct resource *resource = decode_text(cases[i].yaml, &diagnostics);
+        print_diagnostics(&diagnostics);
         assert_non_null(resource);
         schema_newer_fields(kind_schema(resource->kind), resource->spec, "spec", 6,
                             count_field, &count);
         if (count != cases[i].newer_count)
             fail_msg("%u newer fields in %s", count, cases[i].yaml);
         resource_unref(resource);
-        problems_deinit(&problems);
+        diagnostics_deinit(&diagnostics);
     }
 }
 

@@ -75,13 +75,13 @@ static void empty_values_of_other_kinds_are_errors(void **state)
 
 static void a_policy_with_a_null_spec_is_an_error(void **state)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
 
     (void)state;
-    problems_init(&problems);
-    assert_null(decode_text(GW "kind: Policy\nmetadata: {name: p}\nspec:\n", &problems));
-    assert_true(has_problem(&problems, "empty_value", "check nothing"));
-    problems_deinit(&problems);
+    diagnostics_init(&diagnostics);
+    assert_null(decode_text(GW "kind: Policy\nmetadata: {name: p}\nspec:\n", &diagnostics));
+    assert_true(has_problem(&diagnostics, "empty_value", "check nothing"));
+    diagnostics_deinit(&diagnostics);
 }
 
 static void a_null_method_is_on_with_its_defaults(void **state)
@@ -89,14 +89,14 @@ static void a_null_method_is_on_with_its_defaults(void **state)
     static const char text[] =
         GW "kind: Route\nmetadata: {name: r}\nspec:\n  service: s\n"
            "  auth:\n    apiKey:\n    basic: null\n    clientCert: ~\n";
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct source source;
     struct buffer sent;
     struct emit emit;
 
     (void)state;
-    problems_init(&problems);
-    struct resource *route = decode_text(text, &problems);
+    diagnostics_init(&diagnostics);
+    struct resource *route = decode_text(text, &diagnostics);
     const struct auth_policy *auth = route->route->policy.auth;
     assert_true(auth->api_key != NULL && auth->basic != NULL && auth->client_cert != NULL);
     assert_true(slice_equal(auth->api_key->header, SLICE("x-api-key")));
@@ -106,7 +106,8 @@ static void a_null_method_is_on_with_its_defaults(void **state)
     source_init(&source);
     buffer_init(&sent, 0);
     emit_init(&emit, &sent, false);
-    assert_true(source_add(&source, SLICE("r.yaml"), slice_from_string(text), &problems));
+    assert_true(
+        source_add(&source, SLICE("r.yaml"), slice_from_string(text), &diagnostics));
     source_emit_objects(&emit, &source);
     assert_int_not_equal(
         slice_find(buffer_slice(&sent),
@@ -114,7 +115,7 @@ static void a_null_method_is_on_with_its_defaults(void **state)
         SIZE_MAX);
     buffer_deinit(&sent);
     source_deinit(&source);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
 }
 
 static const char *get_empty(void *context, const char *name)
@@ -128,23 +129,25 @@ static const char *get_empty(void *context, const char *name)
 static bool passes_with_empty_variables(const char *fields)
 {
     const struct environment environment = {.get = get_empty};
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct source source;
     struct change change;
     char text[512];
 
     snprintf(text, sizeof text,
              GW "kind: Route\nmetadata: {name: r}\nspec: {service: s, %s}", fields);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     source_init(&source);
     change_init(&change);
-    assert_true(source_add(&source, SLICE("r.yaml"), slice_from_string(text), &problems));
-    const bool passes = source_substitute(&source, &environment, &problems) &&
-                        source_load_content(&source, NULL, NULL, &environment, &problems) &&
-                        source_decode(&source, &change, &problems);
+    assert_true(
+        source_add(&source, SLICE("r.yaml"), slice_from_string(text), &diagnostics));
+    const bool passes =
+        source_substitute(&source, &environment, &diagnostics) &&
+        source_load_content(&source, NULL, NULL, &environment, &diagnostics) &&
+        source_decode(&source, &change, &diagnostics);
     change_deinit(&change);
     source_deinit(&source);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     return passes;
 }
 

@@ -1,6 +1,6 @@
 /* Rules that cannot match are errors, probable mistakes are warnings, and ordinary rules
- * get neither. tests/unit/node/snapshot/accepted_rules_test.c shows that accepted rules
- * match. */
+ * get neither. tests/unit/node/runtime_config/accepted_rules_test.c shows that accepted
+ * rules match. */
 #include "model/formats/match_form.h"
 #include "model/review/route_clash.h"
 #include "tests/unit/model/reviewed.h"
@@ -166,19 +166,19 @@ static void other_spellings_are_stored_as_older_nodes_read_them(void **state)
         {"Route", "service: s, rewrite: {host: büro.test, prefix: /a b}",
          "service: s, rewrite: {host: xn--bro-hoa.test, prefix: /a%20b}"},
     };
-    struct problems problems;
+    struct diagnostics diagnostics;
 
     (void)state;
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        struct resource *given = decode_spec(rows[i][0], "x", rows[i][1], &problems);
-        struct resource *stored = decode_spec(rows[i][0], "x", rows[i][2], &problems);
-        print_problems(&problems);
+        struct resource *given = decode_spec(rows[i][0], "x", rows[i][1], &diagnostics);
+        struct resource *stored = decode_spec(rows[i][0], "x", rows[i][2], &diagnostics);
+        print_diagnostics(&diagnostics);
         assert_true(given != NULL && stored != NULL && resource_equal(given, stored));
         resource_unref(given);
         resource_unref(stored);
     }
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
 }
 
 static void conditions_that_no_request_meets_are_reported(void **state)
@@ -272,28 +272,28 @@ static void unreachable_authorize_rules_are_reported(void **state)
 /* Applies Route b beside Route a, and returns the outcome of the check for clashes. */
 static enum outcome clash(const char *a, const char *b, bool is_stored)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct catalog catalog;
     struct change change;
 
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     catalog_init(&catalog);
     change_init(&change);
-    struct resource *first = decode_spec("Route", "a", a, &problems);
-    struct resource *second = decode_spec("Route", "b", b, &problems);
+    struct resource *first = decode_spec("Route", "a", a, &diagnostics);
+    struct resource *second = decode_spec("Route", "b", b, &diagnostics);
     assert_true(catalog_put(&catalog, first) && catalog_put(&catalog, second));
     assert_true(change_put(&change, resource_ref(second), 1));
     if (is_stored)
         change.items[0].stored = resource_ref(second);
-    route_clash_check(&catalog, &change, &problems);
-    const enum outcome outcome = problems.errors > 0     ? ERROR
-                                 : problems.warnings > 0 ? WARNING
-                                                         : SILENT;
+    route_clash_check(&catalog, &change, &diagnostics);
+    const enum outcome outcome = diagnostics.errors > 0     ? ERROR
+                                 : diagnostics.warnings > 0 ? WARNING
+                                                            : SILENT;
     change_deinit(&change);
     resource_unref(first);
     resource_unref(second);
     catalog_deinit(&catalog);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     return outcome;
 }
 

@@ -15,13 +15,13 @@
     DOC("Service", "s", "endpoints: [{name: e, address: '127.0.0.1:1'}]")
 
 static struct catalog stored;
-static struct problems problems;
+static struct diagnostics diagnostics;
 
 static int set_up(void **state)
 {
     (void)state;
     catalog_init(&stored);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     return !catalog_index(&stored);
 }
 
@@ -29,7 +29,7 @@ static int tear_down(void **state)
 {
     (void)state;
     catalog_deinit(&stored);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     return 0;
 }
 
@@ -41,15 +41,15 @@ static bool apply(const char *text)
     struct change change;
     size_t changed;
 
-    problems_deinit(&problems);
-    problems_init(&problems);
+    diagnostics_deinit(&diagnostics);
+    diagnostics_init(&diagnostics);
     change_init(&change);
     source_init(&source);
-    source_add(&source, SLICE("t.yaml"), slice_from_string(text), &problems);
-    source_decode(&source, &change, &problems);
-    assert_int_equal(problems.errors, 0);
+    source_add(&source, SLICE("t.yaml"), slice_from_string(text), &diagnostics);
+    source_decode(&source, &change, &diagnostics);
+    assert_int_equal(diagnostics.errors, 0);
     const bool is_valid = change_validate(&change, &stored, NULL, 0, 1, SLICE("me"), &after,
-                                          &changed, &problems);
+                                          &changed, &diagnostics);
     if (is_valid)
         assert_true(catalog_apply(&stored, &change, NULL, NULL));
     catalog_deinit(&after);
@@ -60,8 +60,8 @@ static bool apply(const char *text)
 
 static void assert_reported(const char *code, const char *part)
 {
-    if (!has_problem(&problems, code, part)) {
-        print_problems(&problems);
+    if (!has_problem(&diagnostics, code, part)) {
+        print_diagnostics(&diagnostics);
         fail_msg("no %s with '%s'", code, part);
     }
 }
@@ -69,8 +69,8 @@ static void assert_reported(const char *code, const char *part)
 static void assert_quiet(const char *text)
 {
     assert_true(apply(text));
-    if (problems.count > 0) {
-        print_problems(&problems);
+    if (diagnostics.count > 0) {
+        print_diagnostics(&diagnostics);
         fail_msg("unexpected problems with:\n%s", text);
     }
 }
@@ -115,7 +115,7 @@ static void each_way_of_weakening_is_named(void **state)
         if (cases[i].why != NULL)
             assert_reported("weakens_auth", cases[i].why);
         else
-            assert_false(has_problem(&problems, "weakens_auth", ""));
+            assert_false(has_problem(&diagnostics, "weakens_auth", ""));
     }
 }
 
@@ -123,9 +123,9 @@ static void overrides_auth_ends_the_warning(void **state)
 {
     (void)state;
     assert_true(apply(KEY LISTENER("policies: [must]") ROUTE("auth: {}")));
-    assert_int_equal(problems.warnings, 1);
-    review_stored(&stored, catalog_get(&stored, KIND_ROUTE, SLICE("team")), &problems);
-    assert_int_equal(problems.warnings, 2);
+    assert_int_equal(diagnostics.warnings, 1);
+    review_stored(&stored, catalog_get(&stored, KIND_ROUTE, SLICE("team")), &diagnostics);
+    assert_int_equal(diagnostics.warnings, 2);
     assert_quiet(ROUTE("auth: {}, overridesAuth: true"));
 }
 

@@ -12,7 +12,7 @@ static size_t warnings_of(const char *route)
 {
     char text[2048];
     struct source source;
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct change change;
     struct catalog catalog;
 
@@ -22,18 +22,19 @@ static size_t warnings_of(const char *route)
                      OBJECT("Route", "r", "%s"),
              route);
     source_init(&source);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     change_init(&change);
     catalog_init(&catalog);
-    assert_true(source_add(&source, SLICE("t.yaml"), slice_from_string(text), &problems));
-    source_decode(&source, &change, &problems);
+    assert_true(
+        source_add(&source, SLICE("t.yaml"), slice_from_string(text), &diagnostics));
+    source_decode(&source, &change, &diagnostics);
     assert_true(catalog_apply(&catalog, &change, NULL, NULL) && catalog_index(&catalog));
-    review_stored(&catalog, catalog_get(&catalog, KIND_ROUTE, SLICE("r")), &problems);
-    const size_t count = problems.warnings;
-    assert_int_equal(problems.errors, 0);
+    review_stored(&catalog, catalog_get(&catalog, KIND_ROUTE, SLICE("r")), &diagnostics);
+    const size_t count = diagnostics.warnings;
+    assert_int_equal(diagnostics.errors, 0);
     catalog_deinit(&catalog);
     change_deinit(&change);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     source_deinit(&source);
     return count;
 }

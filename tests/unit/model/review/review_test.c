@@ -11,13 +11,13 @@
 #define UNMATCHABLE(more) ROUTE("old", "match: {path: {exact: '/a?x=1'}}" more)
 
 static struct catalog stored;
-static struct problems problems;
+static struct diagnostics diagnostics;
 
 static int setup(void **state)
 {
     (void)state;
     catalog_init(&stored);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     return !catalog_index(&stored);
 }
 
@@ -25,7 +25,7 @@ static int teardown(void **state)
 {
     (void)state;
     catalog_deinit(&stored);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     return 0;
 }
 
@@ -33,13 +33,14 @@ static void decode(struct change *change, const char *text)
 {
     struct source source;
 
-    problems_deinit(&problems);
-    problems_init(&problems);
+    diagnostics_deinit(&diagnostics);
+    diagnostics_init(&diagnostics);
     source_init(&source);
-    assert_true(source_add(&source, SLICE("t.yaml"), slice_from_string(text), &problems));
-    source_decode(&source, change, &problems);
+    assert_true(
+        source_add(&source, SLICE("t.yaml"), slice_from_string(text), &diagnostics));
+    source_decode(&source, change, &diagnostics);
     source_deinit(&source);
-    assert_int_equal(problems.count, 0);
+    assert_int_equal(diagnostics.count, 0);
 }
 
 /* Replaces what is stored, without any check. */
@@ -68,7 +69,7 @@ static bool is_accepted(enum way way, const char *text)
     change.is_merged = way == PATCH;
     change.is_restore = way == ROLLBACK;
     const bool is_valid = change_validate(&change, &stored, NULL, 0, 1000, SLICE("me"),
-                                          &after, &changed, &problems);
+                                          &after, &changed, &diagnostics);
     catalog_deinit(&after);
     change_deinit(&change);
     return is_valid;
@@ -86,12 +87,12 @@ static void unchanged_objects_and_rollbacks_get_a_warning(void **state)
 {
     (void)state;
     assert_true(is_accepted(ROLLBACK, UNMATCHABLE("")));
-    assert_int_equal(problems.warnings, 1);
+    assert_int_equal(diagnostics.warnings, 1);
     store(UNMATCHABLE(""));
     assert_true(is_accepted(APPLY, UNMATCHABLE("") ROUTE("new", "timeout: 1s")));
-    assert_int_equal(problems.warnings, 1);
-    problems_promote_warnings(&problems);
-    assert_true(problems_failed(&problems));
+    assert_int_equal(diagnostics.warnings, 1);
+    diagnostics_promote_warnings(&diagnostics);
+    assert_true(diagnostics_failed(&diagnostics));
 }
 
 static void a_patch_is_blocked_only_by_errors_that_it_adds(void **state)
@@ -99,7 +100,7 @@ static void a_patch_is_blocked_only_by_errors_that_it_adds(void **state)
     (void)state;
     store(UNMATCHABLE(""));
     assert_true(is_accepted(PATCH, UNMATCHABLE(", maintenance: {enabled: true}")));
-    assert_int_equal(problems.warnings, 1);
+    assert_int_equal(diagnostics.warnings, 1);
     assert_false(is_accepted(PATCH, ROUTE("old", "match: {path: {prefix: '/b?y=1'}}")));
 }
 
@@ -115,7 +116,7 @@ static void only_a_patch_may_empty_a_section_that_restricts(void **state)
     for (size_t i = 0; i < sizeof emptied / sizeof *emptied; i++) {
         assert_false(is_accepted(APPLY, emptied[i]));
         assert_true(is_accepted(PATCH, emptied[i]));
-        assert_int_equal(problems.warnings, 1);
+        assert_int_equal(diagnostics.warnings, 1);
     }
     store(ROUTE("r", "addresses: {}, auth: {require: all}"));
     assert_true(is_accepted(APPLY, ROUTE("r", "addresses: {}, auth: {require: all}, "
@@ -126,8 +127,8 @@ static void a_stored_object_is_reported_with_its_error(void **state)
 {
     (void)state;
     store(UNMATCHABLE(""));
-    review_stored(&stored, catalog_get(&stored, KIND_ROUTE, SLICE("old")), &problems);
-    assert_int_equal(problems.errors, 1);
+    review_stored(&stored, catalog_get(&stored, KIND_ROUTE, SLICE("old")), &diagnostics);
+    assert_int_equal(diagnostics.errors, 1);
 }
 
 #define PAIR(is_shadowed, wide, narrow)                           \
@@ -187,7 +188,7 @@ static void assert_warned(const char *before, const char *applied, size_t index)
     snprintf(text, sizeof text, LISTENER("a", "81") LISTENER("b", "82") "%s", before);
     store(text);
     assert_true(is_accepted(APPLY, applied));
-    if (has_problem(&problems, "shadowed_route", "Route/narrow") !=
+    if (has_problem(&diagnostics, "shadowed_route", "Route/narrow") !=
         pairs[index].is_shadowed)
         fail_msg("pair %zu: stored\n%sapplied\n%s", index, before, applied);
 }
@@ -202,7 +203,7 @@ static void a_shadowed_route_is_reported_whichever_is_applied_last(void **state)
         assert_warned(pairs[i].narrow, pairs[i].wide, i);
         snprintf(both, sizeof both, "%s%s", pairs[i].wide, pairs[i].narrow);
         assert_warned("", both, i);
-        assert_int_equal(problems.warnings, pairs[i].is_shadowed);
+        assert_int_equal(diagnostics.warnings, pairs[i].is_shadowed);
     }
 }
 
@@ -213,9 +214,9 @@ static void a_stored_tie_is_reported_once(void **state)
               ROUTE("c", "match: {hosts: [b.test], methods: [GET]}"));
     for (const char *name = "abc"; *name != '\0'; name++)
         review_stored(&stored, catalog_get(&stored, KIND_ROUTE, slice_of(name, 1)),
-                      &problems);
-    assert_int_equal(problems.count, 1);
-    assert_true(has_problem(&problems, "ambiguous_route", "same requests as Route/a"));
+                      &diagnostics);
+    assert_int_equal(diagnostics.count, 1);
+    assert_true(has_problem(&diagnostics, "ambiguous_route", "same requests as Route/a"));
 }
 
 static void print_route_with_hosts(struct buffer *out, const char *name, size_t count)
@@ -240,7 +241,7 @@ static void a_copy_of_a_route_with_many_hosts_ties_on_each(void **state)
     store(buffer_slice(&text).data);
     print_route_with_hosts(&text, "b", 500);
     assert_false(is_accepted(APPLY, buffer_slice(&text).data));
-    assert_int_equal(problems.errors, 500);
+    assert_int_equal(diagnostics.errors, 500);
     buffer_deinit(&text);
 }
 
@@ -261,13 +262,13 @@ static void an_invalid_match_is_not_reported_as_lack_of_memory(void **state)
         struct catalog after;
         source_init(&source);
         change_init(&change);
-        assert_true(
-            source_add(&source, SLICE("t.yaml"), slice_from_string(texts[i]), &problems));
-        source_decode(&source, &change, &problems);
+        assert_true(source_add(&source, SLICE("t.yaml"), slice_from_string(texts[i]),
+                               &diagnostics));
+        source_decode(&source, &change, &diagnostics);
         catalog_clone(&stored, &after);
         assert_true(catalog_apply(&after, &change, NULL, NULL));
-        assert_false(catalog_check(&after, &change, NULL, 0, &problems));
-        assert_false(has_problem(&problems, "no_memory", ""));
+        assert_false(catalog_check(&after, &change, NULL, 0, &diagnostics));
+        assert_false(has_problem(&diagnostics, "no_memory", ""));
         catalog_deinit(&after);
         change_deinit(&change);
         source_deinit(&source);
@@ -300,10 +301,11 @@ static void assert_warnings(const char *code, const struct applied *rows, size_t
     /* clang-format on */
     for (size_t i = 0; i < count; i++) {
         const char *warning = rows[i].warning;
-        if (!is_accepted(APPLY, rows[i].text) || problems.warnings != (warning != NULL) ||
-            (warning != NULL && !has_problem(&problems, code, warning)))
-            fail_msg("%s%zu warnings, %.*s", rows[i].text, (size_t)problems.warnings,
-                     SLICE_ARG(problems_first(&problems)));
+        if (!is_accepted(APPLY, rows[i].text) ||
+            diagnostics.warnings != (warning != NULL) ||
+            (warning != NULL && !has_problem(&diagnostics, code, warning)))
+            fail_msg("%s%zu warnings, %.*s", rows[i].text, (size_t)diagnostics.warnings,
+                     SLICE_ARG(diagnostics_first(&diagnostics)));
     }
 }
 

@@ -12,7 +12,7 @@
 
 static struct source source;
 static struct change change;
-static struct problems problems;
+static struct diagnostics diagnostics;
 static struct buffer out;
 static struct slice file_content;
 
@@ -21,7 +21,7 @@ static int setup(void **state)
     (void)state;
     source_init(&source);
     change_init(&change);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     buffer_init(&out, 0);
     return 0;
 }
@@ -30,7 +30,7 @@ static int teardown(void **state)
 {
     (void)state;
     buffer_deinit(&out);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     change_deinit(&change);
     source_deinit(&source);
     return 0;
@@ -49,9 +49,9 @@ static bool load(const char *text)
 {
     teardown(NULL);
     setup(NULL);
-    return source_add(&source, SLICE("f"), slice_from_string(text), &problems) &&
-           source_load_content(&source, read_file, NULL, NULL, &problems) &&
-           source_decode(&source, &change, &problems);
+    return source_add(&source, SLICE("f"), slice_from_string(text), &diagnostics) &&
+           source_load_content(&source, read_file, NULL, NULL, &diagnostics) &&
+           source_decode(&source, &change, &diagnostics);
 }
 
 static void assert_output_has(const char *part)
@@ -64,7 +64,7 @@ static void assert_loads(const char *text)
 {
     const bool ok = load(text);
 
-    print_problems(&problems);
+    print_diagnostics(&diagnostics);
     assert_true(ok);
 }
 
@@ -91,7 +91,7 @@ static void assert_stores(const char *text, const char *json)
 static void assert_rejects(const char *text, const char *message)
 {
     assert_false(load(text));
-    source_print(&source, &problems, &out);
+    source_print(&source, &diagnostics, &out);
     assert_output_has(message);
 }
 
@@ -191,8 +191,8 @@ static void an_endpoint_scheme_must_agree_with_tls(void **state)
         "Cluster", "default", "defaults: {service: {tls: {}}}") "]");
     catalog_init(&catalog);
     catalog_apply(&catalog, &change, NULL, NULL);
-    review_change(&catalog, &change, &problems);
-    assert_true(has_problem(&problems, "contradiction", "defaults.service.tls"));
+    review_change(&catalog, &change, &diagnostics);
+    assert_true(has_problem(&diagnostics, "contradiction", "defaults.service.tls"));
     catalog_deinit(&catalog);
 }
 

@@ -29,34 +29,34 @@ struct trial {
 
 static void decode_all(const char *text, struct change *change)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct source source;
 
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     source_init(&source);
     change_init(change);
-    if (!source_add(&source, SLICE("test.yaml"), slice_from_string(text), &problems) ||
-        !source_decode(&source, change, &problems))
-        print_problems(&problems);
-    assert_false(problems_failed(&problems));
+    if (!source_add(&source, SLICE("test.yaml"), slice_from_string(text), &diagnostics) ||
+        !source_decode(&source, change, &diagnostics))
+        print_diagnostics(&diagnostics);
+    assert_false(diagnostics_failed(&diagnostics));
     source_deinit(&source);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
 }
 
 /* Makes `catalog` what `text` says. False: that is not a valid configuration. */
 static bool replace_all(const struct catalog *catalog, const char *text,
                         struct change *change, struct catalog *ret_after)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
     size_t changed;
 
     decode_all(text, change);
     change->is_restore = true;
     assert_true(change_prune(change, catalog, SLICE("none!=x")));
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     const bool is_valid = change_validate(change, catalog, NULL, 0, 0, SLICE(""), ret_after,
-                                          &changed, &problems);
-    problems_deinit(&problems);
+                                          &changed, &diagnostics);
+    diagnostics_deinit(&diagnostics);
     return is_valid;
 }
 

@@ -3,7 +3,7 @@
 #include "model/value/environment.h"
 
 static struct source source;
-static struct problems problems;
+static struct diagnostics diagnostics;
 static struct change change;
 static struct catalog empty, after;
 
@@ -11,7 +11,7 @@ static int setup(void **state)
 {
     (void)state;
     source_init(&source);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     change_init(&change);
     catalog_init(&empty);
     catalog_init(&after);
@@ -22,7 +22,7 @@ static int teardown(void **state)
 {
     (void)state;
     source_deinit(&source);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     change_deinit(&change);
     catalog_deinit(&after);
     return 0;
@@ -56,20 +56,20 @@ static void load_example(const char *name)
     snprintf(path, sizeof path, GW_SOURCE "examples/%s", name);
     char *text = read_whole(path);
     assert_non_null(text);
-    assert_true(
-        source_add(&source, slice_from_string(name), slice_from_string(text), &problems));
+    assert_true(source_add(&source, slice_from_string(name), slice_from_string(text),
+                           &diagnostics));
     free(text);
-    assert_true(source_substitute(&source, &environment, &problems));
-    assert_true(source_load_content(&source, read_file, NULL, &environment, &problems));
+    assert_true(source_substitute(&source, &environment, &diagnostics));
+    assert_true(source_load_content(&source, read_file, NULL, &environment, &diagnostics));
 }
 
 static bool validate(void)
 {
     size_t changed;
-    source_decode(&source, &change, &problems);
+    source_decode(&source, &change, &diagnostics);
     bool ok = change_validate(&change, &empty, NULL, 0, 1, SLICE("me"), &after, &changed,
-                              &problems);
-    source_locate(&source, &problems);
+                              &diagnostics);
+    source_locate(&source, &diagnostics);
     return ok;
 }
 
@@ -78,13 +78,13 @@ static void the_demo_is_valid(void **state)
     (void)state;
     load_example("demo.yaml");
     if (!validate())
-        print_problems(&problems);
-    assert_int_equal(problems.errors, 0);
+        print_diagnostics(&diagnostics);
+    assert_int_equal(diagnostics.errors, 0);
     assert_int_equal(change.count, 8);
     const struct resource *hello = catalog_get(&after, KIND_SERVICE, SLICE("hello"));
     assert_true(
         slice_equal(hello->service->endpoints.items[0].address, SLICE("127.0.0.1:9001")));
-    assert_int_equal(problems.warnings, 0);
+    assert_int_equal(diagnostics.warnings, 0);
 }
 
 static void the_shop_lacks_but_its_certificates(void **state)
@@ -93,12 +93,12 @@ static void the_shop_lacks_but_its_certificates(void **state)
     load_example("shop.yaml");
     assert_false(validate());
     struct slice loaded = SLICE("");
-    for (size_t i = 0; i < problems.count; i++) {
+    for (size_t i = 0; i < diagnostics.count; i++) {
         /* No certificates are read here. */
-        if (problems.items[i].is_warning ||
-            slice_equal(problems.items[i].code, SLICE("bad_content")))
+        if (diagnostics.items[i].is_warning ||
+            slice_equal(diagnostics.items[i].code, SLICE("bad_content")))
             continue;
-        print_problems(&problems);
+        print_diagnostics(&diagnostics);
         fail();
     }
     for (size_t i = 0; i < source.object_count; i++) {
@@ -116,25 +116,25 @@ static void a_servers_errors_get_line_and_column(void **state)
 {
     (void)state;
     load_example("demo.yaml");
-    problems_add(&problems,
-                 &(struct problem){.item = 6, .path = SLICE("spec.endpoints[1].region")},
-                 "not_defined", "region 'us' not defined");
-    problems_add(&problems,
-                 &(struct problem){.object = SLICE("Route/hello"),
-                                   .path = SLICE("spec.match.hosts")},
-                 "ambiguous_route", "a tie");
-    source_locate(&source, &problems);
-    assert_int_equal(problems.items[0].line, 40);
-    assert_int_equal(problems.items[0].column, 63);
-    assert_int_equal(problems.items[1].line, 54);
-    assert_int_equal(problems.items[1].column, 11);
+    diagnostics_add(&diagnostics,
+                    &(struct problem){.item = 6, .path = SLICE("spec.endpoints[1].region")},
+                    "not_defined", "region 'us' not defined");
+    diagnostics_add(&diagnostics,
+                    &(struct problem){.object = SLICE("Route/hello"),
+                                      .path = SLICE("spec.match.hosts")},
+                    "ambiguous_route", "a tie");
+    source_locate(&source, &diagnostics);
+    assert_int_equal(diagnostics.items[0].line, 40);
+    assert_int_equal(diagnostics.items[0].column, 63);
+    assert_int_equal(diagnostics.items[1].line, 54);
+    assert_int_equal(diagnostics.items[1].column, 11);
 }
 
 static void what_is_sent_decodes_to_the_same(void **state)
 {
     (void)state;
     load_example("demo.yaml");
-    assert_true(source_decode(&source, &change, &problems));
+    assert_true(source_decode(&source, &change, &diagnostics));
     struct buffer out;
     struct emit emit;
     struct arena arena;
@@ -150,7 +150,7 @@ static void what_is_sent_decodes_to_the_same(void **state)
     assert_non_null(body);
     struct change sent;
     change_init(&sent);
-    assert_true(change_decode(&sent, body, &problems));
+    assert_true(change_decode(&sent, body, &diagnostics));
     assert_int_equal(sent.count, change.count);
     for (size_t i = 0; i < sent.count; i++)
         assert_true(resource_equal(sent.items[i].resource, change.items[i].resource));
@@ -165,10 +165,10 @@ static void an_object_given_twice_names_the_first_place(void **state)
     assert_true(source_add(&source, SLICE("a.yaml"),
                            SLICE(GW "kind: Policy\nmetadata: {name: p}\n---\n" GW
                                     "kind: Policy\nmetadata: {name: p}\n"),
-                           &problems));
-    assert_false(source_decode(&source, &change, &problems));
-    assert_true(has_problem(&problems, "duplicate_object", "first at a.yaml:1"));
-    assert_int_equal(problems.items[0].line, 7);
+                           &diagnostics));
+    assert_false(source_decode(&source, &change, &diagnostics));
+    assert_true(has_problem(&diagnostics, "duplicate_object", "first at a.yaml:1"));
+    assert_int_equal(diagnostics.items[0].line, 7);
 }
 
 /* The example of the contract: its two lines, at their places, in one report. */
@@ -189,9 +189,10 @@ static void an_unknown_field_and_an_undefined_region_come_in_one_report(void **s
         buffer_printf(&text, "#\n");
     buffer_printf(&text, GW "kind: Route\nmetadata: {name: catalog}\nspec:\n"
                             "  service: cart\n  timeot: 800ms\n");
-    assert_true(source_add(&source, SLICE("gateway.yaml"), buffer_slice(&text), &problems));
+    assert_true(
+        source_add(&source, SLICE("gateway.yaml"), buffer_slice(&text), &diagnostics));
     assert_false(validate());
-    source_print(&source, &problems, &out);
+    source_print(&source, &diagnostics, &out);
     const char *const lines[] = {
         "gateway.yaml:113:3: error: unknown field 'timeot' in Route/catalog spec (did you "
         "mean 'timeout'?)\n  113 |   timeot: 800ms\n      |   ^~~~~~\n",
@@ -202,7 +203,7 @@ static void an_unknown_field_and_an_undefined_region_come_in_one_report(void **s
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++)
         assert_true(slice_find(buffer_slice(&out), slice_from_string(lines[i])) !=
                     SIZE_MAX);
-    assert_int_equal(problems.items[0].line, 97); /* in order of place */
+    assert_int_equal(diagnostics.items[0].line, 97); /* in order of place */
     buffer_deinit(&text);
     buffer_deinit(&out);
 }

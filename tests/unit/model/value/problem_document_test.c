@@ -57,22 +57,22 @@ static void a_conflict_names_the_changed_keys(void **state)
 static void errors_carry_path_and_hint(void **state)
 {
     (void)state;
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct problem place = {.path = SLICE("objects[3].spec.timeot"),
                             .hint = SLICE("did you mean 'timeout'?")};
-    const struct problem_extra extra = {.problems = &problems};
+    const struct problem_extra extra = {.diagnostics = &diagnostics};
     struct error err = {.code = GW_INVALID, .text = "unknown field"};
     struct buffer out;
 
-    problems_init(&problems);
-    problems_add(&problems, &place, "unknown_field", "unknown field 'timeot'");
+    diagnostics_init(&diagnostics);
+    diagnostics_add(&diagnostics, &place, "unknown_field", "unknown field 'timeot'");
     buffer_init(&out, 0);
     assert_int_equal(problem_write(&out, &err, &extra), 422);
     assert_true(slice_find(buffer_slice(&out), SLICE("objects[3].spec.timeot")) !=
                 SIZE_MAX);
     assert_true(slice_find(buffer_slice(&out), SLICE("did you mean")) != SIZE_MAX);
     buffer_deinit(&out);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
 }
 
 int main(void)

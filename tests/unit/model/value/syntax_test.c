@@ -14,20 +14,20 @@ static void check_files(const struct mistake *mistakes, size_t count)
     size_t wrong = 0;
 
     for (const struct mistake *m = mistakes; m < mistakes + count; m++) {
-        struct problems problems;
+        struct diagnostics diagnostics;
         struct arena arena;
         arena_init(&arena, 0, 0);
-        problems_init(&problems);
-        if (yaml_read(&arena, SLICE("file"), slice_from_string(m->text), &problems) !=
+        diagnostics_init(&diagnostics);
+        if (yaml_read(&arena, SLICE("file"), slice_from_string(m->text), &diagnostics) !=
                 NULL ||
-            problems.items[0].line != m->line ||
-            slice_find(problems.items[0].message, slice_from_string(m->cause)) ==
+            diagnostics.items[0].line != m->line ||
+            slice_find(diagnostics.items[0].message, slice_from_string(m->cause)) ==
                 SIZE_MAX) {
             print_message("expected '%s' on line %u of:\n%s\n", m->cause, m->line, m->text);
-            print_problems(&problems);
+            print_diagnostics(&diagnostics);
             wrong++;
         }
-        problems_deinit(&problems);
+        diagnostics_deinit(&diagnostics);
         arena_deinit(&arena);
     }
     assert_int_equal(wrong, 0);

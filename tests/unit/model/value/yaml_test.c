@@ -1,27 +1,27 @@
 #include "tests/unit/model/fixture.h"
 
 static struct arena arena;
-static struct problems problems;
+static struct diagnostics diagnostics;
 
 static int setup(void **state)
 {
     (void)state;
     arena_init(&arena, 0, 0);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     return 0;
 }
 
 static int teardown(void **state)
 {
     (void)state;
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     arena_deinit(&arena);
     return 0;
 }
 
 static struct value *read_text(const char *text)
 {
-    return yaml_read(&arena, SLICE("t.yaml"), slice_from_string(text), &problems);
+    return yaml_read(&arena, SLICE("t.yaml"), slice_from_string(text), &diagnostics);
 }
 
 static void a_document_becomes_a_tree_with_positions(void **state)
@@ -46,9 +46,9 @@ static void a_double_key_is_an_error_with_its_place(void **state)
 {
     (void)state;
     assert_null(read_text("a: 1\nb: 2\na: 3\n"));
-    assert_int_equal(problems.items[0].line, 3);
-    assert_int_equal(problems.items[0].column, 1);
-    assert_true(has_problem(&problems, "duplicate_key", "key 'a'"));
+    assert_int_equal(diagnostics.items[0].line, 3);
+    assert_int_equal(diagnostics.items[0].column, 1);
+    assert_true(has_problem(&diagnostics, "duplicate_key", "key 'a'"));
 }
 
 static void depth_of_64_is_let_through_and_65_is_not(void **state)
@@ -67,7 +67,7 @@ static void an_alias_inside_its_anchor_is_refused(void **state)
 {
     (void)state;
     assert_null(read_text("a: &a [1, *a]\n"));
-    assert_true(has_problem(&problems, "alias_of_itself", ""));
+    assert_true(has_problem(&diagnostics, "alias_of_itself", ""));
 }
 
 static void a_small_alias_is_a_copy(void **state)
@@ -80,11 +80,11 @@ static void a_small_alias_is_a_copy(void **state)
 
 static void assert_reads_as(struct slice text, const char *json)
 {
-    const struct value *documents = yaml_read(&arena, SLICE("t"), text, &problems);
+    const struct value *documents = yaml_read(&arena, SLICE("t"), text, &diagnostics);
     struct buffer out;
     struct emit emit;
 
-    print_problems(&problems);
+    print_diagnostics(&diagnostics);
     assert_non_null(documents);
     buffer_init(&out, 0);
     emit_init(&emit, &out, false);
@@ -115,14 +115,14 @@ static void aliases_and_merges_cannot_expand_without_bound(void **state)
     buffer_printf(&text, "- &a0 {x: 1}\n");
     for (int i = 0; i < 30; i++)
         buffer_printf(&text, "- &a%d {a: {<<: *a%d}, b: {<<: *a%d}}\n", i + 1, i, i);
-    assert_null(yaml_read(&arena, SLICE("t"), buffer_slice(&text), &problems));
-    assert_true(has_problem(&problems, "too_many_aliases", "nodes"));
+    assert_null(yaml_read(&arena, SLICE("t"), buffer_slice(&text), &diagnostics));
+    assert_true(has_problem(&diagnostics, "too_many_aliases", "nodes"));
     buffer_reset(&text);
     buffer_printf(&text, "- &a %0*d\n", 1 << 20, 1);
     for (int i = 0; i < 65; i++)
         buffer_printf(&text, "- *a\n");
-    assert_null(yaml_read(&arena, SLICE("t"), buffer_slice(&text), &problems));
-    assert_true(has_problem(&problems, "too_many_aliases", "64 MiB"));
+    assert_null(yaml_read(&arena, SLICE("t"), buffer_slice(&text), &diagnostics));
+    assert_true(has_problem(&diagnostics, "too_many_aliases", "64 MiB"));
     buffer_deinit(&text);
 }
 
@@ -146,7 +146,7 @@ static bool reads_alias_nodes(size_t file_bytes, size_t nodes)
     teardown(NULL);
     setup(NULL);
     const bool is_read =
-        yaml_read(&arena, SLICE("t"), buffer_slice(&text), &problems) != NULL;
+        yaml_read(&arena, SLICE("t"), buffer_slice(&text), &diagnostics) != NULL;
     buffer_deinit(&text);
     return is_read;
 }
@@ -156,10 +156,10 @@ static void aliases_expand_to_exactly_the_limit_on_nodes(void **state)
     (void)state;
     assert_true(reads_alias_nodes(5000, 30000));
     assert_false(reads_alias_nodes(5000, 30001));
-    assert_true(has_problem(&problems, "too_many_aliases", "30000 nodes"));
+    assert_true(has_problem(&diagnostics, "too_many_aliases", "30000 nodes"));
     assert_true(reads_alias_nodes(600000, 2000000));
     assert_false(reads_alias_nodes(600000, 2000001));
-    assert_true(has_problem(&problems, "too_many_aliases", "2000000 nodes"));
+    assert_true(has_problem(&diagnostics, "too_many_aliases", "2000000 nodes"));
 }
 
 static void aliases_expand_to_exactly_the_limit_on_text(void **state)
@@ -171,10 +171,10 @@ static void aliases_expand_to_exactly_the_limit_on_text(void **state)
     buffer_printf(&text, "- &byte x\n- &mebibyte %0*d\n", 1 << 20, 1);
     for (int i = 0; i < 64; i++)
         buffer_printf(&text, "- *mebibyte\n");
-    assert_non_null(yaml_read(&arena, SLICE("t"), buffer_slice(&text), &problems));
+    assert_non_null(yaml_read(&arena, SLICE("t"), buffer_slice(&text), &diagnostics));
     buffer_printf(&text, "- *byte\n");
-    assert_null(yaml_read(&arena, SLICE("t"), buffer_slice(&text), &problems));
-    assert_true(has_problem(&problems, "too_many_aliases", "64 MiB"));
+    assert_null(yaml_read(&arena, SLICE("t"), buffer_slice(&text), &diagnostics));
+    assert_true(has_problem(&diagnostics, "too_many_aliases", "64 MiB"));
     buffer_deinit(&text);
 }
 
@@ -187,7 +187,7 @@ static void a_long_file_may_merge_into_every_item(void **state)
     buffer_printf(&text, "- &a {a: 1, b: 1, c: 1, d: 1}\n");
     for (int i = 0; i < 5000; i++)
         buffer_printf(&text, "- {<<: *a, name: item}\n");
-    assert_non_null(yaml_read(&arena, SLICE("t"), buffer_slice(&text), &problems));
+    assert_non_null(yaml_read(&arena, SLICE("t"), buffer_slice(&text), &diagnostics));
     buffer_deinit(&text);
 }
 
@@ -274,7 +274,7 @@ static void variables_are_filled_in_and_others_stay(void **state)
     struct value *roots = read_text("a: \"${GW_A}:${GW_B:-two}\"\nb: ${region} $${GW_A}\n"
                                     "c: ${GW_EMPTY:-three}\n${GW_A}: 1\n");
     assert_true(environment_substitute(&environment, &arena, SLICE("t.yaml"), roots->first,
-                                       &problems));
+                                       &diagnostics));
     assert_true(slice_equal(value_text(roots->first, "a"), SLICE("one:two")));
     assert_true(slice_equal(value_text(roots->first, "b"), SLICE("${region} $${GW_A}")));
     assert_true(slice_equal(value_text(roots->first, "c"), SLICE("three")));
@@ -287,12 +287,12 @@ static void an_unset_variable_is_an_error_with_its_column(void **state)
     const struct environment environment = {.get = environment_get};
     struct value *roots = read_text("a: 1\nb: x${GW_NONE}\nc: ${HOME}\n");
     assert_false(environment_substitute(&environment, &arena, SLICE("t.yaml"), roots->first,
-                                        &problems));
-    assert_int_equal(problems.errors, 2);
-    assert_int_equal(problems.items[0].line, 2);
-    assert_int_equal(problems.items[0].column, 5);
-    assert_true(has_problem(&problems, "variable_unset", "GW_NONE"));
-    assert_true(has_problem(&problems, "variable_not_allowed", "HOME"));
+                                        &diagnostics));
+    assert_int_equal(diagnostics.errors, 2);
+    assert_int_equal(diagnostics.items[0].line, 2);
+    assert_int_equal(diagnostics.items[0].column, 5);
+    assert_true(has_problem(&diagnostics, "variable_unset", "GW_NONE"));
+    assert_true(has_problem(&diagnostics, "variable_not_allowed", "HOME"));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)

@@ -1,5 +1,5 @@
 /* The resolver and the connector, against a name server and sockets on the loopback. */
-#include "base/instant.h"
+#include "base/time.h"
 #include "net/dns/dns_config.h"
 #include "net/dns/dns_known.h"
 #include "net/stream/connector.h"
@@ -106,7 +106,7 @@ static void a_failure_and_a_brief_nxdomain_keep_the_addresses(void **state)
 
 static void a_lasting_nxdomain_removes_the_addresses(void **state)
 {
-    const uint64_t started_ms = instant_monotonic_ms();
+    const uint64_t started_ms = time_monotonic_ms();
     (void)state;
 
     setenv("GW_DNS_HOLD_MS", "100", 1);
@@ -115,7 +115,7 @@ static void a_lasting_nxdomain_removes_the_addresses(void **state)
     unsetenv("GW_DNS_HOLD_MS");
     zone = "";
     while (strcmp(look_up("db", DNS_FRESH), "the name does not exist") != 0)
-        assert_true(instant_monotonic_ms() < started_ms + 20000);
+        assert_true(time_monotonic_ms() < started_ms + 20000);
     assert_null(dns_known_get("adb"));
 }
 
@@ -127,7 +127,7 @@ static void saved_addresses_are_served_after_a_restart(void **state)
     zone =
         "db.one.test A 60 10.0.0.2\ndb.one.test A 60 10.0.0.1\ndb.one.test AAAA 60 ::1\n";
     look_up("db", DNS_FRESH);
-    const uint64_t now_ms = instant_wall_ms();
+    const uint64_t now_ms = time_wall_ms();
     buffer_init(&text, 0);
     dns_known_export(&text);
     buffer_append_slice(&text, SLICE("abad 99999 bad 10.0.0\n\naold 1 old 10.0.0.1\n"));

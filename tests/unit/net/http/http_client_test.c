@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "tests/unit/net/cast.h"
+#include "tests/unit/net/fixture.h"
 
 #include <fcntl.h>
 #include <pthread.h>

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "tests/unit/connect.h"
-#include "tests/unit/net/cast.h"
+#include "tests/unit/net/fixture.h"
 
 #include <stdio.h>
 #include <sys/resource.h>

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "tests/unit/net/cast.h"
+#include "tests/unit/net/fixture.h"
 
 #include "net/http/http_blocking.h"
 #include "net/http/http_server.h"
@@ -57,7 +57,7 @@ static enum result talk(const char *target, struct tls_context *tls,
     char bytes[4096];
     size_t total = 0;
     size_t size = 0;
-    uint64_t deadline_ms = instant_monotonic_ms() + 10000;
+    uint64_t deadline_ms = time_monotonic_ms() + 10000;
 
     if (blocking_connect(slice_from_string(target), tls, expect, 5000, &connection, err) !=
         GW_OK)
@@ -159,7 +159,7 @@ static void a_silent_server_times_out(void **state)
                                       &connection, &err),
                      GW_OK);
     assert_int_equal(
-        blocking_read(connection, &byte, 1, instant_monotonic_ms() + 30, &size, &err),
+        blocking_read(connection, &byte, 1, time_monotonic_ms() + 30, &size, &err),
         GW_TIMEOUT);
     blocking_close(connection);
 }
@@ -186,7 +186,7 @@ static void a_response_is_read_while_the_request_is_still_being_sent(void **stat
     const int fd = accept(listener, NULL, NULL); /* it responds and never reads */
     assert_int_equal(write(fd, refusal, sizeof refusal - 1), sizeof refusal - 1);
     http_blocking_init(&http, connection, &request);
-    assert_int_equal(http_blocking_step(&http, instant_monotonic_ms() + 5000, &err), GW_OK);
+    assert_int_equal(http_blocking_step(&http, time_monotonic_ms() + 5000, &err), GW_OK);
     assert_int_equal(http.response.status, 413);
     assert_int_not_equal(http.unsent[1].size, 0);
     http_blocking_deinit(&http);

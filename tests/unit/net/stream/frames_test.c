@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "tests/unit/net/cast.h"
+#include "tests/unit/net/fixture.h"
 
 #include "base/hash.h"
 #include "base/rng.h"

@@ -1,5 +1,5 @@
 /* What TLS clients trust and offer, with handshakes in memory. */
-#include "net/tls/tls_dial.h"
+#include "net/tls/tls_upstream.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "tests/unit/net/cast.h"
+#include "tests/unit/net/fixture.h"
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -126,19 +126,19 @@ static void an_admin_client_trusts_each_ca_of_a_bundle_and_no_other(void **state
 /* Another first share would cost most upstreams a second round trip. */
 static void an_upstream_gets_an_x25519_key_share_first(void **state)
 {
-    const struct tls_dial_config config = {.verify = TLS_DIAL_CHAIN,
-                                           .ca = buffer_slice(&bundle)};
-    struct tls_dial *dial;
+    const struct tls_upstream_config config = {.verify = TLS_UPSTREAM_CHAIN,
+                                               .ca = buffer_slice(&bundle)};
+    struct tls_upstream *dial;
     struct error err;
     unsigned group;
     (void)state;
 
-    assert_int_equal(tls_dial_new(&config, &dial, &err), GW_OK);
-    SSL *ssl = tls_dial_session(dial, SLICE("localhost"));
+    assert_int_equal(tls_upstream_new(&config, &dial, &err), GW_OK);
+    SSL *ssl = tls_upstream_session(dial, SLICE("localhost"));
     assert_true(shake_hands(ssl, &casts[1], &group));
     assert_int_equal(group, X25519_ID);
     SSL_free(ssl);
-    tls_dial_unref(dial);
+    tls_upstream_unref(dial);
 }
 
 static void the_trust_settings_of_a_trusted_certificate_apply(void **state)
@@ -147,7 +147,7 @@ static void the_trust_settings_of_a_trusted_certificate_apply(void **state)
     for (int is_trusted = 0; is_trusted < 2; is_trusted++) {
         X509 *ca = X509_dup(casts[0].ca);
         BIO *bio = BIO_new(BIO_s_mem());
-        struct tls_dial *dial;
+        struct tls_upstream *dial;
         struct error err;
         unsigned group;
         char *pem;
@@ -156,14 +156,14 @@ static void the_trust_settings_of_a_trusted_certificate_apply(void **state)
                     : X509_add1_reject_object)(ca, OBJ_nid2obj(NID_server_auth));
         PEM_write_bio_X509_AUX(bio, ca);
         const size_t size = (size_t)BIO_get_mem_data(bio, &pem);
-        const struct tls_dial_config config = {.verify = TLS_DIAL_CHAIN,
-                                               .ca = slice_of(pem, size)};
+        const struct tls_upstream_config config = {.verify = TLS_UPSTREAM_CHAIN,
+                                                   .ca = slice_of(pem, size)};
         assert_true(certificate_is_pem(config.ca));
-        assert_int_equal(tls_dial_new(&config, &dial, &err), GW_OK);
-        SSL *ssl = tls_dial_session(dial, SLICE("localhost"));
+        assert_int_equal(tls_upstream_new(&config, &dial, &err), GW_OK);
+        SSL *ssl = tls_upstream_session(dial, SLICE("localhost"));
         assert_int_equal(shake_hands(ssl, &casts[0], &group), is_trusted);
         SSL_free(ssl);
-        tls_dial_unref(dial);
+        tls_upstream_unref(dial);
         BIO_free(bio);
         X509_free(ca);
     }

@@ -18,8 +18,8 @@
 
 struct scene {
     struct arena arena;
-    struct board *board;
-    struct board_slot *slots[COUNT];
+    struct health_state *health_state;
+    struct health_slot *slots[COUNT];
     struct balance_input inputs[COUNT];
     struct balance_set set;
     struct endpoint_live lives[COUNT];
@@ -33,12 +33,12 @@ static void scene_start(struct scene *scene, enum balance method)
 {
     char key[16];
 
-    *scene = (struct scene){.board = board_new()};
+    *scene = (struct scene){.health_state = health_state_new()};
     arena_init(&scene->arena, 0, 0);
     rng_init(&scene->rng, 42);
     for (int i = 0; i < COUNT; i++) {
         snprintf(key, sizeof key, "s/%d", i);
-        scene->slots[i] = board_slot_ref(scene->board, slice_from_string(key));
+        scene->slots[i] = health_slot_ref(scene->health_state, slice_from_string(key));
         scene->inputs[i] = (struct balance_input){scene->slots[i], 1, 0,
                                                   hash_stable(slice_from_string(key)), 0};
         scene->live[i] = &scene->lives[i];
@@ -78,8 +78,8 @@ static void assert_share(const struct scene *scene, int index, unsigned percent)
 static void scene_end(struct scene *scene)
 {
     for (int i = 0; i < COUNT; i++)
-        board_slot_unref(scene->board, scene->slots[i]);
-    board_free(scene->board);
+        health_slot_unref(scene->health_state, scene->slots[i]);
+    health_state_free(scene->health_state);
     arena_deinit(&scene->arena);
 }
 
@@ -163,7 +163,7 @@ static void a_heavy_one_that_is_slow_is_left_alone_too(void **state)
     scene_end(&scene);
 }
 
-static void a_heavy_one_that_failed_costs_hardly_a_call(void **state)
+static void a_heavy_one_that_failed_costs_hardly_a_request(void **state)
 {
     (void)state;
     struct scene scene;
@@ -389,13 +389,13 @@ static void a_region_in_panic_takes_no_spill(void **state)
     (void)state;
 
     scene_start(&scene, BALANCE_RANDOM);
-    scene.inputs[1].rank = scene.inputs[2].rank = scene.inputs[3].rank = BALANCE_ABROAD;
+    scene.inputs[1].rank = scene.inputs[2].rank = scene.inputs[3].rank = BALANCE_REMOTE;
     build(&scene);
-    scene.call.only_abroad = true;
+    scene.call.only_remote = true;
     scene.call.panic_below = 5000;
-    board_slot_set(scene.slots[1], BOARD_DOWN);
+    health_slot_set(scene.slots[1], HEALTH_STATE_DOWN);
     assert_in_range(balance_pick(&scene.call), 2, 3);
-    board_slot_set(scene.slots[2], BOARD_DOWN);
+    health_slot_set(scene.slots[2], HEALTH_STATE_DOWN);
     assert_int_equal(balance_pick(&scene.call), BALANCE_NONE);
     scene_end(&scene);
 }
@@ -438,7 +438,7 @@ static void an_unknown_endpoint_does_not_get_everything(void **state)
     scene_end(&scene);
 }
 
-static void nobody_is_tried_twice_and_the_board_is_obeyed(void **state)
+static void nobody_is_tried_twice_and_the_health_state_is_obeyed(void **state)
 {
     (void)state;
     static const enum balance methods[] = {BALANCE_P2C_EWMA, BALANCE_ROUND_ROBIN,
@@ -449,8 +449,8 @@ static void nobody_is_tried_twice_and_the_board_is_obeyed(void **state)
         uint32_t tried[COUNT];
         scene_start(&scene, methods[m]);
         build(&scene);
-        board_slot_set(scene.slots[1], BOARD_DOWN);
-        board_slot_set(scene.slots[2], BOARD_DRAINING);
+        health_slot_set(scene.slots[1], HEALTH_STATE_DOWN);
+        health_slot_set(scene.slots[2], HEALTH_STATE_DRAINING);
         scene.call.tried = tried;
         tried[0] = balance_pick(&scene.call);
         scene.call.tried_count = 1;
@@ -478,13 +478,13 @@ static void the_near_ones_are_used_while_any_is_up(void **state)
     draw_many(&scene);
     assert_share(&scene, 1, 50);
     assert_share(&scene, 2, 50);
-    board_slot_set(scene.slots[1], BOARD_DOWN);
+    health_slot_set(scene.slots[1], HEALTH_STATE_DOWN);
     draw_many(&scene);
     assert_share(&scene, 2, 100);
-    board_slot_set(scene.slots[2], BOARD_DOWN);
+    health_slot_set(scene.slots[2], HEALTH_STATE_DOWN);
     draw_many(&scene);
     assert_share(&scene, 0, 100);
-    board_slot_set(scene.slots[0], BOARD_DOWN);
+    health_slot_set(scene.slots[0], HEALTH_STATE_DOWN);
     assert_int_equal(balance_pick(&scene.call), BALANCE_NONE);
     scene_end(&scene);
 }
@@ -540,7 +540,7 @@ static void who_goes_down_moves_only_its_own_keys(void **state)
     build(&scene);
     for (unsigned i = 0; i < 1000; i++)
         before[i] = pick_key(&scene, i);
-    board_slot_set(scene.slots[2], BOARD_DOWN);
+    health_slot_set(scene.slots[2], HEALTH_STATE_DOWN);
     for (unsigned i = 0; i < 1000; i++) {
         uint32_t index = pick_key(&scene, i);
         assert_int_not_equal(index, 2);
@@ -550,7 +550,7 @@ static void who_goes_down_moves_only_its_own_keys(void **state)
             assert_int_equal(index, before[i]);
     }
     assert_true(moved_to[0] > 20 && moved_to[1] > 20 && moved_to[3] > 20);
-    board_slot_set(scene.slots[2], BOARD_UP);
+    health_slot_set(scene.slots[2], HEALTH_STATE_UP);
     for (unsigned i = 0; i < 1000; i++)
         assert_int_equal(pick_key(&scene, i), before[i]);
     scene_end(&scene);
@@ -651,7 +651,7 @@ static void the_cookie_wins_while_its_endpoint_can(void **state)
     scene.call.sticky = 1 + balance_set_find(&scene.set, scene.inputs[3].id);
     draw_many(&scene);
     assert_share(&scene, 3, 100);
-    board_slot_set(scene.slots[3], BOARD_DOWN);
+    health_slot_set(scene.slots[3], HEALTH_STATE_DOWN);
     draw_many(&scene);
     assert_share(&scene, 0, 33);
     assert_int_equal(balance_set_find(&scene.set, 12345), BALANCE_NONE);
@@ -725,10 +725,10 @@ static void who_comes_back_starts_slowly_too(void **state)
     scene.call.slow_for_ms = 30000;
     scene.call.slow_from = 1000;
     scene.call.now_us = 10 * SECOND;
-    board_slot_set(scene.slots[0], BOARD_DOWN);
+    health_slot_set(scene.slots[0], HEALTH_STATE_DOWN);
     draw_many(&scene);
     assert_int_equal(scene.hits[0], 0);
-    board_slot_set(scene.slots[0], BOARD_UP);
+    health_slot_set(scene.slots[0], HEALTH_STATE_UP);
     scene.call.now_us = 20 * SECOND;
     draw_many(&scene);
     assert_share(&scene, 0, 3);
@@ -747,7 +747,7 @@ static void who_is_alone_and_new_gets_everything(void **state)
     scene.call.slow_for_ms = 30000; /* and from 0 % */
     scene.lives[0].since_us = scene.call.now_us = SECOND;
     for (int i = 1; i < COUNT; i++)
-        board_slot_set(scene.slots[i], BOARD_DOWN);
+        health_slot_set(scene.slots[i], HEALTH_STATE_DOWN);
     draw_many(&scene);
     assert_share(&scene, 0, 100);
     scene_end(&scene);
@@ -766,13 +766,13 @@ static void who_recovers_takes_its_share_of_what_it_would_get(void **state)
         struct scene scene;
         scene_start(&scene, methods[i]);
         build(&scene);
-        board_slot_say(scene.slots[3], &(struct board_word){.share = 2000});
+        health_slot_say(scene.slots[3], &(struct health_slot_word){.share = 2000});
         draw_many(&scene);
         assert_share(&scene, 3, 5); /* a fifth of a quarter */
         assert_share(&scene, 0, 32);
         /* Better one that recovers than nobody. */
         for (int k = 0; k < 3; k++)
-            board_slot_set(scene.slots[k], BOARD_DOWN);
+            health_slot_set(scene.slots[k], HEALTH_STATE_DOWN);
         assert_int_equal(balance_pick(&scene.call), 3);
         scene_end(&scene);
     }
@@ -789,9 +789,9 @@ static void of_keys_the_same_stay_away_while_an_endpoint_recovers(void **state)
     unsigned owned = 0, kept = 0;
     for (uint64_t key = 1; key <= 4000; key++) {
         scene.call.key = hash_stable(slice_of((const char *)&key, sizeof key));
-        board_slot_set(scene.slots[3], BOARD_UP);
+        health_slot_set(scene.slots[3], HEALTH_STATE_UP);
         bool is_its = balance_pick(&scene.call) == 3;
-        board_slot_say(scene.slots[3], &(struct board_word){.share = 2500});
+        health_slot_say(scene.slots[3], &(struct health_slot_word){.share = 2500});
         uint32_t now = balance_pick(&scene.call);
         assert_int_equal(balance_pick(&scene.call), now);
         assert_true(is_its || now != 3);
@@ -809,12 +809,12 @@ static void a_set_that_is_drained_is_not_down(void **state)
 
     scene_start(&scene, BALANCE_P2C_EWMA);
     build(&scene);
-    board_slot_set(scene.slots[0], BOARD_DOWN);
+    health_slot_set(scene.slots[0], HEALTH_STATE_DOWN);
     assert_false(balance_is_down(&scene.set));
     for (uint32_t i = 1; i < scene.set.member_count; i++)
-        board_slot_set(scene.slots[i], BOARD_DRAINING);
+        health_slot_set(scene.slots[i], HEALTH_STATE_DRAINING);
     assert_true(balance_is_down(&scene.set));
-    board_slot_set(scene.slots[0], BOARD_DRAINING);
+    health_slot_set(scene.slots[0], HEALTH_STATE_DRAINING);
     assert_false(balance_is_down(&scene.set));
     scene_end(&scene);
 }
@@ -825,15 +825,15 @@ static void in_a_panic_other_regions_are_asked_or_those_that_are_down(void **sta
     (void)state;
 
     scene_start(&scene, BALANCE_P2C_EWMA);
-    scene.inputs[3].rank = BALANCE_ABROAD;
+    scene.inputs[3].rank = BALANCE_REMOTE;
     build(&scene);
-    board_slot_set(scene.slots[0], BOARD_DOWN);
-    board_slot_set(scene.slots[1], BOARD_DRAINING);
-    scene.call.only_abroad = true;
+    health_slot_set(scene.slots[0], HEALTH_STATE_DOWN);
+    health_slot_set(scene.slots[1], HEALTH_STATE_DRAINING);
+    scene.call.only_remote = true;
     assert_int_equal(balance_pick(&scene.call), 3);
-    board_slot_set(scene.slots[3], BOARD_DOWN);
+    health_slot_set(scene.slots[3], HEALTH_STATE_DOWN);
     assert_int_equal(balance_pick(&scene.call), BALANCE_NONE);
-    scene.call.only_abroad = false;
+    scene.call.only_remote = false;
     assert_int_equal(balance_pick(&scene.call), 2);
     scene.call.takes_down = true;
     draw_many(&scene);
@@ -849,7 +849,7 @@ static void what_is_left_nearby_is_not_buried(void **state)
     (void)state;
 
     scene_start(&scene, BALANCE_RANDOM);
-    scene.inputs[2].rank = scene.inputs[3].rank = BALANCE_ABROAD;
+    scene.inputs[2].rank = scene.inputs[3].rank = BALANCE_REMOTE;
     build(&scene);
     scene.call.spill = &spill;
     scene.call.spill_factor = 14000;
@@ -857,13 +857,13 @@ static void what_is_left_nearby_is_not_buried(void **state)
     draw_many(&scene);
     assert_share(&scene, 0, 50);
     assert_int_equal(scene.hits[3], 0);
-    board_slot_set(scene.slots[0], BOARD_DOWN); /* half: 70 % stay */
+    health_slot_set(scene.slots[0], HEALTH_STATE_DOWN); /* half: 70 % stay */
     scene.call.now_us += 100000;
     draw_many(&scene);
     assert_share(&scene, 1, 70);
     assert_share(&scene, 2, 15);
-    board_slot_set(scene.slots[2], BOARD_DOWN); /* nobody elsewhere: all stay */
-    board_slot_set(scene.slots[3], BOARD_DOWN);
+    health_slot_set(scene.slots[2], HEALTH_STATE_DOWN); /* nobody elsewhere: all stay */
+    health_slot_set(scene.slots[3], HEALTH_STATE_DOWN);
     scene.call.now_us += 100000;
     draw_many(&scene);
     assert_share(&scene, 1, 100);
@@ -1092,22 +1092,22 @@ static void an_evacuated_region_is_called_when_nobody_else_is_up(void **state)
 
     (void)state;
     scene_start(&scene, BALANCE_RANDOM);
-    scene.inputs[3].rank = BALANCE_ABROAD;
+    scene.inputs[3].rank = BALANCE_REMOTE;
     scene.inputs[3].region = 2;
     build(&scene);
     scene.call.spill = &spill;
     scene.call.spill_factor = 15000;
-    board_slot_set(scene.slots[0], BOARD_DOWN);
-    board_slot_set(scene.slots[1], BOARD_DOWN);
+    health_slot_set(scene.slots[0], HEALTH_STATE_DOWN);
+    health_slot_set(scene.slots[1], HEALTH_STATE_DOWN);
     draw_many(&scene);
     assert_share(&scene, 3, 50);
 
-    scene.call.shunned = 2;
+    scene.call.avoided = 2;
     draw_many(&scene);
     assert_int_equal(scene.hits[3], 0);
-    scene.call.only_abroad = true; /* a panic */
+    scene.call.only_remote = true; /* a panic */
     assert_int_equal(balance_pick(&scene.call), 2);
-    board_slot_set(scene.slots[2], BOARD_DOWN);
+    health_slot_set(scene.slots[2], HEALTH_STATE_DOWN);
     assert_int_equal(balance_pick(&scene.call), 3);
     scene_end(&scene);
 }
@@ -1118,7 +1118,7 @@ int main(void)
         cmocka_unit_test(draws_follow_the_weights),
         cmocka_unit_test(weights_count_where_cost_does),
         cmocka_unit_test(a_heavy_one_that_is_slow_is_left_alone_too),
-        cmocka_unit_test(a_heavy_one_that_failed_costs_hardly_a_call),
+        cmocka_unit_test(a_heavy_one_that_failed_costs_hardly_a_request),
         cmocka_unit_test(turns_follow_the_weights_smoothly),
         cmocka_unit_test(the_slow_one_is_left_alone_and_asked_again_later),
         cmocka_unit_test(a_fast_failure_is_no_fast_endpoint),
@@ -1127,7 +1127,7 @@ int main(void)
         cmocka_unit_test(a_region_in_panic_takes_no_spill),
         cmocka_unit_test(calls_under_way_count),
         cmocka_unit_test(an_unknown_endpoint_does_not_get_everything),
-        cmocka_unit_test(nobody_is_tried_twice_and_the_board_is_obeyed),
+        cmocka_unit_test(nobody_is_tried_twice_and_the_health_state_is_obeyed),
         cmocka_unit_test(the_near_ones_are_used_while_any_is_up),
         cmocka_unit_test(an_empty_set_gives_none),
         cmocka_unit_test(a_key_stays_and_keys_spread_by_weight),

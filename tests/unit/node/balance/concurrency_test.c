@@ -175,7 +175,7 @@ static void a_brown_out_is_noticed_however_many_clients_there_are(void **state)
     }
 }
 
-static void a_service_that_has_become_slower_gets_its_calls_again(void **state)
+static void a_service_that_has_become_slower_gets_its_requests_again(void **state)
 {
     struct concurrency concurrency = {0};
     uint64_t ms = 1;
@@ -284,7 +284,7 @@ int main(void)
         cmocka_unit_test(half_the_capacity_gone_is_noticed_within_seconds),
         cmocka_unit_test(chance_in_a_slow_service_refuses_nobody),
         cmocka_unit_test(a_brown_out_is_noticed_however_many_clients_there_are),
-        cmocka_unit_test(a_service_that_has_become_slower_gets_its_calls_again),
+        cmocka_unit_test(a_service_that_has_become_slower_gets_its_requests_again),
         cmocka_unit_test(a_limit_that_holds_nobody_back_never_dips),
         cmocka_unit_test(bursts_by_the_clock_get_their_places_again),
         cmocka_unit_test(it_goes_on_when_the_clock_is_set_back),

@@ -18,12 +18,12 @@ static struct {
 } sent;
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's */
-uint64_t __wrap_instant_monotonic_ms(void);
+uint64_t __wrap_time_monotonic_ms(void);
 __typeof__(http_client_start) __wrap_http_client_start;
 __typeof__(http_client_cancel) __wrap_http_client_cancel;
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 
-uint64_t __wrap_instant_monotonic_ms(void)
+uint64_t __wrap_time_monotonic_ms(void)
 {
     return now_ms;
 }

@@ -3,7 +3,7 @@
 #define GW_TESTS_UNIT_NODE_CONTROL_OUTSIDE_H
 
 /* First: its inline functions have parameters named like fake_client.h's `now_ms`. */
-#include "node/control/core/room.h"
+#include "node/control/core/control_internal.h"
 
 #include "tests/unit/node/control/fake_client.h"
 #include "tests/unit/node/object.h"
@@ -24,7 +24,7 @@ static inline void outside_open(const char *kind, const char *spec)
     fake_client_reset();
     memset(&control, 0, sizeof control);
     control.view = &view;
-    control.visible = edition_new();
+    control.visible = catalog_version_new();
     snprintf(text, sizeof text, GW "kind: %s\nmetadata: {name: one}\nspec: {%s}\n", kind,
              spec);
     put_object(&control.visible->catalog, text);
@@ -32,7 +32,7 @@ static inline void outside_open(const char *kind, const char *spec)
 
 static inline void outside_close(void)
 {
-    edition_unref(control.visible);
+    catalog_version_unref(control.visible);
 }
 
 #endif

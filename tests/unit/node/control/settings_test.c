@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-static struct problems problems;
+static struct diagnostics diagnostics;
 static struct settings settings;
 static struct error err;
 
@@ -17,17 +17,17 @@ static enum result read_text(const char *text)
     static const struct identity_file identity = {
         .cluster_id = "0123456789abcdef0123456789abcdef", .node_id = 1, .name = "eu-1"};
 
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     err = ERROR_NONE;
     return settings_read(SLICE("gwd.yaml"), slice_from_string(text), &identity, &settings,
-                         &problems, &err);
+                         &diagnostics, &err);
 }
 
 static void done(enum result result)
 {
     if (result == GW_OK)
         settings_deinit(&settings);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
 }
 
 static void an_empty_file_gives_every_default(void **state)
@@ -74,10 +74,10 @@ static void an_unknown_key_is_named_with_its_place_and_the_nearest(void **state)
     (void)state;
     enum result result = read_text("peer: {listen: \":7000\"}\nhealht: {}\n");
     assert_int_equal(result, GW_INVALID);
-    assert_int_equal(problems.count, 1);
-    assert_int_equal(problems.items[0].line, 2);
-    assert_int_equal(problems.items[0].column, 1);
-    assert_true(slice_find(problems.items[0].hint, SLICE("health")) != SIZE_MAX);
+    assert_int_equal(diagnostics.count, 1);
+    assert_int_equal(diagnostics.items[0].line, 2);
+    assert_int_equal(diagnostics.items[0].column, 1);
+    assert_true(slice_find(diagnostics.items[0].hint, SLICE("health")) != SIZE_MAX);
     done(result);
 }
 
@@ -86,7 +86,7 @@ static void all_errors_are_told_not_the_first_alone(void **state)
     (void)state;
     enum result result = read_text("workers: many\ndrain: {delay: soon}\nfence: maybe\n");
     assert_int_equal(result, GW_INVALID);
-    assert_int_equal(problems.errors, 3);
+    assert_int_equal(diagnostics.errors, 3);
     done(result);
 }
 
@@ -97,7 +97,7 @@ static void another_nodes_name_stops_the_start(void **state)
     assert_int_equal(result, GW_INVALID);
     assert_non_null(strstr(err.text, "us-1"));
     assert_non_null(strstr(err.text, "eu-1"));
-    assert_int_equal(problems.items[0].line, 1);
+    assert_int_equal(diagnostics.items[0].line, 1);
     done(result);
 }
 
@@ -106,7 +106,7 @@ static void an_override_needs_an_address_and_a_port(void **state)
     (void)state;
     enum result result = read_text("listeners:\n  http: everywhere\n");
     assert_int_equal(result, GW_INVALID);
-    assert_int_equal(problems.items[0].line, 2);
+    assert_int_equal(diagnostics.items[0].line, 2);
     done(result);
 }
 
@@ -119,13 +119,13 @@ static void clients_come_to_addresses_not_names(void **state)
                   "entry: {addresses: [192.0.2.1, \"fd00::1\"], weight: 0, "
                   "capacity: 500/1s}\n");
     assert_int_equal(result, GW_OK);
-    assert_int_equal(problems.count, 0);
+    assert_int_equal(diagnostics.count, 0);
     assert_int_equal(settings.document.entry.addresses.count, 2);
     assert_int_equal(settings.document.entry.weight, 0);
     done(result);
     result = read_text("entry: {addresses: [gw.example.com, 192.0.2.0/24]}\n");
     assert_int_equal(result, GW_INVALID);
-    assert_int_equal(problems.errors, 2);
+    assert_int_equal(diagnostics.errors, 2);
     done(result);
 }
 

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "tests/unit/net/cast.h"
+#include "tests/unit/net/fixture.h"
 #include "tests/unit/node/proxy/h2_origin.h"
 
 static const uint16_t expect[] = {2};
@@ -65,7 +65,7 @@ static void a_service_that_speaks_http2_is_asked_in_it(void **state)
 }
 
 /* It sends the question back, which is no SERVING; but it has taken it for a request. */
-static void a_call_of_grpc_is_one(void **state)
+static void a_request_of_grpc_is_one(void **state)
 {
     struct h2_origin origin;
     (void)state;
@@ -82,7 +82,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_service_that_speaks_http2_is_asked_in_it),
-        cmocka_unit_test(a_call_of_grpc_is_one),
+        cmocka_unit_test(a_request_of_grpc_is_one),
     };
     signal(SIGPIPE, SIG_IGN);
     return cmocka_run_group_tests(tests, NULL, NULL);

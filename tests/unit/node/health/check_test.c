@@ -1,7 +1,7 @@
 /* One check against servers that are well, slow, silent, gone, or behind TLS. */
 #include "node/health/check.h"
 
-#include "net/tls/tls_dial.h"
+#include "net/tls/tls_upstream.h"
 #include "pki/certificate.h"
 #include "pki/key.h"
 #include "tests/lib/hosts.h"
@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "tests/unit/net/cast.h"
+#include "tests/unit/net/fixture.h"
 
 #include <openssl/ssl.h>
 #include <pthread.h>
@@ -319,7 +319,7 @@ static void without_a_descriptor_nothing_is_said(void **state)
     assert_false(verdict.is_told);
 }
 
-static void an_endpoint_that_wants_to_know_who_calls_hears_it(void **state)
+static void an_endpoint_that_wants_to_know_who_requests_hears_it(void **state)
 {
     struct server server;
     (void)state;
@@ -362,11 +362,11 @@ static int note_alpn(SSL *ssl, const uint8_t **out, uint8_t *out_size, const uin
 
 static void tls_is_spoken_and_believed_as_configured(void **state)
 {
-    const struct tls_dial_config any = {.verify = TLS_DIAL_NONE};
-    const struct tls_dial_config strict = {.verify = TLS_DIAL_FULL};
+    const struct tls_upstream_config any = {.verify = TLS_UPSTREAM_NONE};
+    const struct tls_upstream_config strict = {.verify = TLS_UPSTREAM_FULL};
     struct slice name = SLICE("localhost");
     struct server server;
-    struct tls_dial *dial;
+    struct tls_upstream *dial;
     struct error err;
     EVP_PKEY *key;
     X509 *own;
@@ -374,13 +374,13 @@ static void tls_is_spoken_and_believed_as_configured(void **state)
 
     assert_int_equal(key_generate(&key, &err), GW_OK);
     assert_int_equal(certificate_self_signed(key, &(struct certificate_names){&name, 1}, 10,
-                                             instant_wall_ms(), &own, &err),
+                                             time_wall_ms(), &own, &err),
                      GW_OK);
     SSL_CTX *tls = SSL_CTX_new(TLS_server_method());
     SSL_CTX_use_certificate(tls, own);
     SSL_CTX_use_PrivateKey(tls, key);
     server_open(&server, tls, WELL, sizeof WELL - 1);
-    assert_int_equal(tls_dial_new(&any, &dial, &err), GW_OK);
+    assert_int_equal(tls_upstream_new(&any, &dial, &err), GW_OK);
     service.tls = dial;
     assert_true(check(HEALTH_HTTPS, server.port).is_well);
     /* A gRPC check offers h2, although the Service offers no protocol. */
@@ -392,12 +392,12 @@ static void tls_is_spoken_and_believed_as_configured(void **state)
     server_close(&server);
     assert_string_equal(offer, "\2h2");
     server_open(&server, tls, WELL, sizeof WELL - 1);
-    tls_dial_unref(dial);
-    assert_int_equal(tls_dial_new(&strict, &dial, &err), GW_OK);
+    tls_upstream_unref(dial);
+    assert_int_equal(tls_upstream_new(&strict, &dial, &err), GW_OK);
     service.tls = dial;
     assert_non_null(
         strstr(check(HEALTH_HTTPS, server.port).why, "certificate verify failed"));
-    tls_dial_unref(dial);
+    tls_upstream_unref(dial);
     server_close(&server);
     SSL_CTX_free(tls);
     certificate_free(own);
@@ -418,7 +418,7 @@ int main(void)
         TEST(only_the_port_of_requests_makes_an_endpoint_unreachable),
         TEST(a_cancelled_check_says_nothing),
         TEST(without_a_descriptor_nothing_is_said),
-        TEST(an_endpoint_that_wants_to_know_who_calls_hears_it),
+        TEST(an_endpoint_that_wants_to_know_who_requests_hears_it),
         TEST(a_separate_port_may_reject_or_require_the_proxy_header),
         TEST(tls_is_spoken_and_believed_as_configured),
     };

@@ -1,7 +1,7 @@
 /* The leases of cluster rate limits, from the Cluster to who grants, in simulated time. */
-#include "node/snapshot/snapshot.h"
+#include "node/runtime_config/runtime_config.h"
+#include "resilience/quota/quota_owner.h"
 #include "tests/unit/node/object.h"
-#include "verdict/quota/quota_owner.h"
 
 static const struct quota_node nodes[] = {{1, 7, QUOTA_BY_DEMAND}, {2, 7, QUOTA_BY_DEMAND}};
 static struct quota_leases leases;
@@ -22,8 +22,8 @@ static void deal(void)
 /* Two nodes have gone by these `quotas` for a minute. */
 static void begin(const char *quotas)
 {
-    struct board *board = board_new();
-    struct snapshot *snapshot = NULL;
+    struct health_state *health_state = health_state_new();
+    struct runtime_config *runtime = NULL;
     struct catalog catalog;
     struct error err;
     char text[256];
@@ -32,16 +32,17 @@ static void begin(const char *quotas)
              GW "kind: Cluster\nmetadata: {name: c}\nspec: {quotas: %s}\n", quotas);
     catalog_init(&catalog);
     put_object(&catalog, text);
-    assert_int_equal(snapshot_compile(&catalog,
-                                      &(struct compile_options){.revision = 1,
-                                                                .node_name = SLICE("eu-1"),
-                                                                .node_region = SLICE("eu"),
-                                                                .board = board},
-                                      &snapshot, &err),
-                     GW_OK);
-    leases = snapshot_settings(snapshot)->quota_leases;
-    snapshot_unref(snapshot);
-    board_free(board);
+    assert_int_equal(
+        runtime_config_compile(&catalog,
+                               &(struct compile_options){.revision = 1,
+                                                         .node_name = SLICE("eu-1"),
+                                                         .node_region = SLICE("eu"),
+                                                         .health_state = health_state},
+                               &runtime, &err),
+        GW_OK);
+    leases = runtime_config_settings(runtime)->quota_leases;
+    runtime_config_unref(runtime);
+    health_state_free(health_state);
     catalog_deinit(&catalog);
 
     record = (struct quota_record){0};

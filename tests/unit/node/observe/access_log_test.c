@@ -1,7 +1,7 @@
 /* The access log's rings and its thread: order, loss that is counted, rotation. */
 #include "node/observe/access_log.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 
 #include <fcntl.h>
 #include <setjmp.h>
@@ -15,12 +15,12 @@
 
 #include <cmocka.h>
 
-#define eventually(condition)                                      \
-    do {                                                           \
-        uint64_t until_ms_ = instant_monotonic_ms() + 10000;       \
-        while (!(condition) && instant_monotonic_ms() < until_ms_) \
-            usleep(1000);                                          \
-        assert_true(condition);                                    \
+#define eventually(condition)                                   \
+    do {                                                        \
+        uint64_t until_ms_ = time_monotonic_ms() + 10000;       \
+        while (!(condition) && time_monotonic_ms() < until_ms_) \
+            usleep(1000);                                       \
+        assert_true(condition);                                 \
     } while (0)
 
 static char dir[64], path[128];
@@ -113,20 +113,20 @@ static void a_reader_that_takes_nothing_costs_lines_and_no_time(void **state)
     assert_int_equal(mkfifo(fifo, 0600), 0);
     int fd = open(fifo, O_RDWR | O_NONBLOCK); /* there, but reads nothing */
     access_log_target(log, slice_from_string(fifo));
-    uint64_t begun_ms = instant_monotonic_ms();
+    uint64_t begun_ms = time_monotonic_ms();
     for (unsigned i = 0; i < 200000; i++)
         put_number(log, 0, i) ? kept++ : refused++;
-    assert_true(instant_monotonic_ms() - begun_ms < 5000);
+    assert_true(time_monotonic_ms() - begun_ms < 5000);
     assert_true(refused > 0 && kept > 0);
     assert_int_equal(access_log_take_lost(log, 0), refused);
     assert_int_equal(access_log_take_lost(log, 0), 0);
-    begun_ms = instant_monotonic_ms();
+    begun_ms = time_monotonic_ms();
     access_log_close(log); /* waits a second for a reader, not for ever */
-    assert_true(instant_monotonic_ms() - begun_ms < 5000);
+    assert_true(time_monotonic_ms() - begun_ms < 5000);
     close(fd);
 }
 
-static void a_file_that_is_moved_is_opened_anew(void **state)
+static void a_file_that_is_moved_is_opened_again(void **state)
 {
     char moved[160], text[256];
     struct access_log *log = open_log(1);
@@ -163,7 +163,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(lines_of_a_writer_come_whole_and_in_order),
         cmocka_unit_test(a_reader_that_takes_nothing_costs_lines_and_no_time),
-        cmocka_unit_test(a_file_that_is_moved_is_opened_anew),
+        cmocka_unit_test(a_file_that_is_moved_is_opened_again),
         cmocka_unit_test(a_file_that_cannot_be_opened_loses_lines_until_it_can),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);

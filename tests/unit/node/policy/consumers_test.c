@@ -26,19 +26,19 @@ static int end(void **state)
 /* Ann, who comes with a token, and has this beside. */
 static void put(const char *spec)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
     char text[512];
 
     snprintf(text, sizeof text,
              GW "kind: Consumer\nmetadata: {name: ann}\n"
                 "spec: {jwtSubjects: ['https://id.example|ann']%s}\n",
              spec);
-    problems_init(&problems);
-    struct resource *resource = decode_text(text, &problems);
+    diagnostics_init(&diagnostics);
+    struct resource *resource = decode_text(text, &diagnostics);
     assert_non_null(resource);
     assert_true(catalog_put(&catalog, resource));
     resource_unref(resource);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
 }
 
 static const struct consumer *ann(uint64_t alone_ms, struct consumers **ret_consumers)

@@ -179,12 +179,12 @@ static void guest_turn(struct guest *guest, int wait_ms)
         guest->is_closed = true;
 }
 
-#define GUEST_WAIT(guest, condition)                                  \
-    do {                                                              \
-        uint64_t until_ms_ = instant_monotonic_ms() + 1000u * WAIT_S; \
-        while (!(condition) && instant_monotonic_ms() < until_ms_)    \
-            guest_turn(guest, 5);                                     \
-        assert_true(condition);                                       \
+#define GUEST_WAIT(guest, condition)                               \
+    do {                                                           \
+        uint64_t until_ms_ = time_monotonic_ms() + 1000u * WAIT_S; \
+        while (!(condition) && time_monotonic_ms() < until_ms_)    \
+            guest_turn(guest, 5);                                  \
+        assert_true(condition);                                    \
     } while (0)
 
 static ssize_t guest_read_body(nghttp2_session *session, int32_t id, uint8_t *buf,

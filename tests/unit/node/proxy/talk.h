@@ -4,7 +4,7 @@
 #ifndef GW_TESTS_UNIT_NODE_PROXY_TALK_H
 #define GW_TESTS_UNIT_NODE_PROXY_TALK_H
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "net/socket/listener.h"
 
 #include <arpa/inet.h>
@@ -74,14 +74,14 @@ static uint16_t port_of(int fd)
 }
 
 /* Polls a condition until it has held once: it may be a call, or hold only for a while. */
-#define eventually(condition)                                                 \
-    do {                                                                      \
-        uint64_t until_ms_ = instant_monotonic_ms() + 1000u * WAIT_S;         \
-        bool holds_;                                                          \
-        while (!(holds_ = (condition)) && instant_monotonic_ms() < until_ms_) \
-            usleep(1000);                                                     \
-        if (!holds_)                                                          \
-            fail_msg("never came true: %s", #condition);                      \
+#define eventually(condition)                                              \
+    do {                                                                   \
+        uint64_t until_ms_ = time_monotonic_ms() + 1000u * WAIT_S;         \
+        bool holds_;                                                       \
+        while (!(holds_ = (condition)) && time_monotonic_ms() < until_ms_) \
+            usleep(1000);                                                  \
+        if (!holds_)                                                       \
+            fail_msg("never came true: %s", #condition);                   \
     } while (0)
 
 #endif

@@ -1,7 +1,7 @@
 /* How much a node is fit for, second by second. */
 #include "node/steer/headroom.h"
 
-#include "tests/unit/node/steer/cast.h"
+#include "tests/unit/node/steer/fixture.h"
 
 static struct headroom headroom;
 static struct headroom_limits limits;

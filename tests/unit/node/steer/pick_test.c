@@ -1,9 +1,9 @@
 /* Who is answered to whom. */
-#include "tests/unit/node/steer/cast.h"
+#include "tests/unit/node/steer/fixture.h"
 
 static struct chart chart;
 static struct rng rng;
-static struct pick picks[ATLAS_ANSWERS];
+static struct pick picks[STEER_CONFIG_ANSWERS];
 
 static const char three_regions[] = CAST_CLUSTER CAST_REGION("ap", "weight: 100")
     CAST_REGION("eu", "weight: 100, failover: [us, ap], clients: [10.1.0.0/16]")
@@ -11,22 +11,25 @@ static const char three_regions[] = CAST_CLUSTER CAST_REGION("ap", "weight: 100"
 
 static int setup(void **state)
 {
-    *state = cast_atlas(three_regions);
+    *state = cast_steer_config(three_regions);
     rng_init(&rng, 1);
     return 0;
 }
 
 static int teardown(void **state)
 {
-    atlas_free(*state);
+    steer_config_free(*state);
     return 0;
 }
 
-static size_t pick_from(const struct atlas *atlas, const char *home, unsigned answers)
+static size_t pick_from(const struct steer_config *steer_config, const char *home,
+                        unsigned answers)
 {
-    uint32_t region =
-        home == NULL ? NEAREST_NONE : atlas_region(atlas, slice_from_string(home));
-    return pick_nodes(atlas, &chart, region, PICK_IP4, SLICE(""), answers, &rng, picks);
+    uint32_t region = home == NULL
+                          ? GEO_MAP_NONE
+                          : steer_config_region(steer_config, slice_from_string(home));
+    return pick_nodes(steer_config, &chart, region, PICK_IP4, SLICE(""), answers, &rng,
+                      picks);
 }
 
 static const char *region_of(size_t pick)
@@ -76,19 +79,19 @@ static void one_answer_is_of_the_nearest_region(void **state)
 
 static void strangers_are_sent_to_regions_by_their_weight(void **state)
 {
-    struct atlas *atlas = cast_atlas(CAST_CLUSTER CAST_REGION("eu", "weight: 300")
-                                         CAST_REGION("us", "weight: 100"));
+    struct steer_config *steer_config = cast_steer_config(
+        CAST_CLUSTER CAST_REGION("eu", "weight: 300") CAST_REGION("us", "weight: 100"));
     unsigned first_in_eu = 0;
     (void)state;
 
     cast_nodes(&chart, "eu-1 eu-2 us-1 us-2");
     for (int i = 0; i < 4000; i++) {
-        assert_int_equal(pick_from(atlas, NULL, 2), 2);
+        assert_int_equal(pick_from(steer_config, NULL, 2), 2);
         assert_string_not_equal(region_of(0), region_of(1));
         first_in_eu += strcmp(region_of(0), "eu") == 0;
     }
     assert_in_range(first_in_eu, 2900, 3100);
-    atlas_free(atlas);
+    steer_config_free(steer_config);
 }
 
 static void who_is_silent_or_not_ready_is_named_to_nobody(void **state)
@@ -123,18 +126,19 @@ static void where_nobody_is_well_everybody_is_named(void **state)
 
 static void a_weight_of_0_is_for_when_there_is_nobody_else(void **state)
 {
-    struct atlas *atlas = cast_atlas(CAST_CLUSTER CAST_REGION("eu", "weight: 100")
-                                         CAST_REGION("us", "weight: 0"));
+    struct steer_config *steer_config = cast_steer_config(
+        CAST_CLUSTER CAST_REGION("eu", "weight: 100") CAST_REGION("us", "weight: 0"));
     (void)state;
 
     cast_nodes(&chart, "eu-1 eu-2 us-1");
     cast_node(&chart, "eu-2")->share = 0;
-    assert_int_equal(pick_from(atlas, "us", 4), 1);
+    assert_int_equal(pick_from(steer_config, "us", 4), 1);
     assert_true(names(1, "eu-1"));
     cast_node(&chart, "eu-1")->is_heard = false;
-    assert_int_equal(pick_from(atlas, NULL, 4), 2); /* the last resorts, not the dead one */
+    assert_int_equal(pick_from(steer_config, NULL, 4),
+                     2); /* the last resorts, not the dead one */
     assert_false(names(2, "eu-1"));
-    atlas_free(atlas);
+    steer_config_free(steer_config);
 }
 
 static void open_region(const char *region, uint8_t percent)
@@ -220,10 +224,10 @@ static void a_family_that_only_the_broken_have_has_no_answer(void **state)
     cast_node(&chart, "eu-1")->ip6_count = 0;
     cast_node(&chart, "us-1")->is_heard = false;
     assert_int_equal(
-        pick_nodes(*state, &chart, NEAREST_NONE, PICK_IP6, SLICE(""), 4, &rng, picks), 0);
+        pick_nodes(*state, &chart, GEO_MAP_NONE, PICK_IP6, SLICE(""), 4, &rng, picks), 0);
     cast_node(&chart, "eu-1")->is_heard = false;
     assert_int_equal(
-        pick_nodes(*state, &chart, NEAREST_NONE, PICK_IP6, SLICE(""), 4, &rng, picks), 1);
+        pick_nodes(*state, &chart, GEO_MAP_NONE, PICK_IP6, SLICE(""), 4, &rng, picks), 1);
 }
 
 static void a_listener_has_the_nodes_that_opened_it(void **state)
@@ -235,13 +239,13 @@ static void a_listener_has_the_nodes_that_opened_it(void **state)
         node->ports[0].port = 443;
         node->port_count = strcmp(node->name, "eu-1") != 0;
     }
-    assert_int_equal(pick_nodes(*state, &chart, atlas_region(*state, SLICE("us")),
+    assert_int_equal(pick_nodes(*state, &chart, steer_config_region(*state, SLICE("us")),
                                 PICK_PORT, SLICE("https"), 4, &rng, picks),
                      2);
     assert_string_equal(region_of(0), "us");
     assert_int_equal(picks[1].priority, 1);
     assert_int_equal(
-        pick_nodes(*state, &chart, NEAREST_NONE, PICK_PORT, SLICE("http"), 4, &rng, picks),
+        pick_nodes(*state, &chart, GEO_MAP_NONE, PICK_PORT, SLICE("http"), 4, &rng, picks),
         0);
 }
 
@@ -251,7 +255,7 @@ static void the_rules_hold_for_every_cluster(void **state)
     static const char *const homes[] = {"eu", "us", "ap", NULL};
 
     for (int round = 0; round < 20000; round++) {
-        unsigned answers = (unsigned)rng_between(&rng, 1, ATLAS_ANSWERS);
+        unsigned answers = (unsigned)rng_between(&rng, 1, STEER_CONFIG_ANSWERS);
         bool seen[CHART_NODES][CHART_ADDRESSES] = {{false}};
         unsigned well = 0, regions_well = 0;
         bool is_well[3] = {false};

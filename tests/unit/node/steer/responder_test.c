@@ -2,7 +2,7 @@
 #include "node/steer/responder.h"
 
 #include "tests/lib/dns_reader.h"
-#include "tests/unit/node/steer/cast.h"
+#include "tests/unit/node/steer/fixture.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -65,7 +65,7 @@ static int teardown(void **state)
 static void tell(const char *line)
 {
     cast_nodes(&chart, "eu-1 us-1");
-    assert_true(responder_set_atlas(responder, cast_atlas(CAST_CLUSTER)));
+    assert_true(responder_set_steer_config(responder, cast_steer_config(CAST_CLUSTER)));
     assert_true(responder_set_chart(responder, &chart, line));
 }
 
@@ -78,7 +78,7 @@ static int dial(int type, uint16_t port)
     return fd;
 }
 
-static size_t question(uint8_t *out)
+static size_t dns_query(uint8_t *out)
 {
     return dns_ask(&(struct dns_asking){.name = "gw.test", .type = "A"}, out);
 }
@@ -87,7 +87,7 @@ static size_t question(uint8_t *out)
 static void ask(int fd)
 {
     uint8_t sent[600], got[4096];
-    size_t size = question(sent);
+    size_t size = dns_query(sent);
     struct pollfd waiting = {.fd = fd, .events = POLLIN};
 
     for (int tries = 0; tries < 100; tries++) {
@@ -137,7 +137,7 @@ static void read_answer(int fd)
 static void answers_many_questions_of_a_connection_however_cut(void **state)
 {
     uint8_t sent[1200];
-    size_t size = question(sent + 2);
+    size_t size = dns_query(sent + 2);
     int fd = dial(SOCK_STREAM, dns_port);
     (void)state;
 
@@ -181,7 +181,7 @@ static void who_holds_connections_open_shuts_nobody_out(void **state)
 {
     int idle[300];
     uint8_t sent[600];
-    size_t size = question(sent + 2);
+    size_t size = dns_query(sent + 2);
     (void)state;
 
     for (int i = 0; i < 300; i++)
@@ -232,7 +232,7 @@ static void a_flood_is_limited_and_counted(void **state)
 {
     const struct responder_counts *counts = responder_counts(responder);
     uint8_t sent[600];
-    size_t size = question(sent);
+    size_t size = dns_query(sent);
     int fd = dial(SOCK_DGRAM, dns_port);
     (void)state;
 
@@ -259,9 +259,10 @@ static void a_network_gets_as_many_answers_as_the_cluster_says(void **state)
     (void)state;
 
     tell("up");
-    assert_true(responder_set_atlas(
-        responder, cast_atlas("apiVersion: gw/v1\nkind: Cluster\nmetadata: {name: shop}\n"
-                              "spec: {dns: {zone: gw.test, rate: 5/1h}}\n")));
+    assert_true(responder_set_steer_config(
+        responder,
+        cast_steer_config("apiVersion: gw/v1\nkind: Cluster\nmetadata: {name: shop}\n"
+                          "spec: {dns: {zone: gw.test, rate: 5/1h}}\n")));
     for (int i = 0; i < 20 && atomic_load(&counts->shortened) == 0; i++) {
         ask(fd);
         whole += reading.counts[0] > 0;

@@ -1,15 +1,15 @@
 /* What a resolver is told, message by message. */
-#include "tests/unit/node/steer/cast.h"
+#include "tests/unit/node/steer/fixture.h"
 
 #include "node/steer/zone.h"
 #include "tests/lib/dns_reader.h"
 
-static struct atlas *atlas;
+static struct steer_config *steer_config;
 static struct chart chart;
 static struct rng rng;
 static struct dns_reading reading;
 static enum zone_result result;
-static uint8_t sent[QUESTION_BYTES_MAX * 2], out[ZONE_REPLY_BYTES];
+static uint8_t sent[DNS_QUERY_BYTES_MAX * 2], out[ZONE_REPLY_BYTES];
 static size_t sent_size;
 static bool by_tcp, is_short;
 static const uint8_t eu_client[4] = {10, 1, 0, 9};
@@ -30,7 +30,7 @@ static void open_ports(void)
 static int setup(void **state)
 {
     (void)state;
-    atlas = cast_atlas(regions);
+    steer_config = cast_steer_config(regions);
     cast_nodes(&chart, "eu-1 us-1");
     open_ports();
     rng_init(&rng, 1);
@@ -41,7 +41,7 @@ static int setup(void **state)
 static int teardown(void **state)
 {
     (void)state;
-    atlas_free(atlas);
+    steer_config_free(steer_config);
     return 0;
 }
 
@@ -52,7 +52,7 @@ static bool say(void)
                                    .address = eu_client,
                                    .is_tcp = by_tcp,
                                    .is_short = is_short};
-    size_t size = zone_answer(atlas, &chart, &call, &rng, out, &result);
+    size_t size = zone_answer(steer_config, &chart, &call, &rng, out, &result);
 
     if (size == 0)
         return false;
@@ -141,8 +141,8 @@ static void a_zone_says_who_serves_it(void **state)
 static void nameservers_within_the_zone_have_addresses(void **state)
 {
     (void)state;
-    atlas_free(atlas);
-    atlas = cast_atlas(
+    steer_config_free(steer_config);
+    steer_config = cast_steer_config(
         "apiVersion: gw/v1\nkind: Cluster\nmetadata: {name: shop}\nspec: {dns: {zone: "
         "gw.test, nameservers: [ns1.gw.test, ns.other.test], contact: ops.other.test}}\n");
     chart.nodes[0].is_heard = false;
@@ -163,8 +163,8 @@ static void go_by(const char *dns)
         yaml, sizeof yaml,
         "apiVersion: gw/v1\nkind: Cluster\nmetadata: {name: shop}\nspec: {dns: {%s}}\n",
         dns);
-    atlas_free(atlas);
-    atlas = cast_atlas(yaml);
+    steer_config_free(steer_config);
+    steer_config = cast_steer_config(yaml);
 }
 
 static void the_zone_is_the_one_that_the_cluster_names(void **state)
@@ -260,8 +260,8 @@ static void before_anything_is_known_another_server_is_asked(void **state)
     chart.count = 0;
     ask("gw.test", "A");
     assert_int_equal(reading.code, 2);
-    atlas_free(atlas);
-    atlas = cast_atlas(&CAST_REGION("eu", "weight: 1")[4]);
+    steer_config_free(steer_config);
+    steer_config = cast_steer_config(&CAST_REGION("eu", "weight: 1")[4]);
     cast_nodes(&chart, "eu-1");
     ask("gw.test", "A"); /* no zone */
     assert_int_equal(reading.code, 5);
@@ -280,7 +280,7 @@ static void a_newer_edns_is_told_what_we_speak(void **state)
 static void what_does_not_fit_is_had_by_tcp(void **state)
 {
     (void)state;
-    atlas->answers = ATLAS_ANSWERS;
+    steer_config->answers = STEER_CONFIG_ANSWERS;
     cast_nodes(&chart, "eu-1 eu-2 eu-3 eu-4 us-1 us-2 us-3 us-4");
     for (size_t i = 0; i < chart.count; i++) {
         memcpy(chart.nodes[i].ip6[1], chart.nodes[i].ip6[0], 16);

@@ -27,13 +27,13 @@ static void put_node(struct machine *m, uint64_t id, struct slice role)
 
 static void put_cluster(struct machine *m)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct buffer out;
 
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     struct resource *cluster = decode_text(GW "kind: Cluster\nmetadata: {name: c}\n"
                                               "spec: {neverBan: [10.0.0.0/8]}\n",
-                                           &problems);
+                                           &diagnostics);
 
     assert_non_null(cluster);
     buffer_init(&out, 0);
@@ -41,7 +41,7 @@ static void put_cluster(struct machine *m)
     assert_int_equal(record_put(m->txn, SLICE("cluster/c"), buffer_slice(&out), 3), GW_OK);
     buffer_deinit(&out);
     resource_unref(cluster);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
 }
 
 /* Two nodes that serve, and a witness. */

@@ -1,6 +1,6 @@
 /* Events: noted by what changes something, bounded, and the same on every node. */
 #include "raft/fsm/events.h"
-#include "raft/fsm/keeping.h"
+#include "raft/fsm/retention.h"
 
 #include "tests/unit/model/fixture.h"
 #include "tests/unit/raft/machine.h"
@@ -89,27 +89,28 @@ static void the_oldest_go_when_there_are_enough(void **state)
 
     (void)state;
     begin(&m);
-    for (int i = 0; i < (int)KEEPING_EVENTS + 3; i++)
+    for (int i = 0; i < (int)RETENTION_EVENTS + 3; i++)
         assert_int_equal(
             tell(&m, &(struct event){.type = EVENT_BAN, .object = SLICE("10.0.0.1")}),
             GW_OK);
-    range_is(&m, 4, (int)KEEPING_EVENTS + 3);
+    range_is(&m, 4, (int)RETENTION_EVENTS + 3);
     assert_int_equal(event_get(m.txn, 3, &event), GW_NOT_FOUND);
     m_deinit(&m);
 }
 
 static void as_many_are_kept_as_the_cluster_says(void **state)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct buffer packed;
     struct machine m;
 
     (void)state;
     begin(&m);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     buffer_init(&packed, 0);
-    struct resource *cluster = decode_text(
-        GW "kind: Cluster\nmetadata: {name: c}\nspec: {events: {keep: 100}}\n", &problems);
+    struct resource *cluster =
+        decode_text(GW "kind: Cluster\nmetadata: {name: c}\nspec: {events: {keep: 100}}\n",
+                    &diagnostics);
     assert_non_null(cluster);
     resource_pack(&packed, cluster);
     const struct transaction_item item = {.key = SLICE("cluster/c"),
@@ -121,7 +122,7 @@ static void as_many_are_kept_as_the_cluster_says(void **state)
     range_is(&m, 31, 130);
     resource_unref(cluster);
     buffer_deinit(&packed);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     m_deinit(&m);
 }
 

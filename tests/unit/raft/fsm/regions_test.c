@@ -17,19 +17,19 @@ static const struct region_rules rules = {.is_auto = true,
 
 static struct region_act act_init(void)
 {
-    struct region_act act = {.rules = rules, .sight_count = 2};
+    struct region_act act = {.rules = rules, .observation_count = 2};
 
-    act.sights[0] = (struct region_sight){.name = SLICE("eu"),
-                                          .is_well = true,
-                                          .clean_ms = 1000,
-                                          .load = 10,
-                                          .capacity = 100};
-    act.sights[1] = (struct region_sight){.name = SLICE("us"),
-                                          .is_well = true,
-                                          .clean_ms = 1000,
-                                          .may_fail_back = true,
-                                          .load = 20,
-                                          .capacity = 100};
+    act.sights[0] = (struct region_observation){.name = SLICE("eu"),
+                                                .is_well = true,
+                                                .clean_ms = 1000,
+                                                .load = 10,
+                                                .capacity = 100};
+    act.sights[1] = (struct region_observation){.name = SLICE("us"),
+                                                .is_well = true,
+                                                .clean_ms = 1000,
+                                                .may_fail_back = true,
+                                                .load = 20,
+                                                .capacity = 100};
     return act;
 }
 
@@ -133,7 +133,8 @@ static void all_of_it_survives_packing_and_no_part_passes_for_it(void **state)
     buffer_reset(&out);
     buffer_reset(&again);
     assert_int_equal(
-        regions_order(&regions, &act.order, act.sights, act.sight_count, 5, &err), GW_OK);
+        regions_order(&regions, &act.order, act.sights, act.observation_count, 5, &err),
+        GW_OK);
     regions_pack(&out, &regions);
     assert_true(regions_unpack(buffer_slice(&out), &back));
     regions_pack(&again, &back);

@@ -1,5 +1,5 @@
 /* Earlier states, from the history that transactions leave. */
-#include "raft/fsm/keeping.h"
+#include "raft/fsm/retention.h"
 #include "tests/unit/raft/transaction.h"
 #include "tests/unit/store/scratch.h"
 
@@ -137,7 +137,7 @@ static void what_the_history_has_dropped_is_compacted(void **state)
 
     (void)state;
     m_init(&m);
-    for (int i = 0; i < (int)KEEPING_HISTORY; i++) {
+    for (int i = 0; i < (int)RETENTION_HISTORY; i++) {
         snprintf(value, sizeof value, "%d", i);
         m_change(&m, "", PAIRS("route/a", value));
     }
@@ -150,7 +150,7 @@ static void what_the_history_has_dropped_is_compacted(void **state)
     assert_int_equal(rewind_to(m.txn, 10, m.index, note, NULL), GW_COMPACTED);
     assert_int_equal(replay_read(m.txn, 10, m.index, &replay), GW_COMPACTED);
     assert_int_equal(replay_read(m.txn, 11, m.index, &replay), GW_OK);
-    assert_int_equal(replay.count, (int)KEEPING_HISTORY);
+    assert_int_equal(replay.count, (int)RETENTION_HISTORY);
     replay_deinit(&replay);
     m_deinit(&m);
 }
@@ -158,25 +158,25 @@ static void what_the_history_has_dropped_is_compacted(void **state)
 /* A Cluster that keeps ten. */
 static struct slice keeps_ten(struct buffer *out)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct arena arena;
 
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     arena_init(&arena, 0, 0);
     struct value *documents = yaml_read(&arena, SLICE("test.yaml"),
                                         SLICE("apiVersion: gw/v1\nkind: Cluster\n"
                                               "metadata: {name: c}\n"
                                               "spec: {history: {keep: 10}}\n"),
-                                        &problems);
+                                        &diagnostics);
     assert_non_null(documents);
     struct resource *resource =
-        resource_decode(documents->first, SLICE("test.yaml"), 0, &problems);
+        resource_decode(documents->first, SLICE("test.yaml"), 0, &diagnostics);
     assert_non_null(resource);
     buffer_init(out, 0);
     resource_pack(out, resource);
     resource_unref(resource);
     arena_deinit(&arena);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     return buffer_slice(out);
 }
 

@@ -168,7 +168,7 @@ static void without_the_guard_a_lost_piece_costs_more_than_a_dump(void **state)
     uint64_t leader;
 
     (void)state;
-    all_guards_off = GUARD_TRANSFER;
+    all_guards_off = WORKAROUND_TRANSFER;
     leader = begin(&c);
     all_guards_off = 0;
     seen.lose_one = 10;
@@ -284,7 +284,7 @@ static void a_new_leader_sends_a_dump_of_its_own(void **state)
     cluster_deinit(&c);
 }
 
-static void what_does_not_get_on_is_given_up_and_begun_anew(void **state)
+static void what_does_not_get_on_is_given_up_and_begun_again(void **state)
 {
     struct cluster c;
     uint64_t leader = begin(&c);
@@ -348,7 +348,7 @@ static void a_dump_that_takes_for_ever_does_not_keep_the_log_for_ever(void **sta
     cluster_deinit(&c);
 }
 
-static void without_room_it_waits_and_is_not_begun_anew(void **state)
+static void without_room_it_waits_and_is_not_begun_again(void **state)
 {
     struct cluster c;
     uint64_t leader = begin(&c);
@@ -492,7 +492,7 @@ static void without_the_guard_it_ends_the_process(void **state)
     int status;
 
     (void)state;
-    open_for_guard_c(&c, GUARD_HOLD);
+    open_for_guard_c(&c, WORKAROUND_HOLD);
     pid_t pid = fork();
     if (pid == 0) {
         signal(SIGABRT, SIG_DFL);
@@ -517,10 +517,10 @@ int main(void)
         cmocka_unit_test(a_restarted_receiver_goes_on_from_its_disk),
         cmocka_unit_test(a_receiver_that_lost_power_gets_what_it_lost),
         cmocka_unit_test(a_new_leader_sends_a_dump_of_its_own),
-        cmocka_unit_test(what_does_not_get_on_is_given_up_and_begun_anew),
+        cmocka_unit_test(what_does_not_get_on_is_given_up_and_begun_again),
         cmocka_unit_test(writes_go_on_meanwhile_and_one_dump_is_enough),
         cmocka_unit_test(a_dump_that_takes_for_ever_does_not_keep_the_log_for_ever),
-        cmocka_unit_test(without_room_it_waits_and_is_not_begun_anew),
+        cmocka_unit_test(without_room_it_waits_and_is_not_begun_again),
         cmocka_unit_test(a_stranger_cannot_stage_anything),
         cmocka_unit_test(a_dump_is_let_in_once_the_snapshot_is_taken),
         cmocka_unit_test(without_the_guard_it_ends_the_process),

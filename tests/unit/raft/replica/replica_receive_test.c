@@ -2,7 +2,7 @@
  * trimmed (guard N), and once more. */
 #include "tests/unit/raft/cluster.h"
 
-#include "raft/replica/filter.h"
+#include "raft/replica/workarounds.h"
 
 #include <signal.h>
 #include <sys/wait.h>
@@ -87,7 +87,7 @@ static void an_append_of_an_older_term_is_told_the_term_alone(void **state)
         assert_int_equal(result.last_log_index, 0);
     }
     /* libraft alone calls it a rejection of what came before. */
-    assert_int_equal(answer_of_term_5(&late, GUARD_STALE).rejected, 1);
+    assert_int_equal(answer_of_term_5(&late, WORKAROUND_STALE).rejected, 1);
 }
 
 static void a_dump_of_an_older_term_is_told_the_term_alone(void **state)
@@ -118,15 +118,16 @@ static void entries_that_are_covered_are_counted(void **state)
     unsigned skip;
 
     (void)state;
-    assert_false(filter_covered(&args, 5, 2, true, &skip)); /* our log knows prev */
-    assert_false(filter_covered(&args, 3, 2, false, &skip));
-    assert_false(filter_covered(&args, 5, 0, false, &skip)); /* a dump is being installed */
-    assert_true(filter_covered(&args, 5, 2, false, &skip));
+    assert_false(workaround_covered(&args, 5, 2, true, &skip)); /* our log knows prev */
+    assert_false(workaround_covered(&args, 3, 2, false, &skip));
+    assert_false(
+        workaround_covered(&args, 5, 0, false, &skip)); /* a dump is being installed */
+    assert_true(workaround_covered(&args, 5, 2, false, &skip));
     assert_int_equal(skip, 2);
     assert_int_equal(args.prev_log_index, 5);
     assert_int_equal(args.prev_log_term, 2);
     args = (struct raft_append_entries){.prev_log_index = 0, .n_entries = 4};
-    assert_true(filter_covered(&args, 9, 2, false, &skip)); /* all of them */
+    assert_true(workaround_covered(&args, 9, 2, false, &skip)); /* all of them */
     assert_int_equal(skip, 4);
     assert_int_equal(args.prev_log_index, 9);
 }
@@ -228,7 +229,7 @@ static void without_the_guard_they_end_the_process(void **state)
     (void)state;
     open_trimmed(&c);
     node_close(&c, 2);
-    c.nodes[2].guards_off = GUARD_COVERED;
+    c.nodes[2].guards_off = WORKAROUND_COVERED;
     node_open(&c, 2);
     pid_t pid = fork();
     if (pid == 0) {

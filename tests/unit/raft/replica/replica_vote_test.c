@@ -72,7 +72,7 @@ static void without_the_guard_it_never_votes(void **state)
     struct cluster c;
 
     (void)state;
-    open_standby(&c, GUARD_ANY_ROLE);
+    open_standby(&c, WORKAROUND_ANY_ROLE);
     cluster_run(&c, 5000);
     assert_false(votes_for_1(&c));
     cluster_deinit(&c);
@@ -110,7 +110,7 @@ static void who_loses_its_vote_is_told_when_that_is_committed(void **state)
     assert_int_equal(cluster_put(&c, "route/a", "2"), GW_OK);
     cluster_deinit(&c);
 
-    assert_int_equal(behind_when_demoted(&c, GUARD_DEMOTION), 0);
+    assert_int_equal(behind_when_demoted(&c, WORKAROUND_DEMOTION), 0);
     cluster_deinit(&c);
 }
 
@@ -233,7 +233,7 @@ static void a_follower_ignores_a_late_pre_vote_response(void **state)
 {
     (void)state;
     assert_int_equal(terms_gained_by_late_pre_vote(0), 0);
-    assert_int_equal(terms_gained_by_late_pre_vote(GUARD_PRE_VOTE), 1);
+    assert_int_equal(terms_gained_by_late_pre_vote(WORKAROUND_PRE_VOTE), 1);
 }
 
 static void a_node_removal_cancels_a_promotion_that_is_catching_up(void **state)

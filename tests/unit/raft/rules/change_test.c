@@ -2,7 +2,7 @@
  * is cut off stops, a stop of the process is not the leader's fault. */
 #include "tests/unit/raft/cluster.h"
 
-#include "raft/rules/roster.h"
+#include "raft/rules/membership_plan.h"
 
 /* Asks again until it is no longer GW_AGAIN; then waits until it is committed. */
 static enum result insist(struct cluster *c, uint64_t id, enum replica_role role)

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "tests/unit/net/cast.h"
+#include "tests/unit/net/fixture.h"
 
 static struct cast cast;
 static uv_loop_t uv;

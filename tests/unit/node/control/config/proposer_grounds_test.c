@@ -1,13 +1,13 @@
 /* What an answer rests on: refusals, repeats and preconditions of writes, while those
  * before them are in flight. */
-#include "tests/unit/node/control/proposer_cast.h"
+#include "tests/unit/node/control/proposer_fixture.h"
 
 static void an_answered_request_gets_the_same_answer(void **state)
 {
     (void)state;
     begin();
     session_known = true;
-    struct wish *wish = wish_apply(REGION_AFTER("us", "nowhere"));
+    struct wish *wish = request_apply(REGION_AFTER("us", "nowhere"));
     wish->write.has_client = true;
     submit(wish);
     pass_barrier();
@@ -19,9 +19,9 @@ static void an_answered_request_gets_the_same_answer(void **state)
     end();
 }
 
-static struct wish *wish_create(const char *name)
+static struct wish *request_create(const char *name)
 {
-    struct wish *wish = wish_apply("");
+    struct wish *wish = request_apply("");
 
     snprintf(wish->body, sizeof wish->body,
              "{\"apiVersion\":\"gw/v1\",\"kind\":\"Region\",\"metadata\":{\"name\":\"%s\"},"
@@ -40,8 +40,8 @@ static void a_refusal_waits_for_what_it_rests_on(void **state)
 {
     (void)state;
     begin();
-    struct wish *first = wish_apply(REGION("eu"));
-    struct wish *second = wish_create("eu");
+    struct wish *first = request_apply(REGION("eu"));
+    struct wish *second = request_create("eu");
     submit(first);
     pass_barrier();
     submit(second);
@@ -61,8 +61,8 @@ static void a_refusal_is_none_when_what_it_rests_on_fails(void **state)
 {
     (void)state;
     begin();
-    struct wish *first = wish_apply(REGION("eu"));
-    struct wish *second = wish_create("eu");
+    struct wish *first = request_apply(REGION("eu"));
+    struct wish *second = request_create("eu");
     submit(first);
     pass_barrier();
     submit(second);
@@ -78,12 +78,12 @@ static void a_refusal_is_none_when_what_it_rests_on_fails(void **state)
 }
 
 /* Sent again because the answer was slow, say: the first try is still in flight. */
-static void a_repeat_gets_the_answer_of_its_first_try(void **state)
+static void a_repeat_gets_the_response_of_its_first_try(void **state)
 {
     (void)state;
     begin();
-    struct wish *first = wish_create("eu");
-    struct wish *again = wish_create("eu");
+    struct wish *first = request_create("eu");
+    struct wish *again = request_create("eu");
     first->write.has_client = again->write.has_client = true;
     submit(first);
     pass_barrier();
@@ -108,8 +108,8 @@ static void and_is_refused_where_that_one_came_to_nothing(void **state)
 {
     (void)state;
     begin();
-    struct wish *other = wish_apply(REGION("eu"));
-    struct wish *again = wish_create("eu");
+    struct wish *other = request_apply(REGION("eu"));
+    struct wish *again = request_create("eu");
     again->write.has_client = true;
     submit(other);
     pass_barrier();
@@ -122,11 +122,11 @@ static void and_is_refused_where_that_one_came_to_nothing(void **state)
     end();
 }
 
-static struct wish *wish_stale(void)
+static struct wish *request_stale(void)
 {
-    return wish_apply("{\"objects\":[{\"apiVersion\":\"gw/v1\",\"kind\":\"Region\","
-                      "\"metadata\":{\"name\":\"us\"},\"spec\":{}}],\"preconditions\":"
-                      "[{\"kind\":\"Region\",\"name\":\"eu\",\"revision\":\"5\"}]}");
+    return request_apply("{\"objects\":[{\"apiVersion\":\"gw/v1\",\"kind\":\"Region\","
+                         "\"metadata\":{\"name\":\"us\"},\"spec\":{}}],\"preconditions\":"
+                         "[{\"kind\":\"Region\",\"name\":\"eu\",\"revision\":\"5\"}]}");
 }
 
 static void a_refusal_still_says_what_it_rests_on(void **state)
@@ -135,7 +135,7 @@ static void a_refusal_still_says_what_it_rests_on(void **state)
 
     (void)state;
     begin();
-    struct wish *stale = wish_stale();
+    struct wish *stale = request_stale();
     submit(stale);
     pass_barrier();
     assert_int_equal(calls[0]->type, MEMBER_BARRIER);
@@ -147,7 +147,7 @@ static void a_refusal_still_says_what_it_rests_on(void **state)
     forget(stale);
 
     /* Without proof it is no refusal, and says nothing of one. */
-    stale = wish_stale();
+    stale = request_stale();
     submit(stale);
     answer(0, GW_NO_QUORUM, 0, 0);
     assert_int_equal(stale->write.result, GW_NO_QUORUM);
@@ -163,7 +163,7 @@ static void what_names_revisions_waits_until_those_before_are_visible(void **sta
 {
     (void)state;
     begin();
-    struct wish *first = wish_apply(REGION("eu")), *second = wish_apply(REGION("us"));
+    struct wish *first = request_apply(REGION("eu")), *second = request_apply(REGION("us"));
     second->write.needs_visible = true;
     proposer_submit(&proposer, &first->write);
     proposer_submit(&proposer, &second->write);
@@ -185,8 +185,8 @@ static void a_precondition_is_held_against_what_is_visible(void **state)
 {
     (void)state;
     begin();
-    struct wish *first = wish_apply(REGION("eu"));
-    struct wish *second = wish_apply(
+    struct wish *first = request_apply(REGION("eu"));
+    struct wish *second = request_apply(
         "{\"objects\":[{\"apiVersion\":\"gw/v1\",\"kind\":\"Region\",\"metadata\":{"
         "\"name\":\"us\"},\"spec\":{}}],\"\\u0070reconditions\":[{\"kind\":\"Region\","
         "\"name\":\"us\",\"revision\":\"0\"}]}");
@@ -211,7 +211,7 @@ static void a_put_without_effect_waits_for_the_revision_of_what_it_found(void **
 {
     (void)state;
     begin();
-    struct wish *first = wish_create("eu"), *same = wish_create("eu");
+    struct wish *first = request_create("eu"), *same = request_create("eu");
     first->write.if_none_match = same->write.if_none_match = false;
     submit(first);
     pass_barrier();
@@ -239,7 +239,7 @@ static void merge_patch_changes_one_field(void **state)
 {
     (void)state;
     begin();
-    struct wish *first = wish_apply(REGION_AFTER("eu", "eu"));
+    struct wish *first = request_apply(REGION_AFTER("eu", "eu"));
     snprintf(first->body, sizeof first->body, "%s",
              "{\"objects\":[{\"apiVersion\":\"gw/v1\",\"kind\":\"Region\",\"metadata\":{"
              "\"name\":\"eu\",\"labels\":{\"a\":\"1\"}},\"spec\":{\"weight\":50}}]}");
@@ -249,7 +249,8 @@ static void merge_patch_changes_one_field(void **state)
     answer(0, GW_OK, 6, 6);
     become_visible(first, 6);
 
-    struct wish *patch = wish_apply("{\"metadata\":{\"labels\":{\"a\":null,\"b\":\"2\"}}}");
+    struct wish *patch =
+        request_apply("{\"metadata\":{\"labels\":{\"a\":null,\"b\":\"2\"}}}");
     patch->write.type = WRITE_PATCH;
     patch->write.kind = KIND_REGION;
     patch->write.name = SLICE("eu");
@@ -271,12 +272,12 @@ static void an_etag_that_moved_on_is_refused(void **state)
 {
     (void)state;
     begin();
-    struct wish *first = wish_apply(REGION("eu"));
+    struct wish *first = request_apply(REGION("eu"));
     submit(first);
     pass_barrier();
     answer(0, GW_OK, 6, 6);
     become_visible(first, 6);
-    struct wish *delete = wish_apply("");
+    struct wish *delete = request_apply("");
     delete->write.type = WRITE_DELETE;
     delete->write.kind = KIND_REGION;
     delete->write.name = SLICE("eu");
@@ -302,7 +303,7 @@ int main(void)
         cmocka_unit_test(an_answered_request_gets_the_same_answer),
         cmocka_unit_test(a_refusal_waits_for_what_it_rests_on),
         cmocka_unit_test(a_refusal_is_none_when_what_it_rests_on_fails),
-        cmocka_unit_test(a_repeat_gets_the_answer_of_its_first_try),
+        cmocka_unit_test(a_repeat_gets_the_response_of_its_first_try),
         cmocka_unit_test(and_is_refused_where_that_one_came_to_nothing),
         cmocka_unit_test(a_refusal_still_says_what_it_rests_on),
         cmocka_unit_test(what_names_revisions_waits_until_those_before_are_visible),

@@ -1,11 +1,11 @@
 /* The leader's line of writes: what is proposed, when, and in which order. */
-#include "tests/unit/node/control/proposer_cast.h"
+#include "tests/unit/node/control/proposer_fixture.h"
 
 static void the_first_write_of_a_term_waits_for_a_barrier(void **state)
 {
     (void)state;
     begin();
-    struct wish *wish = wish_apply(REGION("eu"));
+    struct wish *wish = request_apply(REGION("eu"));
     submit(wish);
     pass_barrier();
     assert_int_equal(call_count, 1);
@@ -23,8 +23,8 @@ static void only_a_write_that_may_be_repeated_waits_to_be_visible(void **state)
 {
     (void)state;
     begin();
-    struct wish *once = wish_apply(REGION("eu"));
-    struct wish *keyed = wish_apply(REGION_AFTER("us", "eu"));
+    struct wish *once = request_apply(REGION("eu"));
+    struct wish *keyed = request_apply(REGION_AFTER("us", "eu"));
     keyed->write.has_client = true;
     submit(once);
     pass_barrier();
@@ -43,8 +43,8 @@ static void the_next_write_is_checked_against_what_is_in_flight(void **state)
 {
     (void)state;
     begin();
-    struct wish *first = wish_apply(REGION("eu"));
-    struct wish *second = wish_apply(REGION_AFTER("us", "eu"));
+    struct wish *first = request_apply(REGION("eu"));
+    struct wish *second = request_apply(REGION_AFTER("us", "eu"));
     submit(first);
     pass_barrier();
     submit(second);
@@ -65,13 +65,13 @@ static void those_that_waited_are_checked_in_one_go(void **state)
 {
     (void)state;
     begin();
-    struct wish *first = wish_apply(REGION("eu"));
-    struct wish *wrong = wish_apply(REGION_AFTER("us", "nowhere"));
-    struct wish *dry = wish_apply(REGION("us"));
-    struct wish *same = wish_apply(REGION("eu"));
-    struct wish *rests_on_dry = wish_apply(REGION_AFTER("ap", "us"));
-    struct wish *last = wish_apply(REGION_AFTER("ap", "eu"));
-    struct wish *conditional = wish_apply(REGION("af"));
+    struct wish *first = request_apply(REGION("eu"));
+    struct wish *wrong = request_apply(REGION_AFTER("us", "nowhere"));
+    struct wish *dry = request_apply(REGION("us"));
+    struct wish *same = request_apply(REGION("eu"));
+    struct wish *rests_on_dry = request_apply(REGION_AFTER("ap", "us"));
+    struct wish *last = request_apply(REGION_AFTER("ap", "eu"));
+    struct wish *conditional = request_apply(REGION("af"));
     dry->write.dry_run = true;
     conditional->write.has_if_revision = true;
     conditional->write.if_revision = 20;
@@ -115,8 +115,8 @@ static void a_broken_run_is_checked_again_in_order(void **state)
 {
     (void)state;
     begin();
-    struct wish *first = wish_apply(REGION("eu"));
-    struct wish *second = wish_apply(REGION_AFTER("us", "eu"));
+    struct wish *first = request_apply(REGION("eu"));
+    struct wish *second = request_apply(REGION_AFTER("us", "eu"));
     submit(first);
     pass_barrier();
     submit(second);
@@ -146,7 +146,7 @@ static void a_write_is_not_tried_for_ever(void **state)
 {
     (void)state;
     begin();
-    struct wish *wish = wish_apply(REGION("eu"));
+    struct wish *wish = request_apply(REGION("eu"));
     submit(wish);
     pass_barrier();
     for (unsigned i = 0; i < PROPOSER_TRIES && !wish->done; i++) {
@@ -164,12 +164,12 @@ static void a_change_without_effect_makes_no_entry(void **state)
 {
     (void)state;
     begin();
-    struct wish *first = wish_apply(REGION("eu"));
+    struct wish *first = request_apply(REGION("eu"));
     submit(first);
     pass_barrier();
     answer(0, GW_OK, 6, 6);
     become_visible(first, 6);
-    struct wish *same = wish_apply(REGION("eu"));
+    struct wish *same = request_apply(REGION("eu"));
     submit(same);
     assert_int_equal(call_count, 1);
     assert_int_equal(calls[0]->type, MEMBER_BARRIER);
@@ -186,8 +186,8 @@ static void a_change_without_effect_waits_for_what_it_rests_on(void **state)
 {
     (void)state;
     begin();
-    struct wish *first = wish_apply(REGION("eu"));
-    struct wish *same = wish_apply(REGION("eu"));
+    struct wish *first = request_apply(REGION("eu"));
+    struct wish *same = request_apply(REGION("eu"));
     submit(first);
     pass_barrier();
     submit(same);
@@ -210,7 +210,7 @@ static void a_wrong_write_never_reaches_the_log(void **state)
 {
     (void)state;
     begin();
-    struct wish *wish = wish_apply(REGION_AFTER("us", "nowhere"));
+    struct wish *wish = request_apply(REGION_AFTER("us", "nowhere"));
     submit(wish);
     pass_barrier();
     /* That there is no such Region, only one who leads still can say. */
@@ -220,7 +220,7 @@ static void a_wrong_write_never_reaches_the_log(void **state)
     answer(0, GW_OK, 6, 0);
     assert_true(wish->done);
     assert_int_equal(wish->write.result, GW_INVALID);
-    assert_int_equal(wish->write.problems.errors, 1);
+    assert_int_equal(wish->write.diagnostics.errors, 1);
     forget(wish);
     end();
 }
@@ -230,8 +230,8 @@ static void a_wrong_body_is_wrong_whatever_the_state(void **state)
     (void)state;
     begin();
     struct wish *wish =
-        wish_apply("{\"objects\":[{\"apiVersion\":\"gw/v1\",\"kind\":\"Region\","
-                   "\"metadata\":{\"name\":\"us\"},\"spec\":{\"wait\":1}}]}");
+        request_apply("{\"objects\":[{\"apiVersion\":\"gw/v1\",\"kind\":\"Region\","
+                      "\"metadata\":{\"name\":\"us\"},\"spec\":{\"wait\":1}}]}");
     submit(wish);
     pass_barrier();
     assert_true(wish->done);
@@ -246,8 +246,8 @@ static void a_422_waits_for_what_it_rests_on(void **state)
 {
     (void)state;
     begin();
-    struct wish *first = wish_apply(REGION("eu"));
-    struct wish *second = wish_apply(
+    struct wish *first = request_apply(REGION("eu"));
+    struct wish *second = request_apply(
         "{\"objects\":[{\"apiVersion\":\"gw/v1\",\"kind\":\"Service\",\"metadata\":{"
         "\"name\":\"s\"},\"spec\":{\"endpoints\":[{\"name\":\"a\",\"address\":"
         "\"x:1\",\"region\":\"us\"}]}}]}");
@@ -270,7 +270,7 @@ static void a_dry_run_is_checked_and_nothing_more(void **state)
 {
     (void)state;
     begin();
-    struct wish *wish = wish_apply(REGION("eu"));
+    struct wish *wish = request_apply(REGION("eu"));
     wish->write.dry_run = true;
     submit(wish);
     pass_barrier();
@@ -285,8 +285,8 @@ static void lost_leadership_sends_the_waiting_elsewhere(void **state)
 {
     (void)state;
     begin();
-    struct wish *first = wish_apply(REGION("eu"));
-    struct wish *second = wish_apply(REGION("us"));
+    struct wish *first = request_apply(REGION("eu"));
+    struct wish *second = request_apply(REGION("us"));
     submit(first);
     submit(second);
     assert_int_equal(call_count, 1);

@@ -24,11 +24,11 @@
 #define ROUTE(name, spec) \
     OBJECT("Route", name, "'match':{'path':{'prefix':'/" name "'}}," spec)
 
-static const struct rights admin = {ADMIN_ADMIN, RIGHTS_ALL_KINDS, "admin:root"};
-static const struct rights otto = {ADMIN_OPERATOR, RIGHTS_ALL_KINDS, "admin:otto"};
-static const struct rights olga = {ADMIN_OPERATOR, RIGHTS_ALL_KINDS, "admin:olga"};
+static const struct rbac admin = {ADMIN_ADMIN, RBAC_ALL_KINDS, "admin:root"};
+static const struct rbac otto = {ADMIN_OPERATOR, RBAC_ALL_KINDS, "admin:otto"};
+static const struct rbac olga = {ADMIN_OPERATOR, RBAC_ALL_KINDS, "admin:olga"};
 
-static struct edition *base;
+static struct catalog_version *base;
 static struct secret_keys keys;
 static struct arena arena;
 static struct {
@@ -41,7 +41,7 @@ static struct error err;
 static int set_up(void **state)
 {
     (void)state;
-    base = edition_new();
+    base = catalog_version_new();
     keys = (struct secret_keys){.has_other = false};
     seal_key_generate(&keys.key);
     arena_init(&arena, 0, 0);
@@ -53,12 +53,12 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     (void)state;
-    edition_unref(base);
+    catalog_version_unref(base);
     arena_deinit(&arena);
     return 0;
 }
 
-__attribute__((format(printf, 2, 3))) static enum result apply(const struct rights *rights,
+__attribute__((format(printf, 2, 3))) static enum result apply(const struct rbac *rights,
                                                                const char *format, ...)
 {
     char objects[4000], body[4100];
@@ -198,18 +198,18 @@ static void an_operator_controls_its_own_secret(void **state)
 
 static void a_dry_run_does_not_confirm_a_guess(void **state)
 {
-    const char *guesses[] = {"right", "wrong"};
+    const char *login_throttle[] = {"right", "wrong"};
 
     (void)state;
     ALLOWED(&admin, HOOK("a", "theirs", KEY), sealed_for("", "right"));
     const char *stored = exported();
     mode.dry_run = true;
     for (size_t i = 0; i < 2; i++) {
-        REFUSED(&otto, HOOK("a", "theirs", KEY), sealed_for("", guesses[i]));
-        ALLOWED(&otto, HOOK("a", "theirs", KEY), sealed_for("otto", guesses[i]));
+        REFUSED(&otto, HOOK("a", "theirs", KEY), sealed_for("", login_throttle[i]));
+        ALLOWED(&otto, HOOK("a", "theirs", KEY), sealed_for("otto", login_throttle[i]));
         assert_int_equal(changed, 1);
         ALLOWED(&otto, HOOK("a", "theirs", "'headers':{'x-key':{'inline':'%s'}}"),
-                guesses[i]);
+                login_throttle[i]);
         assert_int_equal(changed, 1);
     }
     mode.dry_run = false;

@@ -1,5 +1,5 @@
 /* What a watch is told: every change, whole revisions, in order, and where to go on. */
-#include "raft/fsm/keeping.h"
+#include "raft/fsm/retention.h"
 #include "tests/unit/raft/transaction.h"
 #include "tests/unit/store/scratch.h"
 
@@ -33,12 +33,12 @@ static int end(void **state)
 static void pack(struct buffer *out, const char *key, unsigned timeout_ms)
 {
     struct error err = ERROR_NONE;
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct arena arena;
     char json[200];
 
     arena_init(&arena, 0, 0);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     if (strncmp(key, "policy/", 7) == 0)
         snprintf(
             json, sizeof json,
@@ -52,11 +52,11 @@ static void pack(struct buffer *out, const char *key, unsigned timeout_ms)
             "\"spec\":{}}",
             key + 7);
     struct resource *resource = resource_decode(
-        json_read(&arena, slice_from_string(json), &err), SLICE(""), 0, &problems);
+        json_read(&arena, slice_from_string(json), &err), SLICE(""), 0, &diagnostics);
     assert_non_null(resource);
     resource_pack(out, resource);
     resource_unref(resource);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     arena_deinit(&arena);
 }
 
@@ -175,7 +175,7 @@ static void much_is_told_in_steps_that_end_with_a_revision(void **state)
 
     (void)state;
     memset(message, 'x', sizeof message - 1);
-    for (unsigned i = 0; i < (int)KEEPING_HISTORY - 1; i++)
+    for (unsigned i = 0; i < (int)RETENTION_HISTORY - 1; i++)
         change(1 + i, KEYS("policy/a", "policy/b", "policy/c", "policy/d"));
     while (until < entry_index) {
         uint64_t before = until;
@@ -190,7 +190,7 @@ static void much_is_told_in_steps_that_end_with_a_revision(void **state)
         buffer_deinit(&text);
         steps++;
     }
-    assert_int_equal(events, 4 * ((int)KEEPING_HISTORY - 1));
+    assert_int_equal(events, 4 * ((int)RETENTION_HISTORY - 1));
     assert_in_range(steps, 2, 4);
 }
 
@@ -201,7 +201,7 @@ static void what_the_history_has_dropped_is_compacted(void **state)
     struct buffer text;
 
     (void)state;
-    for (unsigned i = 0; i <= (int)KEEPING_HISTORY; i++)
+    for (unsigned i = 0; i <= (int)RETENTION_HISTORY; i++)
         change(1 + i, KEYS("policy/a"));
     buffer_init(&text, 0);
     assert_int_equal(watch_events_read(scratch.env, KIND_NONE, 0, &text, &until, &err),

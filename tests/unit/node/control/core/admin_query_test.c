@@ -23,9 +23,9 @@ static void check(const struct admin_route *route, const char *query, enum resul
 {
     const struct query_rules rules = admin_route_query_rules(route);
     struct error err = ERROR_NONE;
-    struct problems warnings;
+    struct diagnostics warnings;
 
-    problems_init(&warnings);
+    diagnostics_init(&warnings);
     const enum result result =
         query_check(&rules, slice_from_string(query), &warnings, &err);
     const struct slice text = result != GW_OK      ? slice_from_string(err.text)
@@ -36,7 +36,7 @@ static void check(const struct admin_route *route, const char *query, enum resul
                              : slice_find(text, slice_from_string(expected)) == SIZE_MAX))
         fail_msg("%s %s?%s: got '%.*s', expected '%s'", route->method, route->path, query,
                  SLICE_ARG(text), expected);
-    problems_deinit(&warnings);
+    diagnostics_deinit(&warnings);
 }
 
 static void no_write_ignores_a_misspelt_dry_run(void **state)

@@ -1,5 +1,5 @@
 /* Requests on their way between nodes: there and back, and garbage. */
-#include "node/control/core/request_inner.h"
+#include "node/control/core/request_internal.h"
 
 #include "base/rng.h"
 

@@ -109,22 +109,22 @@ static int world_end(void **state)
 
 static void follow(struct world *w, const char *text)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct arena arena;
 
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     arena_init(&arena, 0, 0);
     struct value *documents =
-        yaml_read(&arena, SLICE("test.yaml"), slice_from_string(text), &problems);
+        yaml_read(&arena, SLICE("test.yaml"), slice_from_string(text), &diagnostics);
     assert_non_null(documents);
     struct resource *resource =
-        resource_decode(documents->first, SLICE("test.yaml"), 0, &problems);
+        resource_decode(documents->first, SLICE("test.yaml"), 0, &diagnostics);
     if (resource == NULL)
-        fail_msg("%.*s", SLICE_ARG(problems_first(&problems)));
+        fail_msg("%.*s", SLICE_ARG(diagnostics_first(&diagnostics)));
     assert_true(catalog_put(&w->catalog, resource));
     resource_unref(resource);
     arena_deinit(&arena);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     discover_follow(w->discover, &w->catalog);
 }
 

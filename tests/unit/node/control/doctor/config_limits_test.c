@@ -5,17 +5,17 @@
 
 #include "node/balance/spill.h"
 #include "node/control/doctor/findings.h"
-#include "node/control/publish/pages.h"
-#include "node/control/publish/tls_make.h"
-#include "node/control/util/troubles.h"
-#include "node/proxy/exchange/badge.h"
-#include "node/snapshot/pattern.h"
+#include "node/control/publish/file_cache.h"
+#include "node/control/publish/tls_contexts.h"
+#include "node/control/util/active_alerts.h"
+#include "node/proxy/exchange/client_cert.h"
+#include "node/runtime_config/pattern.h"
 #include "node/steer/pick.h"
 #include "pki/chain.h"
 #include "pki/jwks.h"
 #include "store/format.h"
 #include "tests/unit/model/fixture.h"
-#include "tests/unit/node/control/configured_cast.h"
+#include "tests/unit/node/control/configured_fixture.h"
 
 #include <openssl/pem.h>
 
@@ -117,10 +117,10 @@ static const struct limit_case constants[] = {
     {"`entry.addresses` of one family in `gwd.yaml`", CHART_ADDRESSES},
     {"nodes of a cluster", NODES_LIMIT},
     {"locality and priority tiers with gradual `spill`", SPILL_TIERS},
-    {"conditions that the leader tracks for events", TROUBLES_MAX},
+    {"conditions that the leader tracks for events", ACTIVE_ALERTS_MAX},
     {"expiring certificates of a node that cause events", EXPIRING_MAX},
-    {"bytes in `x-forwarded-client-cert`", BADGE_BYTES},
-    {"region names that a node has seen since it started", BOARD_REGIONS},
+    {"bytes in `x-forwarded-client-cert`", CLIENT_CERT_BYTES},
+    {"region names that a node has seen since it started", HEALTH_STATE_REGIONS},
     {"bytes in a compiled regex", REGEX_COMPILED_MAX},
     {"nested parentheses in a regex", REGEX_NESTING_MAX},
     {"objects in a transaction", CHANGE_ITEMS_MAX},
@@ -134,21 +134,21 @@ static const struct limit_case sizes[] = {
     {"a resource file", 1u << 30},
     {"a file that a `{file}` value names", VALUE_DOCUMENT_MAX},
     {"a secret, including a `{sealed}` deny list", SECRET_MAX},
-    {"a response body from a `nodeFile`", PAGES_FILE_MAX},
-    {"a deny list from a `nodeFile`", PAGES_LIST_MAX},
-    {"a CA bundle", TLS_MAKE_FILE_MAX},
+    {"a response body from a `nodeFile`", FILE_CACHE_FILE_MAX},
+    {"a deny list from a `nodeFile`", FILE_CACHE_LIST_MAX},
+    {"a CA bundle", TLS_CONTEXTS_FILE_MAX},
     {"the key set of a Jwks", 1u << 20},
     {"text that they expand to", 64u << 20},
 };
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 
-static struct problems problems; /* of the last apply */
+static struct diagnostics diagnostics; /* of the last apply */
 
 static int reset(void **state)
 {
-    problems_deinit(&problems);
-    problems_init(&problems);
+    diagnostics_deinit(&diagnostics);
+    diagnostics_init(&diagnostics);
     return unconfigure(state);
 }
 
@@ -171,20 +171,20 @@ static bool apply(struct slice yaml, uint64_t format, bool is_restore)
     size_t changed;
 
     if (control.visible == NULL)
-        control.visible = edition_new();
+        control.visible = catalog_version_new();
     struct catalog *stored = &control.visible->catalog;
-    problems_deinit(&problems);
-    problems_init(&problems);
+    diagnostics_deinit(&diagnostics);
+    diagnostics_init(&diagnostics);
     source_init(&source);
     change_init(&change);
     catalog_init(&after);
     change.is_restore = is_restore;
-    if (source_add(&source, SLICE("test.yaml"), yaml, &problems) &&
-        source_decode(&source, &change, &problems) &&
+    if (source_add(&source, SLICE("test.yaml"), yaml, &diagnostics) &&
+        source_decode(&source, &change, &diagnostics) &&
         change_validate(&change, stored, NULL, 0, 0, SLICE("test"), &after, &changed,
-                        &problems))
-        config_limits_check(&after, &change, format, &problems);
-    for (size_t i = 0; !problems_failed(&problems) && i < change.count; i++) {
+                        &diagnostics))
+        config_limits_check(&after, &change, format, &diagnostics);
+    for (size_t i = 0; !diagnostics_failed(&diagnostics) && i < change.count; i++) {
         const struct change_item *item = &change.items[i];
         item->resource->create_revision =
             item->stored != NULL ? item->stored->create_revision : stored->revision + 1;
@@ -195,7 +195,7 @@ static bool apply(struct slice yaml, uint64_t format, bool is_restore)
     catalog_deinit(&after);
     change_deinit(&change);
     source_deinit(&source);
-    return !problems_failed(&problems);
+    return !diagnostics_failed(&diagnostics);
 }
 
 static bool apply_items(const char *item, size_t first, size_t last, uint64_t format,
@@ -249,13 +249,13 @@ static void each_limit_is_accepted_and_one_more_is_rejected_with_the_number(void
             wrong = "rejected at the limit";
         else if (apply_case(one, one->limit + 1, format))
             wrong = "accepted above the limit";
-        else if (!mentions(problems_first(&problems), one->limit))
+        else if (!mentions(diagnostics_first(&diagnostics), one->limit))
             wrong = "the message lacks the limit";
         else if (one->format != 0 && !apply_case(one, one->limit + 1, FORMAT_NEWEST))
             wrong = "rejected in the newest format";
         if (wrong != NULL)
             print_message("%s: %s: %.*s\n", one->row, wrong,
-                          SLICE_ARG(problems_first(&problems)));
+                          SLICE_ARG(diagnostics_first(&diagnostics)));
         failures += wrong != NULL;
     }
     assert_int_equal(failures, 0);
@@ -367,10 +367,10 @@ static void a_regex_is_limited_in_size_and_depth(void **state)
     (void)state;
     assert_true(apply_regex(".", "", dots));
     assert_false(apply_regex(".", "", dots + 1));
-    assert_true(has_problem(&problems, "bad_regex", "65,536 bytes"));
+    assert_true(has_problem(&diagnostics, "bad_regex", "65,536 bytes"));
     assert_true(apply_regex("(", ")", REGEX_NESTING_MAX));
     assert_false(apply_regex("(", ")", REGEX_NESTING_MAX + 1));
-    assert_true(mentions(problems_first(&problems), REGEX_NESTING_MAX));
+    assert_true(mentions(diagnostics_first(&diagnostics), REGEX_NESTING_MAX));
 }
 
 static void expiring_certificates_are_cut_off_but_not_the_nodes_own(void **state)
@@ -397,15 +397,16 @@ static void a_tier_after_the_limit_does_not_spill_gradually(void **state)
     (void)state;
     for (size_t i = 0; i < COUNT(tiers); i++)
         tiers[i] = (struct balance_tier){.weight = 1};
-    assert_int_equal(spill_stays(&spill, &set, SPILL_TIERS - 1, BOARD_ALL, 1), 0);
-    assert_int_equal(spill_stays(&spill, &set, SPILL_TIERS, BOARD_ALL, 1), BOARD_ALL);
+    assert_int_equal(spill_stays(&spill, &set, SPILL_TIERS - 1, HEALTH_STATE_ALL, 1), 0);
+    assert_int_equal(spill_stays(&spill, &set, SPILL_TIERS, HEALTH_STATE_ALL, 1),
+                     HEALTH_STATE_ALL);
 }
 
 static void a_count_over_its_limit_blocks_only_growth(void **state)
 {
     (void)state;
     assert_true(apply_items(DNS_SERVICE, 1, 1030, 6, true));
-    assert_true(has_problem(&problems, "format", "1030 DNS names"));
+    assert_true(has_problem(&diagnostics, "format", "1030 DNS names"));
     assert_true(apply_items(DNS_SERVICE, 1, 1030, 6, false));
     assert_true(apply(SLICE(OBJECT("Service", "s1", "dns: [{name: other.test, port: 80}]")),
                       6, false));
@@ -413,7 +414,7 @@ static void a_count_over_its_limit_blocks_only_growth(void **state)
                       6, false));
     assert_false(apply(SLICE(OBJECT("Service", "s2", "dns: [{name: n2.test, type: srv}]")),
                        6, false));
-    assert_true(has_problem(&problems, "format", "Service/s2: 1031 DNS names"));
+    assert_true(has_problem(&diagnostics, "format", "Service/s2: 1031 DNS names"));
 }
 
 static void listeners_are_counted_for_each_region(void **state)
@@ -427,7 +428,7 @@ static void listeners_are_counted_for_each_region(void **state)
     assert_false(apply_items(LISTENER("all", "127.0.0.3", ""), 1, 1, 6, false));
     assert_false(
         apply_items(LISTENER("b", "127.0.0.2", ", regions: [r1]"), 1, 1, 6, false));
-    assert_true(has_problem(&problems, "format", "Listener/b1: 65 Listeners"));
+    assert_true(has_problem(&diagnostics, "format", "Listener/b1: 65 Listeners"));
 }
 
 static void listeners_without_srv_records_get_a_warning(void **state)
@@ -435,9 +436,9 @@ static void listeners_without_srv_records_get_a_warning(void **state)
     (void)state;
     assert_true(apply(SLICE(CLUSTER("dns: {zone: gw.test}")), FORMAT_NEWEST, false));
     assert_true(apply_items(LISTENER("l", "127.0.0.1", ""), 1, 64, FORMAT_NEWEST, false));
-    assert_false(has_problem(&problems, "too_many", "SRV"));
+    assert_false(has_problem(&diagnostics, "too_many", "SRV"));
     assert_true(apply_items(LISTENER("l", "127.0.0.1", ""), 65, 65, FORMAT_NEWEST, false));
-    assert_true(has_problem(&problems, "too_many", "SRV"));
+    assert_true(has_problem(&diagnostics, "too_many", "SRV"));
 }
 
 static void inherited_anomaly_detection_counts(void **state)
@@ -450,9 +451,9 @@ static void inherited_anomaly_detection_counts(void **state)
         apply_items(LISTENER("l", "127.0.0.1", ", policies: [watch]"), 1, 1, 6, false));
     assert_false(apply_items(LISTENER("l", "127.0.0.1", ", mandatoryPolicies: [watch]"), 1,
                              1, 6, false));
-    assert_true(has_problem(&problems, "format", "513 Routes"));
+    assert_true(has_problem(&diagnostics, "format", "513 Routes"));
     assert_false(apply(SLICE(CLUSTER("defaults: {policies: [watch]}")), 6, false));
-    assert_true(has_problem(&problems, "format", "513 Routes"));
+    assert_true(has_problem(&diagnostics, "format", "513 Routes"));
 }
 
 static void a_policy_cannot_push_a_route_over_the_header_limit(void **state)
@@ -469,9 +470,9 @@ static void a_policy_cannot_push_a_route_over_the_header_limit(void **state)
     assert_false(apply(SLICE(OBJECT("Policy", "p", "headers: {response: {set: {a: b}}}")),
                        FORMAT_NEWEST, false));
     assert_true(
-        has_problem(&problems, "too_many", "101 added response headers in Route/x"));
+        has_problem(&diagnostics, "too_many", "101 added response headers in Route/x"));
     assert_false(apply(SLICE(CLUSTER("defaults: {policies: [q]}")), FORMAT_NEWEST, false));
-    assert_true(has_problem(&problems, "too_many", "in Route/x"));
+    assert_true(has_problem(&diagnostics, "too_many", "in Route/x"));
 }
 
 /* The newest Region and Webhook are the first by name. */
@@ -537,6 +538,6 @@ int main(void)
                                   reset),
     };
 
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

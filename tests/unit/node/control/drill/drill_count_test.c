@@ -34,7 +34,7 @@ static void nodes_that_were_replaced_make_room(void **state)
         list.lines[MEMBER_PEERS - 1].answered += 1;
         count(&drilling, &list, 400 + 400 * i);
     }
-    assert_int_equal(drill_sum(&drilling.film, 0).requests, 300);
+    assert_int_equal(drill_sum(&drilling.timeline, 0).requests, 300);
 }
 
 static void what_a_silent_node_saw_counts_when_it_is_heard_again(void **state)
@@ -45,7 +45,7 @@ static void what_a_silent_node_saw_counts_when_it_is_heard_again(void **state)
     count(&drilling, &list, 200);
     list.lines[1] = (struct member_line){.id = 2, .has_status = true, .answered = 7};
     count(&drilling, &list, 400);
-    assert_int_equal(drill_sum(&drilling.film, 0).requests, 7);
+    assert_int_equal(drill_sum(&drilling.timeline, 0).requests, 7);
 }
 
 int main(void)

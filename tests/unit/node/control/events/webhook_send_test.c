@@ -5,7 +5,7 @@
 #include "tests/unit/node/control/outside.h"
 #include "tests/unit/raft/machine.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "model/catalog/config_limits.h"
 
 #define URL     "url: 'http://hooks.example:8080/in?from=gw'"
@@ -40,8 +40,7 @@ static void happens(enum event_type type, const char *region, const char *value)
     struct buffer command;
 
     buffer_init(&command, 0);
-    assert_true(event_encode(&command,
-                             &(struct command_header){.wall_ms = instant_wall_ms()},
+    assert_true(event_encode(&command, &(struct command_header){.wall_ms = time_wall_ms()},
                              &(struct event){.type = type,
                                              .region = slice_from_string(region),
                                              .value = slice_from_string(value)}));
@@ -207,17 +206,17 @@ static void of_too_many_webhooks_the_oldest_get_events(void **state)
     (void)state;
     begin(URL);
     for (unsigned i = 0; i < CONFIG_WEBHOOKS_MAX; i++) {
-        struct problems problems;
+        struct diagnostics diagnostics;
         char text[200];
-        problems_init(&problems);
+        diagnostics_init(&diagnostics);
         snprintf(text, sizeof text,
                  GW "kind: Webhook\nmetadata: {name: a%u}\nspec: {" URL ", events: [%s]}",
                  i, i == 0 ? "drill" : "ban");
-        struct resource *resource = decode_text(text, &problems);
+        struct resource *resource = decode_text(text, &diagnostics);
         resource->create_revision = CONFIG_WEBHOOKS_MAX - i;
         assert_true(catalog_put(&control.visible->catalog, resource));
         resource_unref(resource);
-        problems_deinit(&problems);
+        diagnostics_deinit(&diagnostics);
     }
     assert_int_equal(next_post_ms(), 0);
     happens(EVENT_DRILL, "", "a");

@@ -101,7 +101,7 @@ static void who_was_called_off_has_not_failed(void **state)
     buffer_deinit(&labels);
 }
 
-static void a_rate_fades_when_calls_cease(void **state)
+static void a_rate_fades_when_requests_cease(void **state)
 {
     (void)state;
     traffic_look(&traffic, metrics, 1000);
@@ -158,7 +158,7 @@ int main(void)
         TEST(what_was_before_the_first_look_is_no_rate),
         TEST(what_fails_comes_first),
         TEST(who_was_called_off_has_not_failed),
-        TEST(a_rate_fades_when_calls_cease),
+        TEST(a_rate_fades_when_requests_cease),
         TEST(latency_is_read_out_of_the_buckets),
         TEST(a_name_comes_out_as_it_went_in),
         TEST(of_many_routes_the_rest_is_counted),

@@ -1,9 +1,9 @@
-/* The TLS of a Listener, from its YAML through tls_make.h to what a client meets:
+/* The TLS of a Listener, from its YAML through tls_contexts.h to what a client meets:
  * handshakes in memory. */
-#include "node/control/publish/tls_make.h"
+#include "node/control/publish/tls_contexts.h"
 
-#include "base/instant.h"
-#include "net/tls/tls_serve.h"
+#include "base/time.h"
+#include "net/tls/tls_server.h"
 #include "pki/certificate.h"
 #include "tests/unit/model/fixture.h"
 
@@ -21,7 +21,7 @@ static EVP_PKEY *key;
 static X509 *a, *b;         /* of a.example and b.example */
 static X509 *ours, *theirs; /* authorities */
 
-static struct tls_serve *serve;
+static struct tls_server *serve;
 static SSL_CTX *context; /* of the client */
 static SSL *client;      /* of the last handshake */
 
@@ -43,8 +43,7 @@ static X509 *make_authority(const char *path)
 
     identity_make_cluster_id(identity.cluster_id);
     assert_int_equal(
-        certificate_make_ca(key, identity.cluster_id, instant_wall_ms(), &made, &err),
-        GW_OK);
+        certificate_make_ca(key, identity.cluster_id, time_wall_ms(), &made, &err), GW_OK);
     return written(made, path);
 }
 
@@ -55,7 +54,7 @@ static X509 *make_certificate(const char *host, const char *path)
     X509 *made;
 
     assert_int_equal(certificate_self_signed(key, &(struct certificate_names){&name, 1}, 30,
-                                             instant_wall_ms(), &made, &err),
+                                             time_wall_ms(), &made, &err),
                      GW_OK);
     return written(made, path);
 }
@@ -103,7 +102,7 @@ static int tear_down(void **state)
     (void)state;
     SSL_free(client);
     SSL_CTX_free(context);
-    tls_serve_unref(serve);
+    tls_server_unref(serve);
     client = NULL;
     serve = NULL;
     return 0;
@@ -112,12 +111,12 @@ static int tear_down(void **state)
 /* Borrowed from the catalog. */
 static const struct resource *put(struct catalog *catalog, const char *text)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
 
-    problems_init(&problems);
-    struct resource *resource = decode_text(text, &problems);
-    print_problems(&problems);
-    problems_deinit(&problems);
+    diagnostics_init(&diagnostics);
+    struct resource *resource = decode_text(text, &diagnostics);
+    print_diagnostics(&diagnostics);
+    diagnostics_deinit(&diagnostics);
     assert_non_null(resource);
     assert_true(catalog_put(catalog, resource));
     resource_unref(resource);
@@ -144,7 +143,7 @@ static void listen_with(const char *fields)
              GW "kind: Listener\nmetadata: {name: it}\nspec: {bind: ':8443', %s}\n",
              fields);
     const struct resource *listener = put(&catalog, text);
-    tls_serve_unref(serve);
+    tls_server_unref(serve);
     serve = NULL;
     tls_maker_init(&maker);
     tls_maker_begin(&maker, &keys);
@@ -157,7 +156,7 @@ static void listen_with(const char *fields)
 /* Whether both sides come to an end. `session`: to be resumed; NULL: none. */
 static bool shakes_again(const char *name, SSL_SESSION *session)
 {
-    SSL *server = tls_serve_session(serve);
+    SSL *server = tls_server_session(serve);
     BIO *near = NULL, *far = NULL;
     char text[64];
 
@@ -253,9 +252,9 @@ static void show_certificate_of(X509 *issuer)
     X509 *own;
 
     identity_make_cluster_id(identity.cluster_id);
-    assert_int_equal(certificate_sign(issuer, key, key, &identity, NULL, 0,
-                                      instant_wall_ms(), &own, &err),
-                     GW_OK);
+    assert_int_equal(
+        certificate_sign(issuer, key, key, &identity, NULL, 0, time_wall_ms(), &own, &err),
+        GW_OK);
     assert_true(SSL_CTX_use_certificate(context, own));
     assert_true(SSL_CTX_use_PrivateKey(context, key));
     certificate_free(own);

@@ -1,9 +1,9 @@
 /* What a Service says of `tls`, and the handshake that comes of it with a server in memory.
  */
-#include "node/control/publish/tls_make.h"
+#include "node/control/publish/tls_contexts.h"
 
-#include "base/instant.h"
-#include "net/tls/tls_dial.h"
+#include "base/time.h"
+#include "net/tls/tls_upstream.h"
 #include "pki/certificate.h"
 #include "pki/key.h"
 #include "tests/unit/node/compiled.h"
@@ -40,7 +40,7 @@ static void party_open(struct party *party, struct slice name)
     assert_int_equal(key_generate(&party->key, &err), GW_OK);
     assert_int_equal(certificate_self_signed(party->key,
                                              &(struct certificate_names){&name, 1}, 10,
-                                             instant_wall_ms(), &party->certificate, &err),
+                                             time_wall_ms(), &party->certificate, &err),
                      GW_OK);
     FILE *file = fdopen(mkstemp(party->certificate_file), "w");
     PEM_write_X509(file, party->certificate);
@@ -63,7 +63,7 @@ static int set_up(void **state)
     (void)state;
     party_open(&shop, SLICE("shop.example"));
     party_open(&stranger, SLICE("stranger.example"));
-    options.board = board_new();
+    options.health_state = health_state_new();
     tls_maker_init(&maker);
     server_rules = SSL_CTX_new(TLS_server_method());
     SSL_CTX_use_certificate(server_rules, shop.certificate);
@@ -78,18 +78,19 @@ static int tear_down(void **state)
     server = NULL;
     SSL_CTX_free(server_rules);
     tls_maker_deinit(&maker);
-    board_free(options.board);
+    health_state_free(options.health_state);
     party_close(&shop);
     party_close(&stranger);
     return 0;
 }
 
 /* Takes the snapshot. Whether both ends are content. */
-static bool shakes_hands(struct snapshot *snapshot)
+static bool shakes_hands(struct runtime_config *runtime)
 {
-    const struct target_service *service = snapshot_service(snapshot, SLICE("shop"));
-    SSL *client = tls_dial_session(service->tls != NULL ? service->tls : service->check_tls,
-                                   service->endpoints[0].host);
+    const struct target_service *service = runtime_config_service(runtime, SLICE("shop"));
+    SSL *client =
+        tls_upstream_session(service->tls != NULL ? service->tls : service->check_tls,
+                             service->endpoints[0].host);
     BIO *ours, *theirs;
     int content = 0;
 
@@ -105,7 +106,7 @@ static bool shakes_hands(struct snapshot *snapshot)
     }
     ERR_clear_error();
     SSL_free(client);
-    snapshot_unref(snapshot);
+    runtime_config_unref(runtime);
     tls_maker_deinit(&maker); /* it knows Services by their revisions, and here are none */
     tls_maker_init(&maker);
     return content == 2;
@@ -162,7 +163,7 @@ static void a_server_of_an_older_version_than_the_oldest_is_not_called(void **st
         shakes_hands(compiled(&options, SERVICE("tls: {verify: none, minVersion: 1.3}"))));
 }
 
-static void a_server_that_asks_who_calls_is_shown_the_certificate(void **state)
+static void a_server_that_asks_who_requests_is_shown_the_certificate(void **state)
 {
     (void)state;
     X509_STORE_add_cert(SSL_CTX_get_cert_store(server_rules), stranger.certificate);
@@ -194,7 +195,7 @@ int main(void)
         TEST(only_who_the_authority_vouches_for_is_believed),
         TEST(name_and_chain_are_verified_or_the_chain_or_nothing),
         TEST(a_server_of_an_older_version_than_the_oldest_is_not_called),
-        TEST(a_server_that_asks_who_calls_is_shown_the_certificate),
+        TEST(a_server_that_asks_who_requests_is_shown_the_certificate),
         TEST(checks_by_https_of_a_plain_service_believe_anybody),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

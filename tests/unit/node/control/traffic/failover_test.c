@@ -1,6 +1,6 @@
 /* From Cluster.failover and a Region's fields, by way of an entry of the log, to when a
  * region goes and comes back. Time is simulated, a second a turn. */
-#include "tests/unit/node/control/configured_cast.h"
+#include "tests/unit/node/control/configured_fixture.h"
 
 #define REGIONS(eu, us)  OBJECT("Region", "eu", eu) OBJECT("Region", "us", us)
 #define FAILOVER(fields) CLUSTER("failover: {" fields "}") REGIONS("", "")
@@ -29,13 +29,13 @@ static void begin(const char *yaml)
     buffer_init(&entry, 0);
     region_act_pack(&entry, &seen);
     assert_true(region_act_unpack(buffer_slice(&entry), &act));
-    assert_int_equal(act.sight_count, 2);
+    assert_int_equal(act.observation_count, 2);
     act.sights[EU].is_well = act.sights[US].is_well = true;
 }
 
 static uint32_t seconds_until(enum region_phase phase)
 {
-    struct region_sight *us = &act.sights[US];
+    struct region_observation *us = &act.sights[US];
     uint32_t seconds = 0;
 
     while (seconds < NEVER && regions_phase(&control.regions.decided, us->name) != phase) {

@@ -1,7 +1,7 @@
 /* Secrets in a change: sealed for their place, unchanged where the content is. */
 #include "node/control/util/secrets.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 #include "pki/certificate.h"
 #include "pki/key.h"
 
@@ -30,7 +30,7 @@ static int setup(void **state)
     buffer_init(&chain_pem, 0);
     buffer_init(&key_pem, 0);
     assert_int_equal(key_generate(&key, &err), GW_OK);
-    assert_int_equal(certificate_self_signed(key, &list, 9, instant_wall_ms(), &x, &err),
+    assert_int_equal(certificate_self_signed(key, &list, 9, time_wall_ms(), &x, &err),
                      GW_OK);
     certificate_to_pem(x, &chain_pem, &err);
     key_to_pem(key, &key_pem, &err);
@@ -50,7 +50,7 @@ static int teardown(void **state)
 /* A Certificate with its key in this form. */
 static struct change change_of(const char *name, const char *form, struct slice text)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct change change;
     struct arena arena;
     struct buffer json;
@@ -88,11 +88,11 @@ static struct change change_of(const char *name, const char *form, struct slice 
     emit_object_end(&emit);
     emit_array_end(&emit);
     emit_object_end(&emit);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     change_init(&change);
     assert_true(
-        change_decode(&change, json_read(&arena, buffer_slice(&json), &err), &problems));
-    problems_deinit(&problems);
+        change_decode(&change, json_read(&arena, buffer_slice(&json), &err), &diagnostics));
+    diagnostics_deinit(&diagnostics);
     buffer_deinit(&json);
     arena_deinit(&arena);
     return change;
@@ -103,7 +103,7 @@ static struct change change_with(const char *kind, const char *before, struct sl
                                  const char *behind)
 {
     static char json[16384];
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct change change;
     struct arena arena;
     snprintf(json, sizeof json,
@@ -111,11 +111,11 @@ static struct change change_with(const char *kind, const char *before, struct sl
              "\"metadata\": {\"name\": \"a\"}, \"spec\": %s%.*s%s}]}",
              kind, before, SLICE_ARG(text), behind);
     arena_init(&arena, 0, 0);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     change_init(&change);
     assert_true(change_decode(&change, json_read(&arena, slice_from_string(json), &err),
-                              &problems));
-    problems_deinit(&problems);
+                              &diagnostics));
+    diagnostics_deinit(&diagnostics);
     arena_deinit(&arena);
     return change;
 }
@@ -128,13 +128,13 @@ static struct slice key_text(const struct change *change)
 /* Settles it; the errors. */
 static size_t settle(struct change *change, const struct catalog *before, bool rotates)
 {
-    struct problems problems;
+    struct diagnostics diagnostics;
 
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     secrets_settle(&keys, change, before, &(struct secret_author){.is_rotation = rotates},
-                   &problems);
-    size_t errors = problems.errors;
-    problems_deinit(&problems);
+                   &diagnostics);
+    size_t errors = diagnostics.errors;
+    diagnostics_deinit(&diagnostics);
     return errors;
 }
 
@@ -186,19 +186,19 @@ static void the_same_content_again_is_no_change(void **state)
     catalog_init(&before);
     settle(&first, &before, false);
     assert_true(catalog_put(&before, first.items[0].resource));
-    struct buffer anew = given(&keys.key, buffer_slice(&key_pem));
-    assert_false(slice_equal(buffer_slice(&text), buffer_slice(&anew)));
-    struct change second = change_of("a", "sealed", buffer_slice(&anew));
+    struct buffer again = given(&keys.key, buffer_slice(&key_pem));
+    assert_false(slice_equal(buffer_slice(&text), buffer_slice(&again)));
+    struct change second = change_of("a", "sealed", buffer_slice(&again));
     assert_int_equal(settle(&second, &before, false), 0);
     assert_true(resource_equal(first.items[0].resource, second.items[0].resource));
     change_deinit(&first);
     change_deinit(&second);
     buffer_deinit(&text);
-    buffer_deinit(&anew);
+    buffer_deinit(&again);
     catalog_deinit(&before);
 }
 
-static void a_rotation_seals_anew_what_the_other_key_sealed(void **state)
+static void a_rotation_seals_again_what_the_other_key_sealed(void **state)
 {
     const struct secret_keys were = keys;
     struct catalog before;
@@ -347,7 +347,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_given_is_stored_for_its_place_alone),
         cmocka_unit_test(the_same_content_again_is_no_change),
-        cmocka_unit_test(a_rotation_seals_anew_what_the_other_key_sealed),
+        cmocka_unit_test(a_rotation_seals_again_what_the_other_key_sealed),
         cmocka_unit_test(a_key_of_another_certificate_is_refused),
         cmocka_unit_test(one_sealed_to_another_cluster_says_so),
         cmocka_unit_test(authorities_may_be_sealed_too),

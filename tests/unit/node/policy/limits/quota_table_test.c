@@ -1,5 +1,5 @@
 /* What a node may let through of a limit that the cluster shares. */
-#include "node/policy/limits/quota_asker.h"
+#include "node/policy/limits/quota_client.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -92,26 +92,26 @@ static void tokens_come_with_a_grant_and_go_back(void **state)
 
 static void who_is_quiet_gives_back_and_is_forgotten(void **state)
 {
-    struct quota_asker *asker = quota_asker_new(&table, 3);
+    struct quota_client *asker = quota_client_new(&table, 3);
     struct quota_ask asks[4];
 
     (void)state;
     admit(&strict, 9000);
-    assert_int_equal(quota_asker_take(asker, 9000, asks, 4), 1);
+    assert_int_equal(quota_client_take(asker, 9000, asks, 4), 1);
     assert_int_equal(asks[0].key, 7);
     assert_true(asks[0].demand > 0);
-    assert_int_equal(quota_asker_take(asker, 9010, asks, 4), 0);
+    assert_int_equal(quota_client_take(asker, 9010, asks, 4), 0);
     const struct quota_grant grant = {.key = 7, .nonce = 5, .at_ms = 77, .parts = 1000};
-    quota_asker_granted(asker, &grant, 9000, 9020);
+    quota_client_granted(asker, &grant, 9000, 9020);
     assert_int_equal(
         quota_table_parts(&table, quota_table_place(&table, 7, 9020 * MS), 9020), 1000);
-    assert_int_equal(quota_asker_take(asker, 9000 + 400, asks, 4), 1);
+    assert_int_equal(quota_client_take(asker, 9000 + 400, asks, 4), 1);
     assert_int_equal(asks[0].acked_ms, 77);
-    quota_asker_granted(asker, &grant, 9400, 9401);
-    assert_int_equal(quota_asker_take(asker, 13000, asks, 4), 1);
+    quota_client_granted(asker, &grant, 9400, 9401);
+    assert_int_equal(quota_client_take(asker, 13000, asks, 4), 1);
     assert_true(asks[0].is_over);
-    assert_int_equal(quota_asker_count(asker), 0);
-    quota_asker_free(asker);
+    assert_int_equal(quota_client_count(asker), 0);
+    quota_client_free(asker);
 }
 
 int main(void)

@@ -68,7 +68,7 @@ static void callers_are_told_apart(void **state)
     assert_false(call(&ten_a_second, 0, SECOND));
 }
 
-static void an_answer_says_what_is_left_and_when_to_come_again(void **state)
+static void a_response_says_what_is_left_and_when_to_come_again(void **state)
 {
     struct rate_answer answer = rate_table_ask(&table, &ten_a_second, 7, 4, SECOND);
     (void)state;
@@ -106,7 +106,7 @@ static void a_tighter_limit_holds_for_who_came_under_the_wider(void **state)
     assert_true(call(&one_a_second, 7, 2 * SECOND));
 }
 
-static void the_caller_nearest_to_its_end_gives_way_and_is_counted(void **state)
+static void the_client_nearest_to_its_end_gives_way_and_is_counted(void **state)
 {
     (void)state;
     /* Five keys of one set: the first takes least, so it goes. */
@@ -129,7 +129,7 @@ static void *call_often(void *admitted)
     return NULL;
 }
 
-static void threads_share_one_limit_to_the_call(void **state)
+static void threads_share_one_limit_to_the_request(void **state)
 {
     pthread_t threads[4];
     uint64_t admitted[4] = {0};
@@ -158,14 +158,14 @@ int main(void)
         cmocka_unit_test_setup_teardown(no_window_lets_more_through_than_rate_and_burst,
                                         start, end),
         cmocka_unit_test_setup_teardown(callers_are_told_apart, start, end),
-        cmocka_unit_test_setup_teardown(an_answer_says_what_is_left_and_when_to_come_again,
+        cmocka_unit_test_setup_teardown(a_response_says_what_is_left_and_when_to_come_again,
                                         start, end),
         cmocka_unit_test_setup_teardown(a_refused_call_costs_nothing, start, end),
         cmocka_unit_test_setup_teardown(a_tighter_limit_holds_for_who_came_under_the_wider,
                                         start, end),
         cmocka_unit_test_setup_teardown(
-            the_caller_nearest_to_its_end_gives_way_and_is_counted, start, end),
-        cmocka_unit_test_setup_teardown(threads_share_one_limit_to_the_call, start, end),
+            the_client_nearest_to_its_end_gives_way_and_is_counted, start, end),
+        cmocka_unit_test_setup_teardown(threads_share_one_limit_to_the_request, start, end),
         cmocka_unit_test_setup_teardown(what_is_given_back_can_be_taken, start, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,7 +2,7 @@
  * that is behind, after the upgrade to stored format 7, and after a change of the limit. */
 #include "node/policy/limits/token_stock.h"
 
-#include "verdict/quota/token_owner.h"
+#include "resilience/quota/token_owner.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,8 @@
 /* Usage on one node: changed limits, calendar periods, eviction, and checkpoint pages. */
 #include "node/policy/limits/usage_table.h"
 
-#include "verdict/quota/quota.h"
-#include "verdict/quota/usage_page.h"
+#include "resilience/quota/quota.h"
+#include "resilience/quota/usage_page.h"
 
 #include <pthread.h>
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 /* Where a caller belongs, seen from outside: keys, cookies, sides of a split; and
  * how many requests may be under way. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 static struct origin one, two;
 static struct gateway gateway;
@@ -113,7 +113,7 @@ static void a_path_finds_its_endpoint(void **state)
     gateway_stop(&gateway);
 }
 
-static void the_caller_s_address_finds_its_endpoint(void **state)
+static void the_client_s_address_finds_its_endpoint(void **state)
 {
     (void)state;
     gateway_start(&gateway,
@@ -124,7 +124,7 @@ static void the_caller_s_address_finds_its_endpoint(void **state)
     gateway_stop(&gateway);
 }
 
-static void a_sticky_cookie_brings_the_caller_back(void **state)
+static void a_sticky_cookie_brings_the_client_back(void **state)
 {
     struct answer answer;
     char line[128];
@@ -224,7 +224,7 @@ static void who_gets_weight_again_starts_slowly(void **state)
     gateway_stop(&gateway);
 }
 
-static void a_split_keeps_a_caller_on_its_side(void **state)
+static void a_split_keeps_a_client_on_its_side(void **state)
 {
     struct answer answer;
     char line[64];
@@ -233,7 +233,7 @@ static void a_split_keeps_a_caller_on_its_side(void **state)
     gateway_start(&gateway,
                   yaml_of("", "  split: [{service: first, weight: 1}, "
                               "{service: second, weight: 1}]\n  splitBy: cookie\n"));
-    for (int caller = 0; caller < 72; caller++) {
+    for (int downstream = 0; downstream < 72; downstream++) {
         int number = who_answers("", &answer);
         const char *cookie = header_of(&answer, "set-cookie");
         assert_non_null(cookie);
@@ -404,11 +404,11 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_key_in_a_header_or_cookie_finds_its_endpoint),
         cmocka_unit_test(a_path_finds_its_endpoint),
-        cmocka_unit_test(the_caller_s_address_finds_its_endpoint),
-        cmocka_unit_test(a_sticky_cookie_brings_the_caller_back),
+        cmocka_unit_test(the_client_s_address_finds_its_endpoint),
+        cmocka_unit_test(a_sticky_cookie_brings_the_client_back),
         cmocka_unit_test(services_with_one_cookie_name_do_not_overwrite_each_other),
         cmocka_unit_test(who_gets_weight_again_starts_slowly),
-        cmocka_unit_test(a_split_keeps_a_caller_on_its_side),
+        cmocka_unit_test(a_split_keeps_a_client_on_its_side),
         cmocka_unit_test(a_split_by_address_has_one_side_for_one_address),
         cmocka_unit_test(who_is_named_goes_to_the_canary),
         cmocka_unit_test(a_service_has_so_many_requests_at_once),

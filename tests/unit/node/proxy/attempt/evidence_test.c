@@ -1,8 +1,8 @@
 /* Which failures reach the breaker, and what a pause of the worker does to timeouts. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include "node/balance/suspicion.h"
-#include "node/proxy/worker/core.h"
+#include "node/proxy/worker/worker_internal.h"
 #include "tests/unit/node/proxy/h2_guest.h"
 #include "tests/unit/node/proxy/h2_origin.h"
 #include "tests/unit/node/proxy/one_origin.h"
@@ -37,7 +37,7 @@ static void start(const char *route)
     start_at(origin.port, "", route);
 }
 
-static void hear(void *owner, const struct board_news *news)
+static void hear(void *owner, const struct health_state_news *news)
 {
     (void)owner;
     bad_count += news->bad;
@@ -48,7 +48,7 @@ static void hear(void *owner, const struct board_news *news)
 static bool is_booked_as_failure(void)
 {
     bad_count = 0;
-    board_look(gateway.board, hear, NULL);
+    health_state_look(gateway.health_state, hear, NULL);
     return bad_count > 0;
 }
 
@@ -235,12 +235,12 @@ static uint32_t resets_after_torn_response(bool is_read_slowly)
     answer_free(&answer);
     visitor_close(&visitor);
 
-    struct commons *commons = &gateway.worker->ledger->commons;
+    struct shared_zone *shared_zone = &gateway.worker->shared_counters->shared_zone;
     snprintf(text, sizeof text, "one/127.0.0.1:%u", (unsigned)port_of(fd));
     struct suspicion *suspicion =
-        commons_ref(commons, 'h', slice_from_string(text), sizeof *suspicion);
+        shared_zone_ref(shared_zone, 'h', slice_from_string(text), sizeof *suspicion);
     const uint32_t resets = suspicion->resets;
-    commons_unref(commons, suspicion);
+    shared_zone_unref(shared_zone, suspicion);
     gateway_stop(&gateway);
     close(fd);
     return resets;
@@ -319,7 +319,7 @@ static void a_pause_does_not_count_towards_a_timeout(void **state)
     static const char *const requests[] = {GET("/slow/500"), GET("/slow/1700")};
     const struct sigaction action = {.sa_handler = stall};
     const unsigned before = origin.requests;
-    struct visitor first, second, *const visitors[] = {&first, &second};
+    struct visitor first, second, *const tcp_server[] = {&first, &second};
     struct answer answer;
     (void)state;
     sigaction(SIGUSR1, &action, NULL);
@@ -328,14 +328,14 @@ static void a_pause_does_not_count_towards_a_timeout(void **state)
     visitor_open(&first, gateway.port);
     visitor_open(&second, gateway.port);
     for (unsigned i = 0; i < 2; i++)
-        write_text(visitors[i]->fd, "%s", requests[i]);
+        write_text(tcp_server[i]->fd, "%s", requests[i]);
     eventually(origin.requests == before + 2);
     pthread_kill(gateway.worker->thread, SIGUSR1);
     for (unsigned i = 0; i < 2; i++) {
-        visitor_read(visitors[i], false, &answer);
+        visitor_read(tcp_server[i], false, &answer);
         assert_int_equal(answer.status, 200);
         answer_free(&answer);
-        visitor_close(visitors[i]);
+        visitor_close(tcp_server[i]);
     }
     assert_false(is_booked_as_failure());
     gateway_stop(&gateway);

@@ -1,7 +1,7 @@
 /* Failover on the node's own evidence: refused connections, hangs and crashes. No health
  * thread runs here, so the board says that every endpoint is up unless a test changes it.
  */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include <poll.h>
 
@@ -72,14 +72,15 @@ static void start(const char *service, const char *route)
     gateway_start(&gateway, yaml);
 }
 
-static struct board_slot *slot_at(unsigned host, uint16_t port)
+static struct health_slot *slot_at(unsigned host, uint16_t port)
 {
     char key[64];
 
     snprintf(key, sizeof key, "s/127.0.0.%u:%u", host, (unsigned)port);
-    struct board_slot *slot = board_slot_find(gateway.board, slice_from_string(key));
+    struct health_slot *slot =
+        health_slot_find(gateway.health_state, slice_from_string(key));
     assert_non_null(slot);
-    board_slot_unref(gateway.board, slot); /* the snapshot holds it */
+    health_slot_unref(gateway.health_state, slot); /* the snapshot holds it */
     return slot;
 }
 
@@ -222,9 +223,10 @@ static void an_ejected_endpoint_is_tried_when_no_other_connects(void **state)
     add_dead(1, "eu");
     add(two.port, "eu");
     start("", "");
-    board_slot_set(slot_at(1, two.port), BOARD_DOWN);
+    health_slot_set(slot_at(1, two.port), HEALTH_STATE_DOWN);
     ask_times(3, POST);
-    board_slot_say(slot_at(1, two.port), &(struct board_word){.by = BOARD_BY_OPERATOR});
+    health_slot_say(slot_at(1, two.port),
+                    &(struct health_slot_word){.by = HEALTH_STATE_BY_OPERATOR});
     assert_int_equal(ask_status(gateway.port, POST), 502);
 }
 
@@ -234,14 +236,16 @@ static void a_retry_goes_to_an_ejected_endpoint_when_no_other_is_left(void **sta
     add(one.port, "eu");
     add(two.port, "eu");
     start("", "retry: {when: [503]}, ");
-    board_slot_say(slot_at(1, two.port), &(struct board_word){.allows_extra_trials = true});
+    health_slot_say(slot_at(1, two.port),
+                    &(struct health_slot_word){.allows_extra_trials = true});
     ask_times(3, GET("/"));
     assert_int_equal(two.requests, 0);
     assert_int_equal(ask_status(gateway.port, GET("/status/503")), 503);
     assert_int_equal(one.requests, 4);
     assert_int_equal(two.requests, 1);
 
-    board_slot_set(slot_at(1, two.port), BOARD_DOWN); /* by its checks, or by an operator */
+    health_slot_set(slot_at(1, two.port),
+                    HEALTH_STATE_DOWN); /* by its checks, or by an operator */
     assert_int_equal(ask_status(gateway.port, GET("/status/503")), 503);
     assert_int_equal(two.requests, 1);
 }
@@ -254,10 +258,11 @@ static void a_retry_that_the_breaker_refuses_is_not_reported_as_a_reset(void **s
     add(one.port, "eu");
     add(two.port, "eu");
     start("", "retry: {when: [503]}, ");
-    struct board_slot *service = board_slot_find(gateway.board, SLICE("s"));
-    board_slot_set(service, BOARD_DOWN);
-    board_slot_offer(service, &(struct board_trial){.number = 1, .until_ms = UINT64_MAX});
-    board_slot_unref(gateway.board, service);
+    struct health_slot *service = health_slot_find(gateway.health_state, SLICE("s"));
+    health_slot_set(service, HEALTH_STATE_DOWN);
+    health_slot_offer(service,
+                      &(struct health_state_trial){.number = 1, .until_ms = UINT64_MAX});
+    health_slot_unref(gateway.health_state, service);
     ask(gateway.port, GET("/status/503"), &answer);
     assert_int_equal(one.requests + two.requests, 1);
     assert_int_equal(answer.status, 503);
@@ -271,13 +276,14 @@ static void by_default_a_panic_keeps_to_the_healthy_endpoints(void **state)
     add(one.port, "eu");
     add(two.port, "eu");
     start("balance: round-robin, ", "");
-    struct board_slot *service = board_slot_find(gateway.board, SLICE("s"));
-    board_slot_say(service, &(struct board_word){.share = BOARD_ALL, .is_panic = true});
-    board_slot_unref(gateway.board, service);
-    board_slot_set(slot_at(1, one.port), BOARD_DOWN);
+    struct health_slot *service = health_slot_find(gateway.health_state, SLICE("s"));
+    health_slot_say(
+        service, &(struct health_slot_word){.share = HEALTH_STATE_ALL, .is_panic = true});
+    health_slot_unref(gateway.health_state, service);
+    health_slot_set(slot_at(1, one.port), HEALTH_STATE_DOWN);
     ask_times(10, GET("/"));
     assert_int_equal(one.requests, 0);
-    board_slot_set(slot_at(1, two.port), BOARD_DOWN);
+    health_slot_set(slot_at(1, two.port), HEALTH_STATE_DOWN);
     ask_times(10, GET("/"));
 }
 
@@ -290,13 +296,13 @@ static void traffic_leaves_a_hung_region_and_returns(void **state)
     add(two.port, "us");
     start("", "");
     ask_times(100, GET("/item/17"));
-    board_slot_hole_set(slot_at(1, one.port), UINT64_MAX);
+    health_slot_hole_set(slot_at(1, one.port), UINT64_MAX);
     send_batch(GET("/item/4711"));
     assert_int_equal(read_batch(200), BATCH);
     ask_times(5, POST); /* would never be answered in the hung region */
     assert_int_equal(one.requests, 100);
 
-    board_slot_hole_set(slot_at(1, one.port), 0);
+    health_slot_hole_set(slot_at(1, one.port), 0);
     eventually(is_served_by(&one));
     assert_true(is_served_by(&one));
 }
@@ -335,10 +341,10 @@ static void the_404_of_a_resent_delete_does_not_win(void **state)
     start("", "");
     for (unsigned i = 0; i < 100; i++)
         assert_int_equal(ask_status(gateway.port, request), 404);
-    board_slot_hole_set(slot_at(1, one.port), UINT64_MAX);
+    health_slot_hole_set(slot_at(1, one.port), UINT64_MAX);
     send_batch(request);
     eventually(two.requests >= 2);
-    board_slot_hole_set(slot_at(1, one.port), 0);
+    health_slot_hole_set(slot_at(1, one.port), 0);
     assert_int_equal(read_batch(504), BATCH);
 }
 

@@ -1,8 +1,8 @@
 /* One client may use a whole limit, but cannot keep other clients out. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 #include "tests/unit/node/proxy/one_origin.h"
 
-#include "node/policy/limits/ledger.h"
+#include "node/policy/limits/shared_counters.h"
 
 #define SLOTS 4u
 
@@ -22,7 +22,7 @@ static void start(const char *service, const char *route)
              "spec:\n  match: {path: {prefix: /}}\n  service: one\n  %s\n",
              (unsigned)origin.port, service, route);
     gateway_workers = 2;
-    gateway_ledger = ledger_new();
+    gateway_shared_counters = shared_counters_new();
     gateway_start(&gateway, yaml);
     gateway_start(&other, yaml);
 }
@@ -35,8 +35,8 @@ static void stop(void)
     }
     gateway_stop(&gateway);
     gateway_stop(&other);
-    assert_int_equal(gateway_ledger->commons.slot_askers, 0);
-    ledger_free(gateway_ledger);
+    assert_int_equal(gateway_shared_counters->shared_zone.slot_askers, 0);
+    shared_counters_free(gateway_shared_counters);
 }
 
 static uint64_t in_flight(const struct gateway *at)
@@ -133,15 +133,15 @@ static void nothing_is_preempted_while_slots_become_free(void **state)
     start("bulkhead: {inFlight: 4, wait: 60s}", "");
     fill(1, SLOW_UPLOAD);
     usleep(150000); /* they are now old enough to be preempted */
-    const uint64_t began_ms = instant_monotonic_ms();
+    const uint64_t began_ms = time_monotonic_ms();
     send_from(&newcomer, &other, 9, "GET / HTTP/1.1");
     /* On a slow machine, the newcomer may have preempted a slot and left already. */
-    eventually(gateway_ledger->commons.slot_askers > 0 ||
-               instant_monotonic_ms() - began_ms >= 300);
+    eventually(gateway_shared_counters->shared_zone.slot_askers > 0 ||
+               time_monotonic_ms() - began_ms >= 300);
     usleep(50000);
     write_filler(held[SLOTS - 1].fd, 100);
     assert_int_equal(read_status(&newcomer), 200);
-    if (instant_monotonic_ms() - began_ms < 300) { /* else the machine was too slow */
+    if (time_monotonic_ms() - began_ms < 300) { /* else the machine was too slow */
         write_filler(held[0].fd, 100);
         assert_int_equal(read_status(&held[0]), 200);
     }
@@ -175,15 +175,15 @@ static uint32_t limit_of(const char *bulkhead)
 {
     start(bulkhead, "");
     fill(1, LONG_POLL);
-    struct snapshot *snapshot = NULL;
+    struct runtime_config *runtime = NULL;
     char yaml[256];
     snprintf(yaml, sizeof yaml,
              "apiVersion: gw/v1\nkind: Service\nmetadata: {name: two}\n"
              "spec: {endpoints: [{name: a, address: \"127.0.0.1:1\"}], %s}\n",
              bulkhead);
-    snapshot = gateway_compile(&gateway, yaml, 2);
-    const uint32_t limit = snapshot_service_at(snapshot, 0)->bulkhead.in_flight;
-    snapshot_unref(snapshot);
+    runtime = gateway_compile(&gateway, yaml, 2);
+    const uint32_t limit = runtime_config_service_at(runtime, 0)->bulkhead.in_flight;
+    runtime_config_unref(runtime);
     stop();
     return limit;
 }

@@ -1,5 +1,5 @@
 /* A second attempt while the first waits. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include "tests/unit/node/proxy/h2_origin.h"
 
@@ -228,7 +228,7 @@ static void hedges_that_share_a_new_connection_are_sent_once_each(void **state)
 {
     struct h2_origin quick;
     char yaml[4096], request[128];
-    struct visitor visitors[CROWD];
+    struct visitor tcp_server[CROWD];
     struct answer answer;
     int key = 0;
     (void)state;
@@ -257,15 +257,15 @@ static void hedges_that_share_a_new_connection_are_sent_once_each(void **state)
     gateway_start(&gateway, yaml); /* without connections */
     unsigned before = quick.requests;
     for (int i = 0; i < CROWD; i++)
-        visitor_open(&visitors[i], gateway.port);
+        visitor_open(&tcp_server[i], gateway.port);
     for (int i = 0; i < CROWD; i++)
-        write_text(visitors[i].fd, "%s", request);
+        write_text(tcp_server[i].fd, "%s", request);
     for (int i = 0; i < CROWD; i++) {
-        visitor_read(&visitors[i], false, &answer);
+        visitor_read(&tcp_server[i], false, &answer);
         assert_int_equal(answer.status, 200);
         assert_int_equal(answer.body_size, 5);
         answer_free(&answer);
-        visitor_close(&visitors[i]);
+        visitor_close(&tcp_server[i]);
     }
     eventually(hedges("sent") > 0);
     eventually(quick.requests - before == hedges("sent"));

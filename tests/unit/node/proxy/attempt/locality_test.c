@@ -1,16 +1,16 @@
 /* `locality: strict` on every path by which a request could leave the region. The gateway
  * is in "eu". `abroad` stands for both the endpoints and the gateway of "us". */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
-#include "net/tls/tls_dial.h"
-#include "net/tls/tls_serve.h"
+#include "net/tls/tls_server.h"
+#include "net/tls/tls_upstream.h"
 
 #define DOCUMENT(kind, name) \
     "---\napiVersion: gw/v1\nkind: " kind "\nmetadata: {name: " name "}\n"
 #define ENDPOINT(region) "{name: " region ", address: '127.0.0.1:%u', region: " region "}"
 #define REQUESTS         20u
 
-static struct origin home, spare, abroad;
+static struct origin home, spare, remote;
 static struct gateway gateway;
 
 /* What a test changes. */
@@ -21,8 +21,8 @@ static struct {
     uint16_t home_port;
 } scene;
 
-static bool relay_in_plain_text(void *owner, struct tls_serve **ret_serve,
-                                struct tls_dial **ret_dial)
+static bool relay_in_plain_text(void *owner, struct tls_server **ret_serve,
+                                struct tls_upstream **ret_dial)
 {
     *ret_serve = owner;
     *ret_dial = owner;
@@ -31,16 +31,17 @@ static bool relay_in_plain_text(void *owner, struct tls_serve **ret_serve,
 
 static int set_up(void **state)
 {
-    static const struct compile_tls plain = {
-        .relay = relay_in_plain_text, .unserve = tls_serve_unref, .undial = tls_dial_unref};
+    static const struct compile_tls plain = {.relay = relay_in_plain_text,
+                                             .unserve = tls_server_unref,
+                                             .undial = tls_upstream_unref};
     static struct relay_gateway other;
     static char address[32];
 
     (void)state;
     origin_start(&home, "home");
     origin_start(&spare, "spare");
-    origin_start(&abroad, "abroad");
-    snprintf(address, sizeof address, "127.0.0.1:%u", (unsigned)abroad.port);
+    origin_start(&remote, "abroad");
+    snprintf(address, sizeof address, "127.0.0.1:%u", (unsigned)remote.port);
     other =
         (struct relay_gateway){2, SLICE("us-1"), SLICE("us"), slice_from_string(address)};
     gateway_others = &other;
@@ -57,7 +58,7 @@ static int tear_down(void **state)
 {
     (void)state;
     gateway_stop(&gateway);
-    origin_stop(&abroad);
+    origin_stop(&remote);
     origin_stop(&spare);
     origin_stop(&home);
     return 0;
@@ -81,8 +82,8 @@ static void apply(const char *locality)
     char yaml[4096];
 
     snprintf(yaml, sizeof yaml, CONFIGURATION, scene.listener, locality,
-             (unsigned)scene.home_port, (unsigned)abroad.port, scene.service,
-             (unsigned)spare.port, scene.other_weight, (unsigned)abroad.port, scene.other,
+             (unsigned)scene.home_port, (unsigned)remote.port, scene.service,
+             (unsigned)spare.port, scene.other_weight, (unsigned)remote.port, scene.other,
              scene.route);
     if (gateway.serves == 0)
         gateway_start(&gateway, yaml);
@@ -91,21 +92,22 @@ static void apply(const char *locality)
 }
 
 /* `port` 0: the slot of the Service itself. */
-static struct board_slot *slot_of(const char *service, uint16_t port)
+static struct health_slot *slot_of(const char *service, uint16_t port)
 {
     char key[64];
 
     snprintf(key, sizeof key, port == 0 ? "%s" : "%s/127.0.0.1:%u", service,
              (unsigned)port);
-    struct board_slot *slot = board_slot_find(gateway.board, slice_from_string(key));
+    struct health_slot *slot =
+        health_slot_find(gateway.health_state, slice_from_string(key));
     assert_non_null(slot);
-    board_slot_unref(gateway.board, slot); /* the snapshot holds it */
+    health_slot_unref(gateway.health_state, slot); /* the snapshot holds it */
     return slot;
 }
 
 static void take_out(const char *service, uint16_t port)
 {
-    board_slot_say(slot_of(service, port), &(struct board_word){.share = 0});
+    health_slot_say(slot_of(service, port), &(struct health_slot_word){.share = 0});
 }
 
 /* The same requests then leave the region with `prefer`, so the scene does tempt them. */
@@ -113,9 +115,9 @@ static void assert_only_strict_stays(const char *request)
 {
     for (unsigned i = 0; i < REQUESTS; i++)
         ask_status(gateway.port, request);
-    assert_int_equal(abroad.connections, 0);
+    assert_int_equal(remote.connections, 0);
     apply("prefer");
-    eventually((ask_status(gateway.port, request), abroad.connections > 0));
+    eventually((ask_status(gateway.port, request), remote.connections > 0));
 }
 
 static void failover_stays(void **state)
@@ -156,8 +158,8 @@ static void panic_spills_nothing(void **state)
     scene.service = "panic: {mode: spill}";
     apply("strict");
     take_out("s", home.port);
-    board_slot_say(slot_of("s", 0),
-                   &(struct board_word){.share = BOARD_ALL, .is_panic = true});
+    health_slot_say(slot_of("s", 0), &(struct health_slot_word){.share = HEALTH_STATE_ALL,
+                                                                .is_panic = true});
     assert_only_strict_stays(GET("/"));
 }
 
@@ -165,17 +167,18 @@ static void an_evacuated_region_keeps_its_requests(void **state)
 {
     (void)state;
     apply("strict");
-    board_say_regions(gateway.board, board_region_bit(gateway.board, SLICE("eu")), 0);
+    health_state_say_regions(gateway.health_state,
+                             health_state_region_bit(gateway.health_state, SLICE("eu")), 0);
     assert_only_strict_stays(GET("/"));
 }
 
-static void no_request_is_the_trial_of_an_endpoint_abroad(void **state)
+static void no_request_is_the_trial_of_an_endpoint_remote(void **state)
 {
     (void)state;
     apply("strict");
-    take_out("s", abroad.port);
-    board_slot_offer(slot_of("s", abroad.port),
-                     &(struct board_trial){.number = 1, .until_ms = UINT64_MAX});
+    take_out("s", remote.port);
+    health_slot_offer(slot_of("s", remote.port),
+                      &(struct health_state_trial){.number = 1, .until_ms = UINT64_MAX});
     assert_only_strict_stays(GET("/"));
 }
 
@@ -203,7 +206,7 @@ static void a_fallback_neither_fails_over_nor_is_relayed(void **state)
     assert_only_strict_stays(GET("/"));
 }
 
-static void a_fallback_that_is_only_abroad_is_not_used(void **state)
+static void a_fallback_that_is_only_remote_is_not_used(void **state)
 {
     struct answer answer;
     (void)state;
@@ -259,7 +262,7 @@ static void passthrough_and_its_fallback_stay(void **state)
         write_all(visitor.fd, hello, sizeof hello - 1);
         if (is_strict)
             assert_true(visitor_is_closed(&visitor));
-        eventually(abroad.connections == !is_strict);
+        eventually(remote.connections == !is_strict);
         visitor_close(&visitor);
     }
 }
@@ -302,10 +305,10 @@ int main(void)
         TEST(an_open_breaker_relays_nothing),
         TEST(panic_spills_nothing),
         TEST(an_evacuated_region_keeps_its_requests),
-        TEST(no_request_is_the_trial_of_an_endpoint_abroad),
+        TEST(no_request_is_the_trial_of_an_endpoint_remote),
         TEST(a_fallback_uses_its_endpoints_in_the_region),
         TEST(a_fallback_neither_fails_over_nor_is_relayed),
-        TEST(a_fallback_that_is_only_abroad_is_not_used),
+        TEST(a_fallback_that_is_only_remote_is_not_used),
         TEST(a_mirror_uses_its_endpoints_in_the_region),
         TEST(tcp_connections_stay),
         TEST(passthrough_and_its_fallback_stay),

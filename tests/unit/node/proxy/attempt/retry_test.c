@@ -1,5 +1,5 @@
 /* Attempts: which endpoint, how long, how often, and what a client sees of it. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include "tests/lib/hosts.h"
 static struct origin one, two;
@@ -85,7 +85,7 @@ static unsigned tries_within(const char *budget)
     return one.requests + two.requests - before;
 }
 
-static void retries_are_a_share_of_the_calls_under_way_or_the_floor(void **state)
+static void retries_are_a_share_of_the_requests_under_way_or_the_floor(void **state)
 {
     (void)state;
     assert_int_equal(tries_within("  retryBudget: {ratio: 99%, floor: 0}\n"), 1);
@@ -93,7 +93,7 @@ static void retries_are_a_share_of_the_calls_under_way_or_the_floor(void **state
     assert_int_equal(tries_within("  retryBudget: {ratio: 0%, floor: 1}\n"), 2);
 }
 
-static void with_no_endpoint_alive_the_answer_is_upstream_connect(void **state)
+static void with_no_endpoint_alive_the_response_is_upstream_connect(void **state)
 {
     struct answer answer;
     (void)state;
@@ -105,7 +105,7 @@ static void with_no_endpoint_alive_the_answer_is_upstream_connect(void **state)
     gateway_stop(&gateway);
 }
 
-static void a_reset_before_the_answer_is_retried_for_idempotent_methods(void **state)
+static void a_reset_before_the_response_is_retried_for_idempotent_methods(void **state)
 {
     struct answer answer;
     (void)state;
@@ -225,12 +225,12 @@ static void each_try_and_the_whole_have_a_timeout(void **state)
                 "  timeout: 2s\n  retry: {max: 1, when: [timeout], perTry: 300ms, "
                 "backoff: 1ms}\n"));
     unsigned before = one.requests + two.requests;
-    uint64_t began_ms = instant_monotonic_ms();
+    uint64_t began_ms = time_monotonic_ms();
     ask(gateway.port, GET("/hang"), &answer);
     assert_int_equal(answer.status, 504);
     assert_string_equal(header_of(&answer, "gw-reason"), "upstream_timeout");
     answer_free(&answer);
-    assert_in_range(instant_monotonic_ms() - began_ms, 600, 1990);
+    assert_in_range(time_monotonic_ms() - began_ms, 600, 1990);
     eventually(one.requests + two.requests == before + 2);
 
     gateway_publish(&gateway, yaml_of(one.port, two.port, "  timeout: 500ms\n"), 2);
@@ -476,9 +476,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_refused_connection_is_retried_elsewhere_for_any_method),
         cmocka_unit_test(a_refused_connection_costs_nothing_of_the_budget),
-        cmocka_unit_test(retries_are_a_share_of_the_calls_under_way_or_the_floor),
-        cmocka_unit_test(with_no_endpoint_alive_the_answer_is_upstream_connect),
-        cmocka_unit_test(a_reset_before_the_answer_is_retried_for_idempotent_methods),
+        cmocka_unit_test(retries_are_a_share_of_the_requests_under_way_or_the_floor),
+        cmocka_unit_test(with_no_endpoint_alive_the_response_is_upstream_connect),
+        cmocka_unit_test(a_reset_before_the_response_is_retried_for_idempotent_methods),
         cmocka_unit_test(a_method_is_retried_if_it_is_named),
         cmocka_unit_test(statuses_are_retried_as_the_policy_says),
         cmocka_unit_test(nobody_is_tried_twice),

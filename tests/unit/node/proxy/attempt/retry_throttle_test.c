@@ -1,5 +1,5 @@
 /* Which retries a worker throttles, with two endpoints that respond alike. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #define FAILING   GET("/status/503")
 #define THROTTLED "gw_retries_total{service=\"pair\",result=\"throttled\"}"
@@ -50,18 +50,18 @@ static unsigned attempts_of(const char *request, unsigned status)
 
 static void fail_until_throttled(void)
 {
-    const uint64_t until_ms = instant_monotonic_ms() + 1000u * WAIT_S;
+    const uint64_t until_ms = time_monotonic_ms() + 1000u * WAIT_S;
 
     while (attempts_of(FAILING, 503) == 2)
-        assert_true(instant_monotonic_ms() < until_ms);
+        assert_true(time_monotonic_ms() < until_ms);
 }
 
 /* The requests last for longer than throttling takes to begin. */
 static void assert_always_retried(const char *request, unsigned status)
 {
-    const uint64_t until_ms = instant_monotonic_ms() + 700;
+    const uint64_t until_ms = time_monotonic_ms() + 700;
 
-    for (unsigned i = 0; i < 30 || instant_monotonic_ms() < until_ms; i++)
+    for (unsigned i = 0; i < 30 || time_monotonic_ms() < until_ms; i++)
         assert_int_equal(attempts_of(request, status), 2);
     gateway_stop(&gateway);
 }

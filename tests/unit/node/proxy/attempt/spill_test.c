@@ -1,5 +1,5 @@
 /* Region.spill: calls leave the region before all of its endpoints are gone. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #define AT    "---\napiVersion: gw/v1\n"
 #define CALLS 60
@@ -25,10 +25,11 @@ static unsigned stay_with(const char *region)
                 "kind: Route\nmetadata: {name: all}\nspec: {service: shop}\n",
              region, (unsigned)near.port, (unsigned)far.port);
     gateway_start(&gateway, yaml);
-    struct board_slot *down = board_slot_find(gateway.board, SLICE("shop/127.0.0.1:1"));
+    struct health_slot *down =
+        health_slot_find(gateway.health_state, SLICE("shop/127.0.0.1:1"));
     assert_non_null(down);
-    board_slot_set(down, BOARD_DOWN);
-    board_slot_unref(gateway.board, down);
+    health_slot_set(down, HEALTH_STATE_DOWN);
+    health_slot_unref(gateway.health_state, down);
     for (int i = 0; i < CALLS; i++)
         assert_int_equal(ask_status(gateway.port, GET("/")), 200);
     const unsigned stayed = near.requests;
@@ -38,7 +39,7 @@ static unsigned stay_with(const char *region)
     return stayed;
 }
 
-static void calls_leave_where_spill_times_the_healthy_share_is_below_all(void **state)
+static void requests_leave_where_spill_times_the_healthy_share_is_below_all(void **state)
 {
     (void)state;
     assert_int_equal(stay_with("spill: 125%"), CALLS);
@@ -55,7 +56,7 @@ static void without_spill_all_stay_while_anybody_is_up(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(calls_leave_where_spill_times_the_healthy_share_is_below_all),
+        cmocka_unit_test(requests_leave_where_spill_times_the_healthy_share_is_below_all),
         cmocka_unit_test(without_spill_all_stay_while_anybody_is_up),
     };
 

@@ -1,5 +1,5 @@
 /* Forward authentication and mirroring, against a server whose response the test sets. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 #include "tests/unit/node/proxy/h2_origin.h"
 
 static struct origin app;

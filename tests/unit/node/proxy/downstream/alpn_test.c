@@ -1,11 +1,11 @@
 /* Upstreams that choose their protocol by ALPN: `protocol: auto`, seen through a gateway in
  * front of another one. Between the two stands a line that can be held, so that a handshake
  * is under way while the configuration changes. */
-#include "net/tls/tls_dial.h"
-#include "net/tls/tls_serve.h"
+#include "net/tls/tls_server.h"
+#include "net/tls/tls_upstream.h"
 #include "pki/certificate.h"
 #include "pki/key.h"
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include <poll.h>
 #include <stdatomic.h>
@@ -14,8 +14,8 @@ static struct error err;
 static EVP_PKEY *key;
 static struct chain chain;
 static struct buffer own_pem, other_pem;
-static struct tls_serve *serve;
-static struct tls_dial *dialled;
+static struct tls_server *serve;
+static struct tls_upstream *dialled;
 static struct origin origin;
 static struct gateway far, front;
 
@@ -63,15 +63,15 @@ static void *line_run(void *unused)
 
 /* ---- the cast ---- */
 
-static void put_serve(struct snapshot *snapshot)
+static void put_serve(struct runtime_config *runtime)
 {
-    const struct snapshot_listener *listener = snapshot_listener_at(snapshot, 0);
-    ((struct snapshot_listener *)(uintptr_t)listener)->tls = serve;
+    const struct runtime_config_listener *listener = runtime_config_listener_at(runtime, 0);
+    ((struct runtime_config_listener *)(uintptr_t)listener)->tls = serve;
 }
 
-static void put_dial(struct snapshot *snapshot)
+static void put_dial(struct runtime_config *runtime)
 {
-    const struct target_service *service = snapshot_service_at(snapshot, 0);
+    const struct target_service *service = runtime_config_service_at(runtime, 0);
     ((struct target_service *)(uintptr_t)service)->tls = dialled;
 }
 
@@ -94,7 +94,7 @@ static void make_own(struct slice name, struct buffer *pem)
 {
     X509 *x;
     assert_int_equal(certificate_self_signed(key, &(struct certificate_names){&name, 1}, 10,
-                                             instant_wall_ms(), &x, &err),
+                                             time_wall_ms(), &x, &err),
                      GW_OK);
     buffer_init(pem, 0);
     assert_int_equal(certificate_to_pem(x, pem, &err), GW_OK);
@@ -104,11 +104,11 @@ static void make_own(struct slice name, struct buffer *pem)
 /* Believes what this certificate has signed. */
 static void dial_by(const struct buffer *pem)
 {
-    const struct tls_dial_config config = {.ca = buffer_slice(pem),
-                                           .sni = SLICE("a.example"),
-                                           .protocols = {"h2", "http/1.1", NULL}};
-    tls_dial_unref(dialled);
-    assert_int_equal(tls_dial_new(&config, &dialled, &err), GW_OK);
+    const struct tls_upstream_config config = {.ca = buffer_slice(pem),
+                                               .sni = SLICE("a.example"),
+                                               .protocols = {"h2", "http/1.1", NULL}};
+    tls_upstream_unref(dialled);
+    assert_int_equal(tls_upstream_new(&config, &dialled, &err), GW_OK);
 }
 
 static int set_up(void **state)
@@ -118,11 +118,11 @@ static int set_up(void **state)
     make_own(SLICE("a.example"), &own_pem);
     make_own(SLICE("b.example"), &other_pem);
     assert_int_equal(chain_from_pem(buffer_slice(&own_pem), &chain, &err), GW_OK);
-    const struct tls_serve_certificate certificate = {.chain = &chain, .key = key};
-    const struct tls_serve_config config = {.certificates = &certificate,
-                                            .certificate_count = 1,
-                                            .protocols = {"h2", "http/1.1", NULL}};
-    assert_int_equal(tls_serve_new(&config, &serve, &err), GW_OK);
+    const struct tls_server_certificate certificate = {.chain = &chain, .key = key};
+    const struct tls_server_config config = {.certificates = &certificate,
+                                             .certificate_count = 1,
+                                             .protocols = {"h2", "http/1.1", NULL}};
+    assert_int_equal(tls_server_new(&config, &serve, &err), GW_OK);
     origin_start(&origin, "one");
     gateway_patch = put_serve;
     gateway_start(&far, yaml_of("[h2, http/1.1]", "http/1.1", origin.port));
@@ -147,8 +147,8 @@ static int tear_down(void **state)
     pthread_join(line.thread, NULL);
     close(line.listen_fd);
     origin_stop(&origin);
-    tls_serve_unref(serve);
-    tls_dial_unref(dialled);
+    tls_server_unref(serve);
+    tls_upstream_unref(dialled);
     dialled = NULL;
     chain_deinit(&chain);
     buffer_deinit(&own_pem);
@@ -191,7 +191,7 @@ static void *call_first(void *ret_status)
 }
 
 /* The call that waits for it may go on; it must not be lent to others. */
-static void a_connection_begun_by_old_rules_serves_no_more_calls(void **state)
+static void a_connection_begun_by_old_rules_serves_no_more_requests(void **state)
 {
     struct answer answer;
     pthread_t thread;
@@ -219,7 +219,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STORY(an_upstream_that_chooses_http2_is_called_by_it),
         STORY(who_wants_to_upgrade_is_not_offered_http2),
-        STORY(a_connection_begun_by_old_rules_serves_no_more_calls),
+        STORY(a_connection_begun_by_old_rules_serves_no_more_requests),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,7 +12,7 @@
  *
  * Cases that told chunks are sent a second time without saying so: then their chunks
  * are a body like any, and have to come through as they are. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include "tests/unit/node/proxy/h2_guest.h"
 #include "tests/unit/node/proxy/raw_case.h"
@@ -356,8 +356,8 @@ static void run(const struct h2_case *one, const char *title, struct talk *talk,
     assert_true(call->id > 0);
     talk->sent = 0;
     asked++;
-    uint64_t until_ms = instant_monotonic_ms() + 1000u * WAIT_S;
-    while (!call->is_closed && !guest.is_closed && instant_monotonic_ms() < until_ms)
+    uint64_t until_ms = time_monotonic_ms() + 1000u * WAIT_S;
+    while (!call->is_closed && !guest.is_closed && time_monotonic_ms() < until_ms)
         guest_turn_dripping(&guest, dripped);
     if (!call->is_closed)
         fail_case(title, "the stream did not end");
@@ -374,7 +374,7 @@ static void run(const struct h2_case *one, const char *title, struct talk *talk,
                                GUEST_NV(":authority", "a.example")};
     call = &guest.calls[guest.count++];
     call->id = nghttp2_submit_request(guest.session, NULL, last, 4, NULL, NULL);
-    while (!call->is_closed && !guest.is_closed && instant_monotonic_ms() < until_ms)
+    while (!call->is_closed && !guest.is_closed && time_monotonic_ms() < until_ms)
         guest_turn(&guest, 5);
     if (call->status != 200)
         fail_case(title, "the connection is of no more use");

@@ -5,7 +5,7 @@
  * all there is on every connection before it answers anything, and the loopback
  * delivers at once: when the request behind a case is answered, whatever the case
  * let through has been read. So what the upstream saw is compared, not guessed. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include "tests/unit/node/proxy/raw_case.h"
 #include "tests/unit/node/proxy/spy.h"

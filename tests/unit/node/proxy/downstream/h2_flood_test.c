@@ -1,7 +1,7 @@
 /* Clients that mean to cost more than they pay, over HTTP/2: each kind of flood ends its
  * connection with the error that fits, is counted, holds no memory that grows, and
  * nobody else notices. Frames are made by hand, since a library would not send them. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include "node/proxy/downstream/h2_session.h"
 #include "tests/unit/node/proxy/h2_guest.h"
@@ -516,8 +516,8 @@ static bool run_flood(unsigned number)
             is_fine &= others_are_served();
         most = heap_peak(most);
     }
-    uint64_t until_ms = instant_monotonic_ms() + 1000u * WAIT_S;
-    while (!flood.is_closed && instant_monotonic_ms() < until_ms)
+    uint64_t until_ms = time_monotonic_ms() + 1000u * WAIT_S;
+    while (!flood.is_closed && time_monotonic_ms() < until_ms)
         turn(true, 100);
     most = heap_peak(most);
     close(flood.fd);
@@ -547,8 +547,8 @@ static void every_flood_ends_and_nobody_else_notices(void **state)
 
 static void wait_for_count(const unsigned *count, unsigned expected)
 {
-    uint64_t until_ms = instant_monotonic_ms() + 1000u * WAIT_S;
-    while (*count < expected && !flood.is_closed && instant_monotonic_ms() < until_ms)
+    uint64_t until_ms = time_monotonic_ms() + 1000u * WAIT_S;
+    while (*count < expected && !flood.is_closed && time_monotonic_ms() < until_ms)
         turn(true, 100);
     assert_false(flood.has_goaway);
     assert_int_equal(*count, expected);
@@ -615,8 +615,8 @@ static void streams_whose_window_stays_shut_are_given_up(void **state)
     for (unsigned i = 0; i < 20; i++)
         request("/endless", WHOLE);
     size_t memory = heap_bytes(), most = memory;
-    uint64_t until_ms = instant_monotonic_ms() + 1000u * WAIT_S;
-    while (flood.resets < 20 && instant_monotonic_ms() < until_ms) {
+    uint64_t until_ms = time_monotonic_ms() + 1000u * WAIT_S;
+    while (flood.resets < 20 && time_monotonic_ms() < until_ms) {
         turn(true, 100);
         most = heap_peak(most);
     }
@@ -641,8 +641,8 @@ static void a_client_that_never_reads_is_ended(void **state)
         request("/endless", WHOLE);
     size_t memory = heap_bytes(), most = memory;
     turn(false, 1000);
-    uint64_t until_ms = instant_monotonic_ms() + 1000u * WAIT_S;
-    while (limited("write_stall") == 0 && instant_monotonic_ms() < until_ms) {
+    uint64_t until_ms = time_monotonic_ms() + 1000u * WAIT_S;
+    while (limited("write_stall") == 0 && time_monotonic_ms() < until_ms) {
         usleep(10000);
         most = heap_peak(most);
     }
@@ -657,8 +657,8 @@ static void a_head_that_does_not_end_is_ended(void **state)
     (void)state;
     flood_open();
     request("/", NGHTTP2_FLAG_END_STREAM); /* without END_HEADERS */
-    uint64_t until_ms = instant_monotonic_ms() + 1000u * WAIT_S;
-    while (!flood.is_closed && instant_monotonic_ms() < until_ms)
+    uint64_t until_ms = time_monotonic_ms() + 1000u * WAIT_S;
+    while (!flood.is_closed && time_monotonic_ms() < until_ms)
         turn(true, 100);
     assert_true(flood.is_closed);
     assert_int_equal(limited("header_timeout"), 1);
@@ -673,8 +673,8 @@ static void drip_until_closed(void)
     size_t at = 0;
     memcpy(bytes, flood.out, size);
     flood.out_size = 0;
-    uint64_t until_ms = instant_monotonic_ms() + 1000u * WAIT_S;
-    while (!flood.is_closed && instant_monotonic_ms() < until_ms) {
+    uint64_t until_ms = time_monotonic_ms() + 1000u * WAIT_S;
+    while (!flood.is_closed && time_monotonic_ms() < until_ms) {
         assert_true(at < size);
         flood.out[flood.out_size++] = bytes[at++];
         turn(true, 100);

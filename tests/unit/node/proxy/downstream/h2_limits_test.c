@@ -1,8 +1,8 @@
 /* The HTTP/2 limits leave room for real clients: cookies, cancellations, pings, and windows
  * for distant peers. h2_flood_test.c shows that floods are still stopped. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
-#include "node/policy/limits/ledger.h"
+#include "node/policy/limits/shared_counters.h"
 #include "tests/unit/node/proxy/h2_guest.h"
 #include "tests/unit/node/proxy/h2_origin.h"
 
@@ -22,7 +22,7 @@ static void start_at(uint16_t port, const char *listener, const char *service)
              "---\napiVersion: gw/v1\nkind: Route\nmetadata: {name: all}\n"
              "spec: {match: {path: {prefix: /}}, service: one}\n",
              listener, (unsigned)port, service);
-    gateway_ledger = ledger_new();
+    gateway_shared_counters = shared_counters_new();
     gateway_start(&gateway, yaml);
     guest_open(&guest, gateway.port);
 }
@@ -38,8 +38,8 @@ static void stop(void)
     guest_close(&guest);
     gateway_stop(&gateway);
     h2_origin_stop(&origin);
-    assert_int_equal(gateway_ledger->window_bytes, 0);
-    ledger_free(gateway_ledger);
+    assert_int_equal(gateway_shared_counters->window_bytes, 0);
+    shared_counters_free(gateway_shared_counters);
     gateway_memory_bytes = 0;
     gateway_patch = NULL;
 }
@@ -65,13 +65,13 @@ static void cookie_fields_count_as_one_header(void **state)
 }
 
 /* Makes the default limits small without setting them. */
-static void shrink_limits(struct snapshot *snapshot)
+static void shrink_limits(struct runtime_config *runtime)
 {
-    struct snapshot_listener *listener =
-        (struct snapshot_listener *)(uintptr_t)snapshot_listener_named(snapshot,
-                                                                       SLICE("http"));
+    struct runtime_config_listener *listener =
+        (struct runtime_config_listener *)(uintptr_t)runtime_config_listener_named(
+            runtime, SLICE("http"));
     struct target_service *service =
-        (struct target_service *)(uintptr_t)snapshot_service_at(snapshot, 0);
+        (struct target_service *)(uintptr_t)runtime_config_service_at(runtime, 0);
 
     listener->h2_resets.count = listener->h2_control_frames.count = 3;
     service->bulkhead.in_flight = 2;
@@ -85,7 +85,7 @@ static struct guest_call *call_grpc(const char *path)
     return guest_ask_with(&guest, "POST", path, "", 0, &type, 1);
 }
 
-static void grpc_calls_may_wait_and_be_cancelled(void **state)
+static void grpc_requests_may_wait_and_be_cancelled(void **state)
 {
     (void)state;
     gateway_patch = shrink_limits;
@@ -93,9 +93,9 @@ static void grpc_calls_may_wait_and_be_cancelled(void **state)
     for (unsigned i = 0; i < 50; i++)
         call_grpc("/wait");
     GUEST_WAIT(&guest, origin.requests == 50);
-    const uint64_t deadline_ms = instant_monotonic_ms() + 30;
+    const uint64_t deadline_ms = time_monotonic_ms() + 30;
     assert_still_served();
-    GUEST_WAIT(&guest, instant_monotonic_ms() >= deadline_ms);
+    GUEST_WAIT(&guest, time_monotonic_ms() >= deadline_ms);
     for (unsigned i = 0; i < 50; i++) { /* as Go's client cancels */
         nghttp2_submit_rst_stream(guest.session, 0, guest.calls[i].id, NGHTTP2_CANCEL);
         nghttp2_submit_ping(guest.session, 0, NULL);
@@ -176,7 +176,7 @@ static void stalled_uploads_do_not_block_their_connection(void **state)
     struct guest_call *call = guest_ask_with(&guest, "POST", "/", NULL, 1000000, NULL, 0);
     GUEST_WAIT(&guest, call->is_closed);
     assert_int_equal(call->status, 200);
-    assert_true(gateway_ledger->window_bytes <= 25 << 20);
+    assert_true(gateway_shared_counters->window_bytes <= 25 << 20);
     stop();
 }
 
@@ -247,7 +247,7 @@ static uint64_t reserved_for_download(const char *service)
     struct guest_call *call = guest_ask(&guest, "GET", "/size/3000000");
     while (!call->is_closed && !guest.is_closed) {
         guest_turn(&guest, 5);
-        const uint64_t reserved = gateway_ledger->window_bytes;
+        const uint64_t reserved = gateway_shared_counters->window_bytes;
         most = reserved > most ? reserved : most;
     }
     assert_int_equal(call->error_code, 0);
@@ -269,7 +269,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(cookie_fields_count_as_one_header),
-        cmocka_unit_test(grpc_calls_may_wait_and_be_cancelled),
+        cmocka_unit_test(grpc_requests_may_wait_and_be_cancelled),
         cmocka_unit_test(a_download_may_use_a_small_window_or_small_reads),
         cmocka_unit_test(a_reset_may_cross_the_end_of_its_response),
         cmocka_unit_test(the_reset_limit_of_nghttp2_follows_the_listener),

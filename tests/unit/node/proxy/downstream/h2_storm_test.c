@@ -1,7 +1,7 @@
 /* Clients of HTTP/2 and of HTTP/1.1, and endpoints of both, that do anything at any time,
  * while the configuration changes: nothing may break, and afterwards nothing may be left.
  * The seed is printed; GW_STORM_SEED sets it. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include "base/rng.h"
 #include "tests/unit/node/proxy/h2_guest.h"
@@ -135,7 +135,7 @@ static void a_storm_leaves_nothing_behind(void **state)
     pthread_t threads[THREADS];
     uint64_t seeds[THREADS];
     const char *given = getenv("GW_STORM_SEED");
-    uint64_t seed = given != NULL ? strtoull(given, NULL, 10) : instant_wall_ms();
+    uint64_t seed = given != NULL ? strtoull(given, NULL, 10) : time_wall_ms();
     (void)state;
     print_message("seed %llu\n", (unsigned long long)seed);
     origin_start(&old, "old");

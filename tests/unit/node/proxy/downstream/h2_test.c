@@ -1,11 +1,11 @@
 /* HTTP/2 towards clients: streams, their bodies both ways with back-pressure, what is
  * refused, what is too much, and the end. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
-#include "base/instant.h"
+#include "base/time.h"
 
 #include "node/proxy/downstream/client.h"
-#include "node/proxy/worker/core.h"
+#include "node/proxy/worker/worker_internal.h"
 #include "tests/unit/node/proxy/h2_guest.h"
 
 static struct origin origin;
@@ -251,7 +251,7 @@ static void a_client_that_takes_nothing_stops_the_upstream(void **state)
     GUEST_WAIT(&guest, origin.gone);
 }
 
-static void an_answer_cut_short_is_an_error_of_its_stream(void **state)
+static void a_response_cut_short_is_an_error_of_its_stream(void **state)
 {
     (void)state;
     struct guest_call *call = guest_get(&guest, "/short");
@@ -349,11 +349,11 @@ static void a_deadline_of_grpc_is_kept(void **state)
     assert_int_equal(call->status, 200);
     assert_non_null(strstr(call->head, "grpc-status: 4\n"));
     /* An answer that goes on may outlast the route's timeout, not the caller's. */
-    uint64_t begun_ms = instant_monotonic_ms();
+    uint64_t begun_ms = time_monotonic_ms();
     call = guest_ask_with(&guest, "POST", "/endless", "words", 0, fields, 2);
     GUEST_WAIT(&guest, call->is_closed);
     assert_int_equal(call->status, 200);
-    assert_true(instant_monotonic_ms() - begun_ms >= 400);
+    assert_true(time_monotonic_ms() - begun_ms >= 400);
     assert_int_not_equal(call->error_code, 0);
 }
 
@@ -474,8 +474,8 @@ static void draining_lets_streams_finish(void **state)
     assert_int_equal(guest.goaways, 2);
     assert_int_equal(guest.goaway_id, call->id);
     assert_int_equal(guest.goaway_code, NGHTTP2_NO_ERROR);
-    uint64_t until_ms = instant_monotonic_ms() + 1000u * WAIT_S;
-    while (!gateway.drained && instant_monotonic_ms() < until_ms)
+    uint64_t until_ms = time_monotonic_ms() + 1000u * WAIT_S;
+    while (!gateway.drained && time_monotonic_ms() < until_ms)
         uv_run(&gateway.loop, UV_RUN_NOWAIT);
     assert_true(gateway.drained);
 }
@@ -519,7 +519,7 @@ static void read_in_sips(const struct guest_call *call)
     assert_int_equal(call->size, HELD_BYTES);
 }
 
-static void draining_waits_for_an_answer_that_the_kernel_holds(void **state)
+static void draining_waits_for_a_response_that_the_kernel_holds(void **state)
 {
     int fd;
     (void)state;
@@ -613,7 +613,7 @@ int main(void)
         TEST(an_early_answer_is_heard_before_the_request_is_cut),
         TEST(an_upstream_that_takes_nothing_keeps_the_window_shut),
         TEST(a_client_that_takes_nothing_stops_the_upstream),
-        TEST(an_answer_cut_short_is_an_error_of_its_stream),
+        TEST(a_response_cut_short_is_an_error_of_its_stream),
         TEST(a_reset_stops_the_upstream),
         TEST(what_is_over_a_limit_is_answered),
         TEST(malformed_requests_reset_their_stream_and_go_nowhere),
@@ -626,7 +626,7 @@ int main(void)
         TEST(a_listener_has_its_own_limits),
         TEST(resets_that_are_provoked_count_too),
         TEST(draining_lets_streams_finish),
-        TEST(draining_waits_for_an_answer_that_the_kernel_holds),
+        TEST(draining_waits_for_a_response_that_the_kernel_holds),
         TEST(so_does_the_end_behind_the_last_goaway),
         TEST(a_listener_that_goes_says_so),
         TEST(a_warm_worker_allocates_nothing),

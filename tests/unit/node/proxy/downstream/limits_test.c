@@ -1,6 +1,6 @@
 /* The limits of a Listener: who is kept out, who is ended, and that each is counted. Of
  * memory: memory_test.c. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include "node/proxy/downstream/client.h"
 #include "tests/unit/node/proxy/h2_guest.h"
@@ -211,8 +211,8 @@ static void so_must_the_body_of_a_stream(void **state)
     /* It is the upstream that does not take this one. */
     struct guest_call *blocked =
         guest_ask_with(&held, "POST", "/still", NULL, 30000000, NULL, 0);
-    uint64_t until_ms = instant_monotonic_ms() + 1000u * WAIT_S;
-    while (!slow->is_closed && instant_monotonic_ms() < until_ms) {
+    uint64_t until_ms = time_monotonic_ms() + 1000u * WAIT_S;
+    while (!slow->is_closed && time_monotonic_ms() < until_ms) {
         guest_turn(&guest, 5);
         guest_turn(&held, 5);
     }

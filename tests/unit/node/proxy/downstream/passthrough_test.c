@@ -1,8 +1,8 @@
 /* Listeners of mode tls-passthrough: which service a name leads to, whatever way its hello
  * comes; that the bytes arrive as they were; and what is told to who is refused. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
-#include "node/policy/banned.h"
+#include "node/policy/ban_set.h"
 
 static struct gateway gateway;
 static int servers[3] = {-1, -1, -1}; /* a, any, none */

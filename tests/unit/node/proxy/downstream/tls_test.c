@@ -1,12 +1,12 @@
 /* Clients that come by TLS: what the upstream and the log are told of it, and who is
  * refused. */
-#include "net/tls/tls_dial.h"
-#include "net/tls/tls_serve.h"
+#include "net/tls/tls_server.h"
+#include "net/tls/tls_upstream.h"
 #include "node/observe/access_log.h"
-#include "node/proxy/exchange/badge.h"
+#include "node/proxy/exchange/client_cert.h"
 #include "pki/certificate.h"
 #include "pki/key.h"
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -16,7 +16,7 @@ static EVP_PKEY *key;
 static X509 *ca, *client_certificate;
 static struct chain chain;
 static struct buffer ca_pem;
-static struct tls_serve *serve;
+static struct tls_server *serve;
 static struct origin origin;
 static struct gateway gateway;
 static SSL_CTX *anybody, *known;
@@ -24,13 +24,14 @@ static struct buffer own_pem;
 
 /* Upstream tests: a gateway in front, that calls `gateway` by TLS. */
 static struct gateway front;
-static struct tls_dial *dialled;
+static struct tls_upstream *dialled;
 
-static void put_tls(struct snapshot *snapshot)
+static void put_tls(struct runtime_config *runtime)
 {
-    for (uint32_t i = 0; i < snapshot_listener_count(snapshot); i++) {
-        const struct snapshot_listener *listener = snapshot_listener_at(snapshot, i);
-        ((struct snapshot_listener *)(uintptr_t)listener)->tls = serve;
+    for (uint32_t i = 0; i < runtime_config_listener_count(runtime); i++) {
+        const struct runtime_config_listener *listener =
+            runtime_config_listener_at(runtime, i);
+        ((struct runtime_config_listener *)(uintptr_t)listener)->tls = serve;
     }
 }
 
@@ -43,13 +44,13 @@ static int set_up_all(void **state)
     (void)state;
     identity_make_cluster_id(admin.cluster_id);
     assert_int_equal(key_generate(&key, &err), GW_OK);
-    assert_int_equal(
-        certificate_make_ca(key, admin.cluster_id, instant_wall_ms(), &ca, &err), GW_OK);
-    assert_int_equal(certificate_sign(ca, key, key, &admin, NULL, 0, instant_wall_ms(),
+    assert_int_equal(certificate_make_ca(key, admin.cluster_id, time_wall_ms(), &ca, &err),
+                     GW_OK);
+    assert_int_equal(certificate_sign(ca, key, key, &admin, NULL, 0, time_wall_ms(),
                                       &client_certificate, &err),
                      GW_OK);
     assert_int_equal(certificate_self_signed(key, &(struct certificate_names){names, 2}, 10,
-                                             instant_wall_ms(), &own, &err),
+                                             time_wall_ms(), &own, &err),
                      GW_OK);
     buffer_init(&own_pem, 0);
     assert_int_equal(certificate_to_pem(own, &own_pem, &err), GW_OK);
@@ -57,15 +58,15 @@ static int set_up_all(void **state)
     certificate_free(own);
     buffer_init(&ca_pem, 0);
     assert_int_equal(certificate_to_pem(ca, &ca_pem, &err), GW_OK);
-    struct tls_serve_certificate certificate = {.chain = &chain, .key = key};
-    struct tls_serve_config config = {.certificates = &certificate,
-                                      .certificate_count = 1,
-                                      .client = TLS_SERVE_CLIENT_OPTIONAL,
-                                      .client_ca = buffer_slice(&ca_pem),
-                                      .protocols = {"http/1.1", NULL}};
+    struct tls_server_certificate certificate = {.chain = &chain, .key = key};
+    struct tls_server_config config = {.certificates = &certificate,
+                                       .certificate_count = 1,
+                                       .client = TLS_SERVER_CLIENT_OPTIONAL,
+                                       .client_ca = buffer_slice(&ca_pem),
+                                       .protocols = {"http/1.1", NULL}};
     memset(&config.tickets.secrets[0], 7, sizeof config.tickets.secrets[0]);
     config.tickets.count = 1;
-    assert_int_equal(tls_serve_new(&config, &serve, &err), GW_OK);
+    assert_int_equal(tls_server_new(&config, &serve, &err), GW_OK);
     anybody = SSL_CTX_new(TLS_client_method());
     known = SSL_CTX_new(TLS_client_method());
     SSL_CTX_use_certificate(known, client_certificate);
@@ -79,7 +80,7 @@ static int tear_down_all(void **state)
     (void)state;
     SSL_CTX_free(anybody);
     SSL_CTX_free(known);
-    tls_serve_unref(serve);
+    tls_server_unref(serve);
     chain_deinit(&chain);
     buffer_deinit(&ca_pem);
     buffer_deinit(&own_pem);
@@ -154,7 +155,7 @@ static bool says(const char *answer, const char *text)
     return strcasestr(answer, text) != NULL;
 }
 
-static void a_call_by_tls_is_answered(void **state)
+static void a_request_by_tls_is_answered(void **state)
 {
     (void)state;
     char *answer = ask_tls(anybody, "a.example", ASK("a.example", "/head", ""));
@@ -179,7 +180,7 @@ static void large_answers_come_whole(void **state)
     free(answer);
 }
 
-static void many_calls_share_a_connection(void **state)
+static void many_requests_share_a_connection(void **state)
 {
     char bytes[4096];
     int fd;
@@ -281,7 +282,7 @@ static SSL_CTX *client_named(const char *name)
     identity_make_cluster_id(identity.cluster_id);
     snprintf(identity.name, sizeof identity.name, "%s", name);
     assert_int_equal(
-        certificate_sign(ca, key, key, &identity, NULL, 0, instant_wall_ms(), &x, &err),
+        certificate_sign(ca, key, key, &identity, NULL, 0, time_wall_ms(), &x, &err),
         GW_OK);
     SSL_CTX_use_certificate(client, x);
     SSL_CTX_use_PrivateKey(client, key);
@@ -316,7 +317,7 @@ static void a_split_goes_by_the_certificate(void **state)
     assert_in_range(on_first, 1, 23); /* all of one address */
 }
 
-static void a_certificate_says_who_calls(void **state)
+static void a_certificate_says_who_requests(void **state)
 {
     static const struct {
         const char *consumer, *names, *is, *disabled;
@@ -331,10 +332,10 @@ static void a_certificate_says_who_calls(void **state)
     char route[512], yaml[8192], uri[200];
 
     (void)state;
-    struct badge *badge = badge_new(client_certificate);
-    assert_int_equal(badge->name_count, 1);
-    snprintf(uri, sizeof uri, "\"%.*s\"", SLICE_ARG(badge->names[0].text));
-    badge_free(badge);
+    struct client_cert *client_cert = client_cert_new(client_certificate);
+    assert_int_equal(client_cert->name_count, 1);
+    snprintf(uri, sizeof uri, "\"%.*s\"", SLICE_ARG(client_cert->names[0].text));
+    client_cert_free(client_cert);
     for (unsigned i = 0; i < sizeof cases / sizeof *cases; i++) {
         snprintf(route, sizeof route, ", service: one, auth: {clientCert: {consumer: %s}}",
                  cases[i].consumer);
@@ -461,10 +462,10 @@ static void a_client_that_cuts_its_request_is_not_served(void **state)
 
 /* ---- towards upstreams ---- */
 
-static void put_dial(struct snapshot *snapshot)
+static void put_dial(struct runtime_config *runtime)
 {
-    for (uint32_t i = 0; i < snapshot_service_count(snapshot); i++) {
-        const struct target_service *service = snapshot_service_at(snapshot, i);
+    for (uint32_t i = 0; i < runtime_config_service_count(runtime); i++) {
+        const struct target_service *service = runtime_config_service_at(runtime, i);
         ((struct target_service *)(uintptr_t)service)->tls = dialled;
     }
 }
@@ -485,17 +486,17 @@ static const char *front_yaml(void)
     return yaml;
 }
 
-static void dial_by(struct tls_dial_config config)
+static void dial_by(struct tls_upstream_config config)
 {
-    tls_dial_unref(dialled);
+    tls_upstream_unref(dialled);
     dialled = NULL;
-    assert_int_equal(tls_dial_new(&config, &dialled, &err), GW_OK);
+    assert_int_equal(tls_upstream_new(&config, &dialled, &err), GW_OK);
 }
 
-static struct tls_dial_config good(void)
+static struct tls_upstream_config good(void)
 {
-    return (struct tls_dial_config){.ca = buffer_slice(&own_pem),
-                                    .sni = SLICE("a.example")};
+    return (struct tls_upstream_config){.ca = buffer_slice(&own_pem),
+                                        .sni = SLICE("a.example")};
 }
 
 static int set_up_front(void **state)
@@ -510,7 +511,7 @@ static int set_up_front(void **state)
 static int tear_down_front(void **state)
 {
     gateway_stop(&front);
-    tls_dial_unref(dialled);
+    tls_upstream_unref(dialled);
     dialled = NULL;
     gateway_patch = put_tls;
     return tear_down(state);
@@ -590,7 +591,7 @@ static void fails_by_tls(void)
 
 static void an_upstream_nobody_vouches_for_is_not_called(void **state)
 {
-    struct tls_dial_config config = good();
+    struct tls_upstream_config config = good();
 
     (void)state;
     /* The kept connection was verified by other rules: it is not used either. */
@@ -606,23 +607,23 @@ static void an_upstream_nobody_vouches_for_is_not_called(void **state)
 
 static void an_upstream_of_another_name_is_not_called(void **state)
 {
-    struct tls_dial_config config = good();
+    struct tls_upstream_config config = good();
 
     (void)state;
     config.sni = (struct slice){NULL, 0}; /* 127.0.0.1 is not in it */
     dial_by(config);
     gateway_publish(&front, plain_yaml(gateway.port), 2);
     fails_by_tls();
-    config.verify = TLS_DIAL_CHAIN;
+    config.verify = TLS_UPSTREAM_CHAIN;
     dial_by(config);
     gateway_publish(&front, plain_yaml(gateway.port), 3);
     assert_int_equal(ask_status(front.port, GET("/head")), 200);
 }
 
 /* The upstream serves by this, from now on. */
-static void serve_by(struct tls_serve *by)
+static void serve_by(struct tls_server *by)
 {
-    struct tls_serve *usual = serve;
+    struct tls_server *usual = serve;
 
     serve = by;
     gateway_patch = put_tls;
@@ -634,10 +635,10 @@ static void serve_by(struct tls_serve *by)
 static void an_upstream_whose_certificate_has_expired_is_not_called(void **state)
 {
     struct slice name = SLICE("a.example");
-    const uint64_t long_ago_ms = instant_wall_ms() - UINT64_C(20) * 24 * 3600 * 1000;
-    struct tls_dial_config config = good();
+    const uint64_t long_ago_ms = time_wall_ms() - UINT64_C(20) * 24 * 3600 * 1000;
+    struct tls_upstream_config config = good();
     struct chain old_chain = {{NULL}, 0};
-    struct tls_serve *old;
+    struct tls_server *old;
     struct buffer pem;
     X509 *x;
 
@@ -649,21 +650,21 @@ static void an_upstream_whose_certificate_has_expired_is_not_called(void **state
     assert_int_equal(certificate_to_pem(x, &pem, &err), GW_OK);
     assert_int_equal(chain_from_pem(buffer_slice(&pem), &old_chain, &err), GW_OK);
     certificate_free(x);
-    struct tls_serve_certificate certificate = {.chain = &old_chain, .key = key};
-    struct tls_serve_config serves = {.certificates = &certificate,
-                                      .certificate_count = 1,
-                                      .protocols = {"http/1.1", NULL}};
-    assert_int_equal(tls_serve_new(&serves, &old, &err), GW_OK);
+    struct tls_server_certificate certificate = {.chain = &old_chain, .key = key};
+    struct tls_server_config serves = {.certificates = &certificate,
+                                       .certificate_count = 1,
+                                       .protocols = {"http/1.1", NULL}};
+    assert_int_equal(tls_server_new(&serves, &old, &err), GW_OK);
     serve_by(old);
     config.ca = buffer_slice(&pem);
     dial_by(config);
     gateway_publish(&front, plain_yaml(gateway.port), 2);
     fails_by_tls();
-    config.verify = TLS_DIAL_NONE;
+    config.verify = TLS_UPSTREAM_NONE;
     dial_by(config);
     gateway_publish(&front, plain_yaml(gateway.port), 3);
     assert_int_equal(ask_status(front.port, GET("/head")), 200);
-    tls_serve_unref(old);
+    tls_server_unref(old);
     chain_deinit(&old_chain);
     buffer_deinit(&pem);
 }
@@ -681,21 +682,21 @@ static struct chain shown_chain(X509 *x)
 }
 
 /* By TLS 1.3 the upstream says no after our side of the handshake is over. */
-static void an_upstream_that_asks_who_calls_is_told(void **state)
+static void an_upstream_that_asks_who_requests_is_told(void **state)
 {
-    struct tls_serve_certificate certificate = {.chain = &chain, .key = key};
-    struct tls_serve_config serves = {.certificates = &certificate,
-                                      .certificate_count = 1,
-                                      .client = TLS_SERVE_CLIENT_REQUIRED,
-                                      .client_ca = buffer_slice(&ca_pem),
-                                      .protocols = {"http/1.1", NULL}};
-    struct tls_dial_config config = good();
+    struct tls_server_certificate certificate = {.chain = &chain, .key = key};
+    struct tls_server_config serves = {.certificates = &certificate,
+                                       .certificate_count = 1,
+                                       .client = TLS_SERVER_CLIENT_REQUIRED,
+                                       .client_ca = buffer_slice(&ca_pem),
+                                       .protocols = {"http/1.1", NULL}};
+    struct tls_upstream_config config = good();
     struct chain right = shown_chain(client_certificate), wrong = chain;
-    struct tls_serve *strict;
+    struct tls_server *strict;
     uint64_t revision = 2;
 
     (void)state;
-    assert_int_equal(tls_serve_new(&serves, &strict, &err), GW_OK);
+    assert_int_equal(tls_server_new(&serves, &strict, &err), GW_OK);
     serve_by(strict);
     dial_by(config); /* shows none */
     gateway_publish(&front, plain_yaml(gateway.port), revision++);
@@ -714,7 +715,7 @@ static void an_upstream_that_asks_who_calls_is_told(void **state)
     assert_non_null(strcasestr(answer.body, "ann"));
     answer_free(&answer);
     chain_deinit(&right);
-    tls_serve_unref(strict);
+    tls_server_unref(strict);
 }
 
 static void an_upstream_that_speaks_no_tls_is_not_called(void **state)
@@ -735,8 +736,8 @@ static void an_upstream_that_speaks_no_tls_is_not_called(void **state)
 static void what_cannot_be_dialled_is_told(void **state)
 {
     (void)state;
-    tls_dial_unref(dialled);
-    dialled = tls_dial_new_failed("ca: no such file");
+    tls_upstream_unref(dialled);
+    dialled = tls_upstream_new_failed("ca: no such file");
     gateway_publish(&front, plain_yaml(gateway.port), 2);
     fails_by_tls();
 }
@@ -763,14 +764,14 @@ int main(void)
 #define FRONT(name) cmocka_unit_test_setup_teardown(name, set_up_front, tear_down_front)
 #define STORY(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        STORY(a_call_by_tls_is_answered),
+        STORY(a_request_by_tls_is_answered),
         STORY(large_answers_come_whole),
-        STORY(many_calls_share_a_connection),
+        STORY(many_requests_share_a_connection),
         STORY(who_shows_a_certificate_is_named_to_the_upstream),
         STORY(what_a_client_says_of_its_certificate_is_dropped),
         STORY(policies_go_by_the_certificate),
         STORY(a_split_goes_by_the_certificate),
-        STORY(a_certificate_says_who_calls),
+        STORY(a_certificate_says_who_requests),
         STORY(a_name_that_the_certificate_is_not_for_is_misdirected),
         STORY(plain_text_is_not_answered),
         STORY(an_address_begins_no_more_handshakes_than_it_may),
@@ -782,7 +783,7 @@ int main(void)
         FRONT(an_upstream_nobody_vouches_for_is_not_called),
         FRONT(an_upstream_of_another_name_is_not_called),
         FRONT(an_upstream_whose_certificate_has_expired_is_not_called),
-        FRONT(an_upstream_that_asks_who_calls_is_told),
+        FRONT(an_upstream_that_asks_who_requests_is_told),
         FRONT(an_upstream_that_speaks_no_tls_is_not_called),
         FRONT(what_cannot_be_dialled_is_told),
     };

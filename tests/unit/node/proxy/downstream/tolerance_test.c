@@ -1,9 +1,9 @@
 /* Malformed upstream responses: what the client receives, and whether the upstream
  * connection is reused. Also the end of an HTTP/2 request. The test plays the upstream. */
-#include "net/tls/tls_dial.h"
+#include "net/tls/tls_upstream.h"
 #include "pki/certificate.h"
 #include "pki/key.h"
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 #include "tests/unit/node/proxy/h2_guest.h"
 
 #include <openssl/ssl.h>
@@ -17,7 +17,7 @@
 
 static struct gateway gateway;
 static int server = -1;
-static struct tls_dial *tls;
+static struct tls_upstream *tls;
 
 static void start(const char *protocol)
 {
@@ -41,7 +41,7 @@ static int tear_down(void **state)
     (void)state;
     gateway_stop(&gateway);
     close(server);
-    tls_dial_unref(tls);
+    tls_upstream_unref(tls);
     tls = NULL;
     return 0;
 }
@@ -171,9 +171,9 @@ static void a_response_whose_end_is_unknown_is_rejected(void **state)
     }
 }
 
-static void use_tls(struct snapshot *snapshot)
+static void use_tls(struct runtime_config *runtime)
 {
-    ((struct target_service *)(uintptr_t)snapshot_service_at(snapshot, 0))->tls = tls;
+    ((struct target_service *)(uintptr_t)runtime_config_service_at(runtime, 0))->tls = tls;
 }
 
 static SSL_CTX *new_server_context(void)
@@ -185,7 +185,7 @@ static SSL_CTX *new_server_context(void)
     X509 *certificate;
     assert_int_equal(key_generate(&key, &err), GW_OK);
     assert_int_equal(certificate_self_signed(key, &(struct certificate_names){&name, 1}, 10,
-                                             instant_wall_ms(), &certificate, &err),
+                                             time_wall_ms(), &certificate, &err),
                      GW_OK);
     SSL_CTX_use_certificate(context, certificate);
     SSL_CTX_use_PrivateKey(context, key);
@@ -210,7 +210,8 @@ static void a_close_without_close_notify_ends_only_a_close_delimited_body(void *
     struct error err;
     (void)state;
     assert_int_equal(
-        tls_dial_new(&(struct tls_dial_config){.verify = TLS_DIAL_NONE}, &tls, &err),
+        tls_upstream_new(&(struct tls_upstream_config){.verify = TLS_UPSTREAM_NONE}, &tls,
+                         &err),
         GW_OK);
     gateway_patch = use_tls;
     start("http/1.1");

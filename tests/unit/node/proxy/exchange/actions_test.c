@@ -1,8 +1,8 @@
 /* What a route does besides passing a call on: other origins, closed for work, a way
  * out when the service is gone, copies for a second service. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
-#include "node/proxy/worker/core.h"
+#include "node/proxy/worker/worker_internal.h"
 
 #include <zlib.h>
 
@@ -50,7 +50,7 @@ static const char *yaml_of(const char *route)
     "OPTIONS /x HTTP/1.1\r\nHost: a\r\nOrigin: " origin \
     "\r\nAccess-Control-Request-Method: PUT\r\n\r\n"
 
-static void a_preflight_is_answered_for_the_call_it_asks_for(void **state)
+static void a_preflight_is_answered_for_the_request_it_asks_for(void **state)
 {
     struct answer answer;
     (void)state;
@@ -231,7 +231,7 @@ static void another_service_helps_out(void **state)
     gateway_stop(&gateway);
 }
 
-static void a_route_has_an_answer_of_its_own(void **state)
+static void a_route_has_a_response_of_its_own(void **state)
 {
     struct answer answer;
     (void)state;
@@ -650,7 +650,7 @@ static void a_route_may_go_by_a_pattern_in_the_query(void **state)
     gateway_stop(&gateway);
 }
 
-static void the_cluster_says_how_long_calls_take_and_what_is_told_of_them(void **state)
+static void the_cluster_says_how_long_requests_take_and_what_is_told_of_them(void **state)
 {
     struct answer answer;
     (void)state;
@@ -659,10 +659,10 @@ static void the_cluster_says_how_long_calls_take_and_what_is_told_of_them(void *
                           "Cluster\nmetadata: {name: test}\n"
                           "spec: {defaults: {timeout: 300ms}, reasonHeader: false, "
                           "telemetry: {metrics: {endpointLabel: false}}}\n"));
-    uint64_t begun_ms = instant_monotonic_ms();
+    uint64_t begun_ms = time_monotonic_ms();
     ask(gateway.port, GET("/hang"), &answer);
     assert_int_equal(answer.status, 504);
-    assert_in_range(instant_monotonic_ms() - begun_ms, 250, 10000); /* else 60 s */
+    assert_in_range(time_monotonic_ms() - begun_ms, 250, 10000); /* else 60 s */
     assert_header(&answer, "gw-reason", NULL);
     answer_free(&answer);
     eventually(gateway_metric(&gateway, "gw_upstream_requests_total{service=\"first\","
@@ -673,12 +673,12 @@ static void the_cluster_says_how_long_calls_take_and_what_is_told_of_them(void *
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_preflight_is_answered_for_the_call_it_asks_for),
+        cmocka_unit_test(a_preflight_is_answered_for_the_request_it_asks_for),
         cmocka_unit_test(answers_may_be_read_by_allowed_origins),
         cmocka_unit_test(what_a_client_says_stays_in_its_segment),
         cmocka_unit_test(a_closed_route_says_when_to_come_back),
         cmocka_unit_test(another_service_helps_out),
-        cmocka_unit_test(a_route_has_an_answer_of_its_own),
+        cmocka_unit_test(a_route_has_a_response_of_its_own),
         cmocka_unit_test(values_in_a_body_are_quoted_by_its_type),
         cmocka_unit_test(a_copy_goes_to_the_mirror),
         cmocka_unit_test(whatever_the_mirror_does_the_client_is_served),
@@ -692,7 +692,7 @@ int main(void)
         cmocka_unit_test(a_warm_worker_makes_nothing_new),
         cmocka_unit_test(the_policy_says_what_is_compressed_and_how),
         cmocka_unit_test(a_route_may_go_by_a_pattern_in_the_query),
-        cmocka_unit_test(the_cluster_says_how_long_calls_take_and_what_is_told_of_them),
+        cmocka_unit_test(the_cluster_says_how_long_requests_take_and_what_is_told_of_them),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -1,6 +1,6 @@
 /* Large bodies both ways: all bytes, in order, and no more of them in memory than
  * the sockets' own buffers and one read. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 static struct origin origin;
 static struct gateway gateway;

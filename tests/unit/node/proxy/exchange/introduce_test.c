@@ -1,6 +1,6 @@
 /* Service.proxyProtocol: what an endpoint is told of whose connection it gets, before
  * anything else; and that no connection of one client serves another. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 static struct gateway gateway;
 static int server = -1;
@@ -332,20 +332,20 @@ static void a_copy_has_a_connection_for_itself(void **state)
 static void a_connection_of_http2_is_one_client_s_too(void **state)
 {
     static const char preface[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
-    struct visitor visitors[2];
+    struct visitor tcp_server[2];
     int fds[2];
     char rest[256];
     (void)state;
     publish_http(", proxyProtocol: v1, protocol: h2", "");
     for (int i = 0; i < 2; i++) {
-        visitor_open(&visitors[i], gateway.port);
-        send_get(&visitors[i], "/");
+        visitor_open(&tcp_server[i], gateway.port);
+        send_get(&tcp_server[i], "/");
         fds[i] = accept_one(); /* though the other has room */
-        expect_told(fds[i], &visitors[i]);
+        expect_told(fds[i], &tcp_server[i]);
         expect(fds[i], preface, sizeof preface - 1);
     }
     for (int i = 0; i < 2; i++) {
-        visitor_close(&visitors[i]);
+        visitor_close(&tcp_server[i]);
         while (TEMP_FAILURE_RETRY(read(fds[i], rest, sizeof rest)) > 0)
             continue; /* its request, and the end */
         close(fds[i]);

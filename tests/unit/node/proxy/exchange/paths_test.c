@@ -1,8 +1,8 @@
 /* The path that an upstream gets, and the paths that are rejected (docs/PATHS.md). */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include "base/rng.h"
-#include "node/snapshot/request_path.h"
+#include "node/runtime_config/request_path.h"
 #include "tests/unit/node/proxy/spy.h"
 
 #define ROUTE(name, spec) \
@@ -429,13 +429,13 @@ static void model_read(char *path, unsigned server)
         memmove(at, at + 1, strlen(at));
 }
 
-static const struct plan *plan_for(const struct snapshot *snapshot,
+static const struct plan *plan_for(const struct runtime_config *runtime,
                                    struct route_query query, const char *path)
 {
     uint32_t allowed;
 
     query.path = slice_from_string(path);
-    return snapshot_plan(snapshot, &query, &allowed);
+    return runtime_config_plan(runtime, &query, &allowed);
 }
 
 static bool is_allowed(const struct plan *plan, struct slice path, struct arena *arena)
@@ -454,7 +454,7 @@ static void no_server_reads_a_forwarded_path_as_another_route_or_rule(void **sta
                                          ".",   "..",   "%2e", "%2f", "%5C", "\\", ":",
                                          "%3A", ".png", "/c",  "/c",  "\xe9"};
     const struct http_message message = {.method = HTTP_METHOD_GET};
-    struct snapshot *snapshot = gateway_compile(
+    struct runtime_config *runtime = gateway_compile(
         &gateway,
         yaml_of(
             "",
@@ -486,9 +486,9 @@ static void no_server_reads_a_forwarded_path_as_another_route_or_rule(void **sta
                                  pieces[rng_next(&rng) % (sizeof pieces / sizeof *pieces)]);
         if (request_path_parse(&query, slice_of(raw, size), &arena) != GW_OK)
             continue;
-        const struct plan *plan = snapshot_plan(snapshot, &query, &allowed);
+        const struct plan *plan = runtime_config_plan(runtime, &query, &allowed);
         const size_t before = route_query_sent_path(&query).size;
-        if (request_path_check(snapshot, &query, plan, &arena) != GW_OK ||
+        if (request_path_check(runtime, &query, plan, &arena) != GW_OK ||
             !is_allowed(plan, query.path, &arena)) {
             rejected++;
             continue;
@@ -501,7 +501,7 @@ static void no_server_reads_a_forwarded_path_as_another_route_or_rule(void **sta
             const bool is_denied =
                 strcmp(read, "/c/c") == 0 || strncmp(read, "/c/c/", 5) == 0;
             const struct slice text = slice_from_string(read);
-            if (plan_for(snapshot, query, read) != plan || is_denied ||
+            if (plan_for(runtime, query, read) != plan || is_denied ||
                 strstr(read, "/../") != NULL || strstr(read, "/./") != NULL ||
                 slice_ends_with(text, SLICE("/..")) || slice_ends_with(text, SLICE("/.")))
                 fail_msg("'%s' is forwarded, and server %u reads '%s'", raw, server, read);
@@ -509,7 +509,7 @@ static void no_server_reads_a_forwarded_path_as_another_route_or_rule(void **sta
     }
     assert_true(forwarded > 5000 && rejected > 500 && merged > 200);
     arena_deinit(&arena);
-    snapshot_unref(snapshot);
+    runtime_config_unref(runtime);
 }
 
 static int set_up(void **state)

@@ -1,6 +1,6 @@
 /* What an application learns about the URL that its client used, and how its redirects are
  * mapped back to that URL. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #define TRUSTING ", trustedProxies: [127.0.0.0/8]"
 #define STRIP    "match: {path: {prefix: /app}}, rewrite: {prefix: /"

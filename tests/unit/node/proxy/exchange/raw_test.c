@@ -1,6 +1,6 @@
 /* Listeners of mode tcp: bytes both ways as they are, ends of either side, endpoints
  * that are not there, limits, silence, and whose connection it was. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include <poll.h>
 

@@ -1,5 +1,5 @@
 /* Service.bufferRequests: the upstream gets complete requests with Content-Length. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 #include "tests/unit/node/proxy/h2_guest.h"
 
 #include "node/proxy/exchange/request_buffer.h"

@@ -1,6 +1,6 @@
 /* Requests and their answers through a worker: framing, order, forwarding,
  * refusals. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 static struct origin origin;
 static struct gateway gateway;
@@ -461,7 +461,7 @@ static void what_an_upstream_does_wrong_is_named(void **state)
     answer_free(&answer);
 }
 
-static void bytes_behind_an_answer_never_become_the_next(void **state)
+static void bytes_behind_a_response_never_become_the_next(void **state)
 {
     struct visitor visitor;
     struct answer answer;
@@ -501,7 +501,7 @@ static void an_early_response_keeps_the_connection(void **state)
     visitor_close(&visitor);
 }
 
-static void half_a_close_still_gets_the_answer(void **state)
+static void half_a_close_still_gets_the_response(void **state)
 {
     struct visitor visitor;
     struct answer answer;
@@ -516,7 +516,7 @@ static void half_a_close_still_gets_the_answer(void **state)
     visitor_close(&visitor);
 }
 
-static void above_the_limit_of_connections_the_answer_is_503(void **state)
+static void above_the_limit_of_connections_the_response_is_503(void **state)
 {
     int fds[50];
     struct answer answer;
@@ -555,10 +555,10 @@ int main(void)
         cmocka_unit_test(a_service_without_endpoints_gets_503),
         cmocka_unit_test(respond_and_redirect_answer_without_an_upstream),
         cmocka_unit_test(what_an_upstream_does_wrong_is_named),
-        cmocka_unit_test(bytes_behind_an_answer_never_become_the_next),
+        cmocka_unit_test(bytes_behind_a_response_never_become_the_next),
         cmocka_unit_test(an_early_response_keeps_the_connection),
-        cmocka_unit_test(half_a_close_still_gets_the_answer),
-        cmocka_unit_test(above_the_limit_of_connections_the_answer_is_503),
+        cmocka_unit_test(half_a_close_still_gets_the_response),
+        cmocka_unit_test(above_the_limit_of_connections_the_response_is_503),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -1,6 +1,6 @@
 /* Which calls a Route takes, and where it sends them: from its YAML to what a client sees.
  * Of precedence among many: snapshot/router_test.c. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 static struct origin one, two;
 static struct gateway gateway;
@@ -140,7 +140,7 @@ static void assert_answered_by(const char *request, const char *upstream)
     answer_free(&answer);
 }
 
-static void a_call_goes_to_the_service_of_its_route(void **state)
+static void a_request_goes_to_the_service_of_its_route(void **state)
 {
     (void)state;
     serve(ROUTE("all", "service: one")
@@ -228,7 +228,7 @@ int main(void)
         cmocka_unit_test(a_route_goes_by_headers),
         cmocka_unit_test(a_route_goes_by_the_query),
         cmocka_unit_test(a_route_goes_by_the_listener),
-        cmocka_unit_test(a_call_goes_to_the_service_of_its_route),
+        cmocka_unit_test(a_request_goes_to_the_service_of_its_route),
         cmocka_unit_test(priority_outranks_the_better_match),
         cmocka_unit_test(a_redirect_changes_each_part_that_it_names),
         cmocka_unit_test(an_https_redirect_outranks_routes_for_its_hosts),

@@ -1,6 +1,6 @@
 /* The finer points of HTTP/1.1 on the way through: interim answers, expectations,
  * trailers, half-closed and impatient peers. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 static struct origin origin;
 static struct gateway gateway;
@@ -155,7 +155,7 @@ static void who_stops_sending_at_a_refusal_gets_all_of_it(void **state)
     visitor_close(&visitor);
 }
 
-static void trailers_of_an_answer_reach_who_wants_them(void **state)
+static void trailers_of_a_response_reach_who_wants_them(void **state)
 {
     struct visitor visitor;
     struct answer answer;
@@ -243,7 +243,7 @@ int main(void)
         cmocka_unit_test(a_refusal_comes_instead_of_100),
         cmocka_unit_test(an_early_answer_reaches_a_client_that_still_sends),
         cmocka_unit_test(who_stops_sending_at_a_refusal_gets_all_of_it),
-        cmocka_unit_test(trailers_of_an_answer_reach_who_wants_them),
+        cmocka_unit_test(trailers_of_a_response_reach_who_wants_them),
         cmocka_unit_test(trailers_of_a_request_reach_the_upstream_but_what_is_removed),
         cmocka_unit_test(a_client_that_ended_its_side_gets_all_answers),
         cmocka_unit_test(options_of_the_server_are_the_gateway_s),

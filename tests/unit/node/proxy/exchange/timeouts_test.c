@@ -1,8 +1,8 @@
 /* Timeouts, slow readers and clients that close. The test plays the upstream itself, on the
  * socket `listening`. Times are short; tests/unit/model checks the defaults by value. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
-#include "node/snapshot/snapshot_private.h"
+#include "node/runtime_config/runtime_config_internal.h"
 #include "tests/unit/node/proxy/h2_guest.h"
 #include "tests/unit/node/proxy/h2_origin.h"
 
@@ -81,9 +81,9 @@ static void start(const char *limits, const char *route)
     start_with(limits, service_at(port_of(listening), ""), route);
 }
 
-static void shorten_defaults(struct snapshot *snapshot)
+static void shorten_defaults(struct runtime_config *runtime)
 {
-    struct plan *plan = &snapshot->plans[0];
+    struct plan *plan = &runtime->plans[0];
 
     if (plan->progress.is_idle_default)
         plan->idle_ms = LIMIT_MS;
@@ -418,8 +418,8 @@ static void an_oversized_body_is_discarded_for_as_long_as_the_listener_lingers(v
     start("bodyBytes: 1KiB, linger: 3s", "");
     write_text(client.fd, POST(1000000));
     assert_true(keeps_sending(20));
-    const uint64_t until_ms = instant_monotonic_ms() + 1800; /* past CLIENT_LINGER_MS */
-    while (instant_monotonic_ms() < until_ms)
+    const uint64_t until_ms = time_monotonic_ms() + 1800; /* past CLIENT_LINGER_MS */
+    while (time_monotonic_ms() < until_ms)
         assert_true(keeps_sending(1));
     expect(413, "body_too_large");
     assert_false(keeps_sending(WAIT_S * 1000 / STEP_MS));

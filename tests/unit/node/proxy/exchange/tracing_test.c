@@ -1,5 +1,5 @@
 /* Whose trace a call belongs to, and what is told of it. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include "node/observe/spans.h"
 
@@ -140,7 +140,7 @@ static void a_policy_has_the_last_word_on_the_header(void **state)
     gateway_stop(&gateway);
 }
 
-static void the_sample_says_how_many_calls_are_traced(void **state)
+static void the_sample_says_how_many_requests_are_traced(void **state)
 {
     (void)state;
     gateway_start(&gateway, yaml_of("sample: \"100%\"", "service: good"));
@@ -202,7 +202,7 @@ int main(void)
         cmocka_unit_test(a_hedge_is_a_span_and_a_parent_of_its_own),
         cmocka_unit_test(a_doubtful_parent_is_none),
         cmocka_unit_test(a_policy_has_the_last_word_on_the_header),
-        cmocka_unit_test(the_sample_says_how_many_calls_are_traced),
+        cmocka_unit_test(the_sample_says_how_many_requests_are_traced),
         cmocka_unit_test(where_parents_are_ignored_every_trace_begins_here),
         cmocka_unit_test(a_route_may_have_a_sample_of_its_own),
         cmocka_unit_test(strangers_get_so_many_traces_and_no_more),

@@ -1,6 +1,6 @@
 /* Upgrades: what becomes a tunnel and what does not, both ways, with back-pressure,
  * ends on either side, and silence. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 static struct origin origin;
 static struct gateway gateway;
@@ -123,12 +123,12 @@ static void megabytes_pass_while_either_side_is_slow(void **state)
     fcntl(visitor.fd, F_SETFL, O_NONBLOCK);
     memset(data, 'y', sizeof data);
     size_t sent = 0;
-    uint64_t stuck_ms = instant_monotonic_ms();
-    while (instant_monotonic_ms() - stuck_ms < 200) {
+    uint64_t stuck_ms = time_monotonic_ms();
+    while (time_monotonic_ms() - stuck_ms < 200) {
         ssize_t n = send(visitor.fd, data, sizeof data, MSG_NOSIGNAL);
         if (n > 0) {
             sent += (size_t)n;
-            stuck_ms = instant_monotonic_ms();
+            stuck_ms = time_monotonic_ms();
         }
     }
     assert_true(sent > 0 && sent < (size_t)64 << 20); /* the sockets' buffers, no more */
@@ -163,12 +163,12 @@ static void silence_ends_a_tunnel(void **state)
     expect_bytes(&visitor, "hello");
     for (int i = 0; i < 3; i++) { /* what speaks is not silent */
         usleep(400000);
-        begun_ms = instant_monotonic_ms();
+        begun_ms = time_monotonic_ms();
         write_text(visitor.fd, "x");
         expect_bytes(&visitor, "x");
     }
     assert_true(visitor_is_closed(&visitor));
-    uint64_t took_ms = instant_monotonic_ms() - begun_ms;
+    uint64_t took_ms = time_monotonic_ms() - begun_ms;
     assert_true(took_ms >= 950 && took_ms < 5000);
     visitor_close(&visitor);
 }

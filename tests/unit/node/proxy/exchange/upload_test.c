@@ -1,6 +1,6 @@
 /* The rest of a request body after an early response. The test plays the HTTP/1 upstream
  * itself, on the socket `upstream`. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include "node/proxy/downstream/acceptor.h"
 #include "tests/unit/node/proxy/h2_guest.h"

@@ -1,5 +1,5 @@
 /* Endpoints given by a name with several addresses, and by a UNIX socket. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include "net/socket/address.h"
 #include "tests/lib/hosts.h"

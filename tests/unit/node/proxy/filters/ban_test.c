@@ -1,7 +1,7 @@
 /* Whom a worker hands over to be banned. What control makes of it: e2e/bans_test.sh. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
-#include "node/policy/limits/ledger.h"
+#include "node/policy/limits/shared_counters.h"
 
 static struct gateway gateway;
 
@@ -21,8 +21,8 @@ static const char *yaml_of(const char *ban)
 static int set_up(void **state)
 {
     (void)state;
-    gateway_ledger = ledger_new();
-    assert_non_null(gateway_ledger);
+    gateway_shared_counters = shared_counters_new();
+    assert_non_null(gateway_shared_counters);
     gateway_start(&gateway, yaml_of("after: 1"));
     return 0;
 }
@@ -31,14 +31,14 @@ static int tear_down(void **state)
 {
     (void)state;
     gateway_stop(&gateway);
-    ledger_free(gateway_ledger);
+    shared_counters_free(gateway_shared_counters);
     return 0;
 }
 
 static bool is_anybody_handed_over(void)
 {
     struct strike strike;
-    return strikes_take(&gateway_ledger->strikes, &strike);
+    return failure_table_take(&gateway_shared_counters->strikes, &strike);
 }
 
 /* One call of his. It is booked behind its answer, and before the connection ends. */
@@ -146,8 +146,8 @@ static bool is_429_counted(const char *limit)
 static void a_429_counts_only_if_the_client_is_over_its_limit(void **state)
 {
     (void)state;
-    gateway_ledger->tokens.is_unattended = true;
-    gateway_ledger->tokens.mode = TOKENS_LEASED;
+    gateway_shared_counters->tokens.is_unattended = true;
+    gateway_shared_counters->tokens.mode = TOKENS_LEASED;
     assert_false(is_429_counted("strict: true"));
     assert_true(is_429_counted("strict: false"));
 }
@@ -157,15 +157,18 @@ static void failures_add_up_within_the_window(void **state)
     static const uint8_t client[4] = {192, 0, 2, 1};
     const uint64_t minute_ms = 60000;
     (void)state;
-    struct snapshot *snapshot =
+    struct runtime_config *runtime =
         gateway_compile(&gateway, yaml_of("after: 2, window: 1h"), 2);
-    const struct ban_plan *ban = snapshot_plan_at(snapshot, 0)->bans;
-    strikes_add(&gateway_ledger->strikes, ban, client, false, 100 * minute_ms);
-    strikes_add(&gateway_ledger->strikes, ban, client, false, 161 * minute_ms);
+    const struct ban_plan *ban = runtime_config_plan_at(runtime, 0)->bans;
+    failure_table_add(&gateway_shared_counters->strikes, ban, client, false,
+                      100 * minute_ms);
+    failure_table_add(&gateway_shared_counters->strikes, ban, client, false,
+                      161 * minute_ms);
     assert_false(is_anybody_handed_over());
-    strikes_add(&gateway_ledger->strikes, ban, client, false, 191 * minute_ms);
+    failure_table_add(&gateway_shared_counters->strikes, ban, client, false,
+                      191 * minute_ms);
     assert_true(is_anybody_handed_over());
-    snapshot_unref(snapshot);
+    runtime_config_unref(runtime);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)

@@ -1,5 +1,5 @@
 /* CORS origin patterns and wildcards, as a browser would evaluate the responses. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 static struct origin upstream;
 static struct gateway gateway;

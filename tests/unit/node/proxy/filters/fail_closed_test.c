@@ -1,8 +1,8 @@
 /* No request gets past a Route or a rule by exhausting a regex, by another spelling, or
  * through a Route that weakens a mandatory Policy. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
-#include "node/policy/limits/ledger.h"
+#include "node/policy/limits/shared_counters.h"
 #include "tests/unit/node/proxy/h2_guest.h"
 #include "tests/unit/node/proxy/one_origin.h"
 
@@ -42,7 +42,7 @@ static void serve(const char *objects)
 static int set_up(void **state)
 {
     (void)state;
-    gateway_ledger = ledger_new();
+    gateway_shared_counters = shared_counters_new();
     gateway_start(&gateway, with_service(PLAIN));
     return 0;
 }
@@ -53,7 +53,7 @@ static int tear_down(void **state)
     answer_free(&answer);
     answer = (struct answer){0};
     gateway_stop(&gateway);
-    ledger_free(gateway_ledger);
+    shared_counters_free(gateway_shared_counters);
     return 0;
 }
 
@@ -318,29 +318,30 @@ static void aliases_of_checked_headers_are_dropped(void **state)
 static void serve_unreviewed(const char *objects)
 {
     const uint64_t revision = gateway.serves + 1;
-    const struct compile_options options = {.revision = revision, .board = gateway.board};
+    const struct compile_options options = {.revision = revision,
+                                            .health_state = gateway.health_state};
     struct source source;
-    struct problems problems;
+    struct diagnostics diagnostics;
     struct change change;
     struct catalog catalog;
-    struct snapshot *snapshot;
+    struct runtime_config *runtime;
     struct error err;
 
     source_init(&source);
-    problems_init(&problems);
+    diagnostics_init(&diagnostics);
     change_init(&change);
     catalog_init(&catalog);
     source_add(&source, SLICE("t.yaml"), slice_from_string(with_service(objects)),
-               &problems);
-    source_decode(&source, &change, &problems);
-    assert_true(!problems_failed(&problems) &&
+               &diagnostics);
+    source_decode(&source, &change, &diagnostics);
+    assert_true(!diagnostics_failed(&diagnostics) &&
                 catalog_apply(&catalog, &change, NULL, NULL));
-    assert_int_equal(snapshot_compile(&catalog, &options, &snapshot, &err), GW_OK);
-    worker_publish(gateway.worker, snapshot, NULL, 0);
+    assert_int_equal(runtime_config_compile(&catalog, &options, &runtime, &err), GW_OK);
+    worker_publish(gateway.worker, runtime, NULL, 0);
     gateway_wait_serves(&gateway, revision);
     catalog_deinit(&catalog);
     change_deinit(&change);
-    problems_deinit(&problems);
+    diagnostics_deinit(&diagnostics);
     source_deinit(&source);
 }
 
@@ -391,7 +392,7 @@ static void a_route_does_not_lift_a_mandatory_ban(void **state)
           DOC("Route", "all", "respond: {status: 403}, addresses: {allow: [0.0.0.0/0]}"));
     /* clang-format on */
     send_with("GET", "/", "X-Forwarded-For: 192.0.2.1\r\n");
-    assert_true(strikes_take(&gateway_ledger->strikes, &strike));
+    assert_true(failure_table_take(&gateway_shared_counters->strikes, &strike));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)

@@ -1,5 +1,5 @@
 /* bcrypt passwords, their cache, and the queue of checks. htpasswd made the hashes. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include "node/proxy/filters/password_check.h"
 #include "pki/password.h"
@@ -136,9 +136,9 @@ static void await_worker(void)
     assert_int_equal(ask_status(gateway.port, GET("/")), 401);
 }
 
-static void guesses_that_fill_the_queue_do_not_lock_out_others(void **state)
+static void login_throttle_that_fill_the_queue_do_not_lock_out_others(void **state)
 {
-    static struct visitor guesses[PASSWORD_QUEUE_MAX + 1], logins[8];
+    static struct visitor login_throttle[PASSWORD_QUEUE_MAX + 1], logins[8];
     unsigned rejected = 0;
     char pair[32];
     (void)state;
@@ -146,7 +146,7 @@ static void guesses_that_fill_the_queue_do_not_lock_out_others(void **state)
     hold_pool();
     for (unsigned i = 0; i <= PASSWORD_QUEUE_MAX; i++) { /* one runs, the others wait */
         snprintf(pair, sizeof pair, "ann:guess %u", i);
-        send_login(&guesses[i], pair, "192.0.2.1");
+        send_login(&login_throttle[i], pair, "192.0.2.1");
         await_worker();
     }
     const int status = log_in("ann:one guess too many");
@@ -158,7 +158,7 @@ static void guesses_that_fill_the_queue_do_not_lock_out_others(void **state)
     for (size_t i = 0; i < 8; i++)
         assert_int_equal(read_status(&logins[i]), 200);
     for (unsigned i = 0; i <= PASSWORD_QUEUE_MAX; i++)
-        rejected += read_status(&guesses[i]) == 503;
+        rejected += read_status(&login_throttle[i]) == 503;
     assert_int_equal(rejected, 1); /* the logins shared one place */
     gateway_stop(&gateway);
 }
@@ -169,7 +169,7 @@ int main(void)
         cmocka_unit_test(every_bcrypt_variant_is_verified),
         cmocka_unit_test(a_changed_or_revoked_password_takes_effect_at_once),
         cmocka_unit_test(a_verified_password_needs_no_hashing),
-        cmocka_unit_test(guesses_that_fill_the_queue_do_not_lock_out_others),
+        cmocka_unit_test(login_throttle_that_fill_the_queue_do_not_lock_out_others),
     };
     setenv("UV_THREADPOOL_SIZE", "4", 1);
     return cmocka_run_group_tests(tests, NULL, NULL);

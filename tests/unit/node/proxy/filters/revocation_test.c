@@ -1,8 +1,8 @@
 /* Revocation of open tunnels, requests and connections. Client certificates are in
  * revocation_tls_test.c. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
-#include "node/policy/banned.h"
+#include "node/policy/ban_set.h"
 #include "tests/unit/node/proxy/h2_guest.h"
 #include "tests/unit/pki/issuer.h"
 
@@ -30,7 +30,7 @@ static struct origin origin;
 static struct gateway gateway;
 static struct issuer issuer, other_issuer;
 static const char *listener; /* fields besides `bind` */
-static struct visitor visitors[4];
+static struct visitor tcp_server[4];
 static unsigned visitor_count;
 
 /* The worker's clock. It stands still at this time unless that is 0. */
@@ -60,7 +60,7 @@ static int tear_down(void **state)
 {
     (void)state;
     while (visitor_count > 0)
-        visitor_close(&visitors[--visitor_count]);
+        visitor_close(&tcp_server[--visitor_count]);
     gateway_stop(&gateway);
     stopped_at_ms = 0;
     origin_stop(&origin);
@@ -108,7 +108,7 @@ static double ended(const char *kind, const char *cause)
 
 static struct visitor *send_request(const char *line, const char *headers)
 {
-    struct visitor *visitor = &visitors[visitor_count++];
+    struct visitor *visitor = &tcp_server[visitor_count++];
     const unsigned before = origin.requests;
 
     visitor_open(visitor, gateway.port);
@@ -189,7 +189,7 @@ static void a_revoked_key_ends_its_tunnel_and_no_other(void **state)
         assert_ends(ann, changes[i][1]);
         assert_echoes(bob);
         eventually(origin.open == 1);
-        visitor_close(&visitors[--visitor_count]);
+        visitor_close(&tcp_server[--visitor_count]);
     }
     assert_true(gateway_metric(&gateway,
                                "gw_http_errors_total{route=\"all\",reason=\"revoked\"}") ==
@@ -198,14 +198,14 @@ static void a_revoked_key_ends_its_tunnel_and_no_other(void **state)
 
 static void a_key_that_expires_ends_its_tunnel_without_a_change(void **state)
 {
-    const time_t soon = (time_t)(instant_wall_ms() / 1000 + 3);
+    const time_t soon = (time_t)(time_wall_ms() / 1000 + 3);
     char expires[32];
     struct tm parts;
     (void)state;
     strftime(expires, sizeof expires, "%FT%TZ", gmtime_r(&soon, &parts));
     apply(BY_KEY ANN("apiKeys: [{id: a, sha256: " KEY_A ", expires: '%s'}]"), expires);
     assert_ends(open_tunnel(AS_ANN), "credential_revoked");
-    assert_true(instant_wall_ms() + 10 >= (uint64_t)soon * 1000);
+    assert_true(time_wall_ms() + 10 >= (uint64_t)soon * 1000);
 }
 
 static void a_valid_key_survives_other_changes(void **state)
@@ -258,12 +258,12 @@ static const char *bearer(const char *subject, uint64_t expires_s)
 
 static void a_token_lasts_as_long_as_its_signing_key(void **state)
 {
-    const uint64_t expires_s = instant_wall_ms() / 1000 + 3;
+    const uint64_t expires_s = time_wall_ms() / 1000 + 3;
     (void)state;
     apply(BY_TOKEN JWKS, issuer.jwks);
     const char *header = bearer("x", expires_s);
     struct visitor *verified = open_tunnel(header), *cached = open_tunnel(header);
-    eventually(instant_wall_ms() / 1000 > expires_s);
+    eventually(time_wall_ms() / 1000 > expires_s);
     apply(BY_TOKEN CANARY JWKS, issuer.jwks);
     wait_for_scan();
     /* The keys cannot be fetched. */
@@ -443,7 +443,7 @@ static void requests_in_every_phase_end(void **state)
     apply(BY_KEY ANN(HAS_KEY_A));
     struct visitor *waiting = send_request("GET /hang", AS_ANN);
     struct visitor *events = send_request("GET /events", AS_ANN);
-    struct visitor *upload = &visitors[visitor_count++];
+    struct visitor *upload = &tcp_server[visitor_count++];
     visitor_open(upload, gateway.port);
     write_text(upload->fd,
                "POST /count HTTP/1.1\r\nHost: a\r\n" AS_ANN "Content-Length: 9\r\n\r\nab");
@@ -466,7 +466,7 @@ static void a_request_may_finish_within_the_drain_time(void **state)
     (void)state;
     listener = "drain: 1h";
     apply(BY_KEY ANN(HAS_KEY_A));
-    struct visitor *upload = &visitors[visitor_count++];
+    struct visitor *upload = &tcp_server[visitor_count++];
     visitor_open(upload, gateway.port);
     write_text(upload->fd,
                "POST /echo HTTP/1.1\r\nHost: a\r\n" AS_ANN "Content-Length: 4\r\n\r\nab");
@@ -487,7 +487,7 @@ static void a_stream_has_ended_when_the_drain_time_is_over(void **state)
     read_until(events, "first\r\n");
     struct visitor *bob = open_tunnel(AS_BOB), *ann = open_tunnel(AS_ANN);
     apply(BY_KEY);
-    const uint64_t changed_ms = instant_monotonic_ms();
+    const uint64_t changed_ms = time_monotonic_ms();
     assert_ends(ann, "credential_revoked");
     assert_echoes(bob); /* the scan is over */
     assert_true(ended("request", "credential_revoked") == 0);

@@ -1,7 +1,7 @@
 /* Open TLS connections when the Listener's client CAs or `clientAuth` change. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
-#include "net/tls/tls_serve.h"
+#include "net/tls/tls_server.h"
 #include "pki/certificate.h"
 #include "pki/key.h"
 
@@ -18,7 +18,7 @@ struct signer {
 static struct signer roots[3], intermediate, ann, bob; /* ann: OLD_CA; bob: NEW_CA */
 static struct origin origin;
 static struct gateway gateway;
-static struct tls_serve *serves[8]; /* the last is in use */
+static struct tls_server *serves[8]; /* the last is in use */
 static SSL *clients[8];
 static unsigned serve_count, client_count;
 
@@ -45,10 +45,10 @@ static void make(struct signer *made, const char *name, const struct signer *iss
     assert_true(X509_sign(x, issuer->key, EVP_sha256()) > 0);
 }
 
-static void put_tls(struct snapshot *snapshot)
+static void put_tls(struct runtime_config *runtime)
 {
-    ((struct snapshot_listener *)(uintptr_t)snapshot_listener_at(snapshot, 0))->tls =
-        serves[serve_count - 1];
+    ((struct runtime_config_listener *)(uintptr_t)runtime_config_listener_at(runtime, 0))
+        ->tls = serves[serve_count - 1];
 }
 
 static int set_up(void **state)
@@ -76,7 +76,7 @@ static int tear_down(void **state)
     gateway_stop(&gateway);
     origin_stop(&origin);
     while (serve_count > 0)
-        tls_serve_unref(serves[--serve_count]);
+        tls_server_unref(serves[--serve_count]);
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
         key_free(all[i]->key);
         certificate_free(all[i]->certificate);
@@ -84,10 +84,10 @@ static int tear_down(void **state)
     return 0;
 }
 
-static void apply(enum tls_serve_client mode, unsigned bundle, const char *more)
+static void apply(enum tls_server_client mode, unsigned bundle, const char *more)
 {
     const struct chain chain = {.items = {bob.certificate}, .count = 1};
-    const struct tls_serve_certificate own = {.chain = &chain, .key = bob.key};
+    const struct tls_server_certificate own = {.chain = &chain, .key = bob.key};
     char yaml[4096];
     struct buffer pem;
     struct error err;
@@ -96,12 +96,12 @@ static void apply(enum tls_serve_client mode, unsigned bundle, const char *more)
     for (unsigned i = 0; i < 3; i++)
         if ((bundle >> i & 1) != 0)
             certificate_to_pem(roots[i].certificate, &pem, &err);
-    const struct tls_serve_config config = {.certificates = &own,
-                                            .certificate_count = 1,
-                                            .client = mode,
-                                            .client_ca = buffer_slice(&pem),
-                                            .tickets = {.count = 1}};
-    assert_int_equal(tls_serve_new(&config, &serves[serve_count++], &err), GW_OK);
+    const struct tls_server_config config = {.certificates = &own,
+                                             .certificate_count = 1,
+                                             .client = mode,
+                                             .client_ca = buffer_slice(&pem),
+                                             .tickets = {.count = 1}};
+    assert_int_equal(tls_server_new(&config, &serves[serve_count++], &err), GW_OK);
     buffer_deinit(&pem);
     snprintf(yaml, sizeof yaml, "%s%s", plain_yaml(origin.port), more);
     if (serve_count == 1)
@@ -181,13 +181,13 @@ static void assert_ends(SSL *ssl, const char *labels)
 static void a_removed_ca_ends_the_connections_of_its_clients(void **state)
 {
     (void)state;
-    apply(TLS_SERVE_CLIENT_OPTIONAL, OLD_CA | NEW_CA, "");
+    apply(TLS_SERVER_CLIENT_OPTIONAL, OLD_CA | NEW_CA, "");
     SSL *other = tunnel(connect_as(&bob, NULL, 0)),
         *anonymous = served(connect_as(NULL, NULL, 0));
     SSL *idle = served(connect_as(&ann, NULL, 0)),
         *open = tunnel(connect_as(&ann, NULL, 0));
     SSL_SESSION *ticket = SSL_SESSION_dup(SSL_get_session(idle));
-    apply(TLS_SERVE_CLIENT_OPTIONAL, NEW_CA, "");
+    apply(TLS_SERVER_CLIENT_OPTIONAL, NEW_CA, "");
     assert_ends(idle, "kind=\"connection\",cause=\"client_ca_removed\"");
     assert_ends(open, "kind=\"tunnel\",cause=\"client_ca_removed\"");
     assert_true(receives(other, "ping", "ping"));
@@ -202,7 +202,7 @@ static void resumed_sessions_with_an_intermediate_survive_another_bundle(void **
 {
     SSL *resumed[2];
     (void)state;
-    apply(TLS_SERVE_CLIENT_REQUIRED, OLD_CA | NEW_CA, "");
+    apply(TLS_SERVER_CLIENT_REQUIRED, OLD_CA | NEW_CA, "");
     for (int i = 0; i < 2; i++) {
         const int version = i == 0 ? TLS1_2_VERSION : TLS1_3_VERSION;
         resumed[i] = served(connect_as(&ann, NULL, version));
@@ -212,7 +212,7 @@ static void resumed_sessions_with_an_intermediate_survive_another_bundle(void **
         }
     }
     SSL *newest = served(connect_as(&bob, NULL, 0));
-    apply(TLS_SERVE_CLIENT_REQUIRED, OLD_CA | THIRD_CA, "");
+    apply(TLS_SERVER_CLIENT_REQUIRED, OLD_CA | THIRD_CA, "");
     assert_ends(newest, "kind=\"connection\",cause=\"client_ca_removed\"");
     for (unsigned i = 0; i < client_count - 1; i++)
         assert_true(is_served(clients[i]));
@@ -221,9 +221,9 @@ static void resumed_sessions_with_an_intermediate_survive_another_bundle(void **
 static void a_handshake_that_began_before_the_change_fails(void **state)
 {
     (void)state;
-    apply(TLS_SERVE_CLIENT_REQUIRED, OLD_CA, "");
+    apply(TLS_SERVER_CLIENT_REQUIRED, OLD_CA, "");
     SSL *slow = connect_as(&ann, NULL, 0), *newest = served(connect_as(&ann, NULL, 0));
-    apply(TLS_SERVE_CLIENT_REQUIRED, NEW_CA, "");
+    apply(TLS_SERVER_CLIENT_REQUIRED, NEW_CA, "");
     assert_ends(newest, "kind=\"connection\",cause=\"client_ca_removed\"");
     assert_false(is_served(slow));
 }
@@ -231,10 +231,10 @@ static void a_handshake_that_began_before_the_change_fails(void **state)
 static void requiring_certificates_ends_connections_without_one(void **state)
 {
     (void)state;
-    apply(TLS_SERVE_CLIENT_OPTIONAL, OLD_CA, "");
+    apply(TLS_SERVER_CLIENT_OPTIONAL, OLD_CA, "");
     SSL *known = served(connect_as(&ann, NULL, 0)),
         *anonymous = served(connect_as(NULL, NULL, 0));
-    apply(TLS_SERVE_CLIENT_REQUIRED, OLD_CA, "");
+    apply(TLS_SERVER_CLIENT_REQUIRED, OLD_CA, "");
     assert_ends(anonymous, "kind=\"connection\",cause=\"certificate_required\"");
     assert_true(is_served(known));
 }
@@ -248,10 +248,10 @@ static void requiring_certificates_ends_connections_without_one(void **state)
 static void a_disabled_consumer_loses_the_tunnel_of_its_certificate(void **state)
 {
     (void)state;
-    apply(TLS_SERVE_CLIENT_REQUIRED, OLD_CA | NEW_CA, BY_CERTIFICATE(""));
+    apply(TLS_SERVER_CLIENT_REQUIRED, OLD_CA | NEW_CA, BY_CERTIFICATE(""));
     SSL *other = tunnel(connect_as(&bob, NULL, 0)),
         *open = tunnel(connect_as(&ann, NULL, 0));
-    apply(TLS_SERVE_CLIENT_REQUIRED, OLD_CA | NEW_CA, BY_CERTIFICATE("disabled: true"));
+    apply(TLS_SERVER_CLIENT_REQUIRED, OLD_CA | NEW_CA, BY_CERTIFICATE("disabled: true"));
     assert_ends(open, "kind=\"tunnel\",cause=\"consumer_disabled\"");
     assert_true(receives(other, "ping", "ping"));
 }
@@ -259,10 +259,10 @@ static void a_disabled_consumer_loses_the_tunnel_of_its_certificate(void **state
 static void without_client_auth_a_certificate_identifies_no_client(void **state)
 {
     (void)state;
-    apply(TLS_SERVE_CLIENT_REQUIRED, OLD_CA, BY_CERTIFICATE(""));
+    apply(TLS_SERVER_CLIENT_REQUIRED, OLD_CA, BY_CERTIFICATE(""));
     SSL *idle = served(connect_as(&ann, NULL, 0)),
         *open = tunnel(connect_as(&ann, NULL, 0));
-    apply(TLS_SERVE_CLIENT_NONE, 0, BY_CERTIFICATE(""));
+    apply(TLS_SERVER_CLIENT_NONE, 0, BY_CERTIFICATE(""));
     assert_ends(open, "kind=\"tunnel\",cause=\"client_ca_removed\"");
     assert_true(is_served(idle));
     assert_true(receives(idle, GET("/tunnel/echo"), "auth_missing"));

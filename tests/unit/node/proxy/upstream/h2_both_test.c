@@ -1,6 +1,6 @@
 /* HTTP/2 on both sides, as gRPC has it: what a stream of one becomes as a stream of the
  * other, while the endpoint says no, goes away, or either side stands still. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include "tests/unit/node/proxy/h2_guest.h"
 #include "tests/unit/node/proxy/h2_origin.h"

@@ -1,14 +1,14 @@
 /* HTTP/2 towards endpoints: what becomes of requests that share a connection. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include "tests/unit/node/proxy/h2_origin.h"
 
-#define wait_until(condition)                                        \
-    do {                                                             \
-        uint64_t until_ms = instant_monotonic_ms() + 1000u * WAIT_S; \
-        while (!(condition) && instant_monotonic_ms() < until_ms)    \
-            usleep(500);                                             \
-        assert_true(condition);                                      \
+#define wait_until(condition)                                     \
+    do {                                                          \
+        uint64_t until_ms = time_monotonic_ms() + 1000u * WAIT_S; \
+        while (!(condition) && time_monotonic_ms() < until_ms)    \
+            usleep(500);                                          \
+        assert_true(condition);                                   \
     } while (0)
 
 static struct h2_origin origin;
@@ -74,7 +74,7 @@ static void a_request_becomes_a_stream_and_its_answer_comes_back(void **state)
     end();
 }
 
-static void trailers_of_an_answer_reach_a_client_that_asked_for_them(void **state)
+static void trailers_of_a_response_reach_a_client_that_asked_for_them(void **state)
 {
     struct answer answer;
     (void)state;
@@ -92,13 +92,13 @@ static void trailers_of_an_answer_reach_a_client_that_asked_for_them(void **stat
 
 static void requests_share_one_connection_at_the_same_time(void **state)
 {
-    struct visitor visitors[20];
+    struct visitor tcp_server[20];
     struct answer answer;
     (void)state;
     begin(0, "", "");
     for (int i = 0; i < 20; i++) {
-        visitor_open(&visitors[i], gateway.port);
-        write_text(visitors[i].fd, GET("/wait"));
+        visitor_open(&tcp_server[i], gateway.port);
+        write_text(tcp_server[i].fd, GET("/wait"));
     }
     wait_until(origin.open_streams == 20);
     /* They wait; another passes by. */
@@ -107,10 +107,10 @@ static void requests_share_one_connection_at_the_same_time(void **state)
     answer_free(&answer);
     origin.is_released = true;
     for (int i = 0; i < 20; i++) {
-        visitor_read(&visitors[i], false, &answer);
+        visitor_read(&tcp_server[i], false, &answer);
         assert_int_equal(answer.status, 200);
         answer_free(&answer);
-        visitor_close(&visitors[i]);
+        visitor_close(&tcp_server[i]);
     }
     assert_int_equal(origin.connections, 1);
     end();
@@ -118,31 +118,31 @@ static void requests_share_one_connection_at_the_same_time(void **state)
 
 static void a_full_connection_gets_another_beside_it(void **state)
 {
-    struct visitor visitors[10];
+    struct visitor tcp_server[10];
     struct answer answer;
     (void)state;
     begin(4, "", "");
     ask(gateway.port, GET("/size/1"), &answer); /* its SETTINGS are known */
     answer_free(&answer);
     for (int i = 0; i < 10; i++) {
-        visitor_open(&visitors[i], gateway.port);
-        write_text(visitors[i].fd, GET("/wait"));
+        visitor_open(&tcp_server[i], gateway.port);
+        write_text(tcp_server[i].fd, GET("/wait"));
         wait_until(origin.open_streams == (unsigned)i + 1);
     }
     assert_int_equal(origin.connections, 3);
     origin.is_released = true;
     for (int i = 0; i < 10; i++) {
-        visitor_read(&visitors[i], false, &answer);
+        visitor_read(&tcp_server[i], false, &answer);
         assert_int_equal(answer.status, 200);
         answer_free(&answer);
-        visitor_close(&visitors[i]);
+        visitor_close(&tcp_server[i]);
     }
     end();
 }
 
 static void the_pool_keeps_to_its_connections_and_requests(void **state)
 {
-    struct visitor visitors[3];
+    struct visitor tcp_server[3];
     struct answer answer;
     (void)state;
     begin(2, "  pool: {connections: 1, requests: 4}\n", "");
@@ -155,8 +155,8 @@ static void the_pool_keeps_to_its_connections_and_requests(void **state)
         answer_free(&answer);
     }
     for (int i = 0; i < 2; i++) {
-        visitor_open(&visitors[i], gateway.port);
-        write_text(visitors[i].fd, GET("/wait"));
+        visitor_open(&tcp_server[i], gateway.port);
+        write_text(tcp_server[i].fd, GET("/wait"));
         wait_until(origin.open_streams == (unsigned)i + 1);
     }
     ask(gateway.port, GET("/size/1"), &answer); /* no room and no further connection */
@@ -164,7 +164,7 @@ static void the_pool_keeps_to_its_connections_and_requests(void **state)
     assert_string_equal(header_of(&answer, "gw-reason"), "overloaded");
     answer_free(&answer);
     for (int i = 0; i < 2; i++)
-        visitor_close(&visitors[i]);
+        visitor_close(&tcp_server[i]);
     end();
 }
 
@@ -331,7 +331,7 @@ static void a_client_that_goes_cancels_its_stream(void **state)
     end();
 }
 
-static void an_answer_before_the_end_of_the_request_is_relayed(void **state)
+static void a_response_before_the_end_of_the_request_is_relayed(void **state)
 {
     struct answer answer;
     (void)state;
@@ -402,7 +402,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_request_becomes_a_stream_and_its_answer_comes_back),
-        cmocka_unit_test(trailers_of_an_answer_reach_a_client_that_asked_for_them),
+        cmocka_unit_test(trailers_of_a_response_reach_a_client_that_asked_for_them),
         cmocka_unit_test(requests_share_one_connection_at_the_same_time),
         cmocka_unit_test(a_full_connection_gets_another_beside_it),
         cmocka_unit_test(the_pool_keeps_to_its_connections_and_requests),
@@ -413,7 +413,7 @@ int main(void)
         cmocka_unit_test(an_endpoint_that_does_not_read_stops_its_client_alone),
         cmocka_unit_test(an_endpoint_that_takes_sips_gets_all),
         cmocka_unit_test(a_client_that_goes_cancels_its_stream),
-        cmocka_unit_test(an_answer_before_the_end_of_the_request_is_relayed),
+        cmocka_unit_test(a_response_before_the_end_of_the_request_is_relayed),
         cmocka_unit_test(an_endpoint_that_speaks_http1_is_given_up),
         cmocka_unit_test(an_endpoint_that_breaks_the_rules_fails_all_its_streams),
     };

@@ -1,5 +1,5 @@
 /* An endpoint whose name leaves DNS for a while, as when its container restarts. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include "net/dns/dns_resolver.h"
 #include "tests/lib/dns_server.h"

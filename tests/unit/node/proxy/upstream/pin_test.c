@@ -1,11 +1,11 @@
 /* NTLM and Negotiate: an authenticated upstream connection serves only its client. The test
  * plays the upstreams itself, so it sees which connection carries each request. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 #include "tests/unit/node/proxy/h2_guest.h"
 #include "tests/unit/node/proxy/h2_origin.h"
 
 #include "node/proxy/upstream/pin.h"
-#include "node/proxy/worker/core.h"
+#include "node/proxy/worker/worker_internal.h"
 
 #define SERVERS   3
 #define LINKS_MAX 64
@@ -358,8 +358,8 @@ static void idle_connections_above_the_limit_are_closed_and_reported(void **stat
     }
     eventually(is_closed(fds[0]));
     assert_false(is_closed(fds[1]));
-    limit_hits_each_recent(&gateway.worker->ledger->limit_hits, instant_monotonic_ms(),
-                           count_pinned_hits, &hits);
+    limit_hits_each_recent(&gateway.worker->shared_counters->limit_hits,
+                           time_monotonic_ms(), count_pinned_hits, &hits);
     assert_int_equal(hits, 1);
     visitor_close(&proxy);
 }

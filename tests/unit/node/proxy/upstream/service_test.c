@@ -2,7 +2,7 @@
  *
  * No time is measured. Two Services differ in one field, and the patient one is called
  * first: when the hasty one has given up, that must still be waiting. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include <poll.h>
 
@@ -111,7 +111,7 @@ static void leave(struct visitor *visitor)
     visitor_close(visitor);
 }
 
-static void calls_go_to_the_address_and_are_counted_by_the_name(void **state)
+static void requests_go_to_the_address_and_are_counted_by_the_name(void **state)
 {
     (void)state;
     start("", "");
@@ -159,7 +159,7 @@ static void an_unused_connection_is_kept_as_long_as_the_service_says(void **stat
     assert_int_equal(one.connections, 1);
 }
 
-static void calls_at_a_removed_endpoint_have_as_long_as_the_service_says(void **state)
+static void requests_at_a_removed_endpoint_have_as_long_as_the_service_says(void **state)
 {
     struct visitor patient, hasty;
     (void)state;
@@ -175,7 +175,7 @@ static void calls_at_a_removed_endpoint_have_as_long_as_the_service_says(void **
     leave(&patient);
 }
 
-static void so_many_calls_are_under_way_and_so_many_wait(void **state)
+static void so_many_requests_are_under_way_and_so_many_wait(void **state)
 {
     struct visitor first, second, waiting;
     (void)state;
@@ -194,7 +194,7 @@ static void so_many_calls_are_under_way_and_so_many_wait(void **state)
     leave(&second);
 }
 
-static void a_call_waits_in_line_as_long_as_the_service_says(void **state)
+static void a_request_waits_in_line_as_long_as_the_service_says(void **state)
 {
     struct visitor first, second, patient;
     (void)state;
@@ -224,9 +224,9 @@ static void a_route_without_a_timeout_has_that_of_the_cluster(void **state)
     (void)state;
 
     gateway_start(&gateway, yaml_of(one.port, "", two.port, "", more));
-    const uint64_t from_ms = instant_monotonic_ms();
+    const uint64_t from_ms = time_monotonic_ms();
     call(&usual, "usual", "/hang");
-    assert_true(!has_answer(&usual) || instant_monotonic_ms() - from_ms >= 90);
+    assert_true(!has_answer(&usual) || time_monotonic_ms() - from_ms >= 90);
     assert_call("own", "/hang", 504, "upstream_timeout");
     assert_true(has_answer(&usual));
     assert_answer(&usual, 504, "upstream_timeout");
@@ -236,12 +236,12 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(calls_go_to_the_address_and_are_counted_by_the_name),
+        TEST(requests_go_to_the_address_and_are_counted_by_the_name),
         TEST(a_connection_is_waited_for_as_long_as_the_service_says),
         TEST(an_unused_connection_is_kept_as_long_as_the_service_says),
-        TEST(calls_at_a_removed_endpoint_have_as_long_as_the_service_says),
-        TEST(so_many_calls_are_under_way_and_so_many_wait),
-        TEST(a_call_waits_in_line_as_long_as_the_service_says),
+        TEST(requests_at_a_removed_endpoint_have_as_long_as_the_service_says),
+        TEST(so_many_requests_are_under_way_and_so_many_wait),
+        TEST(a_request_waits_in_line_as_long_as_the_service_says),
         TEST(a_route_without_a_timeout_has_that_of_the_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,6 @@
 /* Headers that the configuration sets, adds or removes: there is one of what is set, and
  * none of what is removed, be it the gateway's own. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 static struct origin origin;
 static struct gateway gateway;
@@ -132,7 +132,7 @@ static void what_cors_says_is_said_once(void **state)
     gateway_stop(&gateway);
 }
 
-static void what_is_added_to_an_answer_stands_beside_the_upstream_s(void **state)
+static void what_is_added_to_a_response_stands_beside_the_upstream_s(void **state)
 {
     struct answer answer;
     (void)state;
@@ -151,7 +151,7 @@ int main(void)
         cmocka_unit_test(so_can_what_it_tells_clients),
         cmocka_unit_test(the_later_section_has_the_last_word),
         cmocka_unit_test(what_cors_says_is_said_once),
-        cmocka_unit_test(what_is_added_to_an_answer_stands_beside_the_upstream_s),
+        cmocka_unit_test(what_is_added_to_a_response_stands_beside_the_upstream_s),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -1,8 +1,8 @@
 /* A hung Service cannot use up the sockets or the memory that other Services need. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 #include "tests/unit/node/proxy/one_origin.h"
 
-#include "node/policy/limits/ledger.h"
+#include "node/policy/limits/shared_counters.h"
 
 #define DESCRIPTORS 256u
 #define FULL        144u /* sockets that clients may use: three quarters, twice */
@@ -10,7 +10,7 @@
 #define BODY_BYTES  60000u
 
 static struct gateway workers[2];
-static struct visitor visitors[MANY];
+static struct visitor tcp_server[MANY];
 static unsigned visitor_count;
 
 static void start(uint64_t descriptors, uint64_t memory_bytes, const char *service)
@@ -29,7 +29,7 @@ static void start(uint64_t descriptors, uint64_t memory_bytes, const char *servi
     gateway_descriptors = descriptors;
     gateway_memory_bytes = memory_bytes;
     gateway_workers = 2;
-    gateway_ledger = ledger_new();
+    gateway_shared_counters = shared_counters_new();
     for (unsigned i = 0; i < 2; i++)
         gateway_start(&workers[i], yaml);
 }
@@ -37,14 +37,14 @@ static void start(uint64_t descriptors, uint64_t memory_bytes, const char *servi
 static void stop(void)
 {
     for (; visitor_count > 0; visitor_count--) {
-        reset_connection(visitors[visitor_count - 1].fd);
-        visitor_close(&visitors[visitor_count - 1]);
+        reset_connection(tcp_server[visitor_count - 1].fd);
+        visitor_close(&tcp_server[visitor_count - 1]);
     }
     for (unsigned i = 0; i < 2; i++)
         gateway_stop(&workers[i]);
-    assert_int_equal(gateway_ledger->busy_sockets, 0);
-    assert_int_equal(gateway_ledger->busy_bytes, 0);
-    ledger_free(gateway_ledger);
+    assert_int_equal(gateway_shared_counters->busy_sockets, 0);
+    assert_int_equal(gateway_shared_counters->busy_bytes, 0);
+    shared_counters_free(gateway_shared_counters);
 }
 
 static bool has_response(const struct visitor *visitor)
@@ -61,7 +61,7 @@ static unsigned fill(unsigned services, size_t body_bytes, const char *reason)
     struct answer answer;
 
     for (; visitor_count < MANY; visitor_count++) {
-        struct visitor *visitor = &visitors[visitor_count];
+        struct visitor *visitor = &tcp_server[visitor_count];
         const unsigned before = origin.requests;
         visitor_open(visitor, workers[visitor_count % 2].port);
         write_text(visitor->fd,

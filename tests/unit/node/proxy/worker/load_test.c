@@ -1,5 +1,5 @@
 /* What a worker tells of its load, which entry steering weighs the node by. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 static struct origin origin;
 static struct gateway gateway;

@@ -1,10 +1,10 @@
 /* A worker that is warm asks nobody for memory: the allocator is ours here, and counts
  * what the worker's thread asks for, libuv included. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
-#include "net/tls/tls_serve.h"
-#include "net/tls/tls_spares.h"
-#include "node/proxy/worker/core.h"
+#include "net/tls/tls_alloc_cache.h"
+#include "net/tls/tls_server.h"
+#include "node/proxy/worker/worker_internal.h"
 #include "pki/certificate.h"
 #include "pki/key.h"
 
@@ -121,13 +121,13 @@ static void a_body_in_chunks_asks_for_none(void **state)
     assert_int_equal(asks(request, sizeof request - 1), 0);
 }
 
-static void an_answer_in_chunks_asks_for_none(void **state)
+static void a_response_in_chunks_asks_for_none(void **state)
 {
     (void)state;
     assert_int_equal(asks(GET("/chunks/5000"), strlen(GET("/chunks/5000"))), 0);
 }
 
-static void an_answer_above_a_read_asks_for_none(void **state)
+static void a_response_above_a_read_asks_for_none(void **state)
 {
     (void)state;
     assert_int_equal(asks(GET("/size/100000"), strlen(GET("/size/100000"))), 0);
@@ -156,11 +156,12 @@ static void a_connection_that_is_new_does_ask(void **state)
 }
 
 #if !IS_SANITIZED
-static struct tls_serve *serve;
+static struct tls_server *serve;
 
-static void put_tls(struct snapshot *snapshot)
+static void put_tls(struct runtime_config *runtime)
 {
-    ((struct snapshot_listener *)(uintptr_t)snapshot_listener_at(snapshot, 0))->tls = serve;
+    ((struct runtime_config_listener *)(uintptr_t)runtime_config_listener_at(runtime, 0))
+        ->tls = serve;
 }
 
 static void start_with_tls(struct gateway *secure)
@@ -168,8 +169,9 @@ static void start_with_tls(struct gateway *secure)
     struct error err = ERROR_NONE;
     struct slice name = SLICE("a");
     struct chain chain;
-    struct tls_serve_certificate certificate = {.chain = &chain};
-    struct tls_serve_config config = {.certificates = &certificate, .certificate_count = 1};
+    struct tls_server_certificate certificate = {.chain = &chain};
+    struct tls_server_config config = {.certificates = &certificate,
+                                       .certificate_count = 1};
     struct buffer pem;
     EVP_PKEY *key;
     X509 *own;
@@ -177,12 +179,12 @@ static void start_with_tls(struct gateway *secure)
     buffer_init(&pem, 0);
     assert_int_equal(key_generate(&key, &err), GW_OK);
     assert_int_equal(certificate_self_signed(key, &(struct certificate_names){&name, 1}, 10,
-                                             instant_wall_ms(), &own, &err),
+                                             time_wall_ms(), &own, &err),
                      GW_OK);
     assert_int_equal(certificate_to_pem(own, &pem, &err), GW_OK);
     assert_int_equal(chain_from_pem(buffer_slice(&pem), &chain, &err), GW_OK);
     certificate.key = key;
-    assert_int_equal(tls_serve_new(&config, &serve, &err), GW_OK);
+    assert_int_equal(tls_server_new(&config, &serve, &err), GW_OK);
     gateway_patch = put_tls;
     gateway_start(secure, plain_yaml(origin.port));
     gateway_patch = NULL;
@@ -193,7 +195,7 @@ static void start_with_tls(struct gateway *secure)
 }
 #endif
 
-static void a_call_in_tls_asks_for_none(void **state)
+static void a_request_in_tls_asks_for_none(void **state)
 {
     (void)state;
 #if IS_SANITIZED
@@ -221,13 +223,13 @@ static void a_call_in_tls_asks_for_none(void **state)
     SSL_free(ssl);
     SSL_CTX_free(context);
     gateway_stop(&secure);
-    tls_serve_unref(serve);
+    tls_server_unref(serve);
     assert_int_equal(asked, 0);
 #endif
 }
 
 /* Last: from here on the gateway asks who calls. */
-static void a_call_with_a_key_asks_for_none(void **state)
+static void a_request_with_a_key_asks_for_none(void **state)
 {
     static const char request[] =
         "GET /head HTTP/1.1\r\nHost: a\r\nX-Api-Key: first-key\r\n\r\n";
@@ -252,12 +254,12 @@ int main(void)
         cmocka_unit_test(a_get_asks_for_no_memory),
         cmocka_unit_test(a_body_of_known_length_asks_for_none),
         cmocka_unit_test(a_body_in_chunks_asks_for_none),
-        cmocka_unit_test(an_answer_in_chunks_asks_for_none),
-        cmocka_unit_test(an_answer_above_a_read_asks_for_none),
+        cmocka_unit_test(a_response_in_chunks_asks_for_none),
+        cmocka_unit_test(a_response_above_a_read_asks_for_none),
         cmocka_unit_test(a_connection_that_is_new_does_ask),
-        cmocka_unit_test(a_call_in_tls_asks_for_none),
-        cmocka_unit_test(a_call_with_a_key_asks_for_none),
+        cmocka_unit_test(a_request_in_tls_asks_for_none),
+        cmocka_unit_test(a_request_with_a_key_asks_for_none),
     };
-    tls_spares_install();
+    tls_alloc_cache_install();
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -1,6 +1,6 @@
 /* The node's memory for bytes that wait: what is refused above it, what is not read, and
  * that all goes on, by itself where nothing becomes free. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 #include "node/proxy/downstream/client.h"
 #include "node/proxy/exchange/exchange.h"
@@ -254,8 +254,8 @@ static void take(int fd, size_t size, const char *series)
     }
 }
 
-static void an_answer_is_not_read_while_memory_is_used_up(const char *protocol,
-                                                          const char *request)
+static void a_response_is_not_read_while_memory_is_used_up(const char *protocol,
+                                                           const char *request)
 {
     begin(protocol);
     int fd = dial(gateway.port);
@@ -281,16 +281,16 @@ static void an_answer_is_not_read_while_memory_is_used_up(const char *protocol,
     gateway_stop(&gateway);
 }
 
-static void an_answer_by_http1_waits(void **state)
+static void a_response_by_http1_waits(void **state)
 {
     (void)state;
-    an_answer_is_not_read_while_memory_is_used_up("http/1.1", GET("/endless"));
+    a_response_is_not_read_while_memory_is_used_up("http/1.1", GET("/endless"));
 }
 
-static void an_answer_by_http2_waits(void **state)
+static void a_response_by_http2_waits(void **state)
 {
     (void)state;
-    an_answer_is_not_read_while_memory_is_used_up("h2", GET("/size/900000000"));
+    a_response_is_not_read_while_memory_is_used_up("h2", GET("/size/900000000"));
 }
 
 /* A stream's window stays shut; it is opened by turns, and the call ends. */
@@ -325,8 +325,8 @@ int main(void)
         cmocka_unit_test(connections_that_rest_give_way),
         cmocka_unit_test(a_body_is_not_read_while_memory_is_used_up),
         cmocka_unit_test(a_body_ends_though_nothing_becomes_free),
-        cmocka_unit_test(an_answer_by_http1_waits),
-        cmocka_unit_test(an_answer_by_http2_waits),
+        cmocka_unit_test(a_response_by_http1_waits),
+        cmocka_unit_test(a_response_by_http2_waits),
         cmocka_unit_test(a_stream_waits_and_ends),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);

@@ -1,10 +1,10 @@
 /* Limits hold for the node, whichever workers the connections are on. Two real workers
  * share the ledger of a node that is said to have 16. */
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
-#include "node/policy/limits/ledger.h"
-#include "node/proxy/attempt/gate.h"
-#include "node/proxy/worker/core.h"
+#include "node/policy/limits/shared_counters.h"
+#include "node/proxy/attempt/bulkhead_queue.h"
+#include "node/proxy/worker/worker_internal.h"
 
 #include <zlib.h>
 
@@ -34,7 +34,7 @@ static void start(uint16_t port, const char *listener, const char *service,
              "importance: critical}\n",
              listener, (unsigned)port, more_endpoints, service, route);
     gateway_workers = 16;
-    gateway_ledger = ledger_new();
+    gateway_shared_counters = shared_counters_new();
     gateway_start(&gateways[0], yaml);
     gateway_start(&gateways[1], yaml);
 }
@@ -45,9 +45,9 @@ static void stop(void)
         close(fds[--fd_count]);
     gateway_stop(&gateways[0]);
     gateway_stop(&gateways[1]);
-    assert_int_equal(gateway_ledger->sockets, 0);
-    assert_int_equal(gateway_ledger->buffer_bytes, 0);
-    ledger_free(gateway_ledger);
+    assert_int_equal(gateway_shared_counters->sockets, 0);
+    assert_int_equal(gateway_shared_counters->buffer_bytes, 0);
+    shared_counters_free(gateway_shared_counters);
     gateway_descriptors = gateway_memory_bytes = 0;
     gateway_patch = NULL;
     more_endpoints[0] = '\0';
@@ -120,8 +120,8 @@ static bool is_only_hit(enum limit_kind kind)
 {
     uint64_t kinds = 0;
 
-    limit_hits_each_recent(&gateway_ledger->limit_hits, instant_monotonic_ms(), note_kind,
-                           &kinds);
+    limit_hits_each_recent(&gateway_shared_counters->limit_hits, time_monotonic_ms(),
+                           note_kind, &kinds);
     return kinds == UINT64_C(1) << kind;
 }
 
@@ -176,8 +176,8 @@ static void one_worker_may_use_the_sockets_and_memory_of_the_node(void **state)
     gateway_memory_bytes = 2 << 20;
     start(reopen_silent(), "", "", "");
     hold(0, 60, GET("/"));
-    eventually(gateway_ledger->sockets == 120);
-    assert_true(gateway_ledger->buffer_bytes > gateway_memory_bytes / 4 / 16);
+    eventually(gateway_shared_counters->sockets == 120);
+    assert_true(gateway_shared_counters->buffer_bytes > gateway_memory_bytes / 4 / 16);
     stop();
 }
 
@@ -191,7 +191,7 @@ static void slow_clients_of_another_worker_make_way(void **state)
         fds[fd_count] = dial(gateways[0].port);
         write_text(fds[fd_count++], "GET / HT");
     }
-    eventually(gateway_ledger->sockets == 60);
+    eventually(gateway_shared_counters->sockets == 60);
     assert_int_equal(ask_status(gateways[1].port, GET("/")), 200);
     stop();
 }
@@ -219,8 +219,8 @@ static unsigned retries_beside_three(const char *service)
     snprintf(more_endpoints, sizeof more_endpoints,
              ", {name: b, address: \"127.0.0.1:%u\"}", (unsigned)other.port);
     start(origin.port, "", service, "");
-    struct gate_node *node =
-        commons_ref(&gateway_ledger->commons, 's', SLICE("one"), sizeof *node);
+    struct bulkhead_queue_node *node = shared_zone_ref(
+        &gateway_shared_counters->shared_zone, 's', SLICE("one"), sizeof *node);
     struct retry_budget_state busy;
     const unsigned before = origin.requests;
 
@@ -229,7 +229,7 @@ static unsigned retries_beside_three(const char *service)
         assert_true(retry_budget_take(&busy, 0, 3, false));
     assert_int_equal(ask_status(gateways[1].port, GET("/reset")), 502);
     retry_budget_deinit(&busy);
-    commons_unref(&gateway_ledger->commons, node);
+    shared_zone_unref(&gateway_shared_counters->shared_zone, node);
     stop();
     const unsigned requests = origin.requests - before + other.requests;
     origin_stop(&other);
@@ -246,10 +246,10 @@ static void only_a_configured_retry_floor_is_shared_by_the_workers(void **state)
 /* ---- streams ---- */
 
 /* Makes the default bulkhead small without setting it. */
-static void shrink_bulkhead(struct snapshot *snapshot)
+static void shrink_bulkhead(struct runtime_config *runtime)
 {
     struct target_service *service =
-        (struct target_service *)(uintptr_t)snapshot_service_at(snapshot, 0);
+        (struct target_service *)(uintptr_t)runtime_config_service_at(runtime, 0);
 
     service->bulkhead.in_flight = 2;
     service->bulkhead.queue = 0;
@@ -347,15 +347,15 @@ static void a_request_cut_by_a_drain_is_not_blamed_on_the_client(void **state)
 
 static void the_defaults_admit_hundreds_of_users_behind_one_address(void **state)
 {
-    struct gateway gateway = {.board = board_new()};
-    struct snapshot *snapshot = gateway_compile(&gateway, plain_yaml(80), 1);
-    const struct snapshot_listener *listener =
-        snapshot_listener_named(snapshot, SLICE("http"));
+    struct gateway gateway = {.health_state = health_state_new()};
+    struct runtime_config *runtime = gateway_compile(&gateway, plain_yaml(80), 1);
+    const struct runtime_config_listener *listener =
+        runtime_config_listener_named(runtime, SLICE("http"));
     (void)state;
     assert_true(listener->address_connections >= 900 * 6);
     assert_true(listener->address_handshakes.count >= 900 * 6);
-    snapshot_unref(snapshot);
-    board_free(gateway.board);
+    runtime_config_unref(runtime);
+    health_state_free(gateway.health_state);
 }
 
 int main(void)

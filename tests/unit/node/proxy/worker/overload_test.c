@@ -1,7 +1,7 @@
 /* A worker with too much to do, or with no memory left. */
 #include "node/proxy/downstream/client.h"
-#include "node/proxy/worker/core.h"
-#include "tests/unit/node/proxy/cast.h"
+#include "node/proxy/worker/worker_internal.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 static struct origin origin;
 static struct gateway gateway;
@@ -113,12 +113,12 @@ static bool is_shed(const char *request)
 /* Connections fill the memory for buffers to nearly all of it. */
 static void who_matters_least_is_refused_first(void **state)
 {
-    struct visitor visitors[CLIENTS];
+    struct visitor tcp_server[CLIENTS];
     char overload[64];
     (void)state;
     gateway_start(&gateway, yaml_of("{}"));
     for (int i = 0; i < CLIENTS; i++)
-        visitor_open(&visitors[i], gateway.port);
+        visitor_open(&tcp_server[i], gateway.port);
     double held = 0;
     eventually((held = gateway_metric(&gateway, "gw_buffer_bytes")) >=
                CLIENTS * sizeof(struct client));
@@ -137,7 +137,7 @@ static void who_matters_least_is_refused_first(void **state)
                                "gw_requests_shed_total{importance=\"best-effort\"}") >= 1);
 
     for (int i = 0; i < CLIENTS; i++)
-        visitor_close(&visitors[i]);
+        visitor_close(&tcp_server[i]);
     unsigned in_a_row = 0;
     eventually(in_a_row >= 50 ||
                (in_a_row = is_shed(GET("/best-effort")) ? 0 : in_a_row + 1) >= 50);

@@ -1,7 +1,7 @@
 /* Publishing under load, Listeners that come and go, draining, and memory: what
  * changes about a worker while it serves. */
 #include "node/observe/access_log.h"
-#include "tests/unit/node/proxy/cast.h"
+#include "tests/unit/node/proxy/fixture.h"
 
 static struct origin one, two;
 static struct gateway gateway;
@@ -211,8 +211,8 @@ static void draining_says_close_and_ends_when_the_last_client_is_gone(void **sta
     assert_string_equal(header_of(&answer, "connection"), "close");
     answer_free(&answer);
     visitor_close(&busy);
-    uint64_t until_ms = instant_monotonic_ms() + 1000u * WAIT_S;
-    while (!gateway.drained && instant_monotonic_ms() < until_ms) {
+    uint64_t until_ms = time_monotonic_ms() + 1000u * WAIT_S;
+    while (!gateway.drained && time_monotonic_ms() < until_ms) {
         uv_run(&gateway.loop, UV_RUN_NOWAIT);
         usleep(1000);
     }
@@ -263,7 +263,7 @@ static void who_was_not_told_of_a_drain_may_ask_once_more(void **state)
     gateway_stop(&gateway);
 }
 
-static void an_answer_that_ends_within_the_delay_leaves_time_for_one_more(void **state)
+static void a_response_that_ends_within_the_delay_leaves_time_for_one_more(void **state)
 {
     struct visitor asks;
     (void)state;
@@ -357,8 +357,8 @@ static void who_is_handed_over_accepts_no_more_and_tells_its_clients(void **stat
     assert_string_equal(header_of(&answer, "connection"), "close");
     answer_free(&answer);
     visitor_close(&kept);
-    uint64_t until_ms = instant_monotonic_ms() + 1000u * WAIT_S;
-    while (!gateway.drained && instant_monotonic_ms() < until_ms) {
+    uint64_t until_ms = time_monotonic_ms() + 1000u * WAIT_S;
+    while (!gateway.drained && time_monotonic_ms() < until_ms) {
         uv_run(&gateway.loop, UV_RUN_NOWAIT);
         usleep(1000);
     }
@@ -371,7 +371,7 @@ static void who_is_handed_over_accepts_no_more_and_tells_its_clients(void **stat
 
 static void a_stop_in_the_middle_of_everything_leaves_nothing(void **state)
 {
-    struct visitor visitors[8];
+    struct visitor tcp_server[8];
     static const char three[] = GET("/size/3") GET("/hang") GET("/size/3");
     static const char *const requests[8] = {
         GET("/hang"),
@@ -386,13 +386,13 @@ static void a_stop_in_the_middle_of_everything_leaves_nothing(void **state)
     gateway_start(&gateway, plain_yaml(one.port));
     unsigned before = one.requests;
     for (int i = 0; i < 8; i++) {
-        visitor_open(&visitors[i], gateway.port);
-        write_all(visitors[i].fd, requests[i], strlen(requests[i]));
+        visitor_open(&tcp_server[i], gateway.port);
+        write_all(tcp_server[i].fd, requests[i], strlen(requests[i]));
     }
     eventually(one.requests >= before + 5);
     gateway_stop(&gateway);
     for (int i = 0; i < 8; i++)
-        visitor_close(&visitors[i]);
+        visitor_close(&tcp_server[i]);
 }
 
 static void a_warm_worker_allocates_nothing_per_request(void **state)
@@ -514,7 +514,7 @@ int main(void)
         cmocka_unit_test(a_listener_that_goes_away_serves_what_it_has_taken),
         cmocka_unit_test(draining_says_close_and_ends_when_the_last_client_is_gone),
         cmocka_unit_test(who_was_not_told_of_a_drain_may_ask_once_more),
-        cmocka_unit_test(an_answer_that_ends_within_the_delay_leaves_time_for_one_more),
+        cmocka_unit_test(a_response_that_ends_within_the_delay_leaves_time_for_one_more),
         cmocka_unit_test(several_sockets_serve_one_listener_and_its_clients_outlive_each),
         cmocka_unit_test(who_is_handed_over_accepts_no_more_and_tells_its_clients),
         cmocka_unit_test(a_stop_in_the_middle_of_everything_leaves_nothing),

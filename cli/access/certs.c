@@ -1,0 +1,482 @@
+/* seal, and certs list, check, set: the certificates that listeners show. They are looked
+ * at here, from what the cluster has of them: a chain is no secret. */
+#include "base/time.h"
+#include "cli/core/client.h"
+#include "cli/core/files.h"
+#include "cli/core/output.h"
+#include "cli/core/submit.h"
+#include "model/formats/units.h"
+#include "model/schema/content.h"
+#include "pki/certificate.h"
+#include "pki/chain.h"
+#include "pki/key.h"
+#include "pki/keyfile.h"
+#include "pki/pem.h"
+#include "pki/secret.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#define DAY_MS   86400000ull
+#define FILE_MAX (1u << 20)
+
+/* --- seal ----------------------------------------------------------------- */
+
+/* The file, or standard input. False after a sentence. */
+static bool read_input(const char *path, struct buffer *out, int *ret_exit)
+{
+    struct error err;
+    ssize_t size;
+
+    if (path != NULL && strcmp(path, "-") != 0) {
+        *ret_exit = keyfile_read(path, FILE_MAX, out, &err) == GW_OK
+                        ? EXIT_OK
+                        : fail_error(&err, NULL);
+        return *ret_exit == EXIT_OK;
+    }
+    for (;;) {
+        char *room = buffer_reserve(out, 4096);
+        size = room == NULL ? -1 : read(STDIN_FILENO, room, 4096);
+        if (size <= 0)
+            break;
+        buffer_commit(out, (size_t)size);
+    }
+    *ret_exit =
+        size == 0 ? EXIT_OK : fail(GW_INVALID, NULL, "standard input: larger than 1 MiB");
+    return size == 0;
+}
+
+int run_seal(struct invocation *invocation)
+{
+    const char *path = invocation->argument_count > 0 ? invocation->arguments[0] : NULL;
+    const char *owner = option_value(invocation, "--for");
+    struct seal_target target;
+    struct buffer plain, text;
+    struct error err;
+    int exit_code;
+
+    if (owner != NULL && !name_is_valid(slice_from_string(owner)))
+        return fail(GW_USAGE, "gwctl admins list",
+                    "invalid --for '%s': expected the name of an Admin", owner);
+    buffer_init(&plain, FILE_MAX);
+    buffer_init(&text, 0);
+    if (read_input(path, &plain, &exit_code) &&
+        files_seal_key(invocation, &target, &exit_code)) {
+        if (!content_normalize_secret(&plain))
+            exit_code = fail(GW_NO_MEMORY, NULL, "out of memory");
+        else if (secret_give_to(target.key,
+                                slice_from_string(owner != NULL ? owner : target.owner),
+                                buffer_slice(&plain), &text, &err) != GW_OK)
+            exit_code = fail_error(&err, NULL);
+        else if (invocation->output == OUTPUT_JSON)
+            printf("{\"sealed\": \"%.*s\"}\n", SLICE_ARG(buffer_slice(&text)));
+        else
+            printf("%.*s\n", SLICE_ARG(buffer_slice(&text)));
+    }
+    key_buffer_wipe(&plain);
+    buffer_deinit(&text);
+    return exit_code;
+}
+
+/* --- list and check ------------------------------------------------------- */
+
+struct looked {
+    const struct value *spec;
+    struct chain chain;
+    uint64_t from_ms, until_ms;
+    int64_t days_left;
+    const char *status; /* "ok", "due", "expired", "unknown": the nodes read it */
+};
+
+static const char *form_of(const struct value *content)
+{
+    static const char *const forms[] = {"sealed", "nodeFile", "inline", NULL};
+
+    for (size_t i = 0; forms[i] != NULL; i++)
+        if (value_get(content, forms[i]) != NULL)
+            return forms[i];
+    return "none";
+}
+
+static void look(const struct value *item, uint64_t within_ms, struct looked *ret)
+{
+    struct error err;
+    uint64_t now_ms = time_wall_ms(), warn_ms = 14 * DAY_MS;
+
+    *ret = (struct looked){.spec = value_get(item, "spec"), .status = "unknown"};
+    if (value_get(ret->spec, "internal") != NULL)
+        ret->status = "managed"; /* each node issues and renews its own */
+    if (chain_from_pem(value_text(value_get(ret->spec, "chain"), "inline"), &ret->chain,
+                       &err) != GW_OK)
+        return;
+    duration_parse(value_text(ret->spec, "warnBefore"), &warn_ms);
+    if (within_ms != 0)
+        warn_ms = within_ms;
+    certificate_validity(ret->chain.items[0], &ret->from_ms, &ret->until_ms);
+    ret->days_left = ((int64_t)ret->until_ms - (int64_t)now_ms) / (int64_t)DAY_MS;
+    ret->status = ret->until_ms <= now_ms             ? "expired"
+                  : ret->until_ms - now_ms <= warn_ms ? "due"
+                                                      : "ok";
+}
+
+struct naming {
+    struct emit *emit;
+    struct buffer *text;
+};
+
+static void take_name(void *owner, struct slice name)
+{
+    struct naming *naming = owner;
+
+    if (naming->emit != NULL)
+        emit_string(naming->emit, name);
+    if (naming->text != NULL)
+        buffer_printf(naming->text, "%s%.*s", naming->text->size > 0 ? "," : "",
+                      SLICE_ARG(name));
+}
+
+/* As configured, else those in the certificate. */
+static void tell_hosts(const struct looked *looked, struct naming *naming)
+{
+    const struct value *hosts = value_get(looked->spec, "hosts");
+
+    for (const struct value *host = hosts == NULL ? NULL : hosts->first; host != NULL;
+         host = host->next)
+        take_name(naming, host->text);
+    if ((hosts == NULL || hosts->count == 0) && looked->chain.count > 0)
+        certificate_each_name(looked->chain.items[0], take_name, naming);
+}
+
+static void emit_instant(struct emit *emit, const char *key, uint64_t ms)
+{
+    char text[TIME_TEXT_SIZE];
+
+    emit_key(emit, key);
+    if (ms == 0) {
+        emit_null(emit);
+        return;
+    }
+    time_format(ms, text);
+    emit_cstring(emit, text);
+}
+
+static void emit_content(struct emit *emit, const char *key, const struct value *content)
+{
+    struct slice sealed = value_text(content, "sealed");
+
+    emit_key(emit, key);
+    if (content == NULL) {
+        emit_null(emit);
+        return;
+    }
+    emit_object(emit);
+    emit_key(emit, "form");
+    emit_cstring(emit, form_of(content));
+    emit_key(emit, "fingerprint");
+    if (secret_is_stored(sealed))
+        emit_string(emit, slice_sub(sealed, 0, SECRET_FINGERPRINT_SIZE - 1));
+    else
+        emit_null(emit);
+    emit_object_end(emit);
+}
+
+static void emit_one(struct emit *emit, const struct value *item,
+                     const struct looked *looked)
+{
+    const struct value *metadata = value_get(item, "metadata");
+    char fingerprint[CHAIN_FINGERPRINT_SIZE], issuer[256] = "";
+
+    chain_fingerprint(&looked->chain, fingerprint);
+    if (looked->chain.count > 0)
+        certificate_issuer_name(looked->chain.items[0], issuer, sizeof issuer);
+    emit_object(emit);
+    emit_key(emit, "name");
+    emit_string(emit, value_text(metadata, "name"));
+    emit_key(emit, "status");
+    emit_cstring(emit, looked->status);
+    emit_key(emit, "hosts");
+    emit_array(emit);
+    tell_hosts(looked, &(struct naming){.emit = emit});
+    emit_array_end(emit);
+    emit_instant(emit, "notBefore", looked->from_ms);
+    emit_instant(emit, "notAfter", looked->until_ms);
+    emit_key(emit, "daysLeft");
+    if (looked->chain.count > 0)
+        emit_i64(emit, looked->days_left);
+    else
+        emit_null(emit);
+    emit_key(emit, "issuer");
+    emit_cstring(emit, issuer);
+    emit_key(emit, "fingerprint");
+    emit_cstring(emit, fingerprint);
+    emit_content(emit, "chain", value_get(looked->spec, "chain"));
+    emit_content(emit, "key", value_get(looked->spec, "key"));
+    emit_content(emit, "ocsp", value_get(looked->spec, "ocsp"));
+    emit_key(emit, "updatedAt");
+    emit_string(emit, value_text(metadata, "updatedAt"));
+    emit_object_end(emit);
+}
+
+static void add_row(struct output_table *table, const struct value *item,
+                    const struct looked *looked)
+{
+    struct slice sealed = value_text(value_get(looked->spec, "key"), "sealed");
+    char until[TIME_TEXT_SIZE] = "-", days[24] = "-";
+    struct buffer text;
+
+    if (looked->chain.count > 0) {
+        time_format(looked->until_ms, until);
+        snprintf(days, sizeof days, "%lld", (long long)looked->days_left);
+    }
+    buffer_init(&text, 0);
+    tell_hosts(looked, &(struct naming){.text = &text});
+    output_cell(table, value_text(value_get(item, "metadata"), "name"));
+    output_cell(table, slice_from_string(looked->status));
+    output_cell(table, slice_from_string(days));
+    output_cell(table, slice_from_string(until));
+    output_cell(table, text.size == 0 ? SLICE("-") : buffer_slice(&text));
+    buffer_reset(&text);
+    buffer_printf(&text, "%s", form_of(value_get(looked->spec, "key")));
+    if (secret_is_stored(sealed))
+        buffer_printf(&text, " %.*s", SECRET_FINGERPRINT_SIZE - 1, sealed.data);
+    output_cell(table, buffer_slice(&text));
+    buffer_deinit(&text);
+}
+
+/* Prints all of them, or those that want something done. Returns how many those are. */
+static size_t print_list(const struct invocation *invocation, const struct value *root,
+                         uint64_t within_ms, bool is_check)
+{
+    static const char *const headings[] = {"NAME",  "STATUS", "DAYS-LEFT",
+                                           "UNTIL", "HOSTS",  "KEY"};
+    bool is_table = invocation->output == OUTPUT_TABLE || invocation->output == OUTPUT_WIDE;
+    const struct value *items = value_get(root, "items");
+    struct output_table table;
+    struct buffer json;
+    struct arena arena;
+    struct error err;
+    struct emit emit;
+    size_t due = 0, rows = 0;
+
+    arena_init(&arena, 0, 0);
+    buffer_init(&json, 0);
+    output_table_init(&table, headings, 6);
+    emit_init(&emit, &json, false);
+    emit_object(&emit);
+    emit_key(&emit, "revision");
+    emit_string(&emit, value_text(root, "revision"));
+    emit_key(&emit, "stale");
+    emit_bool(&emit, slice_equal(value_text(root, "stale"), SLICE("true")));
+    emit_key(&emit, "items");
+    emit_array(&emit);
+    for (const struct value *item = items == NULL ? NULL : items->first; item != NULL;
+         item = item->next) {
+        struct looked looked;
+        look(item, within_ms, &looked);
+        bool is_due =
+            strcmp(looked.status, "due") == 0 || strcmp(looked.status, "expired") == 0;
+        due += is_due;
+        if (is_due || !is_check) {
+            rows++;
+            emit_one(&emit, item, &looked);
+            add_row(&table, item, &looked);
+            if (invocation->output == OUTPUT_NAME)
+                printf("certificate/%.*s\n",
+                       SLICE_ARG(value_text(value_get(item, "metadata"), "name")));
+        }
+        chain_deinit(&looked.chain);
+    }
+    emit_array_end(&emit);
+    emit_object_end(&emit);
+    const struct value *tree = json_read(&arena, buffer_slice(&json), &err);
+    bool is_printed = invocation->output == OUTPUT_NAME ||
+                      (tree != NULL && output_tree(invocation, tree));
+    if (!is_printed && is_table && (rows > 0 || !is_check))
+        output_table_print(&table);
+    else
+        buffer_deinit(&table.cells);
+    buffer_deinit(&json);
+    arena_deinit(&arena);
+    return due;
+}
+
+static int list(struct invocation *invocation, uint64_t within_ms, bool is_check)
+{
+    struct answer answer;
+    int exit_code = client_list(invocation, KIND_CERTIFICATE, &answer);
+
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    size_t due = print_list(invocation, answer.root, within_ms, is_check);
+    answer_free(&answer);
+    if (!is_check)
+        return EXIT_OK;
+    if (due == 0 && !invocation->quiet && invocation->output == OUTPUT_TABLE)
+        printf("no certificate runs out soon\n");
+    if (due > 0 && invocation->output != OUTPUT_JSON)
+        fail(GW_FAILED, "gwctl certs set NAME --chain FILE --key FILE",
+             "%zu certificate%s out soon, or did", due, due == 1 ? " runs" : "s run");
+    return due == 0 ? EXIT_OK : EXIT_DEGRADED;
+}
+
+int run_certificates_list(struct invocation *invocation)
+{
+    return list(invocation, 0, false);
+}
+
+int run_certificates_check(struct invocation *invocation)
+{
+    const char *within = option_value(invocation, "--within");
+    uint64_t within_ms = 0;
+
+    if (within != NULL && !duration_parse(slice_from_string(within), &within_ms))
+        return fail(GW_USAGE, "gwctl certs check --within 14d",
+                    "--within takes a duration, not '%s'", within);
+    return list(invocation, within_ms, true);
+}
+
+/* --- set ------------------------------------------------------------------ */
+
+/* Merged: of the forms that there are, only the new one is left. */
+static void emit_form(struct emit *emit, const char *key, const char *form,
+                      struct slice text, bool is_merge)
+{
+    static const char *const forms[] = {"sealed", "nodeFile", "inline", NULL};
+
+    emit_key(emit, key);
+    emit_object(emit);
+    for (size_t i = 0; forms[i] != NULL; i++) {
+        bool is_form = strcmp(forms[i], form) == 0;
+        if (!is_form && !is_merge)
+            continue;
+        emit_key(emit, forms[i]);
+        if (is_form)
+            emit_string(emit, text);
+        else
+            emit_null(emit);
+    }
+    emit_object_end(emit);
+}
+
+static void write_spec(struct emit *emit, struct slice chain, struct slice sealed,
+                       bool is_merge)
+{
+    emit_key(emit, "spec");
+    emit_object(emit);
+    emit_form(emit, "chain", "inline", chain, is_merge);
+    emit_form(emit, "key", "sealed", sealed, is_merge);
+    if (is_merge) { /* the old one's staple */
+        emit_key(emit, "ocsp");
+        emit_null(emit);
+        emit_key(emit, "internal");
+        emit_null(emit);
+    }
+    emit_object_end(emit);
+}
+
+/* What does not belong together is told before anything is sent. */
+static enum result check_pair(struct slice chain_pem, struct slice key_pem,
+                              struct error *err)
+{
+    struct chain chain = {{NULL}, 0};
+    EVP_PKEY *key = NULL;
+
+    *err = ERROR_NONE;
+    if (chain_from_pem(chain_pem, &chain, err) == GW_OK &&
+        key_from_pem(key_pem, &key, err) == GW_OK &&
+        !certificate_key_matches(chain.items[0], key))
+        error_set(err, GW_INVALID, "the key is not that of the chain's first certificate");
+    chain_deinit(&chain);
+    key_free(key);
+    if (err->code != GW_OK)
+        err->code = GW_INVALID;
+    return err->code;
+}
+
+static enum result read_pem(const char *path, struct buffer *out, struct error *err)
+{
+    struct buffer text;
+
+    buffer_init(&text, 0);
+    enum result result = keyfile_read_text(path, FILE_MAX, &text, err);
+    if (result == GW_OK)
+        result = pem_append_normalized(out, buffer_slice(&text), err);
+    key_buffer_wipe(&text);
+    return result;
+}
+
+static int send_pair(struct invocation *invocation, const char *name, struct slice chain,
+                     struct slice sealed)
+{
+    char path[256];
+    struct answer answer;
+    struct send send;
+    struct emit emit;
+    int exit_code;
+
+    snprintf(path, sizeof path, "/v1/resources/certificate/%.200s", name);
+    send_init(&send, invocation, "PATCH", slice_from_string(path));
+    emit_init(&emit, &send.body, false);
+    emit_object(&emit);
+    write_spec(&emit, chain, sealed, true);
+    emit_object_end(&emit);
+    if (send_ask(&send, &answer, &exit_code) != GW_OK) {
+        send_deinit(&send);
+        return exit_code;
+    }
+    if (answer.status != 404) {
+        exit_code = send_tell(&send, &answer);
+        send_deinit(&send);
+        return exit_code;
+    }
+    send_deinit(&send);
+    answer_free(&answer);
+    send_init(&send, invocation, "POST", SLICE("/v1/apply"));
+    emit_init(&emit, &send.body, false);
+    emit_object(&emit);
+    emit_key(&emit, "objects");
+    emit_array(&emit);
+    send_object(&emit, KIND_CERTIFICATE, name);
+    write_spec(&emit, chain, sealed, false);
+    emit_object_end(&emit);
+    emit_array_end(&emit);
+    emit_object_end(&emit);
+    exit_code = send_run(&send);
+    send_deinit(&send);
+    return exit_code;
+}
+
+int run_certificates_set(struct invocation *invocation)
+{
+    const char *name = invocation->arguments[0];
+    const char *chain_path = option_value(invocation, "--chain");
+    const char *key_path = option_value(invocation, "--key");
+    struct seal_target target;
+    struct buffer chain, key, sealed;
+    struct error err = ERROR_NONE;
+    int exit_code = send_check(invocation);
+
+    if (exit_code != EXIT_OK)
+        return exit_code;
+    if (chain_path == NULL || key_path == NULL)
+        return fail(GW_USAGE, "gwctl certs set NAME --chain FILE --key FILE",
+                    "--chain and --key are needed: they change together");
+    if (!name_is_valid(slice_from_string(name)))
+        return fail(GW_INVALID, NULL, "'%s' is no name of an object", name);
+    buffer_init(&chain, FILE_MAX);
+    buffer_init(&key, FILE_MAX);
+    buffer_init(&sealed, 0);
+    if (read_pem(chain_path, &chain, &err) != GW_OK ||
+        read_pem(key_path, &key, &err) != GW_OK ||
+        check_pair(buffer_slice(&chain), buffer_slice(&key), &err) != GW_OK)
+        exit_code = fail_error(&err, NULL);
+    else if (files_seal_key(invocation, &target, &exit_code))
+        exit_code =
+            secret_give(target.key, buffer_slice(&key), &sealed, &err) == GW_OK
+                ? send_pair(invocation, name, buffer_slice(&chain), buffer_slice(&sealed))
+                : fail_error(&err, NULL);
+    key_buffer_wipe(&key);
+    buffer_deinit(&chain);
+    buffer_deinit(&sealed);
+    return exit_code;
+}

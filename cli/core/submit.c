@@ -1,0 +1,313 @@
+/* The wait for others to serve a change is the server's, and shorter than the
+ * whole time there is, so that its answer is here before time is up. */
+#include "cli/core/submit.h"
+
+#include "base/time.h"
+#include "cli/core/output.h"
+
+#include <stdio.h>
+
+#define SHORT_WAIT_MS 250
+
+int send_check(const struct invocation *invocation)
+{
+    const char *wait = option_value(invocation, "--wait");
+    const char *if_revision = option_value(invocation, "--if-revision");
+    uint64_t revision;
+
+    if (wait != NULL && strcmp(wait, "all") != 0 && strcmp(wait, "quorum") != 0 &&
+        strcmp(wait, "region") != 0)
+        return fail(GW_USAGE, "gwctl … --wait all",
+                    "--wait takes quorum, region or all, not '%s'", wait);
+    if (if_revision != NULL && !slice_parse_u64(slice_from_string(if_revision), &revision))
+        return fail(GW_USAGE, "gwctl cluster status, which says the revision",
+                    "--if-revision takes a revision, not '%s'", if_revision);
+    return EXIT_OK;
+}
+
+void send_query(struct send *send, const char *key, struct slice value)
+{
+    buffer_printf(&send->target, "%c%s=", send->has_query ? '&' : '?', key);
+    target_encode(&send->target, value);
+    send->has_query = true;
+}
+
+void send_init(struct send *send, const struct invocation *invocation, const char *method,
+               struct slice path)
+{
+    const char *wait = option_value(invocation, "--wait");
+
+    send_init_waiting(send, invocation, method, path,
+                      wait != NULL && strcmp(wait, "quorum") != 0 ? wait : NULL);
+}
+
+void send_init_waiting(struct send *send, const struct invocation *invocation,
+                       const char *method, struct slice path, const char *wait_for)
+{
+    const char *if_revision = option_value(invocation, "--if-revision");
+    char wait[24];
+
+    memset(send, 0, sizeof *send);
+    send->invocation = invocation;
+    send->method = method;
+    send->wait_for = wait_for;
+    buffer_init(&send->target, 0);
+    buffer_init(&send->body, 0);
+    buffer_append_slice(&send->target, path);
+    if (option_value(invocation, "--dry-run") != NULL)
+        send_query(send, "dryRun", SLICE("true"));
+    if (option_value(invocation, "--strict") != NULL)
+        send_query(send, "strict", SLICE("true"));
+    if (if_revision != NULL)
+        send_query(send, "ifRevision", slice_from_string(if_revision));
+    /* Committed is done; the short wait is only for the line that says where it is
+     * served. */
+    send->wait_ms = wait_for != NULL ? invocation->timeout_ms / 5 * 4 : SHORT_WAIT_MS;
+    snprintf(wait, sizeof wait, "%llu", (unsigned long long)send->wait_ms);
+    send_query(send, "wait", slice_from_string(wait));
+    if (wait_for != NULL)
+        send_query(send, "waitFor", slice_from_string(wait_for));
+}
+
+void send_deinit(struct send *send)
+{
+    buffer_deinit(&send->target);
+    buffer_deinit(&send->body);
+}
+
+void send_condition(struct emit *emit, enum kind kind, const char *name,
+                    struct slice revision)
+{
+    emit_key(emit, "preconditions");
+    emit_array(emit);
+    emit_object(emit);
+    emit_key(emit, "kind");
+    emit_cstring(emit, kind_name(kind));
+    emit_key(emit, "name");
+    emit_cstring(emit, name);
+    emit_key(emit, "revision");
+    emit_string(emit, revision);
+    emit_object_end(emit);
+    emit_array_end(emit);
+}
+
+void send_object(struct emit *emit, enum kind kind, const char *name)
+{
+    emit_object(emit);
+    emit_key(emit, "apiVersion");
+    emit_cstring(emit, GW_API_VERSION);
+    emit_key(emit, "kind");
+    emit_cstring(emit, kind_name(kind));
+    emit_key(emit, "metadata");
+    emit_object(emit);
+    emit_key(emit, "name");
+    emit_cstring(emit, name);
+    emit_object_end(emit);
+}
+
+enum result send_ask(struct send *send, struct answer *ret_answer, int *ret_exit)
+{
+    struct client *client;
+    struct error err = ERROR_NONE;
+    uint64_t started_ms = time_monotonic_ms();
+    struct call call = {
+        .method = send->method,
+        .target = buffer_slice(&send->target),
+        .body = buffer_slice(&send->body),
+        .if_match = send->if_match,
+        .request_id = option_value(send->invocation, "--request-id"),
+        .hold_ms = send->wait_ms,
+    };
+
+    *ret_exit = client_open(send->invocation, &client);
+    if (*ret_exit != EXIT_OK)
+        return GW_FAILED;
+    enum result result = client_call_json(client, &call, ret_answer, &err);
+    if (result != GW_OK)
+        *ret_exit = fail_error(
+            &err, "gwctl cluster status; then the same again with the same --request-id");
+    else
+        ret_answer->elapsed_ms = time_monotonic_ms() - started_ms;
+    client_close(client);
+    return result;
+}
+
+static void print_objects(const struct invocation *invocation, const struct value *objects,
+                          bool is_dry)
+{
+    for (const struct value *object = objects != NULL ? objects->first : NULL;
+         object != NULL; object = object->next) {
+        enum kind kind = kind_by_name(value_text(object, "kind"));
+        struct slice name = value_text(object, "name"),
+                     action = value_text(object, "action");
+        if (kind == KIND_NONE)
+            continue;
+        if (invocation->output == OUTPUT_NAME)
+            printf("%s/%.*s\n", kind_word(kind), SLICE_ARG(name));
+        else if (!invocation->quiet)
+            printf("%s/%.*s %.*s%s\n", kind_word(kind), SLICE_ARG(name), SLICE_ARG(action),
+                   is_dry ? " (dry run)" : "");
+    }
+}
+
+void send_print_warnings(const struct invocation *invocation, const struct answer *answer)
+{
+    struct diagnostics warnings;
+    struct buffer text;
+
+    if (invocation->quiet)
+        return;
+    diagnostics_init(&warnings);
+    buffer_init(&text, 0);
+    diagnostics_read(&warnings, value_get(answer->root, "warnings"), true);
+    diagnostics_print(&warnings, &text, NULL, NULL);
+    fprintf(stderr, "%.*s", SLICE_ARG(buffer_slice(&text)));
+    buffer_deinit(&text);
+    diagnostics_deinit(&warnings);
+}
+
+/* A node of an older version ignores ?strict=true. */
+static int check_strict(const struct send *send, const struct answer *answer)
+{
+    const struct value *warnings = value_get(answer->root, "warnings");
+
+    if (option_value(send->invocation, "--strict") == NULL || warnings == NULL ||
+        warnings->count == 0)
+        return EXIT_OK;
+    return fail(
+        GW_INVALID, "upgrade every node",
+        "the leader does not support --strict, and accepted the change with warnings");
+}
+
+static void print_done(struct send *send, const struct answer *answer)
+{
+    const struct invocation *invocation = send->invocation;
+    const struct value *nodes = value_get(answer->root, "nodes");
+    struct slice revision = value_text(answer->root, "revision");
+    bool is_dry = slice_equal(value_text(answer->root, "dryRun"), SLICE("true"));
+    uint64_t wanted = 0, has;
+    size_t served = 0;
+
+    if (output_tree(invocation, answer->root))
+        return; /* with the warnings */
+    if (send->files != NULL) {
+        diagnostics_read(&send->files->diagnostics, value_get(answer->root, "warnings"),
+                         true);
+        files_complain(send->files, invocation);
+    } else {
+        send_print_warnings(invocation, answer);
+    }
+    print_objects(invocation, value_get(answer->root, "objects"), is_dry);
+    if (invocation->output == OUTPUT_NAME || invocation->quiet)
+        return;
+    slice_parse_u64(revision, &wanted);
+    for (const struct value *node = nodes != NULL ? nodes->first : NULL; node != NULL;
+         node = node->next)
+        served += slice_parse_u64(value_text(node, "revision"), &has) && has >= wanted;
+    if (is_dry)
+        printf("dry run against revision %.*s; nothing applied\n", SLICE_ARG(revision));
+    else
+        printf("revision %.*s, on %zu of %zu nodes in %llu ms\n", SLICE_ARG(revision),
+               served, nodes != NULL ? nodes->count : 0,
+               (unsigned long long)answer->elapsed_ms);
+}
+
+/* The server's errors, placed where the files have them. */
+static bool take_errors(struct send *send, const struct answer *answer)
+{
+    const struct value *errors = value_get(answer->root, "errors");
+
+    if (send->files == NULL || errors == NULL || errors->count == 0 ||
+        (send->invocation->output == OUTPUT_JSON && answer->status != 422))
+        return false;
+    diagnostics_read(&send->files->diagnostics, errors, false);
+    return files_complain(send->files, send->invocation);
+}
+
+struct slice send_describe_failure(struct buffer *out, const struct value *failure)
+{
+    const struct slice separator = SLICE("; next: ");
+    const struct slice error = value_text(failure, "error");
+    const size_t advice_at = slice_find(error, separator);
+    struct slice cause = slice_sub(error, 0, advice_at);
+    const bool is_bind = slice_equal(value_text(failure, "cause"), SLICE("bind"));
+
+    /* The node's text repeats the address. */
+    if (slice_starts_with(cause, SLICE("listen on ")) &&
+        slice_find(cause, SLICE(": ")) != SIZE_MAX)
+        cause = slice_from(cause, slice_find(cause, SLICE(": ")) + 2);
+    buffer_printf(out, "Listener '%.*s' cannot %s '%.*s' on node '%.*s': %.*s",
+                  SLICE_ARG(value_text(failure, "name")), is_bind ? "bind" : "serve",
+                  SLICE_ARG(value_text(failure, "bind")),
+                  SLICE_ARG(value_text(failure, "node")), SLICE_ARG(cause));
+    return advice_at == SIZE_MAX ? SLICE("")
+                                 : slice_from(error, advice_at + separator.size);
+}
+
+/* A bind failure is an error if the command was asked to wait. Other failures are warnings:
+ * a certificate file, for example, may reach a node after the configuration does. */
+static int report_failed_listeners(const struct send *send, const struct answer *answer)
+{
+    const struct value *failures = value_get(answer->root, "failedListeners");
+    struct buffer errors, line;
+    struct slice advice = SLICE("");
+    int exit_code = EXIT_OK;
+
+    buffer_init(&errors, 0);
+    buffer_init(&line, 0);
+    for (const struct value *failure = failures != NULL ? failures->first : NULL;
+         failure != NULL; failure = failure->next) {
+        if (send->wait_for != NULL &&
+            slice_equal(value_text(failure, "cause"), SLICE("bind"))) {
+            buffer_printf(&errors, "%s", exit_code == EXIT_OK ? "" : "; ");
+            advice = send_describe_failure(&errors, failure);
+            exit_code = EXIT_ERROR;
+        } else if (!failure_is_document()) {
+            buffer_reset(&line);
+            send_describe_failure(&line, failure);
+            fprintf(stderr, "warning: %.*s\n", SLICE_ARG(buffer_slice(&line)));
+        }
+    }
+    if (exit_code != EXIT_OK) {
+        fflush(stdout);
+        fail(GW_FAILED, NULL,
+             "%.*s (the change is stored, and binding is retried); next: %.*s",
+             SLICE_ARG(buffer_slice(&errors)),
+             SLICE_ARG(advice.size > 0 ? advice : SLICE("correct the Listener's bind")));
+    }
+    buffer_deinit(&errors);
+    buffer_deinit(&line);
+    return exit_code;
+}
+
+int send_tell(struct send *send, struct answer *answer)
+{
+    int exit_code = EXIT_OK;
+
+    if (answer->status < 300) {
+        print_done(send, answer);
+        exit_code = report_failed_listeners(send, answer);
+        if (exit_code == EXIT_OK)
+            exit_code = check_strict(send, answer);
+        if (exit_code == EXIT_OK && send->wait_for != NULL && answer->laggards[0] != '\0')
+            exit_code =
+                fail(GW_TIMEOUT, "gwctl cluster members",
+                     "the change stands, but is not served yet by: %s", answer->laggards);
+    } else if (take_errors(send, answer)) {
+        exit_code =
+            answer->status == 409 || answer->status == 412 ? EXIT_CONFLICT : EXIT_INVALID;
+    } else {
+        exit_code = answer_fail(send->invocation, answer);
+    }
+    answer_free(answer);
+    return exit_code;
+}
+
+int send_run(struct send *send)
+{
+    struct answer answer;
+    int exit_code;
+
+    return send_ask(send, &answer, &exit_code) == GW_OK ? send_tell(send, &answer)
+                                                        : exit_code;
+}

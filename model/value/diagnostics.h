@@ -1,0 +1,75 @@
+/* What is wrong with a text or a change: errors and warnings with the place,
+ * all of them, up to a limit. Owns copies of everything. One thread. */
+#ifndef GW_MODEL_VALUE_DIAGNOSTICS_H
+#define GW_MODEL_VALUE_DIAGNOSTICS_H
+
+#include "base/arena.h"
+#include "base/buffer.h"
+#include "base/json_write.h"
+#include "base/table.h"
+
+#define DIAGNOSTICS_MAX 1000
+#define WARNINGS_MAX    100
+
+struct value;
+
+struct problem {
+    struct slice file;     /* empty: unknown */
+    uint32_t line, column; /* from 1; 0: unknown */
+    uint32_t width;        /* columns to underline; 0: 1 */
+    struct slice object;   /* "Route/catalog", or empty */
+    struct slice path;     /* "spec.endpoints[2].region", or empty */
+    struct slice code;     /* "unknown_field" */
+    struct slice message;  /* "unknown field 'timeot' in Route/catalog spec" */
+    struct slice hint;     /* "did you mean 'timeout'?", or empty */
+    int32_t item;          /* 1 + index among a change's `objects`; 0: none */
+    bool is_warning;
+};
+
+struct diagnostics {
+    struct arena arena;
+    struct problem *items;
+    size_t count, capacity;
+    size_t errors, warnings; /* all, those dropped too */
+    struct table seen;       /* of warnings given once per path */
+};
+
+void diagnostics_init(struct diagnostics *diagnostics);
+void diagnostics_deinit(struct diagnostics *diagnostics);
+
+/* Adds an error (or a warning if `place->is_warning`) at `place`, whose file,
+ * line, column, width, object, path, hint and item are taken over (may be NULL). */
+void diagnostics_add(struct diagnostics *diagnostics, const struct problem *place,
+                     const char *code, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
+/* A warning, once per `key`. */
+void diagnostics_warn_once(struct diagnostics *diagnostics, const struct problem *place,
+                           struct slice key, const char *code, const char *format, ...)
+    __attribute__((format(printf, 5, 6)));
+/* Turns the warnings so far into errors. */
+void diagnostics_promote_warnings(struct diagnostics *diagnostics);
+static inline bool diagnostics_failed(const struct diagnostics *diagnostics)
+{
+    return diagnostics->errors != 0;
+}
+
+/* As compilers do, then the source line with the place underlined, where
+ * `text` gives a file's text (may be NULL):
+ *   gateway.yaml:113:3: error: unknown field 'timeot' in ... (did you mean 'timeout'?)
+ *     113 |   timeot: 800ms
+ *         |   ^~~~~~
+ * Ends with "N more" lines where the limits were hit, but no summary. */
+typedef struct slice (*diagnostics_text_fn)(void *context, struct slice file);
+void diagnostics_print(const struct diagnostics *diagnostics, struct buffer *out,
+                       diagnostics_text_fn text, void *context);
+/* The array of a problem document's `errors`, or of an answer's `warnings`.
+ * A path begins "objects[3]." where the object's place in a change is known. */
+void diagnostics_emit(const struct diagnostics *diagnostics, struct emit *emit,
+                      bool warnings);
+/* Takes in what diagnostics_emit wrote. */
+void diagnostics_read(struct diagnostics *diagnostics, const struct value *list,
+                      bool warnings);
+/* The first error in one line, for a log or a problem's `detail`. */
+struct slice diagnostics_first(const struct diagnostics *diagnostics);
+
+#endif

@@ -1,0 +1,168 @@
+/* The first message is looked at where it lies in the kernel (MSG_PEEK), and not parsed: a
+ * client that offers one protocol sends the whole extension as one run of bytes (RFC 7301
+ * §3.1), and who gets the connection checks all of it again. A message that comes in pieces
+ * is waited for by SO_RCVLOWAT, so that each piece does not wake the loop. */
+#include "net/stream/alpn_mux.h"
+
+#include "base/slice.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define RECORD_HEAD 5u
+#define PEEK_BYTES  4096u /* a first message that is longer is none of ours */
+
+struct guest {
+    uv_poll_t poll;
+    struct alpn_mux *alpn_mux; /* NULL: it is closed */
+    struct list_link link;
+    struct wheel_timer timer;
+    int fd;
+    bool is_wanted;
+};
+
+void alpn_mux_init(struct alpn_mux *alpn_mux, struct loop *loop, const char *protocol,
+                   alpn_mux_fn known, void *owner)
+{
+    const size_t size = strlen(protocol);
+
+    *alpn_mux = (struct alpn_mux){.loop = loop, .known = known, .owner = owner};
+    list_init(&alpn_mux->waiting);
+    if (size + 7 > sizeof alpn_mux->mark)
+        return;
+    /* Type 16, its length, that of the list, that of the one name in it. */
+    const char head[] = {0, 16, 0, (char)(size + 3), 0, (char)(size + 1), (char)size};
+    memcpy(alpn_mux->mark, head, sizeof head);
+    memcpy(alpn_mux->mark + sizeof head, protocol, size);
+    alpn_mux->mark_size = sizeof head + size;
+}
+
+/* Whether enough has come to tell. */
+static bool look(const struct alpn_mux *alpn_mux, int fd, bool *ret_is_wanted)
+{
+    unsigned char bytes[PEEK_BYTES];
+    ssize_t size = recv(fd, bytes, sizeof bytes, MSG_PEEK | MSG_DONTWAIT);
+    size_t want = RECORD_HEAD;
+
+    *ret_is_wanted = false;
+    if (size < 0)
+        return errno != EAGAIN && errno != EINTR;
+    if (size == 0 || bytes[0] != 22) /* no handshake */
+        return true;
+    if ((size_t)size >= RECORD_HEAD)
+        want += (size_t)bytes[3] << 8 | bytes[4];
+    if (want > sizeof bytes)
+        return true;
+    if ((size_t)size < want) {
+        int low = (int)want;
+        return setsockopt(fd, SOL_SOCKET, SO_RCVLOWAT, &low, sizeof low) != 0;
+    }
+    *ret_is_wanted = alpn_mux->mark_size > 0 &&
+                     memmem(bytes, want, alpn_mux->mark, alpn_mux->mark_size) != NULL;
+    return true;
+}
+
+static void hand_on(struct alpn_mux *alpn_mux, int fd, bool is_wanted)
+{
+    int low = 1;
+
+    setsockopt(fd, SOL_SOCKET, SO_RCVLOWAT, &low, sizeof low);
+    alpn_mux->known(alpn_mux->owner, fd, is_wanted);
+}
+
+/* Only now may another handle have the descriptor. */
+static void on_closed(uv_handle_t *handle)
+{
+    struct guest *guest = handle->data;
+
+    list_remove(&guest->link);
+    if (guest->alpn_mux == NULL)
+        close(guest->fd);
+    else
+        hand_on(guest->alpn_mux, guest->fd, guest->is_wanted);
+    free(guest);
+}
+
+static void leave(struct guest *guest, bool is_wanted)
+{
+    if (uv_is_closing((uv_handle_t *)&guest->poll))
+        return;
+    guest->is_wanted = is_wanted;
+    guest->alpn_mux->count--;
+    loop_stop_timer(guest->alpn_mux->loop, &guest->timer);
+    uv_close((uv_handle_t *)&guest->poll, on_closed);
+}
+
+static void on_readable(uv_poll_t *poll, int status, int events)
+{
+    struct guest *guest = poll->data;
+    bool is_wanted = false;
+
+    /* Who has said all will not say enough; and its socket stays readable. */
+    if (status != 0 || (events & UV_DISCONNECT) != 0 ||
+        look(guest->alpn_mux, guest->fd, &is_wanted))
+        leave(guest, is_wanted);
+}
+
+static void on_late(struct wheel_timer *timer, uint64_t now_ms)
+{
+    (void)now_ms;
+    leave(container_of(timer, struct guest, timer), false);
+}
+
+static void evict(struct alpn_mux *alpn_mux)
+{
+    list_each (&alpn_mux->waiting, link) {
+        struct guest *guest = container_of(link, struct guest, link);
+        if (uv_is_closing((uv_handle_t *)&guest->poll))
+            continue;
+        leave(guest, false);
+        return;
+    }
+}
+
+void alpn_mux_take(struct alpn_mux *alpn_mux, int fd)
+{
+    bool is_wanted;
+    struct guest *guest;
+
+    if (look(alpn_mux, fd, &is_wanted)) {
+        hand_on(alpn_mux, fd, is_wanted);
+        return;
+    }
+    if (alpn_mux->count >= ALPN_MUX_MAX)
+        evict(alpn_mux);
+    guest = calloc(1, sizeof *guest);
+    if (guest == NULL || uv_poll_init(alpn_mux->loop->uv, &guest->poll, fd) != 0) {
+        free(guest);
+        close(fd);
+        return;
+    }
+    guest->poll.data = guest;
+    guest->alpn_mux = alpn_mux;
+    guest->fd = fd;
+    guest->timer.fire = on_late;
+    list_append(&alpn_mux->waiting, &guest->link);
+    alpn_mux->count++;
+    loop_start_timer(alpn_mux->loop, &guest->timer, ALPN_MUX_MS);
+    uv_poll_start(&guest->poll, UV_READABLE | UV_DISCONNECT, on_readable);
+}
+
+void alpn_mux_close(struct alpn_mux *alpn_mux)
+{
+    struct list_link *link;
+
+    if (alpn_mux->loop == NULL)
+        return;
+    while ((link = list_take_first(&alpn_mux->waiting)) != NULL) {
+        struct guest *guest = container_of(link, struct guest, link);
+        loop_stop_timer(alpn_mux->loop, &guest->timer);
+        guest->alpn_mux = NULL;
+        if (!uv_is_closing((uv_handle_t *)&guest->poll))
+            uv_close((uv_handle_t *)&guest->poll, on_closed);
+    }
+    alpn_mux->count = 0;
+}

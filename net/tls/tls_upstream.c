@@ -1,0 +1,257 @@
+/* The system's authorities are read once and shared by all: reading them takes as long as
+ * some hundred handshakes, and a megabyte. They are read anew when the process starts. */
+#include "net/tls/tls_upstream.h"
+
+#include "base/hash.h"
+#include "net/tls/tls_peer_verify.h"
+#include "net/tls/tls_trust.h"
+#include "pki/certificate.h"
+#include "pki/key.h"
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+struct tls_upstream {
+    atomic_uint references;
+    SSL_CTX *ssl; /* NULL: failed */
+    enum tls_upstream_verify verify;
+    uint64_t key;
+    char sni[256]; /* empty: the endpoint's host */
+    char why[256];
+    char certificate[64]; /* name of what we show; empty: nothing */
+    uint64_t until_ms;
+    struct validity validity, ca_validity;
+};
+
+static X509_STORE *system_store;
+static pthread_once_t system_once = PTHREAD_ONCE_INIT;
+
+static void read_system(void)
+{
+    system_store = X509_STORE_new();
+    if (system_store != NULL)
+        X509_STORE_set_default_paths(system_store);
+    ERR_clear_error();
+}
+
+static enum result believe(SSL_CTX *ssl, const struct tls_upstream_config *config,
+                           struct error *err)
+{
+    if (config->verify == TLS_UPSTREAM_NONE) {
+        SSL_CTX_set_verify(ssl, SSL_VERIFY_NONE, NULL);
+        return GW_OK;
+    }
+    SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER, NULL);
+    if (config->ca.size == 0) {
+        pthread_once(&system_once, read_system);
+        if (system_store == NULL)
+            return error_set(err, GW_NO_MEMORY, "read the system's authorities");
+        SSL_CTX_set1_cert_store(ssl, system_store);
+        X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ssl), X509_V_FLAG_PARTIAL_CHAIN);
+        return GW_OK;
+    }
+    if (tls_trust_add_bundle(ssl, config->ca) == 0)
+        return error_set(err, GW_INVALID,
+                         "ca holds no certificate: PEM is needed, with "
+                         "'-----BEGIN CERTIFICATE-----'");
+    return GW_OK;
+}
+
+static bool offer(SSL_CTX *ssl, const char *const *protocols)
+{
+    unsigned char list[64];
+    unsigned size = 0;
+
+    for (; *protocols != NULL; protocols++) {
+        size_t length = strlen(*protocols);
+        if (size + length + 1 > sizeof list)
+            return false;
+        list[size++] = (unsigned char)length;
+        memcpy(list + size, *protocols, length);
+        size += (unsigned)length;
+    }
+    return size == 0 || SSL_CTX_set_alpn_protos(ssl, list, size) == 0;
+}
+
+static bool show(SSL_CTX *ssl, const struct tls_upstream_config *config)
+{
+    STACK_OF(X509) * rest;
+
+    if (config->chain == NULL)
+        return true;
+    SSL_CTX_set_post_handshake_auth(ssl, 1);
+    rest = sk_X509_new_null();
+    bool fine = rest != NULL;
+    for (size_t i = 1; fine && i < config->chain->count; i++)
+        fine = sk_X509_push(rest, config->chain->items[i]) > 0;
+    fine = fine && SSL_CTX_use_cert_and_key(ssl, config->chain->items[0], config->key, rest,
+                                            1) == 1;
+    sk_X509_free(rest);
+    return fine;
+}
+
+/* Ciphers, groups and signature algorithms are the defaults of the system's OpenSSL, which
+ * curl uses too. */
+static enum result configure(struct tls_upstream *dial,
+                             const struct tls_upstream_config *config, struct error *err)
+{
+    ERR_clear_error();
+    SSL_CTX *ssl = dial->ssl = SSL_CTX_new(TLS_client_method());
+    if (ssl == NULL ||
+        SSL_CTX_set_min_proto_version(ssl, config->needs_1_3 ? TLS1_3_VERSION
+                                                             : TLS1_2_VERSION) != 1 ||
+        !offer(ssl, config->protocols))
+        return error_set(err, GW_INVALID, "make a TLS context: %s", key_openssl_error());
+    SSL_CTX_set_options(ssl, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
+                                 SSL_OP_IGNORE_UNEXPECTED_EOF);
+    SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE |
+                              SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+    SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF);
+    if (!show(ssl, config))
+        return error_set(err, GW_INVALID, "the client certificate cannot be used: %s",
+                         key_openssl_error());
+    enum result result = believe(ssl, config, err);
+    if (result != GW_OK)
+        return result;
+    return config->fellows_of == NULL || tls_peer_verify_require(ssl, config->fellows_of)
+               ? GW_OK
+               : error_set(err, GW_NO_MEMORY, "make a TLS context");
+}
+
+static uint64_t key_of(const struct tls_upstream_config *config)
+{
+    uint8_t print[CERTIFICATE_SHA256_SIZE];
+    const uint8_t rules[] = {(uint8_t)config->verify, config->needs_1_3};
+    uint64_t key = hash_stable(slice_of((const char *)rules, sizeof rules));
+
+    key = hash_stable_seeded(config->ca, key);
+    key = hash_stable_seeded(config->sni, key);
+    for (const char *const *name = config->protocols; *name != NULL; name++)
+        key = hash_stable_seeded(slice_from_string(*name), key);
+    for (size_t i = 0; config->chain != NULL && i < config->chain->count; i++) {
+        certificate_sha256(config->chain->items[i], print);
+        key = hash_stable_seeded(slice_of((const char *)print, sizeof print), key);
+    }
+    return key | 1;
+}
+
+enum result tls_upstream_new(const struct tls_upstream_config *config,
+                             struct tls_upstream **ret_dial, struct error *err)
+{
+    struct tls_upstream *dial = calloc(1, sizeof *dial);
+
+    if (dial == NULL)
+        return error_set(err, GW_NO_MEMORY, "make a TLS context");
+    atomic_init(&dial->references, 1);
+    dial->verify = config->verify;
+    dial->key = key_of(config);
+    if (config->sni.size < sizeof dial->sni)
+        memcpy(dial->sni, config->sni.data == NULL ? "" : config->sni.data,
+               config->sni.size);
+    if (config->chain != NULL) {
+        uint64_t from_ms;
+        snprintf(dial->certificate, sizeof dial->certificate, "%.*s",
+                 SLICE_ARG(config->certificate));
+        certificate_validity(config->chain->items[0], &from_ms, &dial->until_ms);
+        dial->validity = validity_of_chain(config->chain);
+    }
+    if (config->verify != TLS_UPSTREAM_NONE)
+        dial->ca_validity = validity_of_authorities(config->ca);
+    enum result result = configure(dial, config, err);
+    if (result != GW_OK) {
+        tls_upstream_unref(dial);
+        return result;
+    }
+    *ret_dial = dial;
+    return GW_OK;
+}
+
+struct tls_upstream *tls_upstream_new_failed(const char *why)
+{
+    struct tls_upstream *dial = calloc(1, sizeof *dial);
+
+    if (dial == NULL)
+        return NULL;
+    atomic_init(&dial->references, 1);
+    dial->key = 1;
+    snprintf(dial->why, sizeof dial->why, "%s", why);
+    return dial;
+}
+
+uint64_t tls_upstream_key(const struct tls_upstream *dial)
+{
+    return dial->key;
+}
+
+const char *tls_upstream_failure(const struct tls_upstream *dial)
+{
+    return dial->ssl == NULL ? dial->why : NULL;
+}
+
+struct slice tls_upstream_certificate(const struct tls_upstream *dial,
+                                      uint64_t *ret_until_ms)
+{
+    *ret_until_ms = dial->until_ms;
+    return slice_from_string(dial->certificate);
+}
+
+struct validity tls_upstream_validity(const struct tls_upstream *dial)
+{
+    return dial->validity;
+}
+
+struct validity tls_upstream_ca_validity(const struct tls_upstream *dial)
+{
+    return dial->ca_validity;
+}
+
+struct tls_upstream *tls_upstream_ref(struct tls_upstream *dial)
+{
+    if (dial != NULL)
+        atomic_fetch_add_explicit(&dial->references, 1, memory_order_relaxed);
+    return dial;
+}
+
+void tls_upstream_unref(struct tls_upstream *dial)
+{
+    if (dial == NULL ||
+        atomic_fetch_sub_explicit(&dial->references, 1, memory_order_acq_rel) != 1)
+        return;
+    SSL_CTX_free(dial->ssl);
+    free(dial);
+}
+
+SSL *tls_upstream_session(struct tls_upstream *dial, struct slice host)
+{
+    const struct slice name = dial->sni[0] != '\0' ? slice_from_string(dial->sni) : host;
+    SSL *ssl = dial->ssl == NULL ? NULL : SSL_new(dial->ssl);
+
+    if (ssl == NULL)
+        return NULL;
+    SSL_set_connect_state(ssl);
+    if (!tls_trust_send_name(ssl, name) ||
+        (dial->verify == TLS_UPSTREAM_FULL && !tls_trust_require_name(ssl, name))) {
+        SSL_free(ssl);
+        ERR_clear_error();
+        return NULL;
+    }
+    return ssl;
+}
+
+bool tls_upstream_allow_renegotiation(SSL *ssl)
+{
+    const unsigned char *protocol;
+    unsigned size;
+
+    SSL_get0_alpn_selected(ssl, &protocol, &size);
+    if (slice_equal(slice_of(protocol, size), SLICE("h2")))
+        return false;
+    if (SSL_get_secure_renegotiation_support(ssl) == 1)
+        SSL_clear_options(ssl, SSL_OP_NO_RENEGOTIATION);
+    return true;
+}

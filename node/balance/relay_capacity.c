@@ -1,0 +1,24 @@
+/* Little's law, as far as it is needed: if n calls make a node b busy, it bears n / b, and
+ * each of them takes b / n. */
+#include "node/balance/relay_capacity.h"
+
+bool relay_capacity_admits_busy(const struct relay_capacity *spare, uint32_t busy)
+{
+    const uint64_t own = spare->in_flight - spare->guests;
+    const uint64_t all = (uint64_t)RELAY_CAPACITY_ALL * spare->in_flight;
+
+    if (own * busy >= all)
+        return false;
+    return (uint64_t)busy * spare->guests * RELAY_CAPACITY_ALL <=
+           spare->share * (all - own * busy);
+}
+
+bool relay_capacity_admits_limit(const struct relay_capacity *spare, uint32_t limit)
+{
+    const uint64_t own = spare->in_flight - spare->guests;
+
+    if (own >= limit || spare->share == 0)
+        return false;
+    return spare->guests <= 1 ||
+           (uint64_t)spare->guests * RELAY_CAPACITY_ALL <= spare->share * (limit - own);
+}

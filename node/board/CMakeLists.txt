@@ -1,1 +1,0 @@
-gw_library(board gw_base)

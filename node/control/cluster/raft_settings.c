@@ -1,0 +1,47 @@
+/* The raft section of the Cluster resource, as the member shall keep it: read at
+ * the start and again with every revision; each node obeys as soon as it sees it. */
+#include "base/log.h"
+#include "node/control/core/control_internal.h"
+
+struct member_shape raft_settings_wanted(const struct control *control)
+{
+    static const unsigned voters[] = {7, 1, 3, 5, 7};
+    const struct cluster_spec *cluster =
+        control->visible == NULL ? NULL : catalog_cluster(&control->visible->catalog);
+    struct member_shape shape = {.membership_plan = {.voters = 7,
+                                                     .stable_ms = 10000,
+                                                     .grow_ms = 500,
+                                                     .lag = 250,
+                                                     .replace_ms = 10000}};
+
+    if (cluster == NULL)
+        return shape;
+    shape.raft_timeouts.is_wan = cluster->raft.profile == PROFILE_WAN;
+    if (cluster->raft.heartbeat_ms != GW_ABSENT)
+        shape.raft_timeouts.heartbeat_ms = (unsigned)cluster->raft.heartbeat_ms;
+    if (cluster->raft.election_timeout_ms != GW_ABSENT)
+        shape.raft_timeouts.election_ms = (unsigned)cluster->raft.election_timeout_ms;
+    if (cluster->raft.voters >= 0 && cluster->raft.voters < 5)
+        shape.membership_plan.voters = voters[cluster->raft.voters];
+    shape.membership_plan.replace_ms = cluster->raft.replace_after_ms;
+    return shape;
+}
+
+static bool is_same(const struct member_shape *a, const struct member_shape *b)
+{
+    return a->raft_timeouts.is_wan == b->raft_timeouts.is_wan &&
+           a->raft_timeouts.heartbeat_ms == b->raft_timeouts.heartbeat_ms &&
+           a->raft_timeouts.election_ms == b->raft_timeouts.election_ms &&
+           a->membership_plan.voters == b->membership_plan.voters &&
+           a->membership_plan.replace_ms == b->membership_plan.replace_ms;
+}
+
+void raft_settings_follow(struct control *control)
+{
+    struct member_shape shape = raft_settings_wanted(control);
+
+    if (control->member == NULL || is_same(&shape, &control->shape))
+        return;
+    control->shape = shape;
+    member_shape_set(control->member, &shape);
+}

@@ -1,0 +1,231 @@
+/* Counters are read on the pool, as there may be ten thousand routes; what the member says
+ * of the others is at hand. */
+#include "node/control/inspect/status_stream.h"
+
+#include "base/log.h"
+#include "base/time.h"
+#include "node/control/doctor/findings.h"
+#include "raft/fsm/events.h"
+
+#include <stdlib.h>
+
+#define QUEUED_MAX (256u << 10) /* above: this second is left out */
+
+struct status_stream {
+    struct list_link link;
+    struct control *control;
+    struct http_call *call;
+    uint64_t began_ms, moved_ms;
+};
+
+void status_streams_init(struct status_streams *status_streams)
+{
+    *status_streams = (struct status_streams){0};
+    list_init(&status_streams->list);
+    traffic_init(&status_streams->traffic);
+    buffer_init(&status_streams->text, 0);
+}
+
+void status_streams_deinit(struct status_streams *status_streams)
+{
+    traffic_deinit(&status_streams->traffic);
+    buffer_deinit(&status_streams->text);
+}
+
+static void end(struct status_stream *live)
+{
+    struct http_call *call = live->call;
+
+    call->context = NULL;
+    call->on_gone = NULL;
+    list_remove(&live->link);
+    live->control->status_streams.count--;
+    free(live);
+    http_server_reply_end(call);
+}
+
+static void on_gone(struct http_call *call)
+{
+    end(call->context);
+}
+
+/* ---- what is told ---- */
+
+static void look(struct job *job)
+{
+    struct control *control = job->owner;
+    struct status_streams *status_streams = &control->status_streams;
+    uint64_t first;
+    struct txn *txn;
+    struct emit emit;
+
+    traffic_look(&status_streams->traffic, control->options.metrics,
+                 status_streams->looked_ms);
+    if (env_begin_read(control->env, &txn) == GW_OK) {
+        events_range(txn, &first, &status_streams->last_event);
+        txn_abort(txn);
+    }
+    buffer_reset(&status_streams->text);
+    buffer_append_slice(&status_streams->text, SLICE("data: "));
+    emit_init(&emit, &status_streams->text, false);
+    emit_object(&emit);
+    traffic_emit(&status_streams->traffic, &emit);
+}
+
+/* The rest of the object that the job began. */
+static void emit_cluster(struct control *control, struct buffer *text)
+{
+    const struct node_entry *leader = nodes_by_id(&control->nodes, control_leader(control));
+    struct emit emit;
+    struct findings *findings = findings_collect(control);
+    struct buffer rest;
+    char at[TIME_TEXT_SIZE];
+
+    if (findings == NULL) {
+        text->failed = true;
+        return;
+    }
+    const struct member_list *list = &findings->members;
+    time_format(time_wall_ms(), at);
+    buffer_init(&rest, 0);
+    emit_init(&emit, &rest, false);
+    emit_object(&emit);
+    emit_key(&emit, "at");
+    emit_cstring(&emit, at);
+    emit_key(&emit, "node");
+    emit_cstring(&emit, control->options.identity.name);
+    emit_key(&emit, "region");
+    emit_cstring(&emit, control->region);
+    emit_key(&emit, "clusterName");
+    emit_cstring(&emit, control->nodes.cluster_name);
+    emit_key(&emit, "revision");
+    emit_u64_string(&emit, control->visible_revision);
+    emit_key(&emit, "leader");
+    emit_cstring(&emit, leader == NULL ? NULL : leader->name);
+    emit_key(&emit, "health");
+    emit_cstring(&emit, findings_health(findings));
+    emit_key(&emit, "voters");
+    emit_u64(&emit, list->voters);
+    emit_key(&emit, "votersHeard");
+    emit_u64(&emit, list->have);
+    emit_key(&emit, "lastEvent");
+    emit_u64_string(&emit, control->status_streams.last_event);
+    emit_key(&emit, "members");
+    members_emit(&emit, list);
+    emit_object_end(&emit);
+    free(findings);
+    buffer_append_byte(text, ',');
+    buffer_append_slice(text, slice_from(buffer_slice(&rest), 1)); /* behind its brace */
+    buffer_append_slice(text, SLICE("\n\n"));
+    text->failed |= rest.failed;
+    buffer_deinit(&rest);
+}
+
+static void tell(struct status_stream *live, struct slice text, uint64_t now_ms)
+{
+    size_t queued = http_server_reply_queued(live->call);
+
+    if (queued == 0)
+        live->moved_ms = now_ms;
+    if (now_ms - live->moved_ms > STATUS_STREAM_STALL_MS) {
+        live->control->status_streams.cut++;
+        log_event(LOG_WARN, "live", "stream cut", LOG_STR("why", "its client is too slow"));
+        end(live);
+    } else if (!admin_still_admits(live->control, live->call) ||
+               (queued < QUEUED_MAX &&
+                http_server_reply_write(live->call, text) == GW_CLOSED)) {
+        end(live);
+    }
+}
+
+static void looked(struct job *job)
+{
+    struct control *control = job->owner;
+    struct status_streams *status_streams = &control->status_streams;
+    uint64_t now_ms = control_now_ms(control);
+    struct list_link all, *link;
+
+    status_streams->is_looking = false;
+    if (control->is_ending)
+        return;
+    emit_cluster(control, &status_streams->text);
+    if (status_streams->text.failed)
+        return; /* for want of memory: the next second tries again */
+    list_init(&all);
+    while ((link = list_take_first(&status_streams->list)) != NULL)
+        list_append(&all, link);
+    while ((link = list_take_first(&all)) != NULL) {
+        list_append(&status_streams->list, link);
+        tell(container_of(link, struct status_stream, link),
+             buffer_slice(&status_streams->text), now_ms);
+    }
+}
+
+void status_stream_tick(struct control *control, uint64_t now_ms)
+{
+    struct status_streams *status_streams = &control->status_streams;
+
+    list_each (&status_streams->list, link) {
+        struct status_stream *live = container_of(link, struct status_stream, link);
+        if (now_ms - live->began_ms > STATUS_STREAM_TURN_MS || control->is_draining) {
+            end(live);
+            break; /* the others have their turn a second later */
+        }
+    }
+    if (status_streams->is_looking || control->is_ending)
+        return;
+    if (status_streams->count == 0) {
+        if (status_streams->traffic.looked_ms != 0) {
+            traffic_deinit(&status_streams->traffic);
+            traffic_init(&status_streams->traffic);
+        }
+        return;
+    }
+    status_streams->is_looking = true;
+    status_streams->looked_ms = now_ms;
+    job_start(&status_streams->job, control->loop, look, looked, control);
+}
+
+void status_stream_get(struct request *request)
+{
+    static const struct http_field fields[] = {
+        {SLICE("content-type"), SLICE("text/event-stream")},
+        {SLICE("cache-control"), SLICE("no-store")}};
+    struct control *control = request->control;
+    struct status_streams *status_streams = &control->status_streams;
+
+    if (request->call == NULL) {
+        request_fail(request, GW_MALFORMED, "a live view is not forwarded");
+        return;
+    }
+    if (control->is_draining) {
+        request_fail(request, GW_CLOSED, "this node is leaving: look at another one");
+        return;
+    }
+    if (status_streams->count >= STATUS_STREAM_MAX) {
+        status_streams->refused++;
+        request_fail(request, GW_LIMIT,
+                     "%u live views are open at this node, as many as it takes: look at "
+                     "another one",
+                     STATUS_STREAM_MAX);
+        return;
+    }
+    struct status_stream *live = calloc(1, sizeof *live);
+    if (live == NULL) {
+        request_fail(request, GW_NO_MEMORY, "live view");
+        return;
+    }
+    live->control = control;
+    live->began_ms = live->moved_ms = control_now_ms(control);
+    list_append(&status_streams->list, &live->link);
+    status_streams->count++;
+    status_streams->begun++;
+    struct http_call *call = live->call = request_detach(request);
+    call->context = live;
+    call->on_gone = on_gone;
+    http_server_reply_begin(call, 200, fields, sizeof fields / sizeof fields[0]);
+    if (call->is_head)
+        end(live);
+    else if (http_server_reply_write(call, SLICE("retry: 1000\n\n")) == GW_CLOSED)
+        end(live);
+}

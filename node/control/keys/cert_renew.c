@@ -1,0 +1,457 @@
+/* The order of a renewal: the key is made here and never leaves; the leader signs and
+ * remembers nothing; only what is on disk and in use here is told and recorded. So a
+ * record never says more than is so. */
+#include "node/control/keys/cert_renew.h"
+
+#include "base/log.h"
+#include "node/control/keys/admin_file.h"
+#include "node/control/keys/cluster_ca.h"
+#include "node/control/keys/keyring.h"
+#include "node/control/keys/renewal.h"
+#include "store/records.h"
+
+#include <stdlib.h>
+
+#define REQUEST_MAX  8192
+#define PEM_MAX      65536
+#define TEXT_MAX     1024
+#define SETTLE_MS    3600000 /* a fresh certificate that looks old: a clock is wrong */
+#define NO_ANSWER_MS 10000
+
+struct cert_renew {
+    struct control *control;
+    bool is_busy;
+    uint64_t looked_index; /* at which the records were read */
+    bool is_retired, is_told;
+    bool
+        is_signed; /* by the authority that signs now; only a step of ours changes either */
+    bool has_names; /* those of gwd.yaml; or they were asked for, of a leader too old */
+    uint64_t told_revision; /* modRevision of our record; 0: none */
+    uint64_t again_ms;
+    unsigned failures;
+    enum renewal why;
+    EVP_PKEY *key; /* being signed for, owned */
+    enum keyring_request wish;
+    bool is_lost;              /* said so once */
+    struct buffer authorities; /* as ca.pem is to be */
+    struct buffer followed;    /* as admin.yaml was last looked at for */
+    struct job job;            /* of admin.yaml */
+    struct cert_renew_counts counts;
+};
+
+struct cert_renew *cert_renew_new(struct control *control)
+{
+    struct cert_renew *cert_renew = calloc(1, sizeof *cert_renew);
+
+    if (cert_renew != NULL) {
+        cert_renew->control = control;
+        buffer_init(&cert_renew->authorities, 4 * PEM_MAX);
+        buffer_init(&cert_renew->followed, 4 * PEM_MAX);
+    }
+    return cert_renew;
+}
+
+void cert_renew_free(struct cert_renew *cert_renew)
+{
+    if (cert_renew == NULL)
+        return;
+    key_free(cert_renew->key);
+    buffer_deinit(&cert_renew->authorities);
+    buffer_deinit(&cert_renew->followed);
+    free(cert_renew);
+}
+
+const struct cert_renew_counts *cert_renew_counts(const struct cert_renew *cert_renew)
+{
+    return &cert_renew->counts;
+}
+
+/* ---- looking ---- */
+
+static void pack_holding(const struct cert_renew *cert_renew, struct buffer *out)
+{
+    struct key_inventory_record holding;
+
+    credentials_holding(cert_renew->control->credentials, &holding);
+    key_inventory_record_pack(out, &holding);
+}
+
+static void look_at_own(struct cert_renew *cert_renew, struct txn *txn)
+{
+    struct record record;
+    struct buffer packed;
+    char key[NODE_KEY_SIZE];
+
+    buffer_init(&packed, 2 * PEM_MAX);
+    pack_holding(cert_renew, &packed);
+    cert_renew->is_told = false;
+    cert_renew->told_revision = 0;
+    if (record_get(
+            txn,
+            key_inventory_record_key(cert_renew->control->options.identity.node_id, key),
+            &record) == GW_OK) {
+        cert_renew->told_revision = record.mod_revision;
+        cert_renew->is_told = slice_equal(record.value, buffer_slice(&packed));
+    }
+    buffer_deinit(&packed);
+}
+
+static void look_at_retired(struct cert_renew *cert_renew, struct txn *txn)
+{
+    struct record record;
+    struct retired_record retired;
+    char serial[CERTIFICATE_SERIAL_SIZE];
+
+    certificate_serial(credentials_certificate(cert_renew->control->credentials), serial);
+    cert_renew->is_retired = record_get(txn, RETIRED_KEY, &record) == GW_OK &&
+                             retired_record_unpack(record.value, &retired) &&
+                             retired_record_has(&retired, slice_from_string(serial));
+}
+
+static bool bears_names(const struct control *control)
+{
+    for (size_t i = 0; i < control->options.admin_name_count; i++)
+        if (!certificate_has_name(credentials_certificate(control->credentials),
+                                  control->options.admin_names[i]))
+            return false;
+    return true;
+}
+
+static bool look(struct cert_renew *cert_renew)
+{
+    const struct credentials *credentials = cert_renew->control->credentials;
+    struct txn *txn;
+
+    if (env_begin_read(cert_renew->control->env, &txn) != GW_OK)
+        return false;
+    if (cert_renew->looked_index == 0)
+        cert_renew->is_signed =
+            certificate_is_signed_by(credentials_certificate(credentials),
+                                     credentials_authorities(credentials)->items[0]);
+    look_at_own(cert_renew, txn);
+    look_at_retired(cert_renew, txn);
+    cert_renew->has_names = cert_renew->has_names || bears_names(cert_renew->control);
+    buffer_reset(&cert_renew->authorities);
+    enum result result = cluster_ca_bundle(txn, &cert_renew->authorities);
+    cert_renew->wish = keyring_request(cert_renew->control, txn);
+    txn_abort(txn);
+    return result == GW_OK;
+}
+
+static enum renewal due(const struct cert_renew *cert_renew, uint64_t wall_ms)
+{
+    X509 *certificate = credentials_certificate(cert_renew->control->credentials);
+    struct renewal_facts facts = {.is_retired = cert_renew->is_retired,
+                                  .is_signed = cert_renew->is_signed,
+                                  .lacks_names = !cert_renew->has_names};
+
+    certificate_validity(certificate, &facts.from_ms, &facts.until_ms);
+    return renewal_due(&facts, wall_ms);
+}
+
+/* ---- the end of a step ---- */
+
+static void step_done(struct cert_renew *cert_renew, uint64_t pause_ms)
+{
+    cert_renew->is_busy = false;
+    cert_renew->looked_index = 0; /* look again */
+    cert_renew->failures = 0;
+    cert_renew->again_ms = control_now_ms(cert_renew->control) + pause_ms;
+}
+
+static void step_failed(struct cert_renew *cert_renew, const char *what, const char *why)
+{
+    uint64_t pause_ms = renewal_pause_ms(++cert_renew->failures);
+
+    cert_renew->is_busy = false;
+    cert_renew->looked_index = 0;
+    cert_renew->counts.failed += cert_renew->why != RENEWAL_NONE;
+    cert_renew->again_ms = control_now_ms(cert_renew->control) + pause_ms;
+    /* The first may be an election or a node on its way. */
+    log_event(cert_renew->failures > 1 ? LOG_WARN : LOG_INFO, "upkeep", what,
+              LOG_STR("why", why), LOG_U64("again_in_ms", pause_ms));
+}
+
+/* ---- telling ---- */
+
+/* [result, number]: what peer_rpc.c answers with, and cert_renew_told. */
+static enum result read_result(struct slice reply)
+{
+    struct unpack in = unpack_init(reply);
+
+    unpack_array(&in, 2);
+    uint64_t result = unpack_u64_max(&in, GW_RESULT_COUNT - 1);
+    unpack_u64(&in);
+    return unpack_done(&in) ? (enum result)result : GW_MALFORMED;
+}
+
+static void told(struct control_call *call)
+{
+    struct cert_renew *cert_renew = call->control->cert_renew;
+    enum result result = call->member.result;
+
+    if (result == GW_OK && call->member.type == MEMBER_FORWARD)
+        result = read_result(buffer_slice(&call->member.reply));
+    if (result == GW_OK)
+        step_done(cert_renew, 0);
+    else
+        step_failed(cert_renew, "the record of what this node holds is not written",
+                    result_text(result));
+    control_call_free(call);
+}
+
+static void tell(struct cert_renew *cert_renew)
+{
+    struct control *control = cert_renew->control;
+    struct buffer holding, payload;
+    bool is_sent;
+
+    buffer_init(&holding, 2 * PEM_MAX);
+    buffer_init(&payload, 4 * PEM_MAX);
+    pack_holding(cert_renew, &holding);
+    if (control_is_leader(control)) {
+        is_sent = cert_renew_encode(control, control->options.identity.node_id,
+                                    buffer_slice(&holding), cert_renew->told_revision,
+                                    &payload) &&
+                  control_call(control, MEMBER_PROPOSE, buffer_slice(&payload), 0, 0, told,
+                               cert_renew);
+    } else {
+        buffer_append_byte(&payload, 'K');
+        buffer_append_slice(&payload, buffer_slice(&holding));
+        is_sent =
+            !payload.failed && control_call(control, MEMBER_FORWARD, buffer_slice(&payload),
+                                            0, NO_ANSWER_MS, told, cert_renew);
+    }
+    cert_renew->is_busy = is_sent;
+    buffer_deinit(&holding);
+    buffer_deinit(&payload);
+}
+
+/* ---- renewing ---- */
+
+static void renewed(struct control *control, const struct error *err)
+{
+    struct cert_renew *cert_renew = control->cert_renew;
+    char serial[CERTIFICATE_SERIAL_SIZE];
+    uint64_t from_ms, until_ms;
+
+    if (err->code != GW_OK) {
+        step_failed(cert_renew, "certificate not renewed", err->text);
+        return;
+    }
+    certificate_serial(credentials_certificate(control->credentials), serial);
+    certificate_validity(credentials_certificate(control->credentials), &from_ms,
+                         &until_ms);
+    cert_renew->counts.renewed++;
+    log_event(LOG_INFO, "upkeep", "certificate renewed",
+              LOG_STR("because", renewal_text(cert_renew->why)), LOG_STR("serial", serial),
+              LOG_U64("days", (until_ms - from_ms) / 86400000));
+    cert_renew->has_names = true;
+    if (!bears_names(control))
+        log_event(LOG_WARN, "upkeep", "the new certificate lacks admin.names",
+                  LOG_STR("next", "upgrade the leader, then gwctl cluster certs rotate"));
+    step_done(cert_renew, 0);
+    if (cert_renew->why == RENEWAL_AGE &&
+        due(cert_renew, clocks_cluster_ms(control)) == RENEWAL_AGE) {
+        log_event(LOG_ERROR, "upkeep", "the new certificate looks old already",
+                  LOG_STR("next", "set the clock of this node, or of the leader"));
+        cert_renew->again_ms = control_now_ms(control) + SETTLE_MS;
+    }
+}
+
+static void install(struct cert_renew *cert_renew, struct slice certificate_pem)
+{
+    EVP_PKEY *key = cert_renew->key;
+
+    cert_renew->key = NULL;
+    credentials_install(cert_renew->control->credentials, key, certificate_pem, renewed);
+}
+
+/* [result, sentence, certificate] */
+static void signed_for(struct control_call *call)
+{
+    struct cert_renew *cert_renew = call->control->cert_renew;
+    struct unpack in = unpack_init(buffer_slice(&call->member.reply));
+    char sentence[TEXT_MAX];
+
+    unpack_array(&in, 3);
+    uint64_t result = unpack_u64_max(&in, GW_RESULT_COUNT - 1);
+    struct slice text = unpack_text(&in, TEXT_MAX - 1);
+    struct slice certificate = unpack_bytes(&in, PEM_MAX);
+    snprintf(sentence, sizeof sentence, "%.*s", SLICE_ARG(text));
+    if (call->control->is_ending)
+        cert_renew->is_busy = false;
+    else if (call->member.result != GW_OK)
+        step_failed(cert_renew, "certificate not renewed",
+                    result_text(call->member.result));
+    else if (!unpack_done(&in))
+        step_failed(cert_renew, "certificate not renewed",
+                    "the leader does not sign: another "
+                    "version, or not leading any more");
+    else if (result != GW_OK)
+        step_failed(cert_renew, "certificate not renewed", sentence);
+    else
+        install(cert_renew, certificate);
+    control_call_free(call);
+}
+
+static enum result sign_own(struct cert_renew *cert_renew, struct slice request,
+                            struct buffer *certificate, struct error *err)
+{
+    const struct control *control = cert_renew->control;
+    const struct node_entry *self = control_self(control);
+    const struct cluster_ca_subject subject = {self->id, slice_from_string(self->peer),
+                                               slice_from_string(self->admin),
+                                               cluster_ca_names_asked(request)};
+    struct buffer authority;
+
+    buffer_init(&authority, PEM_MAX);
+    cluster_ca_sign(control, &subject, request, certificate, &authority, err);
+    buffer_deinit(&authority);
+    return err->code;
+}
+
+static enum result make_request(struct cert_renew *cert_renew, struct buffer *request,
+                                struct error *err)
+{
+    const struct control_options *options = &cert_renew->control->options;
+
+    if (key_generate(&cert_renew->key, err) != GW_OK ||
+        certificate_request_make(cert_renew->key, slice_from_string(options->identity.name),
+                                 request, err) != GW_OK)
+        return err->code;
+    buffer_append_slice(request, CLUSTER_CA_NAMES);
+    for (size_t i = 0; i < options->admin_name_count; i++)
+        buffer_printf(request, " %.*s", SLICE_ARG(options->admin_names[i]));
+    return request->failed ? error_set(err, GW_NO_MEMORY, "ask for a certificate") : GW_OK;
+}
+
+static void renew(struct cert_renew *cert_renew)
+{
+    struct control *control = cert_renew->control;
+    struct buffer request, certificate;
+    struct error err = ERROR_NONE;
+
+    buffer_init(&request, REQUEST_MAX);
+    buffer_init(&certificate, PEM_MAX);
+    key_free(cert_renew->key);
+    cert_renew->key = NULL;
+    cert_renew->is_busy = true;
+    buffer_append_byte(&request, 'C');
+    if (make_request(cert_renew, &request, &err) != GW_OK) {
+        step_failed(cert_renew, "certificate not renewed", err.text);
+    } else if (!control_is_leader(control)) {
+        if (!control_call(control, MEMBER_FORWARD, buffer_slice(&request), 0, NO_ANSWER_MS,
+                          signed_for, cert_renew))
+            step_failed(cert_renew, "certificate not renewed", "out of memory");
+    } else if (sign_own(cert_renew, slice_from(buffer_slice(&request), 1), &certificate,
+                        &err) != GW_OK) {
+        step_failed(cert_renew, "certificate not renewed", err.text);
+    } else {
+        install(cert_renew, buffer_slice(&certificate));
+    }
+    buffer_deinit(&request);
+    buffer_deinit(&certificate);
+}
+
+/* ---- the authorities ---- */
+
+static void believed(struct control *control, const struct error *err)
+{
+    if (err->code != GW_OK) {
+        step_failed(control->cert_renew, "authorities not taken", err->text);
+        return;
+    }
+    log_event(LOG_INFO, "upkeep", "authorities taken",
+              LOG_U64("count", credentials_authorities(control->credentials)->count));
+    step_done(control->cert_renew, 0);
+}
+
+static void believe(struct cert_renew *cert_renew)
+{
+    cert_renew->is_busy = true;
+    credentials_install_authorities(cert_renew->control->credentials,
+                                    buffer_slice(&cert_renew->authorities), believed);
+}
+
+/* Pool. */
+static void run_follow(struct job *job)
+{
+    struct cert_renew *cert_renew = job->owner;
+
+    admin_file_follow(cert_renew->control, buffer_slice(&cert_renew->followed));
+}
+
+static void followed(struct job *job)
+{
+    step_done(job->owner, 0);
+}
+
+/* Before anything is told: when the old authority goes, the file has followed. */
+static void follow(struct cert_renew *cert_renew)
+{
+    buffer_reset(&cert_renew->followed);
+    buffer_append_slice(&cert_renew->followed, buffer_slice(&cert_renew->authorities));
+    cert_renew->is_busy = true;
+    job_start(&cert_renew->job, cert_renew->control->loop, run_follow, followed,
+              cert_renew);
+}
+
+/* ---- the cluster key ---- */
+
+static void keyed(struct control *control, const struct error *err)
+{
+    if (err->code != GW_OK) {
+        step_failed(control->cert_renew, "the cluster key is not changed", err->text);
+        return;
+    }
+    credentials_note_keys(control->credentials);
+    step_done(control->cert_renew, 0);
+}
+
+/* The directory is older than the rotation. Serving and voting need no key. */
+static void say_lost(struct cert_renew *cert_renew)
+{
+    if (!cert_renew->is_lost)
+        log_event(LOG_ERROR, "upkeep", "the cluster key in force is not on this node",
+                  LOG_STR("effect", "it cannot sign or unseal"),
+                  LOG_STR("next", "stop it, gwctl cluster keys import F --data-dir D"));
+    cert_renew->is_lost = true;
+}
+
+/* ---- step by step ---- */
+
+void cert_renew_tick(struct cert_renew *cert_renew, uint64_t now_ms)
+{
+    struct control *control = cert_renew->control;
+
+    if (cert_renew->is_busy || control->is_ending || control->is_halted ||
+        control->member == NULL || control_leader(control) == 0 ||
+        control_self(control) == NULL || now_ms < cert_renew->again_ms ||
+        !clocks_are_measured(control))
+        return;
+    if (cert_renew->looked_index != control->visible_index ||
+        cert_renew->looked_index == 0) {
+        if (control_is_leader(control) &&
+            (cert_renew_tidy(control) || cluster_ca_step(control) || keyring_step(control)))
+            return;
+        if (!look(cert_renew))
+            return;
+        cert_renew->looked_index = control->visible_index;
+    }
+    cert_renew->why = due(cert_renew, clocks_cluster_ms(control));
+    struct slice authorities = buffer_slice(&cert_renew->authorities);
+    if (cert_renew->wish == KEYRING_LOST)
+        say_lost(cert_renew);
+    if (cert_renew->wish != KEYRING_FINE && cert_renew->wish != KEYRING_LOST) {
+        cert_renew->is_busy = true;
+        keyring_do(control, cert_renew->wish, keyed);
+    } else if (!slice_equal(credentials_authorities_pem(control->credentials), authorities))
+        believe(cert_renew);
+    else if (cert_renew->why != RENEWAL_NONE)
+        renew(cert_renew);
+    else if (!slice_equal(buffer_slice(&cert_renew->followed), authorities))
+        follow(cert_renew);
+    else if (!cert_renew->is_told && control->nodes.format >= 2)
+        tell(cert_renew);
+}

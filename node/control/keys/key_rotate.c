@@ -1,0 +1,235 @@
+/* From one cluster key to the next, at the leader: two entries, each written once every
+ * member has told that it is so far (raft/fsm/key_inventory.h).
+ *
+ *   _keys/next   all put the next key beside the one in force
+ *   _keys/old    what was sealed is sealed by the new key; all change over
+ *   neither      all delete the old one: nothing is sealed by it then (reseal.h)
+ *
+ * Secrets in resources are sealed anew in between, while there is "_keys/old": by ordinary
+ * changes of the configuration, some hundred objects each, until none is left.
+ *
+ * The first entry carries the new key sealed by the old, so it is nowhere in clear but
+ * in the nodes' directories. */
+#include "base/log.h"
+#include "base/time.h"
+#include "node/control/keys/keyring.h"
+#include "node/control/keys/reseal.h"
+#include "node/control/util/secrets.h"
+#include "raft/fsm/key_inventory.h"
+#include "raft/fsm/system.h"
+#include "store/records.h"
+
+#include <stdlib.h>
+
+#define TURN_OBJECTS 200
+
+struct stepping {
+    struct record next, old, keys; /* mod_revision 0: absent; borrow */
+    struct turning_record turning;
+    struct keys_record known;
+};
+
+static bool look(struct txn *txn, struct stepping *stepping)
+{
+    record_get(txn, KEYS_NEXT_KEY, &stepping->next);
+    record_get(txn, KEYS_OLD_KEY, &stepping->old);
+    if (stepping->next.mod_revision == 0 && stepping->old.mod_revision == 0)
+        return false;
+    if (record_get(txn, KEYS_KEY, &stepping->keys) == GW_OK)
+        keys_record_unpack(stepping->keys.value, &stepping->known);
+    return stepping->next.mod_revision == 0 ||
+           turning_record_unpack(stepping->next.value, &stepping->turning);
+}
+
+static bool is_so_far(struct txn *txn, const struct stepping *stepping, uint64_t id)
+{
+    struct key_inventory_record holding;
+    struct record record;
+    char key[NODE_KEY_SIZE];
+
+    if (record_get(txn, key_inventory_record_key(id, key), &record) != GW_OK ||
+        !key_inventory_record_unpack(record.value, &holding))
+        return false;
+    return stepping->next.mod_revision != 0
+               ? slice_equal(holding.other_key, stepping->turning.name)
+               : slice_equal(holding.key, stepping->known.current);
+}
+
+static void stepped(struct control_call *call)
+{
+    if (call->member.result == GW_OK)
+        log_event(LOG_INFO, "keyring", "a step of the cluster key's rotation is done",
+                  LOG_U64("index", call->member.index));
+    control_call_free(call);
+}
+
+/* `more` behind what has to be sealed anew. */
+static bool encode(struct txn *txn, const struct seal_key *from, const struct seal_key *to,
+                   const struct command_header *header, const struct system_item *more,
+                   size_t more_count, struct buffer *command)
+{
+    struct system_item items[RESEAL_MAX + 3];
+    struct reseal reseal;
+
+    bool is_encoded = reseal_init(&reseal, txn, from, to);
+    memcpy(items, reseal.items, reseal.count * sizeof *items);
+    memcpy(items + reseal.count, more, more_count * sizeof *items);
+    is_encoded =
+        is_encoded && system_encode(command, header, items, reseal.count + more_count);
+    reseal_deinit(&reseal);
+    return is_encoded;
+}
+
+/* Everything that is sealed is changed by the one entry that puts the key in force. */
+static bool encode_change(const struct control *control, struct txn *txn,
+                          struct stepping *stepping, uint64_t wall_ms,
+                          struct buffer *command)
+{
+    const struct command_header header = {.wall_ms = wall_ms};
+    char old_name[SEAL_NAME_SIZE], name[SEAL_NAME_SIZE];
+    struct buffer keys, old;
+
+    if (!control->has_other_key)
+        return false;
+    seal_key_name(&control->key, old_name);
+    seal_key_name(&control->other_key, name);
+    if (!slice_equal(slice_from_string(name), stepping->turning.name))
+        return false;
+    buffer_init(&keys, 4096);
+    buffer_init(&old, 4096);
+    stepping->known.current = stepping->turning.name;
+    stepping->known.rotated_ms = wall_ms;
+    keys_record_pack(&keys, &stepping->known);
+    turning_record_pack(&old, &(struct turning_record){.name = slice_from_string(old_name),
+                                                       .sealed = SLICE("")});
+    const struct system_item items[] = {
+        {.key = KEYS_KEY,
+         .expected_mod_revision = stepping->keys.mod_revision,
+         .value = buffer_slice(&keys)},
+        {.key = KEYS_NEXT_KEY,
+         .expected_mod_revision = stepping->next.mod_revision,
+         .is_delete = true},
+        {.key = KEYS_OLD_KEY, .value = buffer_slice(&old)}};
+    bool is_encoded =
+        encode(txn, &control->key, &control->other_key, &header, items, 3, command);
+    buffer_deinit(&keys);
+    buffer_deinit(&old);
+    return is_encoded;
+}
+
+/* --- secrets in resources ------------------------------------------------- */
+
+struct turn {
+    struct write write;
+    struct buffer body;
+    struct control *control;
+};
+
+static void turned(struct write *write)
+{
+    struct turn *turn = write->owner;
+
+    turn->control->is_resealing = false;
+    if (write->result == GW_OK)
+        log_event(LOG_INFO, "keyring", "secrets are sealed by the new key",
+                  LOG_U64("revision", write->revision),
+                  LOG_U64("objects", write->changed_count));
+    else
+        log_event(LOG_WARN, "keyring", "secrets could not be sealed anew: again soon",
+                  LOG_STR("why", write->err.text));
+    write_deinit(write);
+    buffer_deinit(&turn->body);
+    free(turn);
+}
+
+/* An apply of what is there: the line of writes seals it anew. */
+static void emit_sealed(struct emit *emit, const struct secret_keys *keys,
+                        const struct catalog *catalog)
+{
+    const struct resource *resource;
+    unsigned count = 0;
+
+    emit_object(emit);
+    emit_key(emit, "objects");
+    emit_array(emit);
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        if (!kind_has_secrets((enum kind)kind))
+            continue;
+        catalog_each(catalog, kind, resource)
+        {
+            if (count < TURN_OBJECTS && secrets_of_are_old(keys, resource)) {
+                resource_emit(emit, resource, RESOURCE_EXPORT);
+                count++;
+            }
+        }
+    }
+    emit_array_end(emit);
+    emit_object_end(emit);
+}
+
+/* True: something is on its way, or has to be seen here first. */
+static bool turn_secrets(struct control *control, struct txn *txn)
+{
+    const struct secret_keys keys = {control->key, control->other_key,
+                                     control->has_other_key};
+    struct record_state state;
+    struct emit emit;
+
+    if (control->is_resealing || control->visible == NULL ||
+        record_state_get(txn, &state) != GW_OK ||
+        control->visible->catalog.revision != state.revision)
+        return true;
+    if (!keys.has_other || !secrets_are_old(&keys, &control->visible->catalog))
+        return false;
+    struct turn *turn = calloc(1, sizeof *turn);
+    if (turn == NULL)
+        return true;
+    turn->control = control;
+    buffer_init(&turn->body, 0);
+    emit_init(&emit, &turn->body, false);
+    emit_sealed(&emit, &keys, &control->visible->catalog);
+    write_init(&turn->write);
+    turn->write.type = WRITE_APPLY;
+    turn->write.body = buffer_slice(&turn->body);
+    turn->write.is_rotation = true;
+    turn->write.actor = SLICE("quorumgate");
+    turn->write.message = SLICE("cluster key rotated");
+    turn->write.owner = turn;
+    turn->write.done = turned;
+    control->is_resealing = true;
+    proposer_submit(&control->proposer, &turn->write);
+    return true;
+}
+
+bool keyring_step(struct control *control)
+{
+    const struct command_header header = {.wall_ms = time_wall_ms()};
+    struct stepping stepping = {0};
+    struct buffer command;
+    struct txn *txn;
+    bool is_due, is_sent = false;
+
+    if (env_begin_read(control->env, &txn) != GW_OK)
+        return false;
+    buffer_init(&command, 0);
+    is_due = look(txn, &stepping);
+    for (size_t i = 0; is_due && i < control->nodes.count; i++)
+        is_due = is_so_far(txn, &stepping, control->nodes.items[i].id);
+    if (is_due && stepping.next.mod_revision != 0) {
+        is_sent = encode_change(control, txn, &stepping, header.wall_ms, &command);
+    } else if (is_due && turn_secrets(control, txn)) {
+        is_sent = false;
+    } else if (is_due) {
+        const struct system_item item = {.key = KEYS_OLD_KEY,
+                                         .expected_mod_revision = stepping.old.mod_revision,
+                                         .is_delete = true};
+        const struct seal_key *from =
+            control->has_other_key ? &control->other_key : &control->key;
+        is_sent = encode(txn, from, &control->key, &header, &item, 1, &command);
+    }
+    txn_abort(txn);
+    is_sent = is_sent && control_call(control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0,
+                                      stepped, NULL);
+    buffer_deinit(&command);
+    return is_sent;
+}

@@ -1,0 +1,204 @@
+/* Few files, each of one page or so: found by walking them. */
+#include "node/control/publish/file_cache.h"
+
+#include "base/log.h"
+#include "base/text.h"
+#include "node/control/util/file_stamp.h"
+#include "node/control/util/secrets.h"
+#include "pki/key.h"
+#include "pki/keyfile.h"
+
+#include <stdlib.h>
+
+struct page {
+    char *path; /* owned */
+    struct buffer marks, content;
+    bool is_sent; /* to clients */
+    bool has_content;
+    enum result access;  /* node_file_check() before the last reading */
+    struct error err;    /* of the last reading */
+    uint64_t round;      /* last used */
+    struct slice copied; /* in the snapshot of that round; data NULL: not yet */
+};
+
+static void page_deinit(struct page *page)
+{
+    free(page->path);
+    buffer_deinit(&page->marks);
+    key_buffer_wipe(&page->content);
+}
+
+static enum node_file_use use_of(const struct page *page)
+{
+    return page->is_sent ? NODE_FILE_SERVED : NODE_FILE_PRIVATE;
+}
+
+/* A change of permissions, of the file or of a directory above it, leaves the marks alone.
+ */
+static bool is_stale(const struct page *page)
+{
+    struct error err;
+
+    return file_stamp_are_stale(&page->marks) ||
+           node_file_check(page->path, use_of(page), &err) != page->access;
+}
+
+/* A file that cannot be read keeps its last content, unless it has become forbidden. */
+static void read_page(struct page *page)
+{
+    struct buffer fresh;
+
+    buffer_reset(&page->marks);
+    file_stamp_note(&page->marks, page->path);
+    buffer_init(&fresh, 0);
+    page->access = node_file_check(page->path, use_of(page), &page->err);
+    page->err = ERROR_NONE;
+    if (keyfile_read_named(page->path, use_of(page),
+                           page->is_sent ? FILE_CACHE_FILE_MAX : FILE_CACHE_LIST_MAX,
+                           &fresh, &page->err) == GW_OK &&
+        (page->is_sent || text_normalize(&fresh, &page->err) == GW_OK)) {
+        key_buffer_wipe(&page->content);
+        page->content = fresh;
+        page->has_content = true;
+        return;
+    }
+    key_buffer_wipe(&fresh);
+    if (page->err.code == GW_FORBIDDEN) {
+        key_buffer_wipe(&page->content);
+        page->has_content = false;
+    }
+    if (page->has_content)
+        log_event(LOG_ERROR, "http",
+                  page->is_sent ? "an answer's body stays as it was"
+                                : "a file's content stays as it was",
+                  LOG_STR("why", page->err.text));
+}
+
+static struct page *page_of(struct file_cache *pages, struct slice path, bool is_sent)
+{
+    for (size_t i = 0; i < pages->count; i++)
+        if (pages->items[i].is_sent == is_sent &&
+            slice_equal(slice_from_string(pages->items[i].path), path))
+            return &pages->items[i];
+    if (pages->count == pages->capacity) {
+        size_t capacity = pages->capacity == 0 ? 8 : 2 * pages->capacity;
+        struct page *grown = realloc(pages->items, capacity * sizeof *grown);
+        if (grown == NULL)
+            return NULL;
+        pages->items = grown;
+        pages->capacity = capacity;
+    }
+    char *copy = slice_to_string(path);
+    if (copy == NULL)
+        return NULL;
+    struct page *page = &pages->items[pages->count++];
+    *page = (struct page){.path = copy, .is_sent = is_sent};
+    buffer_init(&page->marks, 0);
+    buffer_init(&page->content, 0);
+    return page;
+}
+
+/* With its content as of this compile. NULL: `err` says why not. */
+static struct page *current_page(struct file_cache *pages, struct slice path, bool is_sent,
+                                 struct error *err)
+{
+    struct page *page = page_of(pages, path, is_sent);
+
+    if (page == NULL) {
+        error_set(err, GW_NO_MEMORY, "out of memory");
+        return NULL;
+    }
+    if (page->round != pages->round) {
+        page->round = pages->round;
+        page->copied = (struct slice){NULL, 0};
+        if (!page->has_content || is_stale(page))
+            read_page(page);
+    }
+    if (!page->has_content) {
+        *err = page->err;
+        return NULL;
+    }
+    return page;
+}
+
+static enum result read_file(void *owner, struct slice path, struct arena *arena,
+                             struct slice *ret_content, struct error *err)
+{
+    struct page *page = current_page(owner, path, true, err);
+
+    if (page == NULL)
+        return err->code;
+    if (page->copied.data == NULL)
+        page->copied = arena_copy(arena, buffer_slice(&page->content));
+    if (page->copied.data == NULL)
+        return error_set(err, GW_NO_MEMORY, "out of memory");
+    *ret_content = page->copied;
+    return GW_OK;
+}
+
+static enum result open_content(void *owner, const struct resource *resource,
+                                const char *path, const struct blob *blob,
+                                struct slice *ret_content, struct error *err)
+{
+    struct file_cache *pages = owner;
+
+    if (blob->form == BLOB_NODE_FILE) {
+        const struct page *page = current_page(pages, blob->value, false, err);
+        if (page == NULL)
+            return err->code;
+        *ret_content = buffer_slice(&page->content);
+        return GW_OK;
+    }
+    key_buffer_wipe(&pages->unsealed);
+    buffer_init(&pages->unsealed, SECRET_MAX);
+    if (secrets_read(&pages->keys, resource, path, blob, NULL, &pages->unsealed, err) !=
+        GW_OK)
+        return err->code;
+    *ret_content = buffer_slice(&pages->unsealed);
+    return GW_OK;
+}
+
+void file_cache_init(struct file_cache *pages)
+{
+    *pages = (struct file_cache){
+        .hooks = {.owner = pages, .read = read_file, .open = open_content}};
+}
+
+void file_cache_deinit(struct file_cache *pages)
+{
+    for (size_t i = 0; i < pages->count; i++)
+        page_deinit(&pages->items[i]);
+    free(pages->items);
+    pages->items = NULL;
+    pages->count = pages->capacity = 0;
+    key_buffer_wipe(&pages->unsealed);
+    secret_keys_wipe(&pages->keys);
+}
+
+void file_cache_begin(struct file_cache *pages, const struct secret_keys *keys)
+{
+    pages->keys = *keys;
+    key_buffer_wipe(&pages->unsealed);
+    for (size_t i = 0; i < pages->count;) {
+        if (pages->items[i].round == pages->round) {
+            i++;
+            continue;
+        }
+        page_deinit(&pages->items[i]);
+        pages->items[i] = pages->items[--pages->count];
+    }
+    pages->round++;
+}
+
+bool file_cache_are_stale(const struct file_cache *pages)
+{
+    for (size_t i = 0; i < pages->count; i++)
+        if (is_stale(&pages->items[i]))
+            return true;
+    return false;
+}
+
+bool file_cache_are_there(const struct file_cache *pages)
+{
+    return pages->count > 0;
+}

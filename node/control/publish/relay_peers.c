@@ -1,0 +1,120 @@
+/* A change of nodes costs a compile: they are few, and come and go by the hour. */
+#include "node/control/publish/relay_peers.h"
+
+#include "base/log.h"
+#include "net/tls/tls_server.h"
+#include "net/tls/tls_upstream.h"
+#include "node/control/core/control_internal.h"
+#include "node/control/keys/credentials.h"
+#include "node/steer/headroom.h"
+
+#include <stdio.h>
+
+static bool is_gateway(const struct control *control, const struct node_entry *node)
+{
+    return node->id != control->options.identity.node_id && !nodes_is_witness(node) &&
+           node->peer[0] != '\0';
+}
+
+/* Of what a compile takes of a node. */
+static bool is_same(const struct node_entry *a, const struct node_entry *b)
+{
+    return a->id == b->id && strcmp(a->name, b->name) == 0 &&
+           strcmp(a->region, b->region) == 0 && strcmp(a->peer, b->peer) == 0;
+}
+
+static bool has_changed(const struct control *control)
+{
+    const struct relay_peers *relays = &control->publish.relays;
+    size_t count = 0;
+
+    for (size_t i = 0; i < control->nodes.count; i++) {
+        const struct node_entry *node = &control->nodes.items[i];
+        if (!is_gateway(control, node))
+            continue;
+        if (count == relays->count || !is_same(node, &relays->nodes[count]))
+            return true;
+        count++;
+    }
+    return count != relays->count;
+}
+
+void relay_peers_follow(struct control *control)
+{
+    if (!has_changed(control))
+        return;
+    control->publish.relays.is_stale = true;
+    if (control->is_started)
+        publish_start(control);
+}
+
+void relay_peers_renew(struct control *control)
+{
+    struct relay_peers *relays = &control->publish.relays;
+    struct tls_server *serve;
+    struct tls_upstream *dial;
+    struct error err = ERROR_NONE;
+
+    if (credentials_relay_tls(control->credentials, &serve, &dial, &err) != GW_OK) {
+        log_event(LOG_ERROR, "control", "no calls are relayed with the new certificate",
+                  LOG_STR("why", err.text));
+        return;
+    }
+    tls_server_unref(relays->serve);
+    tls_upstream_unref(relays->dial);
+    relays->serve = serve;
+    relays->dial = dial;
+    relays->is_stale = true;
+    if (control->is_started)
+        publish_start(control);
+}
+
+void relay_peers_take(struct control *control)
+{
+    struct relay_peers *relays = &control->publish.relays;
+    struct tls_maker *maker = &control->publish.maker;
+
+    relays->is_stale = false;
+    relays->count = 0;
+    for (size_t i = 0; i < control->nodes.count; i++) {
+        if (!is_gateway(control, &control->nodes.items[i]))
+            continue;
+        struct node_entry *node = &relays->nodes[relays->count];
+        *node = control->nodes.items[i];
+        relays->gateways[relays->count++] =
+            (struct relay_gateway){.id = node->id,
+                                   .name = slice_from_string(node->name),
+                                   .region = slice_from_string(node->region),
+                                   .address = slice_from_string(node->peer)};
+    }
+    tls_server_unref(maker->relay_serve);
+    tls_upstream_unref(maker->relay_dial);
+    maker->relay_serve = tls_server_ref(relays->serve);
+    maker->relay_dial = tls_upstream_ref(relays->dial);
+}
+
+void relay_peers_weigh(struct control *control, struct slice node, bool is_there,
+                       uint64_t busy)
+{
+    char key[80];
+    int size = snprintf(key, sizeof key, "@%.*s", SLICE_ARG(node));
+    struct health_slot *slot =
+        health_slot_find(control->health_state, slice_of(key, (size_t)size));
+    uint32_t room = !is_there                   ? 0
+                    : busy >= HEADROOM_BUSY_ALL ? 1 /* last of all, but still there */
+                                                : HEADROOM_BUSY_ALL - (uint32_t)busy;
+
+    if (slot != NULL)
+        health_slot_say(slot, &(struct health_slot_word){.share = room});
+    health_slot_unref(control->health_state, slot);
+}
+
+void relay_peers_close(struct control *control)
+{
+    struct relay_peers *relays = &control->publish.relays;
+
+    tls_server_unref(relays->serve);
+    tls_upstream_unref(relays->dial);
+    relays->serve = NULL;
+    relays->dial = NULL;
+}

@@ -1,0 +1,202 @@
+/* /v1/bans: who is shut out, and what an operator wants of it.
+ *
+ * The list is this node's, also without a quorum: what the cluster has decided, as far as
+ * it is visible here, and what this node keeps out by itself. Nobody bans himself: the
+ * address that an order came from is looked at where it came in. */
+#include "base/time.h"
+#include "model/formats/units.h"
+#include "node/control/api/admin.h"
+#include "node/control/core/admin_forms.h"
+#include "raft/fsm/bans.h"
+
+#include <string.h>
+
+#define LIST_MAX 1000 /* read in place: some 2 ms */
+
+/* ---- the list ---- */
+
+struct listing {
+    struct emit *emit;
+    const struct control *control;
+    size_t count;
+};
+
+static void emit_evidence(struct emit *emit, const struct control *control,
+                          const struct ban_record *ban)
+{
+    emit_key(emit, "evidence");
+    emit_array(emit);
+    for (uint32_t i = 0; i < ban->evidence_count; i++) {
+        const struct node_entry *node = nodes_by_id(&control->nodes, ban->evidence[i].node);
+        emit_object(emit);
+        emit_key(emit, "node");
+        if (node != NULL)
+            emit_cstring(emit, node->name);
+        else
+            emit_u64_string(emit, ban->evidence[i].node);
+        emit_key(emit, "failures");
+        emit_u64(emit, ban->evidence[i].count);
+        emit_object_end(emit);
+    }
+    emit_array_end(emit);
+}
+
+static bool list_one(void *owner, struct slice key, const struct record *record)
+{
+    struct listing *listing = owner;
+    struct emit *emit = listing->emit;
+    struct ban_record ban;
+
+    if (!ban_record_unpack(record->value, &ban))
+        return true;
+    emit_object(emit);
+    emit_key(emit, "cidr");
+    emit_string(emit, slice_from(key, BAN_PREFIX.size));
+    emit_key(emit, "by");
+    emit_cstring(emit, ban.actor.size > 0 ? "operator" : "cluster");
+    emit_text(emit, "action", ban.is_throttle ? SLICE("throttle") : SLICE("ban"));
+    log_clock_emit(emit, listing->control, "since", ban.since_ms);
+    log_clock_emit(emit, listing->control, "until", ban.until_ms);
+    emit_key(emit, "reason");
+    emit_string(emit, ban.why);
+    emit_text(emit, "actor", ban.actor);
+    emit_evidence(emit, listing->control, &ban);
+    emit_object_end(emit);
+    return ++listing->count < LIST_MAX;
+}
+
+void bans_list(struct request *request)
+{
+    struct control *control = request->control;
+    struct bans_mark mark = {0};
+    struct emit emit;
+    struct listing listing = {&emit, control, 0};
+    struct txn *txn;
+
+    if (env_begin_read(control->env, &txn) != GW_OK) {
+        request_fail(request, GW_IO, "read the bans");
+        return;
+    }
+    bans_mark_get(txn, &mark);
+    request_begin_own(request, &emit);
+    emit_key(&emit, "count");
+    emit_u64(&emit, mark.count);
+    emit_key(&emit, "bans");
+    emit_array(&emit);
+    bans_emit_local(&emit, control);
+    record_walk(txn, BAN_PREFIX, list_one, &listing);
+    emit_array_end(&emit);
+    emit_object_end(&emit);
+    txn_abort(txn);
+    request_reply(request, 200, buffer_slice(&request->out));
+}
+
+/* ---- orders ---- */
+
+static void propose(struct request *request, const struct ban_act *act,
+                    control_call_fn done)
+{
+    const struct command_header header = {.wall_ms = time_wall_ms(),
+                                          .actor = request_audit(request)};
+    struct buffer command;
+
+    buffer_init(&command, 0);
+    if (!bans_encode(&command, &header, act, 1) ||
+        !control_call(request->control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0, done,
+                      request))
+        request_fail(request, GW_NO_MEMORY, "change the bans");
+    buffer_deinit(&command);
+}
+
+static bool is_downstream(const struct request *request, const struct cidr *client)
+{
+    const struct address *peer = request->call == NULL ? NULL : &request->call->peer;
+
+    if (peer == NULL || peer->size == 0)
+        return false;
+    return peer->any.sa_family == AF_INET6
+               ? cidr_contains(client, peer->ip6.sin6_addr.s6_addr, true)
+               : cidr_contains(client, (const uint8_t *)&peer->ip4.sin_addr, false);
+}
+
+/* False: answered already. */
+static bool read_ban(struct request *request, struct ban_act *ret_act)
+{
+    const struct value *body = request_form(request, &ban_form);
+
+    if (body == NULL)
+        return false;
+    struct slice cidr = value_text(body, "cidr"), time = value_text(body, "for");
+    *ret_act = (struct ban_act){.type = BAN_BY_ORDER, .why = value_text(body, "reason")};
+    if (!cidr_parse(cidr, &ret_act->about.client))
+        request_fail(request, GW_INVALID, "cidr: '%.*s' is neither an address nor a prefix",
+                     SLICE_ARG(cidr));
+    else if (!duration_parse(time, &ret_act->about.rules.for_ms) ||
+             ret_act->about.rules.for_ms == 0 ||
+             ret_act->about.rules.for_ms > BAN_FOR_MAX_MS)
+        request_fail(request, GW_INVALID, "for: how long is needed, 30d at most");
+    else if (ret_act->why.size == 0 || ret_act->why.size >= BAN_WHY_SIZE)
+        request_fail(request, GW_INVALID, "reason: why is needed, %d bytes at most",
+                     BAN_WHY_SIZE - 1);
+    else if (is_downstream(request, &ret_act->about.client))
+        request_fail(request, GW_CONFLICT,
+                     "%.*s has the address that you ask from; next: ban less",
+                     SLICE_ARG(cidr));
+    else
+        return true;
+    return false;
+}
+
+static void add(struct request *request)
+{
+    struct ban_act act;
+
+    if (upgrade_allows(request, BANS_FORMAT, "bans") && read_ban(request, &act))
+        propose(request, &act, request_changed);
+}
+
+void bans_add(struct request *request)
+{
+    struct ban_act act;
+
+    if (read_ban(request, &act))
+        request_at_leader(request, add);
+}
+
+static void remove_ban(struct request *request)
+{
+    struct ban_act act = {.type = BAN_LIFT, .why = SLICE("by order")};
+
+    if (cidr_parse(request->parts[2], &act.about.client))
+        propose(request, &act, request_removed);
+    else
+        request_fail(request, GW_INVALID, "'%.*s' is neither an address nor a prefix",
+                     SLICE_ARG(request->parts[2]));
+}
+
+static bool is_decided(struct control *control, const struct cidr *client)
+{
+    char text[UNIT_TEXT_SIZE], key[UNIT_TEXT_SIZE + 8];
+    struct record record;
+    struct txn *txn;
+
+    cidr_print(client, text);
+    int size = snprintf(key, sizeof key, "_ban/%s", text);
+    if (env_begin_read(control->env, &txn) != GW_OK)
+        return true;
+    bool is_there = record_get(txn, slice_of(key, (size_t)size), &record) == GW_OK;
+    txn_abort(txn);
+    return is_there;
+}
+
+/* What only this node keeps out, nobody else needs to hear of. */
+void bans_remove(struct request *request)
+{
+    struct cidr client;
+
+    if (request->forwarded == NULL && cidr_parse(request->parts[2], &client) &&
+        bans_pardon(request->control, &client) && !is_decided(request->control, &client))
+        request_reply(request, 200, SLICE("{}"));
+    else
+        request_at_leader(request, remove_ban);
+}

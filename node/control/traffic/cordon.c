@@ -1,0 +1,166 @@
+/* The order is the node's own and no entry of the log, so it works without a quorum. An
+ * empty file keeps it over a restart: a node that is being worked on must not draw clients
+ * because its supervisor started it again. The price: somebody has to say undrain, which
+ * the doctor reminds of. */
+#include "node/control/traffic/cordon.h"
+
+#include "base/log.h"
+#include "model/formats/msgpack_read.h"
+#include "node/control/api/admin.h"
+#include "node/control/events/events.h"
+#include "node/control/traffic/steering.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+static const char *mark_path(const struct control *control, char path[PATH_MAX])
+{
+    snprintf(path, PATH_MAX, "%s/drained", control->options.data_dir);
+    return path;
+}
+
+/* A broken disk is a reason to drain a node, so it does not stand in the way. */
+static void mark(const struct control *control, bool is_on)
+{
+    char path[PATH_MAX];
+
+    mark_path(control, path);
+    int rc = is_on ? open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : unlink(path);
+    if (rc < 0)
+        log_event(LOG_WARN, "control", "this order holds until a restart only",
+                  LOG_STR("file", path), LOG_STR("why", strerror(errno)));
+    else if (is_on)
+        close(rc);
+}
+
+static void set(struct control *control, bool is_on)
+{
+    control->leave.is_on = is_on;
+    control->leave.since_ms = control->leave.called_ms = control_now_ms(control);
+    log_event(LOG_INFO, "control", is_on ? "drained until gwctl undrain" : "undrained");
+}
+
+void cordon_recall(struct control *control)
+{
+    char path[PATH_MAX];
+
+    if (access(mark_path(control, path), F_OK) == 0)
+        set(control, true);
+}
+
+/* Workers are told each time: some may be new. */
+void cordon_tick(struct control *control)
+{
+    struct cordon *leave = &control->leave;
+    const uint64_t before = leave->begun;
+
+    leave->begun = leave->in_flight = 0;
+    for (unsigned i = 0; control->has_side && i < control->side.workers; i++) {
+        struct control_load load;
+        control->side.leave(control->side.owner, i, leave->is_on);
+        control->side.load(control->side.owner, i, &load);
+        leave->begun += load.begun;
+        leave->in_flight += load.in_flight;
+    }
+    if (leave->begun != before)
+        leave->called_ms = control_now_ms(control);
+}
+
+void cordon_pack(const struct control *control, struct buffer *status)
+{
+    pack_text(status, SLICE("drained"));
+    pack_u64(status, control->leave.is_on);
+}
+
+bool cordon_is_on(const struct control *control, uint64_t id)
+{
+    struct wire wire;
+    uint64_t word;
+
+    if (id == control->options.identity.node_id)
+        return control->leave.is_on;
+    return members_say(control, id, SLICE("drained"), &wire) &&
+           wire_read_u64(&wire, &word) && word != 0;
+}
+
+/* Drained: no call is under way, none has come for drain.delay, and no answer of our DNS
+ * that names this node is good any more. */
+static const char *state_of(const struct control *control)
+{
+    const struct cluster_spec *cluster =
+        catalog_settings(control->visible == NULL ? NULL : &control->visible->catalog);
+    const struct cordon *leave = &control->leave;
+    const uint64_t now_ms = control_now_ms(control);
+
+    if (!leave->is_on)
+        return "active";
+    bool is_named = cluster->dns != NULL && cluster->dns->zone.size > 0 &&
+                    now_ms < leave->since_ms + cluster->dns->ttl_ms;
+    bool is_called =
+        leave->in_flight > 0 || now_ms < leave->called_ms + control->options.drain_delay_ms;
+    return is_named || is_called ? "draining" : "drained";
+}
+
+static void tell(struct request *request)
+{
+    struct control *control = request->control;
+    struct emit emit;
+
+    cordon_tick(control);
+    request_begin_own(request, &emit);
+    emit_key(&emit, "node");
+    emit_cstring(&emit, control->options.identity.name);
+    emit_key(&emit, "state");
+    emit_cstring(&emit, state_of(control));
+    emit_key(&emit, "ready");
+    emit_bool(&emit, control_is_ready(control, NULL));
+    emit_key(&emit, "inFlight");
+    emit_u64(&emit, control->leave.in_flight);
+    emit_object_end(&emit);
+    request_reply(request, 200, buffer_slice(&request->out));
+}
+
+static void order(struct request *request, bool is_on)
+{
+    static const struct form nothing = {.refusal = GW_MALFORMED, .may_be_missing = true};
+    struct control *control = request->control;
+
+    if (request_form(request, &nothing) == NULL)
+        return;
+    if (control->leave.is_on != is_on) {
+        set(control, is_on);
+        mark(control, is_on);
+        steering_look(control);
+        control_status_send(control);
+        events_tell_request(request);
+    }
+    tell(request);
+}
+
+static void begin(struct request *request)
+{
+    order(request, true);
+}
+
+static void end(struct request *request)
+{
+    order(request, false);
+}
+
+void cordon_get(struct request *request)
+{
+    request_at_node(request, tell);
+}
+
+void cordon_begin(struct request *request)
+{
+    request_at_node(request, begin);
+}
+
+void cordon_end(struct request *request)
+{
+    request_at_node(request, end);
+}

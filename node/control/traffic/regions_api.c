@@ -1,0 +1,367 @@
+/* /v1/regions: what was decided of regions, and what an operator wants of one.
+ *
+ * The list is this node's, also without a quorum; load and sights are the leader's, so
+ * elsewhere they are unknown (null). An order goes to the leader, which says with it what
+ * it sees just then: the state machine refuses what is not safe by that. */
+#include "base/time.h"
+#include "model/formats/units.h"
+#include "node/control/api/admin.h"
+#include "node/control/core/admin_forms.h"
+#include "raft/fsm/regions.h"
+
+#define DRAIN_MS     300000
+#define DRAIN_MAX_MS 86400000
+
+static void emit_number(struct emit *emit, const char *key, uint64_t value, bool is_known)
+{
+    emit_key(emit, key);
+    if (is_known)
+        emit_u64(emit, value);
+    else
+        emit_null(emit);
+}
+
+static void count_nodes(const struct member_list *list, struct slice region,
+                        unsigned *ret_nodes, unsigned *ret_live)
+{
+    *ret_nodes = *ret_live = 0;
+    for (size_t i = 0; i < list->count; i++) {
+        const struct member_line *line = &list->lines[i];
+        if (line->node == NULL ||
+            !slice_equal(slice_from_string(line->node->region), region))
+            continue;
+        ++*ret_nodes;
+        *ret_live += line->is_reachable;
+    }
+}
+
+static void emit_region(struct emit *emit, struct control *control,
+                        const struct region_observation *observation,
+                        const struct member_list *list)
+{
+    const struct region *region =
+        regions_find(&control->regions.decided, observation->name);
+    bool is_leader = control_is_leader(control);
+    unsigned nodes, live;
+
+    count_nodes(list, observation->name, &nodes, &live);
+    emit_key(emit, "name");
+    emit_string(emit, observation->name);
+    emit_key(emit, "state");
+    emit_cstring(emit, region_phase_name(region == NULL ? REGION_ACTIVE : region->phase));
+    emit_key(emit, "reason");
+    emit_cstring(emit,
+                 region_cause_name(region == NULL ? REGION_CAUSE_NONE : region->cause));
+    emit_key(emit, "orderSuspended");
+    emit_bool(emit, region != NULL && region->is_order_suspended);
+    log_clock_emit(emit, control, "since", region == NULL ? 0 : region->since_ms);
+    emit_key(emit, "share");
+    emit_u64(emit, region_share_of(control, observation->name) / 100);
+    emit_number(emit, "nodes", nodes, true);
+    emit_number(emit, "live", live, true);
+    emit_key(emit, "well");
+    if (is_leader)
+        emit_bool(emit, observation->is_well);
+    else
+        emit_null(emit);
+    emit_number(emit, "load", observation->load, is_leader);
+    emit_number(emit, "capacity", observation->capacity, observation->capacity != 0);
+    const struct autoscale_item *autoscale = autoscale_find(control, observation->name);
+    emit_number(emit, "busy", autoscale == NULL ? 0 : autoscale->busy / 100,
+                is_leader && autoscale != NULL);
+    emit_number(emit, "desiredNodes", autoscale == NULL ? 0 : autoscale->autoscale.desired,
+                autoscale != NULL);
+}
+
+static void emit_regions(struct emit *emit, struct control *control)
+{
+    struct member_list list;
+    struct region_act act;
+
+    region_act_of(control, &act);
+    members_gather(control, &list);
+    emit_array(emit);
+    for (uint32_t i = 0; i < act.observation_count; i++) {
+        emit_object(emit);
+        emit_region(emit, control, &act.sights[i], &list);
+        emit_object_end(emit);
+    }
+    emit_array_end(emit);
+}
+
+static void reply_with_regions(struct request *request, const bool *changed)
+{
+    struct control *control = request->control;
+    struct emit emit;
+
+    request_begin_own(request, &emit);
+    if (changed != NULL) {
+        emit_key(&emit, "changed");
+        emit_bool(&emit, *changed);
+    }
+    emit_key(&emit, "regions");
+    emit_regions(&emit, control);
+    emit_object_end(&emit);
+    request_reply(request, 200, buffer_slice(&request->out));
+}
+
+void regions_list(struct request *request)
+{
+    reply_with_regions(request, NULL);
+}
+
+/* ---- one, and why ---- */
+
+/* Whether a node hears a gateway of the region, or is one. */
+static bool hears_region(const struct control *control, const struct member_list *list,
+                         const struct member_line *line, struct slice region)
+{
+    bool is_self = line->id == control->options.identity.node_id, hears = false;
+
+    for (size_t i = 0; i < list->count; i++) {
+        const struct member_line *other = &list->lines[i];
+        if (other->node == NULL || nodes_is_witness(other->node) ||
+            !slice_equal(slice_from_string(other->node->region), region))
+            continue;
+        hears |= other == line || (is_self && other->is_reachable);
+        for (unsigned k = 0; k < line->hears_count; k++)
+            hears |= line->hears[k] == other->id;
+    }
+    return hears;
+}
+
+/* As this node sees it now; the leader decides by what it sees itself. */
+static void emit_evidence(struct emit *emit, const struct control *control,
+                          const struct region_observation *observation,
+                          const struct member_list *list)
+{
+    const struct reachability_item *item =
+        reachability_find(&control->regions.reachability, observation->name);
+
+    emit_key(emit, "evidence");
+    emit_object(emit);
+    emit_key(emit, "seenBy");
+    emit_cstring(emit, control->options.identity.name);
+    emit_number(emit, "absentMs", observation->absent_ms, true);
+    emit_number(emit, "failingMs", observation->failing_ms, true);
+    emit_number(emit, "cleanMs", observation->clean_ms, true);
+    emit_number(emit, "servicesOut", item == NULL ? 0 : item->out, item != NULL);
+    emit_key(emit, "votes");
+    emit_object(emit);
+    for (size_t i = 0; i < list->count; i++) {
+        const struct member_line *line = &list->lines[i];
+        if (line->node == NULL)
+            continue;
+        emit_key(emit, line->node->name);
+        emit_cstring(emit, !line->is_reachable ? "unheard"
+                           : hears_region(control, list, line, observation->name)
+                               ? "present"
+                               : "absent");
+    }
+    emit_object_end(emit);
+    emit_object_end(emit);
+}
+
+static void emit_rules(struct emit *emit, const struct region_rules *rules,
+                       const struct region_observation *observation)
+{
+    emit_key(emit, "rules");
+    emit_object(emit);
+    emit_key(emit, "mode");
+    emit_cstring(emit, rules->is_auto ? "auto" : "manual");
+    emit_number(emit, "evacuateAfterMs", rules->evacuate_after_ms, true);
+    emit_key(emit, "failback");
+    emit_cstring(emit, observation->may_fail_back ? "auto" : "manual");
+    emit_number(emit, "cleanForMs", rules->clean_for_ms, true);
+    emit_number(emit, "stepTimeMs", rules->step_ms, true);
+    emit_key(emit, "steps");
+    emit_array(emit);
+    for (uint32_t i = 0; i < rules->step_count; i++)
+        emit_u64(emit, rules->steps[i] / 100);
+    emit_array_end(emit);
+    emit_object_end(emit);
+}
+
+static void emit_damping(struct emit *emit, const struct damping *damping,
+                         const struct damping_rules *rules, uint64_t now_ms)
+{
+    emit_key(emit, "damping");
+    emit_object(emit);
+    emit_number(emit, "penalty", damping_value(damping, rules, now_ms), true);
+    emit_key(emit, "suppressed");
+    emit_bool(emit, damping_is_suppressed(damping, rules, now_ms));
+    emit_number(emit, "suppress", rules->suppress, true);
+    emit_number(emit, "reuse", rules->reuse, true);
+    emit_number(emit, "halfLifeMs", rules->half_life_ms, true);
+    emit_object_end(emit);
+}
+
+static const char *outlook_of(const struct region *region, const struct region_rules *rules,
+                              const struct region_observation *observation)
+{
+    if (region->is_order_suspended)
+        return "serves against an operator's order because no other region could; is "
+               "evacuated again when another region is well; to keep it active: gwctl "
+               "region restore";
+    switch (region->phase) {
+    case REGION_ACTIVE:
+        return rules->is_auto
+                   ? "is evacuated when no node hears it, or half of the services are out "
+                     "there, for evacuateAfter, if another active region is well"
+                   : "stays, however it fares, until: gwctl region evacuate";
+    case REGION_DRAINING:
+        return "is evacuated at nextAt; to keep it: gwctl region restore";
+    case REGION_RECOVERING:
+        return "takes its next step at nextAt; is evacuated at once when no node hears it, "
+               "or one more service goes out there";
+    default:
+        if (region->cause == REGION_BY_DRILL)
+            return "is back when the drill ends; to end it: gwctl drill abort";
+        return region->cause == REGION_BY_OPERATOR || !observation->may_fail_back
+                   ? "stays out while an active region is well, until: gwctl region restore"
+                   : "comes back by steps once it has been well for cleanFor and is not "
+                     "suppressed; sooner by: gwctl region restore";
+    }
+}
+
+static void explain(struct request *request, const struct region_rules *rules,
+                    const struct region_observation *observation)
+{
+    static const struct region untouched = {.phase = REGION_ACTIVE};
+    struct control *control = request->control;
+    const struct region *region =
+        regions_find(&control->regions.decided, observation->name);
+    uint64_t now_ms = log_clock_now_ms(control);
+    struct member_list list;
+    struct emit emit;
+
+    if (region == NULL)
+        region = &untouched;
+    members_gather(control, &list);
+    request_begin_own(request, &emit);
+    emit_region(&emit, control, observation, &list);
+    emit_key(&emit, "index");
+    if (region->index != 0)
+        emit_u64_string(&emit, region->index);
+    else
+        emit_null(&emit);
+    emit_number(&emit, "reasonForMs", region->seen_ms, region->seen_ms != 0);
+    emit_evidence(&emit, control, observation, &list);
+    emit_rules(&emit, rules, observation);
+    emit_damping(&emit, &region->damping, &rules->damping, now_ms);
+    log_clock_emit(&emit, control, "nextAt",
+                   regions_next_ms(&control->regions.decided, rules, observation, now_ms));
+    emit_key(&emit, "outlook");
+    emit_cstring(&emit, outlook_of(region, rules, observation));
+    emit_object_end(&emit);
+    request_reply(request, 200, buffer_slice(&request->out));
+}
+
+void regions_explain(struct request *request)
+{
+    struct region_act act;
+
+    region_act_of(request->control, &act);
+    for (uint32_t i = 0; i < act.observation_count; i++) {
+        if (slice_equal(act.sights[i].name, request->parts[2])) {
+            explain(request, &act.rules, &act.sights[i]);
+            return;
+        }
+    }
+    request_fail(request, GW_NOT_FOUND,
+                 "there is no region '%.*s'; next: gwctl region list",
+                 SLICE_ARG(request->parts[2]));
+}
+
+/* ---- orders ---- */
+
+static void ordered(struct control_call *call)
+{
+    struct request *request = call->owner;
+    bool changed = true;
+
+    if (call->member.result == GW_OK) {
+        region_visible(call->control);
+        reply_with_regions(request, &changed);
+    } else {
+        request_fail_call(request, call);
+    }
+    control_call_free(call);
+}
+
+/* False: answered already. */
+static bool read_order(struct request *request, struct region_order *order,
+                       bool *ret_is_trial)
+{
+    const struct value *body = request_form(request, &region_form);
+
+    if (body == NULL)
+        return false;
+    struct slice over = value_text(body, "over");
+    order->name = request->parts[2];
+    order->is_forced = slice_equal(value_text(body, "force"), SLICE("true"));
+    order->over_ms = order->type == REGION_DRAIN ? DRAIN_MS : 0;
+    if (over.size > 0 &&
+        (order->type != REGION_DRAIN || !duration_parse(over, &order->over_ms) ||
+         order->over_ms > DRAIN_MAX_MS)) {
+        request_fail(request, GW_INVALID, "over: a duration of 24h at most, for drain");
+        return false;
+    }
+    *ret_is_trial = slice_equal(value_text(body, "dryRun"), SLICE("true"));
+    return true;
+}
+
+static void give_order(struct request *request)
+{
+    struct control *control = request->control;
+    struct region_act act;
+    struct region_order order = {0};
+    struct buffer command;
+    struct error err = ERROR_NONE;
+    bool is_trial, unchanged = false;
+
+    order.type = slice_equal(request->parts[3], SLICE("drain"))      ? REGION_DRAIN
+                 : slice_equal(request->parts[3], SLICE("evacuate")) ? REGION_EVACUATE
+                                                                     : REGION_RESTORE;
+    if (!upgrade_allows(request, 3, "states of regions") ||
+        !read_order(request, &order, &is_trial))
+        return;
+    region_act_of(control, &act);
+    act.has_order = true;
+    act.order = order;
+    /* Tried here first: a refusal needs no entry, and a trial run is no more than this. */
+    struct regions next = control->regions.decided;
+    enum result result = regions_order(&next, &order, act.sights, act.observation_count,
+                                       log_clock_now_ms(control), &err);
+    if (result != GW_OK) {
+        request_fail_error(request, &err);
+        return;
+    }
+    if (is_trial) {
+        reply_with_regions(request, &unchanged);
+        return;
+    }
+    const struct command_header header = {.wall_ms = time_wall_ms(),
+                                          .actor = request_audit(request)};
+    buffer_init(&command, 0);
+    if (!region_act_encode(&command, &header, &act) ||
+        !control_call(control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0, ordered,
+                      request))
+        request_fail(request, GW_NO_MEMORY, "change the region");
+    buffer_deinit(&command);
+}
+
+void regions_drain(struct request *request)
+{
+    request_at_leader(request, give_order);
+}
+
+void regions_evacuate(struct request *request)
+{
+    request_at_leader(request, give_order);
+}
+
+void regions_restore(struct request *request)
+{
+    request_at_leader(request, give_order);
+}

@@ -1,0 +1,59 @@
+/* What the rooms of steering share. Control thread. */
+#ifndef GW_NODE_CONTROL_TRAFFIC_STEERING_INTERNAL_H
+#define GW_NODE_CONTROL_TRAFFIC_STEERING_INTERNAL_H
+
+#include "node/control/core/control_internal.h"
+#include "node/control/traffic/steering.h"
+#include "node/steer/headroom.h"
+
+struct steering {
+    struct responder *responder; /* NULL: no port is open */
+    uint64_t retry_ms;           /* when to try to open them again */
+    bool has_complained;
+    struct headroom headroom;
+    unsigned weight; /* 0 while not ready */
+    uint64_t ready_ms;
+    bool is_ready, has_started, is_seasoned, has_settled;
+
+    bool is_suspect;      /* it alone does not reach an upstream */
+    bool is_stranded;     /* it sees no quorum, and its upstreams fail */
+    uint64_t doubt_ms;    /* when to look at both again */
+    uint64_t clear_index; /* of the log: there nobody was suspected */
+
+    struct chart told, next; /* what the responder has, and what is being written */
+    struct chart_node own;   /* this node's addresses */
+    char told_line[RESPONDER_LINE], line[RESPONDER_LINE];
+    double in_flight, shares; /* of the region's ready nodes */
+
+    struct job job; /* makes an atlas */
+    struct catalog_version *catalog_version;
+    struct steer_config *steer_config;
+    uint64_t followed; /* fingerprint of what it was made of */
+    bool is_mapping, map_again;
+
+    struct address_lookup lookup; /* of peer.advertise, where that is a name */
+    bool is_looking_up;
+    uint64_t look_up_ms;
+};
+
+/* The status of a peer that is up or in a hot restart; empty for any other. Borrowed. */
+struct slice steering_peer_status(const struct control *control,
+                                  const struct member_peer *peer);
+
+/* steering_penalty.c: sets is_suspect and is_stranded. */
+void steering_penalty(struct control *control, uint64_t now_ms);
+
+/* steering_status.c */
+/* "10.0.0.1", "fd00::1"; what is no address, or one too many, is passed over. */
+void steering_add_address(struct chart_node *node, struct slice text);
+void steering_forget_addresses(struct chart_node *node);
+/* This node's open listeners; `ports` has CHART_PORTS. */
+unsigned steering_ports(const struct control *control, struct chart_port *ports);
+/* Another node's status. Keys that an older program does not send leave what there is. */
+struct steering_load {
+    uint64_t in_flight, busy; /* busy: see headroom.h */
+};
+void steering_read(struct slice status, struct chart_node *node,
+                   struct steering_load *ret_load);
+
+#endif

@@ -1,0 +1,186 @@
+/* What the rooms of the health thread share; all of it is that thread's but where it says
+ * otherwise. */
+#ifndef GW_NODE_HEALTH_HEALTH_INTERNAL_H
+#define GW_NODE_HEALTH_HEALTH_INTERNAL_H
+
+#include "base/table.h"
+#include "net/socket/loop.h"
+#include "node/health/check.h"
+#include "node/health/health.h"
+#include "node/observe/metrics.h"
+#include "raft/fsm/node_record.h"
+#include "resilience/breaker/arbiter.h"
+#include "resilience/breaker/observer.h"
+
+#include <pthread.h>
+
+struct order;
+struct quotas;
+struct scheduler;
+
+struct health_node {
+    uint64_t id;
+    char region[64];
+    bool is_witness;
+    uint64_t seen_ms; /* any frame; 0: never */
+};
+
+/* A call to the member, which comes back as mail. */
+struct health_call {
+    struct member_call member; /* first: who frees it knows no more than that */
+    enum {
+        CALL_TELL,
+        CALL_ASK,
+        CALL_PROPOSE,
+        CALL_STANDING, /* the rest is quotas.c's */
+        CALL_CONFIRM,
+        CALL_GRANTS,
+        CALL_PLEAS,
+        CALL_DEAL,
+        CALL_REPORT, /* the rest is usage.c's: struct usage_call */
+        CALL_CHECKPOINT,
+        CALL_TOKENS
+    } type;
+    uint64_t term;
+    uint64_t asked_ms;                  /* CLOCK_BOOTTIME */
+    struct member_forwarded *forwarded; /* to be answered; owned; or NULL: this node asks */
+};
+
+struct health {
+    struct health_options options;
+    uv_loop_t uv;
+    uv_thread_t thread;
+    struct loop loop;
+    struct mailbox mailbox;
+    uv_timer_t tick;
+    uv_check_t turn_end;
+    uv_poll_t alarm; /* the board's */
+    uint64_t eager_until_ms;
+    bool is_due, is_stale, is_closing; /* stale: more is visible than was read */
+    struct order *last;                /* that ends the thread, made before it starts */
+    struct rng rng;
+
+    pthread_mutex_t member_lock; /* for the two below: control sets them */
+    struct member *member;
+    uint64_t life;
+
+    struct runtime_config *runtime; /* owned reference; NULL before the first */
+    struct observer *observer;      /* NULL before the first, and on a witness */
+    char region[64];
+    bool is_witness;
+
+    /* cluster_view.c */
+    struct health_node nodes[NODES_LIMIT];
+    size_t node_count;
+    uint64_t view_at_ms; /* when the member last told who was heard */
+    uint64_t leader, term;
+    bool is_leading, has_format;
+    uint64_t format; /* the cluster's stored format */
+    uint64_t log_ms, log_at_ms;
+    struct table records; /* struct known_record by key, owned */
+    uint64_t verdicts;    /* index of the entry that last changed one, as read */
+    uint64_t seen_index;  /* likewise, of options.seen_key */
+    bool has_verdicts;
+
+    /* leader.c */
+    struct arbiter *arbiter;
+    uint64_t led_term; /* that the judge knows; 0: none */
+    struct wheel_timer arbiter_timer;
+
+    /* report.c */
+    unsigned calls_out;
+    uint64_t again_ms; /* when to tell all again; 0: no need */
+    uint64_t greeted_term;
+
+    /* observer_io.c */
+    struct list_link probing;
+    struct buffer news_text;
+    struct news *news; /* owned */
+    size_t news_count, news_capacity;
+
+    struct scheduler *rounds;
+    struct quotas *quotas; /* NULL: this node has no workers to count with */
+    uint64_t checks, checks_failed,
+        checks_late; /* regular ones; late: had to wait in line */
+    uint64_t figures_ms;
+    uint64_t figures_names; /* sum of the hashes of who has a series; 0: too many */
+};
+
+struct observer_time health_time(const struct health *health);
+/* A turn at the end of this round of the loop. */
+static inline void health_soon(struct health *health)
+{
+    health->is_due = true;
+}
+/* Posts, or frees it where there is no member. */
+bool health_call_post(struct health *health, struct health_call *call);
+
+/* cluster_view.c */
+void cluster_view_open(struct health *health);
+void cluster_view_close(struct health *health);
+/* Reads what changed in the env; `is_all`: everything is told again. */
+void cluster_view_read(struct health *health, bool is_all);
+void cluster_view_read_nodes(struct health *health);
+/* The leader says what log time it is. */
+void cluster_view_log_time(struct health *health, uint64_t log_ms, uint64_t at_ms);
+bool cluster_view_is_live(const struct health *health, const struct health_node *node);
+/* As configured, by the name of a Service or an endpoint of it; NULL: there is none. */
+const struct target_service *cluster_view_service(const struct health *health,
+                                                  struct slice name);
+/* Is this node among those of its region that check `name`? */
+bool cluster_view_is_prober(const struct health *health, struct slice name,
+                            uint32_t probers);
+
+/* observer_io.c */
+extern const struct observer_hooks observer_io_hooks; /* but for the owner */
+void observer_io_look(struct health *health);   /* what came of calls → the observer */
+void observer_io_probes(struct health *health); /* what became of probes, likewise */
+
+/* scheduler.c */
+bool scheduler_open(struct health *health);
+void scheduler_close(struct health *health);
+/* The snapshot, or who is there, is another. */
+void scheduler_follow(struct health *health);
+
+/* report.c */
+/* Takes `forwarded`. */
+void report_answer(struct health *health, struct member_forwarded *forwarded,
+                   struct slice reply);
+void report_turn(struct health *health);
+void report_returned(struct health *health, struct health_call *call);
+void report_heard(struct health *health, struct member_forwarded *forwarded);
+/* To one node: look again. */
+void report_ask(struct health *health, uint64_t node, struct slice key);
+
+struct figure { /* the series of one key; zeroed at first */
+    struct metric_cell *state, *ejections;
+    uint64_t names; /* `figures_names` when an endpoint's were found */
+    bool is_out;
+};
+
+/* metrics.c: the state of a breaker, NULL: none any more. And once a second the counts. */
+void health_metrics_state(struct health *health, struct slice key,
+                          const struct breaker *breaker, struct figure *figure);
+void health_metrics_tick(struct health *health, uint64_t now_ms);
+/* Where the snapshot has other Services or endpoints, all states go off the page, and
+ * records have to be told again. True: health_metrics_calm is to follow, for those without.
+ */
+bool health_metrics_forget(struct health *health);
+void health_metrics_calm(struct health *health);
+
+/* quotas.c */
+bool quotas_open(struct health *health);
+void quotas_close(struct health *health);
+/* The record, the members or the configuration may be others. */
+void quotas_read(struct health *health, struct txn *txn);
+void quotas_turn(struct health *health);
+void quotas_heard(struct health *health, struct member_forwarded *forwarded);
+void quotas_returned(struct health *health, struct health_call *call);
+
+/* leader.c */
+bool leader_open(struct health *health);
+void leader_close(struct health *health);
+void leader_turn(struct health *health);
+void leader_returned(struct health *health, struct health_call *call);
+
+#endif

@@ -1,0 +1,487 @@
+/* What the observer sees and does: the board's slots, and probes as calls or checks.
+ *
+ * A probe is offered to the next call first, where it may be one; if nobody takes it in its
+ * time it is a check. Of trials the board is asked in each turn: no worker has to send
+ * word. */
+#include "node/health/health_internal.h"
+
+#include "base/log.h"
+#include "base/time.h"
+#include "node/health_state/symptom.h"
+
+#include "resilience/breaker/egress_breaker.h"
+
+#include <stdlib.h>
+
+#define PATH_PROBERS 3
+#define CHECKS_MAX   16 /* endpoints that one probe of a Service checks */
+
+struct hand;
+
+struct hand_check {
+    struct hand *hand;
+    struct check *check; /* NULL: it has ended */
+};
+
+/* What the observer calls a key by. */
+struct hand {
+    struct health *health;
+    struct health_slot *slot; /* owned reference */
+    /* Where its probe is offered: there, or, of the way out, at a Service that it cuts off.
+     * Owned reference; NULL: nowhere. */
+    struct health_slot *at;
+    struct list_link link; /* health->probing */
+    uint32_t share;        /* this and the next two as last said */
+    enum observer_by by;
+    bool is_panic;
+    struct observer_probe probe;
+    bool is_offered;           /* to calls */
+    struct hand_check *checks; /* owned; of the probe in flight, or NULL */
+    unsigned check_count, checks_left;
+    enum observer_outcome outcome; /* of those that have ended */
+    struct slice name;             /* behind this struct */
+    char text[];
+};
+
+/* One line of the board's news: told under its lock, so it is kept until that is over. */
+struct news {
+    size_t name_at, name_size, route_size; /* the route follows the name */
+    struct observer_news news;
+};
+
+static void *hook_open(void *owner, struct slice name)
+{
+    struct health *health = owner;
+    struct health_slot *slot = health_slot_find(health->options.health_state, name);
+    struct hand *hand = slot == NULL ? NULL : calloc(1, sizeof *hand + name.size);
+
+    if (hand == NULL) {
+        health_slot_unref(health->options.health_state, slot);
+        return NULL;
+    }
+    hand->health = health;
+    hand->slot = slot;
+    hand->share = HEALTH_STATE_ALL;
+    memcpy(hand->text, name.data, name.size);
+    hand->name = slice_of(hand->text, name.size);
+    return hand;
+}
+
+static void put_down(struct hand *hand)
+{
+    for (unsigned i = 0; i < hand->check_count; i++)
+        check_cancel(hand->checks[i].check);
+    free(hand->checks);
+    hand->checks = NULL;
+    hand->check_count = hand->checks_left = 0;
+    if (hand->is_offered)
+        health_slot_withdraw(hand->at, hand->probe.number);
+    hand->is_offered = false;
+    health_slot_unref(hand->health->options.health_state, hand->at);
+    hand->at = NULL;
+    list_remove(&hand->link);
+}
+
+static void hook_close(void *owner, void *tag)
+{
+    struct health *health = owner;
+    struct hand *hand = tag;
+
+    put_down(hand);
+    health_slot_unref(health->options.health_state, hand->slot);
+    free(hand);
+}
+
+/* What people read is what changed for their calls. */
+static void log_word(struct hand *hand, const struct observer_word *word)
+{
+    static const char *const by[] = {[OBSERVER_BY_CLUSTER] = "cluster",
+                                     [OBSERVER_BY_NODE] = "node",
+                                     [OBSERVER_BY_OPERATOR] = "operator"};
+
+    /* The cluster agrees with a node a little later: that is news, too. */
+    if (word->share != hand->share ||
+        (word->share < HEALTH_STATE_ALL && word->by != hand->by))
+        log_event(LOG_INFO, "health",
+                  word->share == 0                  ? "upstream gets no requests"
+                  : word->share == HEALTH_STATE_ALL ? "upstream gets all requests"
+                                                    : "upstream gets some requests",
+                  LOG_SLICE("upstream", hand->name), LOG_U64("percent", word->share / 100),
+                  LOG_STR("by", by[word->by]), LOG_U64("verdict", word->verdict));
+    if (word->is_panic != hand->is_panic)
+        log_event(LOG_WARN, "health",
+                  word->is_panic ? "too few endpoints are left: see Service.panic"
+                                 : "enough endpoints are back",
+                  LOG_SLICE("upstream", hand->name));
+    hand->share = word->share;
+    hand->by = word->by;
+    hand->is_panic = word->is_panic;
+}
+
+static void hook_say(void *owner, void *tag, const struct observer_word *word)
+{
+    static const enum health_state_by by[] = {
+        [OBSERVER_BY_CLUSTER] = HEALTH_STATE_BY_CLUSTER,
+        [OBSERVER_BY_NODE] = HEALTH_STATE_BY_NODE,
+        [OBSERVER_BY_OPERATOR] = HEALTH_STATE_BY_OPERATOR};
+    struct hand *hand = tag;
+
+    if (hand->share == 0 && word->share > 0 && hand->by == OBSERVER_BY_CLUSTER &&
+        word->by == OBSERVER_BY_CLUSTER)
+        symptom_record_recovery(hand->slot, health_time(owner).now_ms);
+    log_word(hand, word);
+    health_slot_say(hand->slot, &(struct health_slot_word){
+                                    .share = word->share,
+                                    .is_draining = word->is_drained,
+                                    .is_panic = word->is_panic,
+                                    .allows_extra_trials = word->allows_extra_trials,
+                                    .by = by[word->by],
+                                    .verdict = word->verdict,
+                                    .next_ms = word->next_ms,
+                                    .said_ms = health_time(owner).now_ms});
+}
+
+/* Of those that can tell whether the way is still broken the one that was asked for last,
+ * or else another one each time. */
+static const struct target_service *choose_cut(struct health *health,
+                                               uint64_t *ret_asked_ms)
+{
+    uint32_t count = runtime_config_service_count(health->runtime);
+    uint32_t from = count == 0 ? 0 : (uint32_t)rng_below(&health->rng, count);
+    const struct target_service *chosen = NULL;
+
+    *ret_asked_ms = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct target_service *service =
+            runtime_config_service_at(health->runtime, (from + i) % count);
+        if (!observer_is_on_way(health->observer, service->name))
+            continue;
+        uint64_t asked_ms = health_slot_asked_ms(service->health_state);
+        if (chosen == NULL || asked_ms > *ret_asked_ms) {
+            chosen = service;
+            *ret_asked_ms = asked_ms;
+        }
+    }
+    return chosen;
+}
+
+static uint64_t hook_asked_ms(void *owner, void *tag)
+{
+    const struct hand *hand = tag;
+    uint64_t asked_ms = 0;
+
+    if (egress_breaker_is_key(hand->name))
+        choose_cut(owner, &asked_ms);
+    else
+        asked_ms = health_slot_asked_ms(hand->slot);
+    return asked_ms;
+}
+
+static bool hook_service(void *owner, struct slice name,
+                         struct observer_service *ret_service)
+{
+    const struct target_service *service = cluster_view_service(owner, name);
+
+    if (service == NULL)
+        return false;
+    const struct target_endpoint *endpoint =
+        name.size > service->name.size
+            ? runtime_config_endpoint(service, slice_from(name, service->name.size + 1))
+            : NULL;
+    enum health_type type = service->watch->type;
+    *ret_service = (struct observer_service){
+        .rules = &service->watch->rules,
+        .panic_below = service->watch->panic_below,
+        .callable = service->balance_set.member_count,
+        .has_standby = service->balance_set.tier_count > 1,
+        .remote_count = service->watch->rules.endpoints - service->home_count,
+        .is_remote = endpoint != NULL && !endpoint->is_home,
+        .request_ms = service->watch->request_ms,
+        .has_series = ((const struct health *)owner)->format >= RULES_SERIES_FORMAT,
+        .check = type == HEALTH_NONE  ? OBSERVER_CHECK_NONE
+                 : type == HEALTH_TCP ? OBSERVER_CHECK_CONNECT
+                                      : OBSERVER_CHECK_REQUEST};
+    return true;
+}
+
+static bool hook_path(void *owner, struct observer_service *ret_path)
+{
+    const struct health *health = owner;
+
+    if (health->runtime == NULL || !runtime_config_path_rules(health->runtime)->is_enabled)
+        return false;
+    *ret_path =
+        (struct observer_service){.rules = runtime_config_path_rules(health->runtime),
+                                  .check = OBSERVER_CHECK_CONNECT};
+    return true;
+}
+
+static bool hook_is_prober(void *owner, void *tag)
+{
+    const struct hand *hand = tag;
+
+    if (egress_breaker_is_key(hand->name))
+        return cluster_view_is_prober(owner, hand->name, PATH_PROBERS);
+    const struct target_service *service = cluster_view_service(owner, hand->name);
+
+    return service != NULL &&
+           cluster_view_is_prober(owner, hand->name, service->watch->probers);
+}
+
+static bool hook_is_live(void *owner, uint64_t node)
+{
+    const struct health *health = owner;
+
+    for (size_t i = 0; i < health->node_count; i++)
+        if (health->nodes[i].id == node)
+            return cluster_view_is_live(health, &health->nodes[i]);
+    return false;
+}
+
+/* ---- probes ---- */
+
+static void end_probe(struct hand *hand, enum observer_outcome outcome, uint64_t client)
+{
+    struct health *health = hand->health;
+    struct observer_time time = health_time(health);
+    uint64_t number = hand->probe.number;
+
+    put_down(hand);
+    observer_probed(health->observer, hand->name, number, outcome, client, &time);
+}
+
+/* The best result of a probe's checks counts. */
+static void on_checked(void *owner, enum check_result result, const char *why)
+{
+    struct hand_check *ended = owner;
+    struct hand *hand = ended->hand;
+
+    ended->check = NULL;
+    if (result == CHECK_RESULT_PASSED)
+        hand->outcome = OBSERVER_GOOD;
+    else if (result == CHECK_RESULT_FAILED || result == CHECK_RESULT_SLOW)
+        hand->outcome = OBSERVER_BAD;
+    else if (result == CHECK_RESULT_UNREACHABLE && hand->outcome == OBSERVER_VOID)
+        hand->outcome = OBSERVER_UNREACHABLE;
+    if (result != CHECK_RESULT_PASSED)
+        log_event(LOG_DEBUG, "health", "probe failed", LOG_SLICE("key", hand->name),
+                  LOG_STR("why", why));
+    if (--hand->checks_left > 0 && result != CHECK_RESULT_PASSED)
+        return;
+    end_probe(hand, hand->outcome, 0);
+    /* A failed check can wait for the next tick: there may be thousands a second. */
+    if (result == CHECK_RESULT_PASSED || !hand->probe.checks_all)
+        health_soon(hand->health);
+}
+
+static bool is_at(const struct target_endpoint *endpoint, struct slice name)
+{
+    return slice_equal(endpoint->key, name);
+}
+
+/* What a check of it says of its Service: one that is drained may well be stopped. */
+static int worth_of(const struct target_endpoint *endpoint)
+{
+    static const int worths[] = {
+        [HEALTH_STATE_DRAINING] = 0, [HEALTH_STATE_DOWN] = 1, [HEALTH_STATE_UP] = 2};
+
+    return endpoint->weight == 0 ? 0 : worths[health_slot_state(endpoint->health_state)];
+}
+
+/* A Service is checked at one of its endpoints, another each time, and not at one that is
+ * out while there are others. */
+static const struct target_endpoint *
+choose(struct health *health, const struct target_service *service, struct slice name)
+{
+    const struct target_endpoint *chosen = NULL;
+    uint32_t from = service->endpoint_count == 0
+                        ? 0
+                        : (uint32_t)rng_below(&health->rng, service->endpoint_count);
+
+    for (uint32_t i = 0; i < service->endpoint_count; i++) {
+        const struct target_endpoint *endpoint =
+            &service->endpoints[(from + i) % service->endpoint_count];
+        if (is_at(endpoint, name))
+            return endpoint;
+        if (chosen == NULL || worth_of(endpoint) > worth_of(chosen))
+            chosen = endpoint;
+    }
+    return slice_find_byte(name, '/') == SIZE_MAX ? chosen : NULL;
+}
+
+static void add_check(struct hand *hand, const struct target_service *service,
+                      const struct target_endpoint *endpoint)
+{
+    struct hand_check *added = &hand->checks[hand->check_count];
+
+    added->hand = hand;
+    added->check = check_start(&hand->health->loop, hand->health->runtime, service,
+                               endpoint, on_checked, added);
+    if (added->check == NULL)
+        return;
+    check_limit_connect(added->check, hand->probe.connect_ms);
+    hand->checks_left = ++hand->check_count;
+}
+
+/* A Service is back as soon as any endpoint is, so it is checked at all of them. */
+static void add_other_checks(struct hand *hand, const struct target_service *service,
+                             const struct target_endpoint *first, unsigned limit)
+{
+    const uint32_t count = service->endpoint_count;
+    const uint32_t from = (uint32_t)rng_below(&hand->health->rng, count);
+
+    for (uint32_t i = 0; i < count && hand->check_count < limit; i++) {
+        const struct target_endpoint *endpoint = &service->endpoints[(from + i) % count];
+        if (endpoint != first && worth_of(endpoint) > 0)
+            add_check(hand, service, endpoint);
+    }
+}
+
+static void begin_check(struct hand *hand)
+{
+    struct health *health = hand->health;
+    uint64_t asked_ms;
+    const struct target_service *service = egress_breaker_is_key(hand->name)
+                                               ? choose_cut(health, &asked_ms)
+                                               : cluster_view_service(health, hand->name);
+    const struct target_endpoint *endpoint =
+        service == NULL ? NULL : choose(health, service, hand->name);
+    const unsigned limit =
+        hand->probe.checks_all && slice_find_byte(hand->name, '/') == SIZE_MAX ? CHECKS_MAX
+                                                                               : 1;
+
+    if (endpoint == NULL || (hand->checks = calloc(limit, sizeof *hand->checks)) == NULL)
+        return;
+    hand->outcome = OBSERVER_VOID;
+    add_check(hand, service, endpoint);
+    add_other_checks(hand, service, endpoint, limit);
+}
+
+static void hook_probe(void *owner, void *tag, const struct observer_probe *probe)
+{
+    struct health *health = owner;
+    struct hand *hand = tag;
+
+    put_down(hand);
+    hand->probe = *probe;
+    list_append(&health->probing, &hand->link);
+    if (probe->call_ms == 0) {
+        begin_check(hand);
+        return;
+    }
+    uint64_t asked_ms;
+    const struct target_service *cut =
+        egress_breaker_is_key(hand->name) ? choose_cut(health, &asked_ms) : NULL;
+    if (cut != NULL && !observer_lends_calls(health->observer, cut->name)) {
+        begin_check(hand);
+        return;
+    }
+    hand->at = health_slot_find(health->options.health_state,
+                                cut == NULL ? hand->name : cut->name);
+    if (hand->at == NULL)
+        return; /* follow_probe sees to it */
+    hand->is_offered = true;
+    health_slot_offer(hand->at, &(struct health_state_trial){.number = probe->number,
+                                                             .barred = probe->barred,
+                                                             .until_ms = probe->call_ms});
+}
+
+static enum observer_outcome outcome_of(enum health_state_outcome outcome)
+{
+    return outcome == HEALTH_STATE_GOOD  ? OBSERVER_GOOD
+           : outcome == HEALTH_STATE_BAD ? OBSERVER_BAD
+                                         : OBSERVER_VOID;
+}
+
+static void follow_probe(struct hand *hand, uint64_t now_ms)
+{
+    struct health_state_result result;
+
+    if (hand->checks_left > 0)
+        return;
+    if (!hand->is_offered) { /* a check that could not begin */
+        end_probe(hand, OBSERVER_VOID, 0);
+    } else if (health_slot_result(hand->at, hand->probe.number, &result)) {
+        end_probe(hand, outcome_of(result.outcome), result.client);
+    } else if (now_ms >= hand->probe.until_ms) {
+        put_down(hand); /* the observer has given it up, too */
+    } else if (now_ms >= hand->probe.call_ms &&
+               health_slot_withdraw(hand->at, hand->probe.number)) {
+        hand->is_offered = false;
+        if (now_ms < hand->probe.check_ms)
+            begin_check(hand);
+        else
+            end_probe(hand, OBSERVER_VOID, 0);
+    }
+}
+
+void observer_io_probes(struct health *health)
+{
+    uint64_t now_ms = time_monotonic_ms();
+
+    list_each (&health->probing, link)
+        follow_probe(container_of(link, struct hand, link), now_ms);
+}
+
+/* ---- news ---- */
+
+static enum failure_kind kind_of(enum health_state_outcome outcome)
+{
+    return outcome == HEALTH_STATE_UNREACHABLE    ? FAILURE_CONNECT
+           : outcome == HEALTH_STATE_SERVER_ERROR ? FAILURE_SERVER_ERROR
+                                                  : FAILURE_REQUEST;
+}
+
+static void take_news(void *owner, const struct health_state_news *news)
+{
+    struct health *health = owner;
+
+    symptom_record_requests(news, time_monotonic_ms());
+    if (health->news_count == health->news_capacity) {
+        size_t capacity = health->news_capacity == 0 ? 64 : 2 * health->news_capacity;
+        struct news *more = realloc(health->news, capacity * sizeof *more);
+        if (more == NULL)
+            return;
+        health->news = more;
+        health->news_capacity = capacity;
+    }
+    struct news *line = &health->news[health->news_count];
+    line->name_at = health->news_text.size;
+    line->name_size = news->key.size;
+    line->route_size = news->route.size;
+    line->news = (struct observer_news){.good = news->good,
+                                        .bad = news->bad,
+                                        .client = news->client,
+                                        .well = news->well,
+                                        .kind = kind_of(news->outcome)};
+    health->news_count +=
+        buffer_append_slice(&health->news_text, news->key) &&
+        (news->route.size == 0 || buffer_append_slice(&health->news_text, news->route));
+}
+
+void observer_io_look(struct health *health)
+{
+    struct observer_time time = health_time(health);
+
+    health_state_look(health->options.health_state, take_news, health);
+    for (size_t i = 0; i < health->news_count; i++) {
+        struct news *line = &health->news[i];
+        line->news.name =
+            slice_sub(buffer_slice(&health->news_text), line->name_at, line->name_size);
+        line->news.route = slice_sub(buffer_slice(&health->news_text),
+                                     line->name_at + line->name_size, line->route_size);
+        observer_hear(health->observer, &line->news, &time);
+    }
+    health->news_count = 0;
+    buffer_reset(&health->news_text);
+}
+
+const struct observer_hooks observer_io_hooks = {.service = hook_service,
+                                                 .path = hook_path,
+                                                 .open = hook_open,
+                                                 .close = hook_close,
+                                                 .say = hook_say,
+                                                 .probe = hook_probe,
+                                                 .asked_ms = hook_asked_ms,
+                                                 .is_prober = hook_is_prober,
+                                                 .is_live = hook_is_live};

@@ -1,0 +1,140 @@
+/* Between this node and the leader's judge, which may be here.
+ *
+ * A lost message costs nothing but time: whenever an answer fails, all that still counts is
+ * told again, half a second later. Each answer says what log time it is, so a node that has
+ * just started knows it with the first one. */
+#include "node/health/health_internal.h"
+
+#include "base/time.h"
+#include "model/formats/msgpack_read.h"
+
+#include <stdlib.h>
+
+#define CALLS_MAX  4
+#define AGAIN_MS   500
+#define TIMEOUT_MS 2000
+
+static void post(struct health *health, int type, uint64_t to,
+                 const struct message_item *items, size_t count)
+{
+    struct health_call *call = calloc(1, sizeof *call);
+
+    if (call == NULL)
+        return;
+    member_call_init(&call->member, MEMBER_FORWARD, &health->mailbox);
+    call->type = type;
+    call->member.to = to;
+    call->member.timeout_ms = TIMEOUT_MS;
+    message_pack(&call->member.payload, items, count);
+    if (health_call_post(health, call) && type == CALL_TELL)
+        health->calls_out++;
+}
+
+void report_ask(struct health *health, uint64_t node, struct slice key)
+{
+    const struct message_item item = {.type = MESSAGE_ASK, .key = key};
+    struct observer_time time = health_time(health);
+
+    if (node != health->options.node)
+        post(health, CALL_ASK, node, &item, 1);
+    else if (health->observer != NULL)
+        observer_asked(health->observer, key, &time);
+}
+
+/* The leader's answer: its log time as it sent it, which is a little behind as it arrives.
+ */
+static bool take_log_time(struct health *health, struct slice reply)
+{
+    struct wire wire;
+    uint64_t log_ms, now_ms = time_monotonic_ms();
+
+    wire_init(&wire, reply);
+    if (reply.size == 0 || !wire_read_u64(&wire, &log_ms))
+        return false;
+    uint64_t guess_ms = health->log_ms + now_ms - health->log_at_ms;
+    if (log_ms > guess_ms + 1000) /* what was told so far looked older than it was */
+        health->again_ms = now_ms;
+    cluster_view_log_time(health, log_ms, now_ms);
+    return true;
+}
+
+void report_returned(struct health *health, struct health_call *call)
+{
+    if (call->type != CALL_TELL)
+        return;
+    health->calls_out--;
+    if (call->member.result != GW_OK ||
+        !take_log_time(health, buffer_slice(&call->member.reply)))
+        health->again_ms = time_monotonic_ms() + AGAIN_MS;
+}
+
+void report_answer(struct health *health, struct member_forwarded *forwarded,
+                   struct slice reply)
+{
+    pthread_mutex_lock(&health->member_lock);
+    if (health->member != NULL && forwarded->life == health->life) {
+        member_answer(health->member, forwarded, reply);
+        forwarded = NULL;
+    }
+    pthread_mutex_unlock(&health->member_lock);
+    if (forwarded != NULL) {
+        buffer_deinit(&forwarded->payload);
+        free(forwarded);
+    }
+}
+
+static void answer(struct health *health, struct member_forwarded *forwarded)
+{
+    struct buffer reply;
+
+    buffer_init(&reply, 16);
+    if (health->is_leading)
+        pack_u64(&reply, health_time(health).log_ms);
+    report_answer(health, forwarded, buffer_slice(&reply));
+    buffer_deinit(&reply);
+}
+
+void report_heard(struct health *health, struct member_forwarded *forwarded)
+{
+    struct message_item items[MESSAGE_ITEMS];
+    struct observer_time time = health_time(health);
+    size_t count = 0;
+
+    if (!health->is_closing)
+        message_unpack(buffer_slice(&forwarded->payload), forwarded->from, items, &count);
+    for (size_t i = 0; i < count; i++) {
+        if (items[i].type == MESSAGE_ASK && health->observer != NULL)
+            observer_asked(health->observer, items[i].key, &time);
+        else if (items[i].type != MESSAGE_ASK && health->led_term != 0)
+            arbiter_hear(health->arbiter, &items[i], time.log_ms);
+    }
+    answer(health, forwarded);
+}
+
+void report_turn(struct health *health)
+{
+    struct message_item items[MESSAGE_ITEMS];
+    struct observer_time time = health_time(health);
+    size_t count;
+
+    if (health->observer == NULL || health->leader == 0)
+        return;
+    bool is_here = health->leader == health->options.node;
+    if (is_here && health->led_term == 0)
+        return; /* elected, and not ready yet */
+    if (health->again_ms != 0 && time.now_ms >= health->again_ms) {
+        health->again_ms = 0;
+        observer_tell_again(health->observer);
+    }
+    while (health->calls_out < CALLS_MAX &&
+           (count = observer_batch(health->observer, items, &time)) > 0) {
+        for (size_t i = 0; is_here && i < count; i++)
+            arbiter_hear(health->arbiter, &items[i], time.log_ms);
+        if (!is_here)
+            post(health, CALL_TELL, 0, items, count);
+    }
+    /* Nothing to say to a new leader is said too: for its answer. */
+    if (!is_here && health->greeted_term != health->term && health->calls_out == 0)
+        post(health, CALL_TELL, 0, NULL, 0);
+    health->greeted_term = health->term;
+}

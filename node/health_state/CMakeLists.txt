@@ -1,0 +1,1 @@
+gw_library(health_state gw_base)

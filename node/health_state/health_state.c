@@ -1,0 +1,376 @@
+/* The board: slots in chunks that never move, found by key, counted.
+ *
+ * Only finding, making and giving back a slot takes the lock: control does so
+ * when it compiles and when a snapshot dies. What health says is a handful of
+ * relaxed atomics, since a verdict orders nothing but itself. A slot that nobody
+ * holds goes to a free list and starts again as "up"; chunks are kept until the
+ * board goes, which costs as much memory as the most slots ever held at once. */
+#include "node/health_state/health_state_internal.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define WORD_SHARE    0xffffu
+#define WORD_DRAINING 0x10000u
+#define WORD_PANIC    0x20000u
+#define WORD_EXTRA    0x40000u
+
+#define ASKED_STEP_MS 10u /* a storm of refusals writes no more often */
+
+struct health_state *health_state_new(void)
+{
+    struct health_state *health_state = calloc(1, sizeof *health_state);
+    if (health_state == NULL)
+        return NULL;
+    pthread_mutex_init(&health_state->lock, NULL);
+    table_init(&health_state->slots);
+    alarm_open(health_state);
+    return health_state;
+}
+
+void health_state_free(struct health_state *health_state)
+{
+    if (health_state == NULL)
+        return;
+    for (unsigned i = 0; i < health_state->chunk_count; i++) {
+        for (unsigned k = 0; k < CHUNK_SLOTS; k++)
+            free((void *)(uintptr_t)health_state->chunks[i][k].key.data);
+        free(health_state->chunks[i]);
+    }
+    for (unsigned i = 0; i < health_state->region_count; i++)
+        free((void *)(uintptr_t)health_state->regions[i].data);
+    outcomes_free(health_state);
+    alarm_close(health_state);
+    table_deinit(&health_state->slots);
+    pthread_mutex_destroy(&health_state->lock);
+    free(health_state);
+}
+
+static bool chunk_add(struct health_state *health_state)
+{
+    struct health_slot *slots =
+        health_state->chunk_count == CHUNKS_MAX ? NULL : calloc(CHUNK_SLOTS, sizeof *slots);
+    if (slots == NULL)
+        return false;
+    for (unsigned i = CHUNK_SLOTS; i-- > 0;) {
+        slots[i].index = health_state->chunk_count * CHUNK_SLOTS + i;
+        slots[i].next_free = health_state->free;
+        health_state->free = &slots[i];
+    }
+    health_state->chunks[health_state->chunk_count++] = slots;
+    return true;
+}
+
+/* Lets a request see from the service's slot alone that no route is restricted. */
+static void count_restricted(struct health_slot *slot, uint32_t share)
+{
+    const bool was_restricted = (atomic_load_explicit(&slot->word, memory_order_relaxed) &
+                                 WORD_SHARE) != HEALTH_STATE_ALL;
+
+    if (slot->is_route && was_restricted != (share != HEALTH_STATE_ALL))
+        atomic_fetch_add_explicit(&slot->service->restricted_routes,
+                                  was_restricted ? UINT32_MAX : 1, memory_order_relaxed);
+}
+
+/* --- under the lock ----------------------------------------------------------- */
+
+static struct health_slot *slot_ref(struct health_state *health_state, struct slice key);
+
+static void slot_unref(struct health_state *health_state, struct health_slot *slot)
+{
+    if (slot == NULL)
+        return;
+    assert(slot->refs > 0);
+    if (--slot->refs > 0)
+        return;
+    count_restricted(slot, HEALTH_STATE_ALL);
+    table_remove(&health_state->slots, slot->key);
+    free((void *)(uintptr_t)slot->key.data);
+    slot->key = (struct slice){NULL, 0};
+    slot->next_free = health_state->free;
+    health_state->free = slot;
+    slot_unref(health_state, slot->service);
+    slot->service = NULL;
+}
+
+static struct health_slot *slot_make(struct health_state *health_state, struct slice key)
+{
+    size_t end = slice_find_byte(key, '/');
+    const bool is_route = end == SIZE_MAX && slice_find_byte(key, ':') != SIZE_MAX;
+    struct health_slot *service = NULL;
+
+    if (is_route)
+        end = slice_find_byte(key, ':');
+    if (end != SIZE_MAX &&
+        (service = slot_ref(health_state, slice_sub(key, 0, end))) == NULL)
+        return NULL;
+    char *copy = slice_to_string(key);
+    struct slice owned = {copy, key.size};
+    if ((health_state->free == NULL && !chunk_add(health_state)) || copy == NULL ||
+        !table_put(&health_state->slots, owned, health_state->free)) {
+        slot_unref(health_state, service);
+        free(copy);
+        return NULL;
+    }
+    struct health_slot *slot = health_state->free;
+    health_state->free = slot->next_free;
+    *slot = (struct health_slot){.index = slot->index,
+                                 .life = slot->life + 1,
+                                 .word = HEALTH_STATE_ALL,
+                                 .is_route = is_route,
+                                 .service = service,
+                                 .key = owned};
+    outcomes_forget(health_state, slot->index);
+    return slot;
+}
+
+static struct health_slot *slot_ref(struct health_state *health_state, struct slice key)
+{
+    struct health_slot *slot = table_get(&health_state->slots, key);
+
+    if (slot == NULL)
+        slot = slot_make(health_state, key);
+    if (slot != NULL)
+        slot->refs++;
+    return slot;
+}
+
+/* --- the same, for all -------------------------------------------------------- */
+
+struct health_slot *health_slot_ref(struct health_state *health_state, struct slice key)
+{
+    pthread_mutex_lock(&health_state->lock);
+    struct health_slot *slot = slot_ref(health_state, key);
+    pthread_mutex_unlock(&health_state->lock);
+    return slot;
+}
+
+struct health_slot *health_slot_find(struct health_state *health_state, struct slice key)
+{
+    pthread_mutex_lock(&health_state->lock);
+    struct health_slot *slot = table_get(&health_state->slots, key);
+    if (slot != NULL)
+        slot->refs++;
+    pthread_mutex_unlock(&health_state->lock);
+    return slot;
+}
+
+void health_slot_unref(struct health_state *health_state, struct health_slot *slot)
+{
+    if (slot == NULL)
+        return;
+    pthread_mutex_lock(&health_state->lock);
+    slot_unref(health_state, slot);
+    pthread_mutex_unlock(&health_state->lock);
+}
+
+size_t health_slot_count(struct health_state *health_state)
+{
+    pthread_mutex_lock(&health_state->lock);
+    size_t count = health_state->slots.count;
+    pthread_mutex_unlock(&health_state->lock);
+    return count;
+}
+
+unsigned health_state_region(struct health_state *health_state, struct slice name)
+{
+    unsigned number = 0;
+
+    pthread_mutex_lock(&health_state->lock);
+    while (number < health_state->region_count &&
+           !slice_equal(health_state->regions[number], name))
+        number++;
+    if (number == health_state->region_count && number < HEALTH_STATE_REGIONS) {
+        char *copy = slice_to_string(name);
+        if (copy == NULL)
+            number = HEALTH_STATE_REGIONS;
+        else
+            health_state->regions[health_state->region_count++] = slice_of(copy, name.size);
+    }
+    if (number == HEALTH_STATE_REGIONS)
+        snprintf(health_state->excess_region, sizeof health_state->excess_region, "%.*s",
+                 SLICE_ARG(name));
+    pthread_mutex_unlock(&health_state->lock);
+    return number;
+}
+
+bool health_state_excess_region(struct health_state *health_state,
+                                char ret_name[HEALTH_STATE_REGION_NAME_SIZE])
+{
+    pthread_mutex_lock(&health_state->lock);
+    memcpy(ret_name, health_state->excess_region, HEALTH_STATE_REGION_NAME_SIZE);
+    pthread_mutex_unlock(&health_state->lock);
+    return ret_name[0] != '\0';
+}
+
+uint64_t health_state_region_bit(struct health_state *health_state, struct slice name)
+{
+    unsigned number = health_state_region(health_state, name);
+
+    return number < HEALTH_STATE_REGIONS ? UINT64_C(1) << number : 0;
+}
+
+/* --- what is said --------------------------------------------------------------- */
+
+static uint64_t load(const _Atomic uint64_t *from)
+{
+    return atomic_load_explicit(from, memory_order_relaxed);
+}
+
+static void store(_Atomic uint64_t *to, uint64_t value)
+{
+    atomic_store_explicit(to, value, memory_order_relaxed);
+}
+
+void health_state_say_regions(struct health_state *health_state, uint64_t avoided,
+                              uint32_t excess)
+{
+    store(&health_state->avoided, avoided);
+    store(&health_state->excess, excess);
+}
+
+uint64_t health_state_avoided(const struct health_state *health_state)
+{
+    return load(&health_state->avoided);
+}
+
+uint32_t health_state_excess(const struct health_state *health_state)
+{
+    return (uint32_t)load(&health_state->excess);
+}
+
+void health_slot_say(struct health_slot *slot, const struct health_slot_word *word)
+{
+    uint32_t share = word->share > HEALTH_STATE_ALL ? HEALTH_STATE_ALL : word->share;
+
+    count_restricted(slot, share);
+    atomic_store_explicit(&slot->by, (uint8_t)word->by, memory_order_relaxed);
+    store(&slot->verdict, word->verdict);
+    store(&slot->next_ms, word->next_ms);
+    if (!word->is_draining)
+        store(&slot->drained_ms, 0);
+    else if (load(&slot->drained_ms) == 0)
+        store(&slot->drained_ms, word->said_ms);
+    atomic_store_explicit(&slot->word,
+                          share | (word->is_draining ? WORD_DRAINING : 0) |
+                              (word->is_panic ? WORD_PANIC : 0) |
+                              (word->allows_extra_trials ? WORD_EXTRA : 0),
+                          memory_order_relaxed);
+}
+
+void health_slot_say_remote(struct health_slot *slot, unsigned region, bool is_well)
+{
+    const uint64_t bit = region < HEALTH_STATE_REGIONS ? UINT64_C(1) << region : 0;
+
+    if (is_well)
+        atomic_fetch_and_explicit(&slot->ill_in, ~bit, memory_order_relaxed);
+    else
+        atomic_fetch_or_explicit(&slot->ill_in, bit, memory_order_relaxed);
+}
+
+bool health_slot_is_well_in(const struct health_slot *slot, unsigned region)
+{
+    return region < HEALTH_STATE_REGIONS &&
+           (atomic_load_explicit(&slot->ill_in, memory_order_relaxed) >> region & 1) == 0;
+}
+
+void health_slot_set(struct health_slot *slot, enum health_status state)
+{
+    const struct health_slot_word word = {
+        .share = state == HEALTH_STATE_DOWN ? 0 : HEALTH_STATE_ALL,
+        .is_draining = state == HEALTH_STATE_DRAINING};
+    health_slot_say(slot, &word);
+}
+
+static uint32_t word_of(const struct health_slot *slot)
+{
+    return atomic_load_explicit(&slot->word, memory_order_relaxed);
+}
+
+enum health_status health_slot_state(const struct health_slot *slot)
+{
+    uint32_t word = word_of(slot);
+
+    return (word & WORD_DRAINING) != 0 ? HEALTH_STATE_DRAINING
+           : (word & WORD_SHARE) == 0  ? HEALTH_STATE_DOWN
+                                       : HEALTH_STATE_UP;
+}
+
+uint32_t health_slot_share(const struct health_slot *slot)
+{
+    uint32_t word = word_of(slot);
+
+    return (word & WORD_DRAINING) != 0 ? 0 : word & WORD_SHARE;
+}
+
+uint64_t health_slot_drained_ms(const struct health_slot *slot)
+{
+    return load(&slot->drained_ms);
+}
+
+bool health_slot_is_panic(const struct health_slot *slot)
+{
+    return (word_of(slot) & WORD_PANIC) != 0;
+}
+
+bool health_slot_allows_extra_trials(const struct health_slot *slot)
+{
+    return (word_of(slot) & WORD_EXTRA) != 0;
+}
+
+bool health_slot_is_calm(const struct health_slot *slot)
+{
+    return word_of(slot) == HEALTH_STATE_ALL &&
+           atomic_load_explicit(&slot->restricted_routes, memory_order_relaxed) == 0 &&
+           atomic_load_explicit(&slot->trials, memory_order_relaxed) == 0;
+}
+
+/* --- asking ------------------------------------------------------------------- */
+
+bool health_slot_admit(struct health_slot *slot, const struct health_state_call *call,
+                       uint64_t *ret_trial)
+{
+    uint32_t share = health_slot_share(slot);
+
+    *ret_trial = 0;
+    if (share == HEALTH_STATE_ALL)
+        return true;
+    if (call->now_ms >= load(&slot->asked_ms) + ASKED_STEP_MS)
+        store(&slot->asked_ms, call->now_ms);
+    *ret_trial = health_slot_try(slot, call);
+    return *ret_trial != 0 || (share > 0 && rng_below(call->rng, HEALTH_STATE_ALL) < share);
+}
+
+uint64_t health_slot_asked_ms(const struct health_slot *slot)
+{
+    return load(&slot->asked_ms);
+}
+
+uint32_t health_slot_retry_after_s(const struct health_slot *slot, uint64_t now_ms)
+{
+    uint64_t next_ms = load(&slot->next_ms);
+    uint64_t seconds = next_ms > now_ms ? (next_ms - now_ms + 999) / 1000 : 1;
+
+    return seconds > UINT32_MAX ? UINT32_MAX : (uint32_t)seconds;
+}
+
+uint64_t health_slot_verdict(const struct health_slot *slot)
+{
+    return load(&slot->verdict);
+}
+
+enum health_state_by health_slot_by(const struct health_slot *slot)
+{
+    return (enum health_state_by)atomic_load_explicit(&slot->by, memory_order_relaxed);
+}
+
+bool health_slot_is_hole(const struct health_slot *slot, uint64_t now_ms)
+{
+    return now_ms < load(&slot->hole_until_ms);
+}
+
+void health_slot_hole_set(struct health_slot *slot, uint64_t until_ms)
+{
+    store(&slot->hole_until_ms, until_ms);
+}

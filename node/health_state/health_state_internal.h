@@ -1,0 +1,98 @@
+/* Inside the board: a slot, and where it stands. */
+#ifndef GW_NODE_HEALTH_STATE_HEALTH_STATE_INTERNAL_H
+#define GW_NODE_HEALTH_STATE_HEALTH_STATE_INTERNAL_H
+
+#include "node/health_state/health_state.h"
+
+#include "base/table.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#define CHUNK_SLOTS 256u
+#define CHUNKS_MAX  65536u /* 16 million slots: the store and memory run out first */
+
+/* See extra_trial.c. */
+#define FAILURE_CELLS 8192u
+#define CLASS_CELLS   4096u
+enum extra_trial_kind {
+    EXTRA_TRIAL_NEW_CLASS,
+    EXTRA_TRIAL_NEW_CLIENT,
+    EXTRA_TRIAL_SAMPLE,
+    EXTRA_TRIAL_KINDS
+};
+
+/* Each field has one writer at a time, or is exchanged; all accesses are relaxed where
+ * nothing else is said. */
+struct health_slot {
+    /* Read for each attempt: share and the WORD_ flags of health_state.c. */
+    _Atomic uint32_t word;
+    _Atomic uint32_t trials;            /* of a service: on offer at its endpoints */
+    _Atomic uint32_t restricted_routes; /* of a service: those that refuse requests */
+    bool is_route;                      /* fixed while referenced */
+    _Atomic uint64_t hole_until_ms;
+    _Atomic uint32_t run; /* of an endpoint: failures in a row, see failure_run.h */
+    /* Fixed while referenced. */
+    uint32_t index, life;        /* life: of the key that it serves now */
+    struct health_slot *service; /* of an endpoint or route; holds a reference; else NULL */
+    /* Read by who is refused. */
+    _Atomic uint64_t verdict, next_ms;
+    _Atomic uint8_t by;
+    _Atomic uint64_t ill_in; /* of a service: bits of regions where it is out */
+    _Atomic uint64_t asked_ms;
+    _Atomic uint64_t drained_ms; /* read by each worker once a second */
+    /* The trial, see probe_slot.c. */
+    _Atomic uint64_t trial, barred, trial_until_ms;
+    _Atomic uint64_t trial_client, trial_at_ms;
+    /* Of a service or a route, see extra_trial.c. */
+    _Atomic uint64_t extra_due_ms[EXTRA_TRIAL_KINDS];
+    _Atomic uint32_t extra_in_flight;
+    /* Of an endpoint, see failure_run.c. */
+    _Atomic uint64_t run_ms, run_client; /* of the run's first failure; client 0: several */
+    _Atomic uint64_t tried_ms, served_ms;
+    /* Of an endpoint, see symptom.h. */
+    _Atomic uint64_t check_failed_ms, connect_failed_ms;
+    _Atomic uint64_t recovered_ms; /* of a service too */
+    _Atomic uint16_t failed_checks, failed_connects;
+    _Atomic uint8_t check_symptom;
+    /* Under the lock. */
+    uint32_t refs;    /* 0: on the free list */
+    struct slice key; /* owned */
+    struct health_slot *next_free;
+};
+
+struct health_state {
+    pthread_mutex_t lock;
+    struct table slots; /* by key */
+    struct health_slot *chunks[CHUNKS_MAX];
+    unsigned chunk_count;
+    struct health_slot *free;
+    struct health_state_shard *shards;          /* outcomes.c */
+    uint64_t lost;                              /* failures without their client */
+    int alarm_fd;                               /* wakeup.c; -1: none */
+    struct slice regions[HEALTH_STATE_REGIONS]; /* names, owned */
+    unsigned region_count;
+    char
+        excess_region[HEALTH_STATE_REGION_NAME_SIZE]; /* the last name that got no number */
+    _Atomic uint64_t avoided, excess;
+    _Atomic bool is_alarm_armed;
+    _Atomic uint64_t failures[FAILURE_CELLS];      /* extra_trial.c */
+    _Atomic uint32_t class_in_flight[CLASS_CELLS]; /* the same */
+};
+
+static inline struct health_slot *slot_at(const struct health_state *health_state,
+                                          uint32_t index)
+{
+    return &health_state->chunks[index / CHUNK_SLOTS][index % CHUNK_SLOTS];
+}
+
+void alarm_open(struct health_state *health_state);
+void alarm_close(struct health_state *health_state);
+/* Workers: a call has failed. */
+void alarm_ring(struct health_state *health_state);
+
+/* outcomes.c, under the lock: what was booked so far is not the new key's. */
+void outcomes_forget(struct health_state *health_state, uint32_t index);
+void outcomes_free(struct health_state *health_state);
+
+#endif

@@ -1,0 +1,98 @@
+/* Trials: one word says which trial a slot has and how far it is, so that whoever changes
+ * it by compare-and-exchange alone has it: the call that takes it, health that withdraws
+ * it, the call that says what became of it. A late word of a trial before changes nothing.
+ *
+ * Who took it and when stands beside the word and is written before it. A call that says so
+ * late, just as the next trial is decided, can put its client there: health then bars the
+ * wrong one once. */
+#include "node/health_state/health_state_internal.h"
+
+enum phase { PHASE_NONE, PHASE_OFFERED, PHASE_TAKEN, PHASE_OVER }; /* OVER + outcome */
+
+#define PHASE_BITS 3u
+
+static uint64_t trial_word(uint64_t number, unsigned phase)
+{
+    return number << PHASE_BITS | phase;
+}
+
+static void count_offers(const struct health_slot *slot, uint32_t more)
+{
+    if (slot->service != NULL)
+        atomic_fetch_add_explicit(&slot->service->trials, more, memory_order_relaxed);
+}
+
+static bool advance(struct health_slot *slot, uint64_t number, unsigned from, unsigned to)
+{
+    uint64_t expected = trial_word(number, from);
+
+    return atomic_compare_exchange_strong_explicit(
+        &slot->trial, &expected, trial_word(number, to), memory_order_acq_rel,
+        memory_order_relaxed);
+}
+
+bool health_slot_withdraw(struct health_slot *slot, uint64_t number)
+{
+    if (!advance(slot, number, PHASE_OFFERED, PHASE_NONE))
+        return false;
+    count_offers(slot, UINT32_MAX);
+    return true;
+}
+
+void health_slot_offer(struct health_slot *slot, const struct health_state_trial *trial)
+{
+    uint64_t before = atomic_load_explicit(&slot->trial, memory_order_relaxed);
+
+    health_slot_withdraw(slot, before >> PHASE_BITS);
+    atomic_store_explicit(&slot->barred, trial->barred, memory_order_relaxed);
+    atomic_store_explicit(&slot->trial_until_ms, trial->until_ms, memory_order_relaxed);
+    atomic_store_explicit(&slot->trial, trial_word(trial->number, PHASE_OFFERED),
+                          memory_order_release);
+    count_offers(slot, 1);
+}
+
+bool health_slot_has_trials(const struct health_slot *service)
+{
+    return atomic_load_explicit(&service->trials, memory_order_relaxed) != 0;
+}
+
+uint64_t health_slot_try(struct health_slot *slot, const struct health_state_call *call)
+{
+    uint64_t trial = atomic_load_explicit(&slot->trial, memory_order_acquire);
+    uint64_t number = trial >> PHASE_BITS;
+
+    if (trial != trial_word(number, PHASE_OFFERED) ||
+        call->client == atomic_load_explicit(&slot->barred, memory_order_relaxed) ||
+        call->now_ms >= atomic_load_explicit(&slot->trial_until_ms, memory_order_relaxed) ||
+        !advance(slot, number, PHASE_OFFERED, PHASE_TAKEN))
+        return 0;
+    count_offers(slot, UINT32_MAX);
+    return number;
+}
+
+void health_state_record_trial(struct health_slot *slot, uint64_t trial,
+                               enum health_state_outcome outcome, uint64_t client,
+                               uint64_t now_ms)
+{
+    if (trial == 0 || atomic_load_explicit(&slot->trial, memory_order_relaxed) !=
+                          trial_word(trial, PHASE_TAKEN))
+        return;
+    atomic_store_explicit(&slot->trial_client, client, memory_order_relaxed);
+    atomic_store_explicit(&slot->trial_at_ms, now_ms, memory_order_relaxed);
+    advance(slot, trial, PHASE_TAKEN, PHASE_OVER + outcome);
+}
+
+bool health_slot_result(const struct health_slot *slot, uint64_t number,
+                        struct health_state_result *ret_result)
+{
+    uint64_t trial = atomic_load_explicit(&slot->trial, memory_order_acquire);
+    uint64_t phase = trial - (number << PHASE_BITS);
+
+    if (trial >> PHASE_BITS != number || phase < PHASE_OVER)
+        return false;
+    *ret_result = (struct health_state_result){
+        (enum health_state_outcome)(phase - PHASE_OVER),
+        atomic_load_explicit(&slot->trial_client, memory_order_relaxed),
+        atomic_load_explicit(&slot->trial_at_ms, memory_order_relaxed)};
+    return true;
+}

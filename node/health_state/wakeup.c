@@ -1,0 +1,42 @@
+/* Wakes health when calls begin to fail.
+ *
+ * An eventfd, which lives as long as the board: so a worker that rings late rings at
+ * nobody, and nobody has to wait for it. Only the first failure after health has armed the
+ * alarm costs a system call; the others a load. */
+#include "node/health_state/health_state_internal.h"
+
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+void alarm_open(struct health_state *health_state)
+{
+    health_state->alarm_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+}
+
+void alarm_close(struct health_state *health_state)
+{
+    if (health_state->alarm_fd >= 0)
+        close(health_state->alarm_fd);
+}
+
+int health_state_wakeup_fd(const struct health_state *health_state)
+{
+    return health_state->alarm_fd;
+}
+
+void health_state_wakeup_arm(struct health_state *health_state)
+{
+    atomic_store_explicit(&health_state->is_alarm_armed, true, memory_order_release);
+}
+
+void alarm_ring(struct health_state *health_state)
+{
+    const uint64_t one = 1;
+
+    if (!atomic_load_explicit(&health_state->is_alarm_armed, memory_order_relaxed) ||
+        !atomic_exchange_explicit(&health_state->is_alarm_armed, false,
+                                  memory_order_acq_rel))
+        return;
+    ssize_t written = write(health_state->alarm_fd, &one, sizeof one);
+    (void)written; /* it fails only where it is readable already */
+}

@@ -1,0 +1,47 @@
+/* The last one to let go frees it, on whatever thread: some hundred kilobytes at most. */
+#include "node/policy/ban_set.h"
+
+#include <stdlib.h>
+
+struct banned *banned_new(const struct banned *more, const struct cidr *clients,
+                          size_t count)
+{
+    struct banned *banned = calloc(1, sizeof *banned);
+    const size_t before = more == NULL ? 0 : more->count;
+
+    if (banned == NULL)
+        return NULL;
+    atomic_init(&banned->references, 1);
+    arena_init(&banned->arena, 0, 0);
+    struct cidr *all = arena_alloc(&banned->arena, (before + count + 1) * sizeof *all);
+    if (all != NULL && before > 0)
+        memcpy(all, more->clients, before * sizeof *all);
+    if (all != NULL && count > 0)
+        memcpy(all + before, clients, count * sizeof *all);
+    if (more != NULL && more->throttled != NULL)
+        banned->throttled = banned_ref(more->throttled);
+    banned->clients = all;
+    banned->count = before + count;
+    if (all != NULL)
+        banned->set = cidr_set_build(&banned->arena, all, banned->count);
+    if (banned->set != NULL)
+        return banned;
+    banned_unref(banned);
+    return NULL;
+}
+
+struct banned *banned_ref(struct banned *banned)
+{
+    atomic_fetch_add_explicit(&banned->references, 1, memory_order_relaxed);
+    return banned;
+}
+
+void banned_unref(struct banned *banned)
+{
+    if (banned == NULL ||
+        atomic_fetch_sub_explicit(&banned->references, 1, memory_order_acq_rel) > 1)
+        return;
+    banned_unref(banned->throttled);
+    arena_deinit(&banned->arena);
+    free(banned);
+}

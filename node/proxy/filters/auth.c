@@ -1,0 +1,371 @@
+/* Each way that the Policy asks for is tried, and what came of it weighed: with `require:
+ * any` one good credential is enough, whatever else was sent; wrong ones are never as good
+ * as none. Two that are good but of different Consumers are somebody who is not what he
+ * says. */
+#include "node/proxy/filters/auth.h"
+
+#include "http/field_lines.h"
+#include "http/fields.h"
+#include "node/proxy/filters/auth_methods.h"
+#include "node/proxy/filters/forward_auth.h"
+#include "node/proxy/filters/identity_headers.h"
+
+#include <stdlib.h>
+
+static struct auth_state *state_new(void)
+{
+    struct auth_state *state = calloc(1, sizeof *state);
+    if (state != NULL && !sha256_init(&state->sha256)) {
+        auth_state_free(state);
+        state = NULL;
+    }
+    return state;
+}
+
+struct auth_state *auth_state_of(struct worker *worker)
+{
+    if (worker->guard == NULL) {
+        worker->guard = state_new();
+        worker->allocated += worker->guard != NULL;
+    }
+    return worker->guard;
+}
+
+void auth_state_free(struct auth_state *state)
+{
+    if (state == NULL)
+        return;
+    sha256_deinit(&state->sha256);
+    free(state);
+}
+
+bool auth_hash(struct worker *worker, struct slice text, uint8_t ret_hash[AUTH_HASH])
+{
+    struct auth_state *state = auth_state_of(worker);
+
+    return state != NULL && sha256_of(&state->sha256, text, ret_hash);
+}
+
+static struct told *told_of(struct worker *worker, const uint8_t hash[AUTH_HASH])
+{
+    uint32_t place;
+
+    memcpy(&place, hash, sizeof place);
+    return &worker->guard->told[place & (TOLD - 1)];
+}
+
+void auth_remember(struct worker *worker, const uint8_t hash[AUTH_HASH],
+                   const struct forward_auth_answer *answer, uint64_t until_ms)
+{
+    struct told *told = told_of(worker, hash);
+
+    if (answer->headers.size + answer->body.size > sizeof told->text)
+        return;
+    memcpy(told->hash, hash, AUTH_HASH);
+    told->until_ms = until_ms;
+    told->state = answer->state;
+    told->status = answer->status;
+    told->header_size = (uint16_t)answer->headers.size;
+    told->body_size = (uint16_t)answer->body.size;
+    if (told->header_size > 0)
+        memcpy(told->text, answer->headers.data, told->header_size);
+    if (told->body_size > 0)
+        memcpy(told->text + told->header_size, answer->body.data, told->body_size);
+}
+
+bool auth_recall(struct worker *worker, const uint8_t hash[AUTH_HASH], struct arena *arena,
+                 struct forward_auth_answer *ret_answer)
+{
+    const struct told *told = told_of(worker, hash);
+
+    if (told->until_ms <= core_now_ms(worker) || memcmp(told->hash, hash, AUTH_HASH) != 0)
+        return false;
+    struct slice text = arena_copy(
+        arena, slice_of(told->text, (size_t)told->header_size + told->body_size));
+    if (text.data == NULL)
+        return false;
+    *ret_answer =
+        (struct forward_auth_answer){.state = told->state,
+                                     .status = told->status,
+                                     .headers = slice_sub(text, 0, told->header_size),
+                                     .body = slice_from(text, told->header_size)};
+    return true;
+}
+
+/* ---- all ways ---- */
+
+static enum reason weigh(const struct auth_ctx *auth_ctx, const unsigned counts[PROOFS])
+{
+    const struct auth_plan *auth = auth_ctx->auth;
+    bool is_good = auth->needs_all ? counts[AUTH_METHOD_GOOD] == auth->count
+                                   : counts[AUTH_METHOD_GOOD] > 0;
+
+    if (auth_ctx->has_conflict)
+        return REASON_AUTH_INVALID;
+    if (is_good)
+        return auth_ctx->lacks_scope ? REASON_FORBIDDEN : REASON_NONE;
+    if (auth_ctx->is_forbidden)
+        return REASON_FORBIDDEN;
+    if (counts[AUTH_METHOD_BAD] > 0)
+        return REASON_AUTH_INVALID;
+    return counts[AUTH_METHOD_GOOD] == 0 && auth->is_optional ? REASON_NONE
+                                                              : REASON_AUTH_MISSING;
+}
+
+static enum reason authenticate(struct auth_ctx *auth_ctx)
+{
+    unsigned counts[PROOFS] = {0};
+
+    if (auth_ctx->auth->api_key != NULL)
+        counts[auth_method_by_key(auth_ctx)]++;
+    bool has_wrong_secret = counts[AUTH_METHOD_BAD] > 0;
+    if (auth_ctx->auth->jwt != NULL)
+        counts[auth_method_by_token(auth_ctx)]++;
+    if (auth_ctx->auth->cert != NULL)
+        counts[auth_method_by_certificate(auth_ctx)]++;
+    const unsigned bad_before_password = counts[AUTH_METHOD_BAD];
+    /* What costs most comes last, and only where it can change something. */
+    if (auth_ctx->auth->asks_password && !auth_ctx->has_conflict &&
+        (auth_ctx->auth->needs_all ? counts[AUTH_METHOD_BAD] == 0
+                                   : counts[AUTH_METHOD_GOOD] == 0))
+        counts[auth_method_by_password(auth_ctx)]++;
+    else if (auth_ctx->auth->asks_password)
+        auth_method_drop_password(auth_ctx);
+    has_wrong_secret |= counts[AUTH_METHOD_BAD] > bad_before_password;
+    if (auth_ctx->auth->forward != NULL && !auth_ctx->has_conflict &&
+        counts[AUTH_METHOD_ASKED] == 0 &&
+        (auth_ctx->auth->needs_all ? counts[AUTH_METHOD_BAD] == 0
+                                   : counts[AUTH_METHOD_GOOD] == 0)) {
+        const bool has_wrong_credential = counts[AUTH_METHOD_BAD] > 0;
+        counts[auth_method_by_service(auth_ctx)]++;
+        if (has_wrong_credential) /* an API client needs the 401, not a login page */
+            auth_ctx->denial = NULL;
+    }
+    /* An outage must not hide the guessing of API keys or passwords. */
+    auth_ctx->is_unchecked &= !has_wrong_secret;
+    if (auth_ctx->is_overloaded)
+        return REASON_OVERLOADED;
+    auth_ctx->is_asked = counts[AUTH_METHOD_ASKED] > 0;
+    return auth_ctx->is_asked ? REASON_NONE : weigh(auth_ctx, counts);
+}
+
+/* What the token says, for the upstream. A claim that no header can carry is not there. */
+static bool tell_claims(struct auth_ctx *auth_ctx, struct http_message *message)
+{
+    const struct jwt_plan *plan = auth_ctx->auth->jwt;
+    const struct jwt *jwt = auth_ctx->principal.jwt;
+
+    for (uint32_t i = 0; jwt != NULL && i < plan->claim_header_count; i++) {
+        const struct scan_value *claim = jwt_claim(jwt, plan->claim_headers[i].name);
+        if (claim == NULL)
+            continue;
+        struct slice text = jwt_text(claim, ',', &auth_ctx->exchange->arena);
+        if (text.data == NULL)
+            return false;
+        if (fields_is_value(text) &&
+            !message_add(message, plan->claim_headers[i].value, slice_trim(text)))
+            return false;
+    }
+    return true;
+}
+
+static bool tell_taken(struct http_message *message, struct slice taken)
+{
+    struct slice name, value;
+
+    while (field_lines_next(&taken, &name, &value))
+        if (!message_add(message, name, value))
+            return false;
+    return true;
+}
+
+/* What goes on: without what ends here, and with who he is. */
+static bool introduce(struct auth_ctx *auth_ctx)
+{
+    unsigned claims =
+        auth_ctx->principal.jwt == NULL ? 0 : auth_ctx->auth->jwt->claim_header_count;
+    const struct principal *principal = &auth_ctx->principal;
+    const struct forward_plan *forward = auth_ctx->auth->forward;
+
+    /* The upstream trusts this header, so the client's own never reaches it. */
+    if (forward != NULL && forward->takes_authorization) {
+        if (auth_ctx->gone_count == GONE_MAX)
+            return false;
+        auth_ctx->gone[auth_ctx->gone_count++] = SLICE("authorization");
+    }
+    struct http_message *message = identity_headers_copy(
+        auth_ctx->exchange, auth_ctx->query->message, auth_ctx->gone, auth_ctx->gone_count,
+        2 + claims + field_lines_count(auth_ctx->taken));
+
+    if (message == NULL)
+        return false;
+    if (auth_ctx->gone_count > 0)
+        auth_ctx->query->shown = auth_ctx->query->message;
+    auth_ctx->query->message = message;
+    message->query = auth_ctx->query->query;
+    if (!tell_claims(auth_ctx, message) || !tell_taken(message, auth_ctx->taken))
+        return false;
+    if (principal->consumer.size > 0 &&
+        !message_add(message, SLICE("x-consumer"), principal->consumer))
+        return false;
+    return principal->known == NULL || principal->known->group_count == 0 ||
+           message_add(message, SLICE("x-consumer-groups"), principal->known->group_list);
+}
+
+/* ---- who may ---- */
+
+static enum reason refusal_by(const struct authorize_plan *plan,
+                              const struct authorize_call *call,
+                              const struct route_query *query)
+{
+    const bool normalizes = query->listener != NULL && query->listener->normalizes_paths;
+
+    return !normalizes && authorize_is_ambiguous(plan, call) ? REASON_BAD_REQUEST
+                                                             : REASON_FORBIDDEN;
+}
+
+static enum reason authorize(struct exchange *exchange, const struct route_query *query,
+                             const struct principal *principal,
+                             const struct template_vars *vars)
+{
+    const struct plan_guard *guard = exchange->plan->guard;
+    const struct authorize_call call = {.method = query->message->method_name,
+                                        .path = query->path,
+                                        .client_ip = vars->client_ip,
+                                        .subject = vars->cert_subject,
+                                        .principal = principal,
+                                        .arena = &exchange->arena};
+
+    for (uint32_t i = 0; i < guard->authorize_count; i++) {
+        const struct authorize_plan *plan = &guard->authorize[i];
+        if (authorize_allows(plan, &call))
+            continue;
+        worker_metrics_refusal(&exchange->worker->counts, plan->name,
+                               plan->is_dry_run ? REFUSAL_WOULD_FORBID : REFUSAL_FORBIDDEN);
+        exchange->reason_detail = arena_printf(
+            &exchange->arena, plan->is_dry_run ? "%.*s would forbid it" : "%.*s forbids it",
+            SLICE_ARG(plan->name));
+        if (plan->is_dry_run)
+            continue;
+        const enum reason reason = refusal_by(plan, &call, query);
+        if (reason == REASON_BAD_REQUEST)
+            exchange->bad_request_cause =
+                SLICE("the path is ambiguous: access depends on how a server reads its "
+                      "escapes, parameters or slashes");
+        return reason;
+    }
+    return REASON_NONE;
+}
+
+enum reason auth_admit(struct exchange *exchange, struct route_query *query,
+                       struct template_vars *vars)
+{
+    const struct plan_guard *guard = exchange->plan->guard;
+    struct auth_ctx auth_ctx = {.exchange = exchange,
+                                .arena = &exchange->arena,
+                                .client_cert = exchange->downstream->peer->client_cert,
+                                .detail = &exchange->reason_detail,
+                                .auth = guard->auth,
+                                .query = query,
+                                .vars = vars,
+                                .wall_ms = core_wall_ms(exchange->worker)};
+
+    auth_ctx.principal.consumer = vars->consumer;
+    if (guard->auth != NULL) {
+        auth_ctx.principal.consumer = (struct slice){NULL, 0};
+        auth_ctx.state = auth_state_of(exchange->worker);
+        enum reason reason = authenticate(&auth_ctx);
+        if (auth_ctx.is_asked)
+            exchange->phase = PHASE_ASKED;
+        if (reason == REASON_NONE && exchange->phase == PHASE_ASKED)
+            return REASON_NONE; /* it will be asked anew */
+        if (reason == REASON_NONE &&
+            (!introduce(&auth_ctx) || !grant_keep_credentials(exchange, &auth_ctx.valid)))
+            reason = REASON_OVERLOADED;
+        if (reason == REASON_AUTH_MISSING || reason == REASON_AUTH_INVALID)
+            worker_metrics_refusal(&exchange->worker->counts, guard->auth->name,
+                                   reason == REASON_AUTH_MISSING ? REFUSAL_MISSING
+                                                                 : REFUSAL_INVALID);
+        exchange->auth_cookies = auth_ctx.cookies;
+        if (reason != REASON_NONE) {
+            exchange->is_auth_unavailable = auth_ctx.is_unchecked;
+            exchange->denial = reason == REASON_OVERLOADED ? NULL : auth_ctx.denial;
+            return reason;
+        }
+        exchange->consumer = vars->consumer = auth_ctx.principal.consumer;
+        if (auth_ctx.principal.known != NULL && auth_ctx.principal.known->own_tier != 0)
+            exchange->tier = (uint8_t)(auth_ctx.principal.known->own_tier - 1);
+        vars->jwt = auth_ctx.principal.jwt;
+        exchange->own_rate =
+            auth_ctx.principal.known == NULL ? NULL : auth_ctx.principal.known->rate;
+    }
+    return authorize(exchange, query, &auth_ctx.principal, vars);
+}
+
+/* ---- a call that is only thought of ---- */
+
+static bool goes_by_source(const struct authorize_plan *plan)
+{
+    for (uint32_t i = 0; i < plan->rule_count; i++)
+        if (plan->rules[i].source_count > 0)
+            return true;
+    return false;
+}
+
+static bool goes_by_certificate(const struct authorize_plan *plan)
+{
+    for (uint32_t i = 0; i < plan->rule_count; i++)
+        if (plan->rules[i].certificates.count > 0)
+            return true;
+    return false;
+}
+
+enum reason auth_dry_run(const struct plan_guard *guard, struct dry_run_result *observation)
+{
+    struct route_query query = *observation->query;
+    struct slice detail = SLICE("");
+    struct auth_ctx auth_ctx = {.arena = observation->arena,
+                                .detail = &detail,
+                                .auth = guard->auth,
+                                .query = &query,
+                                .wall_ms = observation->wall_ms};
+    const struct authorize_call call = {.method = query.message->method_name,
+                                        .path = query.path,
+                                        .client_ip = observation->client_ip,
+                                        .principal = &auth_ctx.principal,
+                                        .arena = observation->arena};
+
+    if (guard->auth != NULL) {
+        auth_ctx.state = state_new();
+        enum reason reason = authenticate(&auth_ctx);
+        auth_state_free(auth_ctx.state);
+        if (reason == REASON_AUTH_MISSING && guard->auth->cert != NULL)
+            detail = SLICE("as it is without a client certificate");
+        if (reason != REASON_NONE) {
+            observation->by =
+                arena_printf(observation->arena, "%.*s%s%.*s", SLICE_ARG(guard->auth->name),
+                             detail.size > 0 ? ", " : "", SLICE_ARG(detail));
+            return reason;
+        }
+        if (auth_ctx.is_asked) {
+            dry_run_result_doubt(observation, guard->auth->name,
+                                 "lets him in, and he may (--send)");
+            return REASON_NONE;
+        }
+    }
+    for (uint32_t i = 0; i < guard->authorize_count; i++) {
+        const struct authorize_plan *plan = &guard->authorize[i];
+        if (plan->is_dry_run)
+            continue;
+        if (observation->client_ip.size == 0 && goes_by_source(plan)) {
+            dry_run_result_doubt(observation, plan->name,
+                                 "allows it from his address (--from)");
+        } else if (goes_by_certificate(plan)) {
+            dry_run_result_doubt(observation, plan->name, "allows it with his certificate");
+        } else if (!authorize_allows(plan, &call)) {
+            observation->by = plan->name;
+            return refusal_by(plan, &call, &query);
+        }
+    }
+    return REASON_NONE;
+}

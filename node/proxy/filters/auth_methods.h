@@ -1,0 +1,84 @@
+/* The ways to say who one is, each asked of one call: for auth.c, which weighs what comes
+ * of them. The thread that owns the desk. */
+#ifndef GW_NODE_PROXY_FILTERS_AUTH_METHODS_H
+#define GW_NODE_PROXY_FILTERS_AUTH_METHODS_H
+
+#include "node/proxy/filters/auth.h"
+#include "node/proxy/filters/grant.h"
+#include "pki/sha256.h"
+
+#define GONE_MAX 4u /* headers that end here */
+
+/* A token whose signature was good, by this set of keys. */
+struct seen_token {
+    uint64_t keys;            /* 0: none */
+    const struct jwk *signer; /* of that set */
+    uint8_t hash[SHA256_SIZE];
+};
+#define SEEN_TOKENS 2048u /* power of two */
+
+/* A cached decision of an auth service. */
+struct told {
+    uint8_t hash[SHA256_SIZE];
+    uint64_t until_ms; /* 0: none */
+    uint8_t state;
+    uint16_t status, header_size, body_size;
+    char text[462]; /* the headers, then the body */
+};
+#define TOLD 512u /* power of two */
+
+struct auth_state {
+    struct sha256 sha256;
+    struct told told[TOLD];              /* by hash; the later one stays */
+    struct seen_token seen[SEEN_TOKENS]; /* by hash; the later one stays */
+};
+
+enum auth_method {
+    AUTH_METHOD_NONE,
+    AUTH_METHOD_GOOD,
+    AUTH_METHOD_BAD,
+    AUTH_METHOD_ASKED /* not known yet */,
+    PROOFS
+};
+
+/* One call being asked. */
+struct auth_ctx {
+    struct exchange *exchange; /* NULL: one that is only thought of; nobody else is asked */
+    struct arena *arena;
+    struct auth_state *state;              /* NULL: out of memory */
+    const struct client_cert *client_cert; /* NULL: he shows no certificate */
+    struct slice *detail;                  /* for why he is refused */
+    const struct auth_plan *auth;
+    struct route_query *query;
+    const struct template_vars *vars;
+    struct principal principal;
+    struct grant_credentials valid;
+    struct slice taken;   /* from the auth service: "name: value\r\n" lines */
+    struct slice cookies; /* likewise, for the client */
+    const struct forward_auth_answer
+        *denial;                 /* of the auth service, for the client; or NULL */
+    struct slice gone[GONE_MAX]; /* names of headers */
+    unsigned gone_count;
+    uint64_t wall_ms;
+    bool is_asked; /* it is not known yet */
+    bool has_conflict;
+    bool is_disabled; /* a credential is that of a disabled Consumer */
+    bool lacks_scope;
+    bool is_overloaded;
+    bool is_unchecked; /* an auth service or key source could not decide */
+    bool is_forbidden; /* by who was asked */
+};
+
+/* Of the worker; NULL: out of memory. */
+struct auth_state *auth_state_of(struct worker *worker);
+
+enum auth_method auth_method_by_key(struct auth_ctx *auth_ctx);
+enum auth_method auth_method_by_token(struct auth_ctx *auth_ctx);
+enum auth_method auth_method_by_certificate(struct auth_ctx *auth_ctx);
+/* AUTH_METHOD_ASKED: the exchange resumes once it is known; the same of a Service. */
+enum auth_method auth_method_by_password(struct auth_ctx *auth_ctx);
+/* It is not looked at, but goes no further. */
+void auth_method_drop_password(struct auth_ctx *auth_ctx);
+enum auth_method auth_method_by_service(struct auth_ctx *auth_ctx);
+
+#endif

@@ -1,0 +1,55 @@
+/* Deep copy of a request head into the exchange's arena. */
+#include "node/proxy/filters/auth_wait.h"
+
+static bool copy_texts(struct arena *arena, struct slice **texts, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (texts[i]->data == NULL)
+            continue;
+        *texts[i] = arena_copy(arena, *texts[i]);
+        if (texts[i]->data == NULL)
+            return false;
+    }
+    return true;
+}
+
+bool auth_wait_copy_head(struct arena *arena, const struct http_message *message,
+                         struct http_message *ret_copy)
+{
+    struct http_header *headers =
+        arena_alloc(arena, (message->header_count + 1) * sizeof *headers);
+
+    if (headers == NULL)
+        return false;
+    *ret_copy = *message;
+    ret_copy->headers = headers;
+    ret_copy->header_capacity = message->header_count;
+    for (size_t i = 0; i < message->header_count; i++) {
+        struct slice *texts[] = {&headers[i].name, &headers[i].value};
+        headers[i] = message->headers[i];
+        if (!copy_texts(arena, texts, 2))
+            return false;
+    }
+    struct slice *texts[] = {&ret_copy->method_name, &ret_copy->target,
+                             &ret_copy->path,        &ret_copy->query,
+                             &ret_copy->host,        &ret_copy->host_name};
+    return copy_texts(arena, texts, sizeof texts / sizeof(struct slice *));
+}
+
+struct auth_wait *auth_wait_keep(struct exchange *exchange, const struct route_query *query,
+                                 const struct template_vars *vars, bool fits)
+{
+    struct arena *arena = &exchange->arena;
+    struct auth_wait *pending = arena_alloc(arena, sizeof *pending);
+
+    if (pending == NULL)
+        return NULL;
+    *pending = (struct auth_wait){.query = *query, .vars = *vars, .fits = fits};
+    if (!auth_wait_copy_head(arena, query->message, &pending->message))
+        return NULL;
+    pending->query.message = &pending->message;
+    pending->vars.query = &pending->query;
+    struct slice *texts[] = {&pending->query.host, &pending->query.path,
+                             &pending->query.query, &pending->vars.client_ip};
+    return copy_texts(arena, texts, sizeof texts / sizeof(struct slice *)) ? pending : NULL;
+}

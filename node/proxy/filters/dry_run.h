@@ -1,0 +1,11 @@
+/* Asks of a call that nobody makes what exchange_begin.c asks of a real one: bans,
+ * addresses, who calls, whether he may, maintenance. Nothing is counted or sent. Any
+ * thread. */
+#ifndef GW_NODE_PROXY_FILTERS_DRY_RUN_H
+#define GW_NODE_PROXY_FILTERS_DRY_RUN_H
+
+#include "node/runtime_config/dry_run_result.h"
+
+void dry_run(struct dry_run_result *observation);
+
+#endif

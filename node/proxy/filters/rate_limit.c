@@ -1,0 +1,327 @@
+/* Finds the client's keys and tells it the result. Usage is counted in the usage table. A
+ * strict limit is decided by its owner instead, and the table only records it. */
+#include "node/proxy/filters/rate_limit.h"
+
+#include "base/time.h"
+#include "node/policy/limits/calendar_quota.h"
+#include "node/proxy/filters/rate_wait.h"
+
+#define PARTS_WAIT_MS  150u
+#define TOKENS_WAIT_MS 3000u /* outlasts an election and a new owner's first pause */
+#define BOOKING_TRIES  64u
+
+/* A request without the header, or without a consumer, is counted by its address. */
+static uint64_t client_key(const struct rate_limit_plan *limit,
+                           const struct exchange *exchange,
+                           const struct template_vars *vars,
+                           const struct quota_table *quotas)
+{
+    const struct http_header *header = NULL;
+
+    if (limit->key == KEY_HEADER)
+        header = route_query_header(vars->query, limit->header);
+    if (header != NULL)
+        return rate_limit_key(limit, KEY_HEADER, header->value, quotas);
+    if (limit->key == KEY_ROUTE)
+        return rate_limit_key(limit, KEY_ROUTE, exchange->plan->route, quotas);
+    if (limit->key == KEY_CONSUMER && vars->consumer.size > 0)
+        return rate_limit_key(limit, KEY_CONSUMER, vars->consumer, quotas);
+    return rate_limit_key(limit, KEY_CLIENT_IP, vars->client_ip, quotas);
+}
+
+uint64_t rate_key(const struct rate_limit_plan *limit, const struct exchange *exchange,
+                  const struct template_vars *vars)
+{
+    return client_key(limit, exchange, vars, NULL);
+}
+
+/* Whole seconds, upwards: earlier would be in vain. */
+static uint64_t seconds_of(uint64_t ns)
+{
+    return (ns + 999999999u) / 1000000000u;
+}
+
+static void tell(struct exchange *exchange, uint64_t count,
+                 const struct rate_answer *answer)
+{
+    struct rate_told *told = &exchange->rate_told;
+    if (told->limit > 0 && told->remaining <= answer->remaining)
+        return;
+    *told = (struct rate_told){
+        .limit = count,
+        .remaining = answer->remaining,
+        .reset_s = seconds_of(answer->reset_ns),
+    };
+}
+
+static void count_evicted(struct worker *worker)
+{
+    struct shared_counters *shared_counters = worker->shared_counters;
+    _Atomic uint64_t *evicted[] = {&shared_counters->usage.evicted,
+                                   &shared_counters->rates.evicted,
+                                   &shared_counters->quotas.evicted};
+
+    for (unsigned i = 0; i < sizeof evicted / sizeof *evicted; i++) {
+        if (atomic_load_explicit(evicted[i], memory_order_relaxed) > 0)
+            worker_metrics_limit_evicted(
+                &worker->counts,
+                atomic_exchange_explicit(evicted[i], 0, memory_order_relaxed));
+    }
+}
+
+/* One limit of a request. */
+struct asked {
+    struct slice name; /* empty: it is only counted */
+    uint64_t key, owner_key;
+    struct token_rule rule;
+    uint32_t kind;  /* bits of enum quota_kind */
+    uint64_t count; /* for RateLimit-Limit */
+    enum token_mode mode;
+    bool is_dry_run;
+    bool has_no_share; /* the region's quotaShare is 0% */
+    struct rate_answer answer;
+    bool should_wait; /* its owner has not answered yet */
+};
+
+struct decision {
+    struct shared_counters *shared_counters;
+    struct usage_time time;
+    struct asked *asked;
+    uint32_t count;
+    uint64_t retry_ns; /* until all limits would admit the request; 0: now */
+    enum reason reason;
+    uint32_t wait_ms;   /* 0: the refusal is final */
+    bool is_over_limit; /* some limit refused the request because of the client's usage */
+};
+
+/* A Consumer's own rate replaces that of any limit that counts consumers. */
+static void prepare_limit(struct exchange *exchange, const struct template_vars *vars,
+                          const struct rate_limit_plan *limit, struct asked *asked)
+{
+    const struct consumer_rate *own = exchange->own_rate;
+    const struct shared_counters *shared_counters = exchange->worker->shared_counters;
+    const struct usage_rule rule = rate_limit_usage_rule(limit, own);
+
+    *asked = (struct asked){
+        .name = limit->name,
+        .key = rate_key(limit, exchange, vars),
+        .rule = {.whole = rule.rate,
+                 .own = rule,
+                 .revision = limit->revision,
+                 .cost = limit->cost < rule.rate.burst ? limit->cost : rule.rate.burst},
+        .kind = limit->shared.kind,
+        .count = own != NULL && own->count > 0 && limit->key == KEY_CONSUMER ? own->count
+                                                                             : limit->count,
+        .is_dry_run = limit->is_dry_run};
+    asked->has_no_share = !usage_table_apply_share(&shared_counters->usage,
+                                                   &asked->rule.own, asked->rule.cost);
+    if ((asked->kind & QUOTA_STRICT) == 0 || limit->is_dry_run)
+        return;
+    asked->rule.usage_key = asked->key;
+    asked->mode = atomic_load_explicit(&shared_counters->tokens.mode, memory_order_relaxed);
+    asked->owner_key = (asked->kind & QUOTA_REGIONAL) != 0
+                           ? client_key(limit, exchange, vars, &shared_counters->quotas)
+                           : asked->key;
+}
+
+static void prepare_quota(const struct calendar_quota *quota, struct decision *decision)
+{
+    decision->time.wall_ms = time_wall_ms();
+    for (unsigned period = 0; period < CALENDAR_PERIODS; period++)
+        decision->asked[decision->count++] = (struct asked){
+            .name = period == quota->period ? quota->name : SLICE(""),
+            .key = quota->keys[period],
+            .rule = {.own = calendar_quota_rule(quota, period, decision->time.wall_ms),
+                     .cost = 1},
+            .count = quota->limit};
+}
+
+static struct quota_rule parts_rule(const struct asked *asked)
+{
+    return (struct quota_rule){rate_rule_shared(&asked->rule.whole), asked->kind};
+}
+
+static void ask(const struct exchange *exchange, const struct decision *decision,
+                struct asked *asked)
+{
+    struct shared_counters *shared_counters = decision->shared_counters;
+    const uint64_t now_ns = decision->time.now_ns;
+
+    if (asked->has_no_share) {
+        asked->answer =
+            (struct rate_answer){.is_undecided = true, .retry_ns = NS_IN_SECOND};
+    } else if (asked->mode == TOKENS_LOCAL) {
+        asked->answer = usage_table_ask(&shared_counters->usage, &asked->rule.own,
+                                        asked->key, asked->rule.cost, decision->time);
+    } else if (asked->mode == TOKENS_PARTS) {
+        const struct quota_rule rule = parts_rule(asked);
+        asked->answer = quota_table_ask(&shared_counters->quotas, &rule, asked->owner_key,
+                                        asked->rule.cost, time_boot_ms() * NS_IN_MS,
+                                        &asked->should_wait);
+        /* That protocol does not say why a node has no grant. */
+        asked->answer.is_undecided =
+            !asked->answer.is_admitted &&
+            usage_table_ask(&shared_counters->usage, &asked->rule.own, asked->key,
+                            asked->rule.cost, decision->time)
+                .is_admitted;
+    } else {
+        const uint64_t age_ns = (time_monotonic_us() - exchange->started_us) * 1000;
+        asked->answer =
+            token_stock_ask(&shared_counters->tokens, &asked->rule, asked->owner_key,
+                            now_ns - age_ns, now_ns, &asked->should_wait);
+    }
+}
+
+static void ask_all(struct exchange *exchange, struct decision *decision)
+{
+    bool is_final = false;
+
+    decision->time.now_ns = usage_clock_ns();
+    decision->retry_ns = decision->wait_ms = 0;
+    decision->reason = REASON_NONE;
+    decision->is_over_limit = false;
+    exchange->rate_told.limit = 0;
+    for (struct asked *asked = decision->asked; asked < decision->asked + decision->count;
+         asked++) {
+        const struct rate_answer *answer = &asked->answer;
+        ask(exchange, decision, asked);
+        if (asked->is_dry_run || asked->name.size == 0)
+            continue;
+        tell(exchange, asked->count, answer);
+        if (answer->is_admitted)
+            continue;
+        if (answer->retry_ns >= decision->retry_ns) {
+            decision->retry_ns = answer->retry_ns;
+            decision->reason =
+                asked->rule.own.quota > 0 ? REASON_QUOTA_EXCEEDED : REASON_RATE_LIMITED;
+        }
+        decision->is_over_limit |= !answer->is_undecided;
+        is_final |= !asked->should_wait;
+        decision->wait_ms = is_final                      ? 0
+                            : asked->mode == TOKENS_PARTS ? PARTS_WAIT_MS
+                                                          : TOKENS_WAIT_MS;
+    }
+}
+
+/* A grant may have ended since it was asked for, so the clock is read again. */
+static bool take_grant(const struct decision *decision, const struct asked *asked)
+{
+    struct shared_counters *shared_counters = decision->shared_counters;
+
+    if (asked->mode == TOKENS_LOCAL)
+        return true;
+    if (asked->mode == TOKENS_LEASED)
+        return token_stock_take(&shared_counters->tokens, asked->owner_key,
+                                asked->rule.cost, usage_clock_ns());
+    const struct quota_rule rule = parts_rule(asked);
+    return quota_table_take(&shared_counters->quotas, &rule, asked->owner_key,
+                            asked->rule.cost, time_boot_ms() * NS_IN_MS);
+}
+
+/* False: another worker used up a limit meanwhile, and the table is unchanged. A dry run
+ * that would have refused the request books nothing. */
+static bool book_all(const struct decision *decision)
+{
+    struct usage_table *table = &decision->shared_counters->usage;
+    struct asked *const first = decision->asked, *const end = first + decision->count;
+    struct asked *asked;
+
+    for (asked = first; asked < end; asked++) {
+        if (!take_grant(decision, asked))
+            return false;
+    }
+    for (asked = first; asked < end; asked++) {
+        if (asked->answer.is_admitted)
+            asked->answer.is_admitted =
+                usage_table_take(table, &asked->rule.own, asked->key, asked->rule.cost,
+                                 asked->mode != TOKENS_LOCAL, decision->time);
+        if (!asked->answer.is_admitted && !asked->is_dry_run)
+            break;
+    }
+    const bool is_booked = asked == end;
+    while (asked > first) {
+        asked--;
+        if (asked->answer.is_admitted && is_booked)
+            usage_table_commit(table, &asked->rule.own, asked->key, asked->rule.cost,
+                               decision->time.now_ns);
+        else if (asked->answer.is_admitted)
+            usage_table_give(table, &asked->rule.own, asked->key, asked->rule.cost);
+    }
+    return is_booked;
+}
+
+static void count_decisions(struct worker *worker, const struct decision *decision)
+{
+    for (uint32_t i = 0; i < decision->count; i++) {
+        const struct asked *asked = &decision->asked[i];
+        if (asked->name.size > 0)
+            worker_metrics_limit(&worker->counts, asked->name,
+                                 asked->answer.is_admitted ? LIMIT_ADMITTED
+                                 : asked->is_dry_run       ? LIMIT_WOULD_REFUSE
+                                                           : LIMIT_REFUSED);
+    }
+    count_evicted(worker);
+}
+
+/* Booking fails when another worker took the last tokens, and the next try then refuses.
+ * Two limits of one request whose keys collide would fail every try. */
+static void decide(struct exchange *exchange, struct decision *decision)
+{
+    for (unsigned i = 0; i < BOOKING_TRIES; i++) {
+        ask_all(exchange, decision);
+        if (decision->reason != REASON_NONE || book_all(decision))
+            return;
+    }
+    decision->reason = REASON_RATE_LIMITED;
+    decision->retry_ns = NS_IN_SECOND;
+}
+
+#define ASKED_ON_STACK 8u
+
+enum reason rate_admit(struct exchange *exchange, const struct template_vars *vars)
+{
+    const struct plan *plan = exchange->plan;
+    const struct calendar_quota *quota =
+        exchange->own_rate == NULL ? NULL : exchange->own_rate->quota;
+    const uint32_t count = plan->rate_limit_count + (quota == NULL ? 0 : CALENDAR_PERIODS);
+    struct asked few[ASKED_ON_STACK]; /* a request that waits comes here many times */
+
+    if (count == 0)
+        return REASON_NONE;
+    struct decision decision = {
+        .shared_counters = exchange->worker->shared_counters,
+        .asked = count <= ASKED_ON_STACK
+                     ? few
+                     : arena_alloc(&exchange->arena, count * sizeof *few),
+        .count = plan->rate_limit_count};
+    if (decision.asked == NULL)
+        return REASON_OVERLOADED;
+    for (uint32_t i = 0; i < plan->rate_limit_count; i++)
+        prepare_limit(exchange, vars, &plan->rate_limits[i], &decision.asked[i]);
+    if (quota != NULL)
+        prepare_quota(quota, &decision);
+    decide(exchange, &decision);
+    if (decision.wait_ms > 0 && rate_wait_begin(exchange, decision.wait_ms))
+        return decision.reason;
+    count_decisions(exchange->worker, &decision);
+    exchange->is_rate_undecided = decision.reason != REASON_NONE && !decision.is_over_limit;
+    exchange->retry_after_s = seconds_of(decision.retry_ns);
+    return decision.reason;
+}
+
+static bool add_number(struct exchange *exchange, struct slice name, uint64_t value)
+{
+    struct slice text = arena_printf(&exchange->arena, "%llu", (unsigned long long)value);
+    if (text.data != NULL)
+        exchange_add_change(exchange, name, text, false);
+    return text.data != NULL;
+}
+
+bool rate_add(struct exchange *exchange)
+{
+    const struct rate_told *told = &exchange->rate_told;
+    return told->limit == 0 ||
+           (add_number(exchange, SLICE("ratelimit-limit"), told->limit) &&
+            add_number(exchange, SLICE("ratelimit-remaining"), told->remaining) &&
+            add_number(exchange, SLICE("ratelimit-reset"), told->reset_s));
+}

@@ -1,0 +1,239 @@
+/* The three steps of a batch. Messages that are put off are copied side by side, so that
+ * they lie on few pages; a body of some size is sent from where it was read. */
+#include "node/proxy/io/io_batch.h"
+
+#include "node/proxy/io/conn.h"
+
+#include <stdlib.h>
+
+/* Room for the reads of a batch: they are to stay in the cache. */
+#define BATCH_BYTES ((size_t)192 << 10)
+#define OUT_BYTES   ((size_t)128 << 10)
+/* Below this a copy costs less than a second piece costs the kernel. */
+#define COPY_BYTES ((size_t)4 << 10)
+/* Looks in vain, after which only each so many is made. */
+#define MISSES 8u
+
+static void send_all(struct io_batch *io)
+{
+    const unsigned count = io->put_off_count;
+    struct list_link *link;
+
+    io->out_size = 0;
+    io->put_off_count = 0;
+    for (unsigned i = 0; i < count; i++)
+        io->writes[i].fd = io->put_off[i]->fd;
+    transfer_send(io->writes, count);
+    for (unsigned i = 0; i < count; i++)
+        conn_has_written(io->put_off[i], &io->writes[i]);
+    while ((link = list_take_first(&io->loans)) != NULL) {
+        struct conn_loan *loan = container_of(link, struct conn_loan, link);
+        loan->due(loan);
+    }
+}
+
+/* Returns how many of them there was room for: one at least. */
+static unsigned serve(struct io_batch *io, struct conn **flows, unsigned count)
+{
+    struct transfer reads[CONN_BATCH];
+
+    for (unsigned i = 0; i < count; i++) {
+        flows[i]->is_ready = false;
+        reads[i] = conn_next_read(flows[i]);
+    }
+    count = transfer_receive(reads, count, io->bytes + CONN_READ_BYTES, BATCH_BYTES);
+    /* Ends first, so that no request is given to a connection that is known to be gone. */
+    for (unsigned i = 0; i < count; i++)
+        if (reads[i].result <= 0)
+            conn_has_read(flows[i], reads[i]);
+    io->is_gathering = true;
+    io->now_us = 0;
+    for (unsigned i = 0; i < count; i++)
+        if (reads[i].result > 0)
+            conn_has_read(flows[i], reads[i]);
+    io->is_gathering = false;
+    send_all(io);
+    return count;
+}
+
+static void serve_all(struct io_batch *io)
+{
+    for (unsigned done = 0; done < io->ready_count;)
+        done += serve(io, io->ready + done, io->ready_count - done);
+    io->ready_count = 0;
+}
+
+static void join_batch(struct io_batch *io, struct conn *conn)
+{
+    io->ready[io->ready_count++] = conn;
+    if (io->ready_count == CONN_BATCH)
+        serve_all(io);
+}
+
+static void on_awake(uv_idle_t *idle)
+{
+    (void)idle;
+}
+
+static void leave_lane(struct io_batch *io, struct conn *conn)
+{
+    if (!list_is_linked(&conn->in_line))
+        return;
+    list_remove(&conn->in_line);
+    if (--io->lane_count == 0)
+        uv_idle_stop(&io->awake);
+}
+
+static void on_check(uv_check_t *check)
+{
+    struct io_batch *io = container_of(check, struct io_batch, check);
+
+    serve_all(io);
+    unsigned left = CONN_LANE_LEAST + io->others_count / CONN_LANE_OTHERS +
+                    io->lane_count / CONN_LANE_WAITING;
+    io->others_count = 0;
+    for (; left > 0 && io->lane_count > 0; left--) {
+        struct conn *conn = container_of(io->lane.next, struct conn, in_line);
+        leave_lane(io, conn);
+        if (conn->is_expired)
+            conn->events->read(conn, (struct slice){NULL, 0}, UV_ETIMEDOUT);
+        else
+            join_batch(io, conn);
+    }
+    serve_all(io);
+}
+
+bool io_batch_go_on(struct io_batch *io)
+{
+    if (uv_backend_timeout(io->check.loop) == 0)
+        return false;
+    /* A worker with little to do would look in vain, so it does only now and then. */
+    io->misses++;
+    if ((io->misses > MISSES && io->misses % MISSES != 0) || !poller_look(&io->poller))
+        return false;
+    io->misses = 0;
+    serve_all(io);
+    return true;
+}
+
+void io_batch_ready(struct io_batch *io, struct conn *conn)
+{
+    if (conn->is_ready) /* more came while it waits */
+        return;
+    conn->is_ready = true;
+    if (!conn->is_suspect) {
+        io->others_count++;
+        join_batch(io, conn);
+        return;
+    }
+    list_append(&io->lane, &conn->in_line);
+    io->lane_total++;
+    if (io->lane_count++ == 0)
+        uv_idle_start(&io->awake, on_awake);
+}
+
+static void on_swept(uv_handle_t *sweeper)
+{
+    struct io_batch *io = sweeper->data;
+    struct list_link *link;
+
+    while ((link = list_take_first(&io->ended)) != NULL)
+        conn_has_ended(container_of(link, struct conn, in_line));
+    sweeper->data = NULL;
+}
+
+void io_batch_end(struct io_batch *io, struct conn *conn)
+{
+    leave_lane(io, conn);
+    list_append(&io->ended, &conn->in_line);
+    if (io->sweeper.data != NULL) /* it is under way */
+        return;
+    uv_idle_init(io->check.loop, &io->sweeper);
+    io->sweeper.data = io;
+    uv_close((uv_handle_t *)&io->sweeper, on_swept);
+}
+
+/* What is lent or put off may need a block after all, when it is too late to wait for one.
+ */
+static bool may_defer(const struct io_batch *io, size_t size)
+{
+    const struct buffer_pool *blocks = io->blocks;
+
+    return io->is_gathering && size <= BLOCK_MEDIUM &&
+           (blocks->limit_bytes == 0 ||
+            blocks->used_bytes + (io->put_off_count + 1) * BLOCK_MEDIUM <
+                blocks->limit_bytes / 8);
+}
+
+static bool stays_in_place(const struct io_batch *io, const char *data, size_t size)
+{
+    return size >= COPY_BYTES &&
+           (uintptr_t)data - (uintptr_t)(io->bytes + CONN_READ_BYTES) < BATCH_BYTES;
+}
+
+bool io_batch_lend(struct io_batch *io, struct slice bytes, struct conn_loan *loan)
+{
+    if (!stays_in_place(io, bytes.data, bytes.size) || !may_defer(io, bytes.size))
+        return false;
+    list_append(&io->loans, &loan->link);
+    return true;
+}
+
+bool io_batch_put_off(struct io_batch *io, struct conn *conn, const uv_buf_t *bufs,
+                      unsigned count, size_t size)
+{
+    if (!may_defer(io, size) || io->put_off_count == CONN_PUT_OFF ||
+        size > OUT_BYTES - io->out_size)
+        return false;
+    struct transfer *write = &io->writes[io->put_off_count];
+    *write =
+        (struct transfer){.data = io->bytes + CONN_READ_BYTES + BATCH_BYTES + io->out_size};
+    for (unsigned i = 0; i < count; i++) {
+        if (i + 1 == count && stays_in_place(io, bufs[i].base, bufs[i].len)) {
+            write->tail = (struct iovec){bufs[i].base, bufs[i].len};
+            break;
+        }
+        memcpy(write->data + write->size, bufs[i].base, bufs[i].len);
+        write->size += bufs[i].len;
+    }
+    io->out_size += write->size;
+    io->put_off[io->put_off_count++] = conn;
+    return true;
+}
+
+bool io_batch_init(struct io_batch *io, struct buffer_pool *blocks,
+                   struct backpressure *backpressure)
+{
+    *io = (struct io_batch){
+        .blocks = blocks, .backpressure = backpressure, .socket_limit = UINT64_MAX};
+    list_init(&io->loans);
+    list_init(&io->lane);
+    list_init(&io->ended);
+    io->bytes = malloc(CONN_READ_BYTES + BATCH_BYTES + OUT_BYTES);
+    return io->bytes != NULL;
+}
+
+void io_batch_deinit(struct io_batch *io)
+{
+    free(io->bytes);
+    io->bytes = NULL;
+}
+
+int io_batch_open(struct io_batch *io, uv_loop_t *loop)
+{
+    int rc = poller_open(&io->poller, loop, conn_has_news);
+    if (rc != 0)
+        return rc;
+    uv_idle_init(loop, &io->awake);
+    uv_check_init(loop, &io->check);
+    uv_check_start(&io->check, on_check);
+    return 0;
+}
+
+void io_batch_close(struct io_batch *io)
+{
+    io->ready_count = 0;
+    poller_close(&io->poller);
+    uv_close((uv_handle_t *)&io->awake, NULL);
+    uv_close((uv_handle_t *)&io->check, NULL);
+}

@@ -1,0 +1,75 @@
+/* A system call for each, with as little as can be between two of them.
+ *
+ * Kernels that guard against speculation leave the processor without its return
+ * addresses, so each function that is returned from after a system call is mispredicted.
+ * Hence the instruction itself, in the loop. Sanitizers must see the calls: they get the
+ * libc's, as other processors do. */
+#include "node/proxy/io/io_syscalls.h"
+
+#include <errno.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+
+#if defined(__x86_64__) && !defined(GW_SANITIZED)
+/* System V AMD64 ABI, A.2.1. */
+static inline ssize_t call(long number, int fd, void *what, size_t third, int flags)
+{
+    register long fourth __asm__("r10") = flags;
+    register long address __asm__("r8") = 0;
+    register long address_size __asm__("r9") = 0;
+
+    __asm__ volatile("syscall"
+                     : "+a"(number)
+                     : "D"((long)fd), "S"(what), "d"(third), "r"(fourth), "r"(address),
+                       "r"(address_size)
+                     : "rcx", "r11", "memory");
+    return number;
+}
+#else
+static inline ssize_t call(long number, int fd, void *what, size_t third, int flags)
+{
+    ssize_t moved = number == SYS_sendmsg  ? sendmsg(fd, what, (int)third)
+                    : number == SYS_sendto ? send(fd, what, third, flags)
+                                           : recv(fd, what, third, flags);
+    return moved < 0 ? -errno : moved;
+}
+#endif
+
+static inline ssize_t move(long number, int fd, void *what, size_t third, int flags)
+{
+    ssize_t result;
+
+    do
+        result = fd < 0 ? -EAGAIN : call(number, fd, what, third, flags);
+    while (result == -EINTR);
+    return result;
+}
+
+unsigned transfer_receive(struct transfer *transfers, unsigned count, char *room,
+                          size_t room_size)
+{
+    unsigned done = 0;
+
+    for (size_t used = 0; done < count && transfers[done].size <= room_size - used;
+         done++) {
+        transfers[done].data = room + used;
+        transfers[done].result = move(SYS_recvfrom, transfers[done].fd, room + used,
+                                      transfers[done].size, MSG_DONTWAIT);
+        if (transfers[done].result > 0)
+            used += (size_t)transfers[done].result;
+    }
+    return done;
+}
+
+void transfer_send(struct transfer *transfers, unsigned count)
+{
+    const int flags = MSG_DONTWAIT | MSG_NOSIGNAL;
+
+    for (struct transfer *one = transfers; one < transfers + count; one++) {
+        struct iovec both[] = {{one->data, one->size}, one->tail};
+        struct msghdr message = {.msg_iov = both, .msg_iovlen = 2};
+        one->result = one->tail.iov_len == 0
+                          ? move(SYS_sendto, one->fd, one->data, one->size, flags)
+                          : move(SYS_sendmsg, one->fd, &message, flags, 0);
+    }
+}

@@ -1,0 +1,140 @@
+/* Once a peer was told, trust goes by the address told: a proxy in front vouches for
+ * who connected, not for what that one says of others. */
+#include "node/proxy/io/proxy_protocol.h"
+
+#include "http/proxy_header.h"
+#include "net/socket/address.h"
+#include "node/proxy/downstream/acceptor.h"
+
+#include <arpa/inet.h>
+
+/* An IPv4 address in IPv6 is one of IPv4. Returns whether it is one of IPv6. */
+static bool plain_ip(const uint8_t *ip, bool is_ip6, uint8_t ret_ip[16])
+{
+    static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
+    if (is_ip6 && memcmp(ip, mapped, sizeof mapped) == 0) {
+        ip += sizeof mapped;
+        is_ip6 = false;
+    }
+    memset(ret_ip, 0, 16);
+    memcpy(ret_ip, ip, is_ip6 ? 16 : 4);
+    return is_ip6;
+}
+
+static void set_ip(struct peer *peer, const uint8_t *ip, bool is_ip6)
+{
+    peer->is_ip6 = plain_ip(ip, is_ip6, peer->ip);
+    const char *text = inet_ntop(peer->is_ip6 ? AF_INET6 : AF_INET, peer->ip, peer->ip_text,
+                                 sizeof peer->ip_text);
+    peer->ip_text_size = text == NULL ? 0 : (uint8_t)strlen(text);
+}
+
+void proxy_protocol_peer(struct peer *peer, int fd)
+{
+    struct address address;
+    if (!address_of_peer(fd, &address))
+        return;
+    if (address.any.sa_family == AF_INET6)
+        set_ip(peer, address.ip6.sin6_addr.s6_addr, true);
+    else
+        set_ip(peer, (const uint8_t *)&address.ip4.sin_addr, false);
+    peer->port = address_port(&address);
+}
+
+bool proxy_protocol_is_due(const struct peer *peer)
+{
+    const struct runtime_config_listener *config = peer->acceptor->config;
+    return config->proxy_versions != 0 &&
+           cidr_set_has(config->trusted_proxies, peer->ip, peer->is_ip6);
+}
+
+enum proxy_protocol_result proxy_protocol_take(struct worker *worker, struct peer *peer,
+                                               struct slice *data)
+{
+    struct acceptor *acceptor = peer->acceptor;
+    struct proxy_header header;
+
+    switch (proxy_header_parse(*data, acceptor->config->proxy_versions, &header)) {
+    case PROXY_HEADER_MORE:
+        return PROXY_PROTOCOL_MORE;
+    case PROXY_HEADER_DONE:
+        *data = slice_from(*data, header.size);
+        if (header.has_source) {
+            set_ip(peer, header.source, header.is_ip6);
+            peer->port = header.source_port;
+            peer->target_is_ip6 = plain_ip(header.target, header.is_ip6, peer->target);
+            peer->target_port = header.target_port;
+            peer->has_target = true;
+        }
+        return PROXY_PROTOCOL_DONE;
+    case PROXY_HEADER_BAD:
+        break;
+    }
+    worker_metrics_proxy_refused(&worker->counts, slice_from_string(acceptor->name));
+    return PROXY_PROTOCOL_BAD;
+}
+
+bool proxy_protocol_find_target(const struct peer *peer, struct proxy_header *header,
+                                bool *ret_is_ip6)
+{
+    struct address address;
+    if (peer->has_target) {
+        memcpy(header->target, peer->target, sizeof header->target);
+        header->target_port = peer->target_port;
+        *ret_is_ip6 = peer->target_is_ip6;
+        return true;
+    }
+    if (peer->conn->fd < 0 || !address_of_socket(peer->conn->fd, &address))
+        return false;
+    *ret_is_ip6 =
+        address.any.sa_family == AF_INET6
+            ? plain_ip(address.ip6.sin6_addr.s6_addr, true, header->target)
+            : plain_ip((const uint8_t *)&address.ip4.sin_addr, false, header->target);
+    header->target_port = address_port(&address);
+    return true;
+}
+
+void proxy_protocol_copy_peer(const struct peer *peer, struct peer *ret_copy)
+{
+    struct proxy_header header = {.size = 0};
+
+    *ret_copy =
+        (struct peer){.is_ip6 = peer->is_ip6, .port = peer->port, .has_target = true};
+    list_init(&ret_copy->kept);
+    if (!proxy_protocol_find_target(peer, &header, &ret_copy->target_is_ip6))
+        return;
+    memcpy(ret_copy->ip, peer->ip, sizeof peer->ip);
+    memcpy(ret_copy->ip_text, peer->ip_text, sizeof peer->ip_text);
+    ret_copy->ip_text_size = peer->ip_text_size;
+    memcpy(ret_copy->target, header.target, sizeof ret_copy->target);
+    ret_copy->target_port = header.target_port;
+}
+
+/* The header is of one family: the address of the other is written in it. */
+static void widen(uint8_t ip[16])
+{
+    memmove(ip + 12, ip, 4);
+    memset(ip, 0, 10);
+    ip[10] = ip[11] = 0xff;
+}
+
+bool proxy_protocol_give(struct conn *conn, unsigned version, const struct peer *peer)
+{
+    static const struct peer none = {0};
+
+    if (peer == NULL) /* the gateway's own connection: LOCAL or UNKNOWN */
+        peer = &none;
+    struct proxy_header header = {.is_ip6 = peer->is_ip6, .source_port = peer->port};
+    char out[PROXY_HEADER_V1_MAX + 1];
+    bool target_is_ip6;
+
+    memcpy(header.source, peer->ip, sizeof header.source);
+    header.has_source =
+        peer->ip_text_size > 0 && proxy_protocol_find_target(peer, &header, &target_is_ip6);
+    if (header.has_source && target_is_ip6 != peer->is_ip6) {
+        widen(peer->is_ip6 ? header.target : header.source);
+        header.is_ip6 = true;
+    }
+    size_t size = proxy_header_write(&header, (enum proxy_header_versions)version, out);
+    return conn_first(conn, slice_of(out, size));
+}

@@ -1,0 +1,340 @@
+/* Endpoints and services by their name, and when they may go. */
+#include "node/proxy/upstream/connection_pool.h"
+
+#include "base/hash.h"
+#include "model/kinds/kind_service.h"
+#include "node/proxy/upstream/resolve.h"
+#include "node/proxy/upstream/upstream_conn.h"
+#include "node/proxy/upstream/upstream_h2_stream.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/* How long an endpoint's measurements outlive the last snapshot that named it. */
+#define UNUSED_MS 60000u
+
+static bool address_of(struct slice host, uint16_t port, struct address *ret)
+{
+    char text[ADDRESS_TEXT_SIZE + 32];
+    struct error err;
+    if (address_parse_unix(host, ret))
+        return true;
+    if (host.size > ADDRESS_TEXT_SIZE)
+        return false;
+    struct slice whole = slice_from_string(address_join(host, port, text, sizeof text));
+    return address_is_numeric(whole) && address_parse(whole, ret, &err) == GW_OK;
+}
+
+struct endpoint *pool_endpoint_ref(struct worker *worker, struct slice key,
+                                   struct slice host, uint16_t port)
+{
+    struct endpoint *endpoint = table_get(&worker->endpoints, key);
+    if (endpoint != NULL) {
+        list_remove(&endpoint->in_unused);
+        endpoint->refs++;
+        return endpoint;
+    }
+    endpoint = calloc(1, sizeof *endpoint);
+    char *copy = slice_to_string(key);
+    if (endpoint == NULL || copy == NULL)
+        goto fail;
+    endpoint->key = slice_of(copy, key.size);
+    endpoint->worker = worker;
+    list_init(&endpoint->idle);
+    list_init(&endpoint->pinned);
+    list_init(&endpoint->h2);
+    list_init(&endpoint->exchanges);
+    reconnect_init(endpoint);
+    endpoint->live.suspicion = shared_zone_ref(&worker->shared_counters->shared_zone, 'h',
+                                               key, sizeof(struct suspicion));
+    if (endpoint->live.suspicion == NULL)
+        goto fail;
+    if (!address_of(host, port, &endpoint->address)) {
+        endpoint->resolver = resolver_new(endpoint, host, port);
+        if (endpoint->resolver == NULL)
+            goto fail;
+    }
+    if (!table_put(&worker->endpoints, endpoint->key, endpoint))
+        goto fail;
+    endpoint->refs = 1;
+    return endpoint;
+
+fail:
+    if (endpoint != NULL) {
+        resolver_free(endpoint->resolver);
+        shared_zone_unref(&worker->shared_counters->shared_zone, endpoint->live.suspicion);
+    }
+    free(copy);
+    free(endpoint);
+    return NULL;
+}
+
+void pool_endpoint_renew(struct endpoint *endpoint)
+{
+    endpoint->generation++;
+    upstream_conn_close_idle(endpoint, UINT64_MAX);
+    upstream_h2_leave_all(endpoint);
+}
+
+bool pool_endpoint_secure(struct endpoint *endpoint, struct tls_upstream *tls,
+                          struct slice server_name)
+{
+    const uint64_t key =
+        tls == NULL ? 0 : hash_stable_seeded(server_name, tls_upstream_key(tls)) | 1;
+
+    if (key != endpoint->tls_key) {
+        char *name = slice_to_string(server_name);
+        if (name == NULL)
+            return false;
+        free((void *)(uintptr_t)endpoint->server_name.data);
+        endpoint->server_name = slice_of(name, server_name.size);
+        pool_endpoint_renew(endpoint);
+        SSL_SESSION_free(endpoint->session); /* it was verified by other rules */
+        endpoint->session = NULL;
+        endpoint->tls_key = key;
+    }
+    tls_upstream_ref(tls);
+    tls_upstream_unref(endpoint->tls);
+    endpoint->tls = tls;
+    return true;
+}
+
+void pool_endpoint_speak(struct endpoint *endpoint, uint8_t protocol, uint8_t introduces)
+{
+    if (protocol != endpoint->protocol || introduces != endpoint->introduces) {
+        upstream_conn_close_idle(endpoint, UINT64_MAX);
+        upstream_h2_leave_all(endpoint);
+    }
+    endpoint->protocol = protocol;
+    endpoint->introduces = introduces;
+}
+
+void pool_endpoint_unref(struct endpoint *endpoint)
+{
+    if (endpoint == NULL || --endpoint->refs > 0)
+        return;
+    reconnect_stop(endpoint);
+    upstream_conn_close_idle(endpoint, UINT64_MAX);
+    upstream_h2_leave_all(endpoint);
+    endpoint->unused_since_ms = core_now_ms(endpoint->worker);
+    list_append(&endpoint->worker->unused, &endpoint->in_unused);
+}
+
+struct service_live *pool_service_ref(struct worker *worker, struct slice name)
+{
+    struct service_live *service = table_get(&worker->services, name);
+    if (service != NULL) {
+        list_remove(&service->in_unused);
+        service->refs++;
+        return service;
+    }
+    service = calloc(1, sizeof *service);
+    char *copy = slice_to_string(name);
+    if (service == NULL || copy == NULL) {
+        free(copy);
+        free(service);
+        return NULL;
+    }
+    service->name = slice_of(copy, name.size);
+    service->refs = 1;
+    service->latencies = shared_zone_ref(&worker->shared_counters->shared_zone, 'l',
+                                         SLICE("node"), sizeof *service->latencies);
+    service->partial_hangs =
+        shared_zone_ref(&worker->shared_counters->shared_zone, 'l', SLICE("partial hangs"),
+                        sizeof *service->partial_hangs);
+    const bool has_gate = service->latencies != NULL && service->partial_hangs != NULL &&
+                          bulkhead_queue_init(worker, &service->gate, 's', service->name);
+    if (!has_gate || !table_put(&worker->services, service->name, service)) {
+        if (has_gate)
+            bulkhead_queue_deinit(worker, &service->gate);
+        shared_zone_unref(&worker->shared_counters->shared_zone, service->latencies);
+        shared_zone_unref(&worker->shared_counters->shared_zone, service->partial_hangs);
+        free(copy);
+        free(service);
+        return NULL;
+    }
+    retry_budget_init(&service->budget, &service->gate.node->retries);
+    return service;
+}
+
+void pool_service_unref(struct worker *worker, struct service_live *service)
+{
+    if (service == NULL || --service->refs > 0)
+        return;
+    service->unused_since_ms = core_now_ms(worker);
+    list_append(&worker->unused_services, &service->in_unused);
+}
+
+/* ---- connections ---- */
+
+static bool may_share(const struct endpoint *endpoint, const struct pool_call *call)
+{
+    return !call->is_raw &&
+           (endpoint->protocol == SERVICE_H2 ||
+            (endpoint->protocol == SERVICE_AUTO && !pool_call_needs_http1(call)));
+}
+
+static struct upstream *take_pinned(struct upstream_conn *upstream_conn)
+{
+    if (upstream_conn->h2 == NULL) {
+        upstream_conn_take(upstream_conn);
+        return &upstream_conn->upstream;
+    }
+    struct upstream_h2_stream *call = upstream_h2_call(upstream_conn->h2);
+    return call == NULL ? NULL : &call->upstream;
+}
+
+struct upstream *pool_take(struct endpoint *endpoint, const struct pool_call *call_for)
+{
+    struct peer *peer = call_for->is_copy ? NULL : call_for->peer;
+    const bool allows_http2 = may_share(endpoint, call_for);
+    struct upstream_conn *pinned = pin_find(endpoint, call_for, allows_http2);
+    if (pinned != NULL)
+        return take_pinned(pinned);
+    struct upstream *call = allows_http2 && !call_for->has_connection_auth
+                                ? upstream_h2_take(endpoint, peer)
+                                : NULL;
+    if (call != NULL)
+        return call;
+    struct upstream_conn *upstream_conn =
+        endpoint->protocol == SERVICE_H2 ? NULL : upstream_conn_take_idle(endpoint, peer);
+    if (upstream_conn != NULL && call_for->has_connection_auth)
+        pin_set(upstream_conn, call_for);
+    return upstream_conn == NULL ? NULL : &upstream_conn->upstream;
+}
+
+/* At pool.connections, closes idle connections that the call cannot use. False: the limit
+ * is still reached. */
+static bool make_room(struct endpoint *endpoint)
+{
+    while ((endpoint->introduces != 0 ? endpoint->idle_count : endpoint->pinned_count) >
+               0 &&
+           !endpoint_limit_is_free(endpoint))
+        upstream_conn_close_oldest(endpoint);
+    if (endpoint_limit_is_free(endpoint))
+        return true;
+    struct upstream_h2 *idle = upstream_h2_find_idle(endpoint);
+    if (idle != NULL)
+        upstream_h2_leave(idle); /* closes at the end of this turn of the loop */
+    return idle != NULL;
+}
+
+struct upstream *pool_connect(struct endpoint *endpoint, const struct address *address,
+                              const struct pool_call *call_for)
+{
+    struct peer *peer = call_for->is_copy ? NULL : call_for->peer;
+    /* Others may have begun to connect while this one waited for a name. */
+    if (may_share(endpoint, call_for) && !call_for->has_connection_auth &&
+        upstream_h2_has_room(endpoint, peer))
+        return upstream_h2_take(endpoint, peer);
+    if (!make_room(endpoint) && call_for->has_connection_auth)
+        return NULL;
+    struct upstream_conn *upstream_conn =
+        upstream_conn_connect(endpoint, address, call_for);
+    if (upstream_conn == NULL || upstream_conn->h2 == NULL)
+        return upstream_conn == NULL ? NULL : &upstream_conn->upstream;
+    struct upstream_h2_stream *call = upstream_h2_call(upstream_conn->h2);
+    if (call == NULL)
+        upstream_conn_close(upstream_conn);
+    else if (upstream_conn->pin.is_set && upstream_conn->peer != NULL)
+        pin_keep(upstream_conn);
+    return call == NULL ? NULL : &call->upstream;
+}
+
+/* ---- sweeping ---- */
+
+static void endpoint_free(struct endpoint *endpoint)
+{
+    list_remove(&endpoint->in_unused);
+    table_remove(&endpoint->worker->endpoints, endpoint->key);
+    resolver_free(endpoint->resolver);
+    endpoint_limit_deinit(endpoint);
+    shared_zone_unref(&endpoint->worker->shared_counters->shared_zone,
+                      endpoint->live.suspicion);
+    tls_upstream_unref(endpoint->tls);
+    SSL_SESSION_free(endpoint->session);
+    free((void *)(uintptr_t)endpoint->server_name.data);
+    free((void *)(uintptr_t)endpoint->key.data);
+    free(endpoint);
+}
+
+static void service_free(struct worker *worker, struct service_live *service)
+{
+    list_remove(&service->in_unused);
+    table_remove(&worker->services, service->name);
+    retry_budget_deinit(&service->budget);
+    bulkhead_queue_deinit(worker, &service->gate);
+    shared_zone_unref(&worker->shared_counters->shared_zone, service->latencies);
+    shared_zone_unref(&worker->shared_counters->shared_zone, service->partial_hangs);
+    free((void *)(uintptr_t)service->name.data);
+    free(service);
+}
+
+uint32_t pool_idle_ms(const struct endpoint *endpoint, uint32_t most_ms)
+{
+    const uint32_t own_ms = endpoint->idle_ms;
+
+    return most_ms == 0 || (own_ms > 0 && own_ms < most_ms) ? own_ms : most_ms;
+}
+
+void pool_close_rested(struct worker *worker, uint32_t most_ms)
+{
+    uint64_t now_ms = core_now_ms(worker);
+    list_each (&worker->with_idle, link) {
+        struct endpoint *endpoint = container_of(link, struct endpoint, in_idle);
+        const uint32_t idle_ms = pool_idle_ms(endpoint, most_ms);
+        if (idle_ms > 0 && now_ms >= idle_ms)
+            upstream_conn_close_idle(endpoint, now_ms - idle_ms);
+    }
+    upstream_h2_sweep(worker, most_ms);
+}
+
+void pool_sweep(struct worker *worker)
+{
+    uint64_t now_ms = core_now_ms(worker);
+    pool_close_rested(worker, 0);
+    list_each (&worker->unused, link) {
+        struct endpoint *endpoint = container_of(link, struct endpoint, in_unused);
+        if (now_ms - endpoint->unused_since_ms < UNUSED_MS)
+            break; /* in order of time */
+        if (endpoint->open_count == 0 && resolver_is_quiet(endpoint->resolver))
+            endpoint_free(endpoint);
+    }
+    list_each (&worker->unused_services, link) {
+        struct service_live *service = container_of(link, struct service_live, in_unused);
+        if (now_ms - service->unused_since_ms < UNUSED_MS)
+            break;
+        service_free(worker, service);
+    }
+}
+
+void pool_close_idle(struct worker *worker)
+{
+    size_t position = 0;
+    struct table_slot *slot;
+    while ((slot = table_next(&worker->endpoints, &position)) != NULL)
+        reconnect_stop(slot->value);
+    upstream_h2_stop(worker);
+    position = 0;
+    while ((slot = table_next(&worker->endpoints, &position)) != NULL) {
+        struct endpoint *endpoint = slot->value;
+        upstream_conn_close_idle(endpoint, UINT64_MAX);
+        resolver_cancel(endpoint->resolver);
+    }
+}
+
+void pool_deinit(struct worker *worker)
+{
+    size_t position = 0;
+    struct table_slot *slot;
+    while ((slot = table_next(&worker->endpoints, &position)) != NULL)
+        endpoint_free(slot->value);
+    position = 0;
+    while ((slot = table_next(&worker->services, &position)) != NULL)
+        service_free(worker, slot->value);
+    table_deinit(&worker->endpoints);
+    table_deinit(&worker->services);
+    upstream_conn_free_all(worker);
+    upstream_h2_free_all(worker);
+}

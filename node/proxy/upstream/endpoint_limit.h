@@ -1,0 +1,52 @@
+/* An endpoint's limits on connections and on requests in flight, counted by all workers.
+ *
+ * An idle connection of one worker may block another worker that has none. That worker
+ * waits, and the owner closes the connection. So a limit of one is one, at the price of
+ * reconnecting when workers take turns.
+ *
+ * An HTTP/2 connection serves only its own worker and may never become idle. A worker that
+ * has no connection to an HTTP/2 endpoint may therefore open one above the limit. */
+#ifndef GW_NODE_PROXY_UPSTREAM_ENDPOINT_LIMIT_H
+#define GW_NODE_PROXY_UPSTREAM_ENDPOINT_LIMIT_H
+
+#include "node/proxy/worker/worker_internal.h"
+
+struct endpoint;
+struct exchange;
+struct upstream_conn;
+
+/* Of all workers, by the endpoint's key. */
+struct endpoint_node {
+    _Atomic uint32_t calls, connections;
+    _Atomic uint32_t idle; /* of these connections */
+    atomic_bool chose_h2;  /* by ALPN, with `protocol: auto` */
+};
+
+/* What the newest snapshot says of it; 0: no limit. */
+void endpoint_limit_limit(struct endpoint *endpoint, uint32_t calls, uint32_t connections);
+void endpoint_limit_deinit(struct endpoint *endpoint);
+
+/* Whether one more may be opened. */
+bool endpoint_limit_is_free(const struct endpoint *endpoint);
+/* The same, if need be in the place of an idle one of ours. */
+bool endpoint_limit_has_room(const struct endpoint *endpoint);
+/* Counts a new connection. Returns false at the limit. */
+bool endpoint_limit_take(struct upstream_conn *upstream_conn);
+/* ALPN chose HTTP/2 for a connection to the endpoint. */
+void endpoint_limit_chose_h2(struct endpoint *endpoint);
+/* Uncounts a closed connection, if it was counted. */
+void endpoint_limit_give(struct upstream_conn *upstream_conn);
+/* By how many its idle ones have changed. */
+void endpoint_limit_idle(struct endpoint *endpoint, int change);
+/* Whether another worker waits for a place: then none is kept idle. */
+bool endpoint_limit_is_wanted(const struct endpoint *endpoint);
+
+/* Waits for an idle connection of another worker's to be closed, or a moment for one to
+ * become idle, and then tries again, with so many of `tried`; false: there is none. */
+bool endpoint_limit_wait(struct exchange *exchange, uint32_t tried_count);
+/* It waits no longer. Nothing happens where it did not. */
+void endpoint_limit_leave(struct exchange *exchange);
+/* Others called: closes what they wait for, and lets our own try again. */
+void endpoint_limit_called(struct worker *worker);
+
+#endif

@@ -1,0 +1,78 @@
+/* A connection to an endpoint, and HTTP/1 over it: one request at a time. One that
+ * speaks HTTP/2 leaves all but its opening and closing to upstream_h2.h.
+ *
+ * Idle, it says nothing: anything that happens on it then closes it. The worker's
+ * thread only. */
+#ifndef GW_NODE_PROXY_UPSTREAM_UPSTREAM_CONN_H
+#define GW_NODE_PROXY_UPSTREAM_UPSTREAM_CONN_H
+
+#include "http/chunked.h"
+#include "node/proxy/upstream/pin.h"
+#include "node/proxy/upstream/upstream.h"
+#include "node/proxy/worker/worker_internal.h"
+
+struct pool_call;
+
+struct upstream_conn {
+    struct upstream upstream; /* first; while it speaks HTTP/1 */
+    struct upstream_h2 *h2;   /* NULL: HTTP/1, or not known yet */
+    struct conn conn;
+    struct list_link idle;
+    struct peer *peer;        /* whose it is; NULL: anybody's, or a copy's alone */
+    bool has_place;           /* see endpoint_limit.h */
+    struct list_link in_peer; /* while that may call it again */
+    uint8_t introduces;       /* of how it was made, as tls_key */
+    struct pin pin;
+    struct resolver_race *race; /* while it connects to a name with several addresses */
+    uint32_t generation;        /* the endpoint's, when it was opened */
+    struct upstream_conn *next_free;
+    uint64_t idle_since_ms;
+    uint64_t tls_key;               /* of how it was made; 0: plain */
+    uint32_t served;                /* requests answered */
+    struct head_reader head_reader; /* of a response head in pieces */
+
+    /* The answer's body. */
+    bool is_in_body;
+    bool is_tunnel;
+    bool keep_alive;
+    bool is_irregular; /* a malformed response was accepted, so it is not reused */
+    uint8_t framing;   /* enum http_framing */
+    uint64_t left;
+    struct chunked chunked;
+};
+
+/* Whether it is reserved for one client, and has no client that could use it again. */
+static inline bool upstream_conn_is_single_use(const struct upstream_conn *upstream_conn)
+{
+    return (upstream_conn->introduces != 0 || upstream_conn->pin.is_set) &&
+           upstream_conn->peer == NULL;
+}
+/* NULL: the upstream is an HTTP/2 stream. */
+struct upstream_conn *upstream_conn_of_http1(struct upstream *upstream);
+
+/* A new one, connecting; NULL: that failed at once. */
+struct upstream_conn *upstream_conn_connect(struct endpoint *endpoint,
+                                            const struct address *address,
+                                            const struct pool_call *call);
+void upstream_conn_close(struct upstream_conn *upstream_conn);
+/* Closes those idle since before then. */
+void upstream_conn_close_idle(struct endpoint *endpoint, uint64_t since_ms);
+void upstream_conn_close_oldest(
+    struct endpoint *endpoint); /* of those idle; there is one */
+/* The one used last of the idle ones that may serve the peer; NULL: none. */
+struct upstream_conn *upstream_conn_take_idle(struct endpoint *endpoint,
+                                              const struct peer *peer);
+/* Takes this idle connection for a request. */
+void upstream_conn_take(struct upstream_conn *upstream_conn);
+bool upstream_conn_has_idle(const struct endpoint *endpoint, const struct peer *peer);
+/* The peer is no more, and with it those that were for it alone. */
+void upstream_conn_part(struct peer *peer);
+void upstream_conn_free_all(struct worker *worker);
+/* Enables TCP keep-alive on the connection of a tunnel, which is always an outlet. */
+static inline void upstream_conn_keep_alive(struct upstream *upstream, uint32_t idle_ms)
+{
+    tcp_socket_keep_alive(container_of(upstream, struct upstream_conn, upstream)->conn.fd,
+                          idle_ms);
+}
+
+#endif

@@ -1,0 +1,79 @@
+/* A request and its answer as a stream of HTTP/2 (RFC 9113 §8.1).
+ *
+ * Of the request it holds what flow control does not let go yet, up to a limit; of
+ * the answer what its user does not take, never more than the window of the stream,
+ * which opens again as that takes it. The worker's thread only. */
+#ifndef GW_NODE_PROXY_UPSTREAM_UPSTREAM_H2_STREAM_H
+#define GW_NODE_PROXY_UPSTREAM_UPSTREAM_H2_STREAM_H
+
+#include "http/h2_head.h"
+#include "node/proxy/io/h2_window.h"
+#include "node/proxy/upstream/upstream_h2.h"
+
+struct h2_part {
+    struct block *bytes; /* of the fields; owned */
+    struct h2_fields fields;
+};
+
+struct upstream_h2_stream {
+    struct upstream upstream; /* first */
+    struct upstream_h2 *h2;   /* NULL: over */
+    struct list_link link;    /* of its calls */
+    struct list_link in_news; /* the user is to be told something */
+    struct upstream_h2_stream *next_free;
+    int32_t id;        /* 0: nothing sent */
+    uint64_t sent_ms;  /* when its head went to nghttp2 */
+    uint64_t moved_ms; /* when flow control last let bytes of its body go */
+
+    /* Out. */
+    struct block *out; /* not with nghttp2 yet; owned */
+    size_t out_at;
+    struct block *lines; /* trailers; owned */
+    bool is_last;        /* nothing is added to `out` any more */
+    bool is_deferred;    /* nghttp2 has been told that there is nothing now */
+    bool is_queued;      /* the user waits for `drained` */
+
+    /* In. */
+    struct h2_part head, trailers;
+    struct block *in; /* chain of the body that is not taken yet; owned */
+    struct block *in_last;
+    struct h2_window growth;
+    size_t unconsumed;               /* taken: its window is not given back yet */
+    struct backpressure_wait window; /* for that, while memory is used up */
+    uint64_t length_left;            /* of the declared Content-Length */
+    bool has_length;
+    bool has_no_body; /* HEAD, 204 or 304: DATA is discarded */
+    bool is_interim;
+    bool is_invalid;
+    bool has_head;     /* it waits to be told */
+    bool is_told;      /* the user has it */
+    bool is_ended;     /* END_STREAM came */
+    bool is_closed;    /* nghttp2 knows the stream no more */
+    bool is_torn;      /* without an end */
+    bool is_delivered; /* the user has the whole response */
+    bool is_paused;
+    uint32_t error_code;
+};
+
+struct upstream_h2_stream *upstream_h2_stream_new(struct upstream_h2 *h2);
+/* Its connection stands, or will not; or has ended. The call may be over on return. */
+void upstream_h2_stream_connected(struct upstream_h2_stream *call, bool is_there);
+void upstream_h2_stream_lost(struct upstream_h2_stream *call);
+
+/* From nghttp2. */
+bool upstream_h2_stream_field(struct upstream_h2_stream *call, struct slice name,
+                              struct slice value);
+void upstream_h2_stream_fields_end(struct upstream_h2_stream *call);
+bool upstream_h2_stream_data(struct upstream_h2_stream *call, struct slice data);
+void upstream_h2_stream_end(struct upstream_h2_stream *call);
+void upstream_h2_stream_closed(struct upstream_h2_stream *call, uint32_t error_code);
+ssize_t upstream_h2_stream_read(struct upstream_h2_stream *call, uint8_t *to, size_t size,
+                                uint32_t *flags);
+
+/* Tells users what is new. */
+void upstream_h2_stream_tell_all(struct worker *worker);
+/* Calls that are over may be used again from now on. */
+void upstream_h2_stream_recycle(struct worker *worker);
+void upstream_h2_stream_free_all(struct worker *worker);
+
+#endif

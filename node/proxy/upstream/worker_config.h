@@ -1,0 +1,66 @@
+/* A snapshot as one worker serves it: the snapshot's dense numbers joined to what
+ * the worker knows of the same endpoints, services and routes.
+ *
+ * Shares one reference of the snapshot; pinned by a plain count per exchange and
+ * listening socket, and gone with the last pin. The worker's thread only. */
+#ifndef GW_NODE_PROXY_UPSTREAM_WORKER_CONFIG_H
+#define GW_NODE_PROXY_UPSTREAM_WORKER_CONFIG_H
+
+#include "node/proxy/upstream/connection_pool.h"
+#include "node/proxy/worker/worker_internal.h"
+
+struct worker_config_service {
+    const struct target_service *target; /* borrowed from the snapshot */
+    struct service_live *live;
+    struct endpoint **endpoints;  /* by index; an entry is NULL when out of memory */
+    struct endpoint_live **lives; /* the same, for balance_pick */
+    struct worker_config_service
+        *in_region; /* of target->in_region; shares the rest; owned */
+};
+
+struct route_gate;
+
+struct worker_config {
+    struct worker *worker;
+    struct runtime_config *runtime; /* shares */
+    uint64_t revision;
+    unsigned pins;
+    struct worker_config_service *services; /* by number */
+    uint32_t service_count;
+    struct worker_config_service
+        relay;                    /* of runtime_config_relay; without a target: none */
+    struct route_counts **routes; /* by plan number; filled at first use */
+    struct route_gate **gates;    /* the same; NULL before the first */
+    uint32_t plan_count;
+};
+
+/* Takes the reference of the snapshot, also on failure. Pinned once. NULL: out of memory.
+ */
+struct worker_config *worker_config_new(struct worker *worker,
+                                        struct runtime_config *runtime);
+static inline struct worker_config *worker_config_pin(struct worker_config *serving)
+{
+    serving->pins++;
+    return serving;
+}
+/* The fallback or mirror `other`, for a request to `first`. It stays in the region if
+ * `first` must. */
+static inline struct worker_config_service *
+worker_config_other(struct worker_config *serving, const struct target_service *first,
+                    const struct target_service *other)
+{
+    struct worker_config_service *service = &serving->services[other->number];
+
+    return first->is_strictly_local && !other->is_strictly_local ? service->in_region
+                                                                 : service;
+}
+/* NULL is fine. */
+void worker_config_unpin(struct worker_config *serving);
+/* The bulkhead of the plan's route; the same over changes of the configuration. NULL: out
+ * of memory. */
+struct bulkhead_queue *worker_config_gate(struct worker_config *serving,
+                                          const struct plan *plan);
+struct route_counts *worker_config_route(struct worker_config *serving,
+                                         const struct plan *plan);
+
+#endif

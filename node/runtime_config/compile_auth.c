@@ -1,0 +1,159 @@
+/* Compiles who may call a route, and what that means for all the others: a header that says
+ * who calls is the gateway's to write, so a client may not bring it on any route, also
+ * where nobody is asked. */
+#include "node/runtime_config/runtime_config_internal.h"
+
+static void warn_consumers(void *context, const char *text)
+{
+    compile_warn(context, "%s", text);
+}
+
+enum result compile_consumers(struct compile *compile, struct error *err)
+{
+    compile->subject = SLICE("Consumer");
+    compile->consumers =
+        consumers_build(&compile->runtime->arena, compile->catalog,
+                        compile->options->alone_ms, warn_consumers, compile);
+    return compile->consumers != NULL ? GW_OK
+                                      : error_set(err, GW_NO_MEMORY, "compile consumers");
+}
+
+enum result compile_open(void *context, const struct resource *resource, const char *path,
+                         const struct blob *blob, struct slice *ret_content,
+                         struct error *err)
+{
+    const struct compile *compile = context;
+    const struct compile_files *files = compile->options->files;
+
+    if (blob->form == BLOB_INLINE) {
+        *ret_content = blob->value;
+        return GW_OK;
+    }
+    return files == NULL
+               ? error_set(err, GW_NOT_FOUND, "this node reads no files")
+               : files->open(files->owner, resource, path, blob, ret_content, err);
+}
+
+static void find_keys(struct compile *compile, const struct resource *resource,
+                      struct key_set *set)
+{
+    const struct compile_keys *keys = compile->options->keys;
+    const struct blob *own = &resource->jwks->keys;
+    struct slice text = SLICE("");
+    struct error err = ERROR_NONE;
+    enum result result;
+
+    if (own->form == BLOB_NONE && keys != NULL)
+        result = keys->get(keys->owner, resource, &set->jwks, &set->wanted, &err);
+    else if (own->form == BLOB_NONE)
+        result = error_set(&err, GW_NOT_FOUND, "keys are not fetched here");
+    else if ((result = compile_open(compile, resource, "spec.keys", own, &text, &err)) ==
+             GW_OK)
+        result = jwks_from_json(text, &set->jwks, &err);
+    if (result == GW_OK)
+        return;
+    set->jwks = NULL;
+    compile_warn(compile, "no keys, so all tokens are rejected: %s", err.text);
+}
+
+enum result compile_key_sets(struct compile *compile, struct error *err)
+{
+    struct runtime_config *runtime = compile->runtime;
+    struct arena *arena = &runtime->arena;
+    const struct resource *resource;
+
+    runtime->key_sets =
+        arena_zalloc(arena, (catalog_count(compile->catalog, KIND_JWKS) + 1) *
+                                sizeof *runtime->key_sets);
+    if (runtime->key_sets == NULL)
+        return error_set(err, GW_NO_MEMORY, "compile keys");
+    catalog_each(compile->catalog, KIND_JWKS, resource)
+    {
+        const struct jwks_spec *spec = resource->jwks;
+        struct key_set *set = &runtime->key_sets[runtime->key_set_count++];
+        compile->subject =
+            arena_printf(&compile->scratch, "Jwks/%.*s", SLICE_ARG(resource->name));
+        set->name = arena_copy(arena, resource->name);
+        set->issuer = arena_copy(arena, spec->issuer);
+        set->leeway_ms = spec->leeway_ms;
+        for (size_t i = 0; i < spec->algorithms.count; i++)
+            set->algorithms |= 1u << jwt_algorithm_of(spec->algorithms.items[i]);
+        if (set->name.data == NULL || set->issuer.data == NULL)
+            return error_set(err, GW_NO_MEMORY, "compile keys");
+        find_keys(compile, resource, set);
+    }
+    return GW_OK;
+}
+
+/* Few, and found again by every route that has the Policy. */
+static bool add_name(struct arena *arena, struct access_names *names, struct slice name)
+{
+    for (uint32_t i = 0; i < names->count; i++)
+        if (slice_equal(names->items[i], name))
+            return true;
+    struct slice *items = arena_alloc(arena, (names->count + 1) * sizeof *items);
+    if (items == NULL)
+        return false;
+    if (names->count > 0)
+        memcpy(items, names->items, names->count * sizeof *items);
+    items[names->count] = name;
+    names->items = items;
+    names->count++;
+    return true;
+}
+
+bool compile_note(void *context, enum policy_note note, struct slice name)
+{
+    struct compile *compile = context;
+    struct runtime_config_settings *settings = &compile->runtime->settings;
+    struct arena *arena = &compile->runtime->arena;
+
+    switch (note) {
+    case NOTE_IDENTITY_HEADER:
+        settings->identity_sizes |= (uint64_t)1 << name.size % 64;
+        return add_name(arena, &settings->identity_headers, name);
+    case NOTE_SHARED_RATE:
+        compile->runtime->shares_rates = true;
+        return true;
+    case NOTE_SECRET_HEADER:
+        return add_name(arena, &settings->log_hidden_headers, name);
+    default:
+        return add_name(arena, &settings->log_hidden_query, name);
+    }
+}
+
+enum result compile_guard(struct compile *compile, const struct policy_set *set,
+                          struct plan *plan, struct error *err)
+{
+    if (set->auth == NULL && set->authorize_count == 0)
+        return GW_OK;
+    struct plan_guard *guard = arena_zalloc(&compile->runtime->arena, sizeof *guard);
+    if (guard == NULL)
+        return error_set(err, GW_NO_MEMORY, "compile auth");
+    *guard = (struct plan_guard){set->auth, set->authorize, set->authorize_count};
+    plan->guard = guard;
+    return GW_OK;
+}
+
+enum result compile_spared(struct compile *compile, struct error *err)
+{
+    struct runtime_config_settings *settings = &compile->runtime->settings;
+    struct arena *arena = &compile->runtime->arena;
+    const struct cluster_spec *cluster = catalog_settings(compile->catalog);
+    const struct cidr_set **allowed = arena_alloc(
+        arena, (compile->addresses.count + 1) * sizeof(const struct cidr_set *));
+    struct table_slot *slot;
+    size_t position = 0;
+
+    settings->never_ban =
+        cidr_set_build(arena, cluster->never_ban.items, cluster->never_ban.count);
+    if (allowed == NULL || settings->never_ban == NULL)
+        return error_set(err, GW_NO_MEMORY, "compile neverBan");
+    settings->allowed = allowed;
+    while ((slot = table_next(&compile->addresses, &position)) != NULL) {
+        const struct addresses_plan *plan = slot->value;
+        if (plan->allow->count > 0)
+            allowed[settings->allowed_count++] = plan->allow;
+    }
+    return GW_OK;
+}

@@ -1,0 +1,35 @@
+/* Whether a call would be let in: what control asks for `explain`, and the proxy's own code
+ * answers (node/proxy/filters/dry_run.h). All is borrowed; texts are made in `arena`. */
+#ifndef GW_NODE_RUNTIME_CONFIG_DRY_RUN_RESULT_H
+#define GW_NODE_RUNTIME_CONFIG_DRY_RUN_RESULT_H
+
+#include "node/policy/ban_set.h"
+#include "node/runtime_config/runtime_config.h"
+
+struct dry_run_result {
+    const struct runtime_config *runtime;
+    const struct route_query *query;
+    const struct plan *plan; /* NULL: no route; becomes that which a preflight asks for */
+    const struct banned *banned; /* NULL: nobody */
+    struct slice client_ip;      /* empty: not said */
+    uint64_t wall_ms;
+    struct arena *arena;
+
+    /* The answer. */
+    bool is_preflight;
+    const struct target_service *service; /* chosen by a split's `when`; or NULL */
+    unsigned status;                      /* of the refusal */
+    struct slice reason;                  /* its word; empty: none is foreseen */
+    struct slice by;                      /* who refuses, "Policy/partners"; may be empty */
+    struct slice doubts; /* what only the call itself can show: ", if …" */
+};
+
+static inline void dry_run_result_doubt(struct dry_run_result *observation,
+                                        struct slice who, const char *does)
+{
+    observation->doubts =
+        arena_printf(observation->arena, "%.*s, if %.*s %s", SLICE_ARG(observation->doubts),
+                     SLICE_ARG(who), does);
+}
+
+#endif

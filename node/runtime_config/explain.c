@@ -1,0 +1,188 @@
+/* Tells why a call takes its route, and why the others near it do not.
+ *
+ * The winner comes from the search itself. The rest is a walk over all routes,
+ * nearest first: those that fit in host and path but fail on something else, or
+ * are outranked; then those of that host; then, when nothing was found, those of
+ * that path under other hosts. Linear, bounded by the answer's 64 lines. */
+#include "node/runtime_config/runtime_config_internal.h"
+
+#include <stdio.h>
+
+static const char *condition_words(const struct condition *miss)
+{
+    switch (miss->type) {
+    case CONDITION_PRESENT:
+        return "is missing";
+    case CONDITION_ABSENT:
+        return "is there";
+    case CONDITION_EXACT:
+        return "is not";
+    case CONDITION_PREFIX:
+        return "does not begin with";
+    default:
+        return "does not match";
+    }
+}
+
+static void skip(struct explain_route *explained, const struct router_route *route,
+                 const char *why)
+{
+    struct explain_skip *skipped = &explained->skipped[explained->skipped_count++];
+
+    skipped->route = route->name;
+    snprintf(skipped->why, sizeof skipped->why, "%s", why);
+}
+
+static void why_not(const struct router_route *route, const struct route_query *query,
+                    const struct plan *winner, char *why, size_t size)
+{
+    const struct condition *miss;
+
+    if (!conditions_hold(&route->conditions, query, &miss)) {
+        if (miss == NULL)
+            snprintf(why, size, "not on listener %.*s",
+                     SLICE_ARG(query->listener == NULL ? SLICE("(none)")
+                                                       : query->listener->name));
+        else
+            snprintf(why, size, "%s %.*s %s%s%.*s",
+                     miss >= route->conditions.headers &&
+                             miss <
+                                 route->conditions.headers + route->conditions.header_count
+                         ? "header"
+                         : "query",
+                     SLICE_ARG(miss->name), condition_words(miss),
+                     miss->text.size > 0 ? " " : "", SLICE_ARG(miss->text));
+        return;
+    }
+    if (!router_method_fits(route, query))
+        snprintf(why, size, "method %.*s is not among its methods",
+                 SLICE_ARG(query->message->method_name));
+    else
+        snprintf(why, size, "outranked by %.*s", SLICE_ARG(winner->route));
+}
+
+static void why_not_path(const struct router_route *route, char *why, size_t size)
+{
+    static const char *const words[] = {"is not", "is not below", "does not match"};
+    snprintf(why, size, "path %s %.*s", words[route->path_type], SLICE_ARG(route->path));
+}
+
+void runtime_config_explain(const struct runtime_config *runtime,
+                            const struct route_query *query,
+                            struct explain_route *ret_explained)
+{
+    const unsigned most = sizeof ret_explained->skipped / sizeof ret_explained->skipped[0];
+    char why[sizeof ret_explained->skipped[0].why];
+    uint32_t allowed;
+
+    ret_explained->plan = runtime_config_plan(runtime, query, &allowed);
+    ret_explained->skipped_count = 0;
+    if (match_state_has_failed(query->state))
+        return;
+    /* The walk tries regexes that the request never reaches, so it has its own state. */
+    struct match_state state = {0};
+    struct route_query walk = *query;
+    walk.state = &state;
+    for (int pass = 0; pass < 3; pass++) {
+        if (pass == 2 && ret_explained->plan != NULL)
+            break;
+        for (uint32_t i = 0; i < runtime->route_count; i++) {
+            const struct router_route *route = &runtime->routes[i];
+            if (ret_explained->skipped_count == most)
+                return;
+            if (ret_explained->plan != NULL &&
+                slice_equal(ret_explained->plan->route, route->name))
+                continue;
+            bool host = router_host_fits(route, query->host);
+            if (host != (pass < 2) ||
+                router_path_fits(route, query->path, &state) != (pass != 1))
+                continue;
+            if (pass == 0)
+                why_not(route, &walk, ret_explained->plan, why, sizeof why);
+            else if (pass == 1)
+                why_not_path(route, why, sizeof why);
+            else
+                snprintf(why, sizeof why, "host %.*s is not among its hosts",
+                         SLICE_ARG(query->host));
+            if (match_state_has_failed(&state))
+                return;
+            skip(ret_explained, route, why);
+        }
+    }
+}
+
+/* Why a Route takes no connections of which only a name is seen. */
+static const char *more_than_a_name(const struct router_route *route)
+{
+    if (route->plans[0].action != PLAN_PROXY)
+        return "answers by itself: there is no request to answer";
+    if (route->has_methods)
+        return "matches by methods, which are not seen";
+    if (route->conditions.header_count > 0)
+        return "matches by headers, which are not seen";
+    return route->conditions.query_count > 0 ? "matches by query, which is not seen"
+                                             : "matches by path, which is not seen";
+}
+
+static bool names_listener(const struct router_route *route,
+                           const struct route_query *query)
+{
+    const struct condition *miss;
+
+    return route->conditions.listeners != NULL &&
+           (conditions_hold(&route->conditions, query, &miss) || miss != NULL);
+}
+
+static void why_not_bytes(const struct router_route *route, const struct route_query *query,
+                          const struct plan *winner, char *why, size_t size)
+{
+    const struct condition *miss;
+
+    if (!conditions_hold(&route->conditions, query, &miss) && miss == NULL)
+        snprintf(why, size, "not on listener %.*s", SLICE_ARG(query->listener->name));
+    else if (!router_takes_bytes(route))
+        snprintf(why, size, "%s", more_than_a_name(route));
+    else if (!router_host_fits(route, query->host))
+        snprintf(why, size, "host %.*s is not among its hosts",
+                 SLICE_ARG(query->host.size == 0 ? SLICE("(none)") : query->host));
+    else
+        snprintf(why, size, "outranked by %.*s", SLICE_ARG(winner->route));
+}
+
+/* Those of the name first; of the others, when nothing was found, those that could take
+ * it. A Listener of mode tcp has no Routes, but some may think that it has. */
+void runtime_config_explain_bytes(const struct runtime_config *runtime,
+                                  const struct runtime_config_listener *listener,
+                                  struct slice name, struct explain_route *ret_explained)
+{
+    const unsigned most = sizeof ret_explained->skipped / sizeof ret_explained->skipped[0];
+    const struct http_message nothing = {.method = HTTP_METHOD_GET};
+    const struct route_query query = {
+        .listener = listener, .host = name, .path = SLICE("/"), .message = &nothing};
+    char why[sizeof ret_explained->skipped[0].why];
+
+    ret_explained->plan = listener->tcp != NULL
+                              ? listener->tcp
+                              : runtime_config_plan_of_name(runtime, listener, name);
+    ret_explained->skipped_count = 0;
+    for (int pass = 0; pass < 2; pass++)
+        for (uint32_t i = 0; i < runtime->route_count; i++) {
+            const struct router_route *route = &runtime->routes[i];
+            bool fits = listener->tcp != NULL ? names_listener(route, &query)
+                                              : router_host_fits(route, name);
+            bool is_told = pass == 0 ? fits
+                                     : !fits && listener->tcp == NULL &&
+                                           ret_explained->plan == NULL &&
+                                           router_takes_bytes(route);
+            if (!is_told || (ret_explained->plan != NULL &&
+                             slice_equal(ret_explained->plan->route, route->name)))
+                continue;
+            if (ret_explained->skipped_count == most)
+                return;
+            if (listener->tcp != NULL)
+                snprintf(why, sizeof why, "its service takes all that mode tcp brings");
+            else
+                why_not_bytes(route, &query, ret_explained->plan, why, sizeof why);
+            skip(ret_explained, route, why);
+        }
+}

@@ -1,0 +1,17 @@
+/* Lookups by name, for checking open requests against a newer snapshot. Results are
+ * borrowed from the snapshot. Any thread. */
+#ifndef GW_NODE_RUNTIME_CONFIG_LOOKUP_H
+#define GW_NODE_RUNTIME_CONFIG_LOOKUP_H
+
+#include "node/runtime_config/runtime_config.h"
+
+/* The plan of a Route on one of the snapshot's Listeners; NULL: there is no such Route. */
+const struct plan *lookup_route(const struct runtime_config *runtime,
+                                const struct runtime_config_listener *listener,
+                                struct slice route);
+const struct consumers *lookup_consumers(const struct runtime_config *runtime);
+/* One key set for each Jwks. */
+const struct key_set *lookup_key_sets(const struct runtime_config *runtime,
+                                      uint32_t *ret_count);
+
+#endif

@@ -1,0 +1,35 @@
+#include "node/runtime_config/request_method.h"
+
+#include "node/runtime_config/router.h"
+
+enum http_method request_method_of(struct slice name)
+{
+    for (unsigned i = HTTP_METHOD_OTHER + 1; i < HTTP_METHOD_COUNT; i++)
+        if (slice_equal_nocase(name, http_method_name((enum http_method)i)))
+            return (enum http_method)i;
+    return HTTP_METHOD_OTHER;
+}
+
+enum result request_method_settle(struct route_query *query, const struct plan *plan,
+                                  struct arena *arena)
+{
+    const struct http_message *message = query->message;
+
+    if (message->method != HTTP_METHOD_OTHER ||
+        (plan->guard == NULL && (plan->match == NULL || !plan->match->has_methods)))
+        return GW_OK;
+    const enum http_method method = request_method_of(message->method_name);
+    if (method == HTTP_METHOD_HEAD || method == HTTP_METHOD_CONNECT)
+        return GW_MALFORMED;
+    struct http_message *copy = arena_alloc(arena, sizeof *copy);
+    char *name = arena_string(arena, message->method_name);
+    if (copy == NULL || name == NULL)
+        return GW_NO_MEMORY;
+    for (char *at = name; *at != '\0'; at++)
+        if (*at >= 'a' && *at <= 'z')
+            *at = (char)(*at - 'a' + 'A');
+    *copy = *message;
+    copy->method_name.data = name;
+    query->message = copy;
+    return GW_OK;
+}

@@ -1,0 +1,569 @@
+/* What a worker serves from: one revision of the configuration, compiled.
+ *
+ * Never changes once published, so any thread may read it. Made on the pool
+ * from a catalog by runtime_config_compile, shared by an atomic count between
+ * publisher and workers, pinned per exchange by a plain count of the worker.
+ * Everything inside is allocated in the snapshot's arena; lookups search
+ * nothing linearly: host by hash (exact, then wildcard suffix by label), path
+ * by radix tree (exact, longest prefix), regexes in order of precedence, then
+ * method, header and query matches among the routes of that path.
+ * Precedence: priority, host, path, method, number of matches. */
+#ifndef GW_NODE_RUNTIME_CONFIG_RUNTIME_CONFIG_H
+#define GW_NODE_RUNTIME_CONFIG_RUNTIME_CONFIG_H
+
+#include "base/arena.h"
+#include "http/message.h"
+#include "model/catalog/catalog.h"
+#include "model/formats/units.h"
+#include "node/balance/balance.h"
+#include "node/balance/bulkhead.h"
+#include "node/balance/concurrency.h"
+#include "node/health_state/health_state.h"
+#include "node/policy/cidr_set.h"
+#include "node/policy/policy.h"
+#include "node/runtime_config/discovered.h"
+#include "node/runtime_config/match_state.h"
+#include "resilience/breaker/breaker.h"
+
+struct runtime_config;
+/* Of net/, which this folder does not know: made and let go of by what compile_options
+ * passes in. */
+struct tls_server;
+struct tls_upstream;
+
+/* One address of a service. Workers keep their own live state (idle
+ * connections, in-flight, EWMA) under `key`; it outlives snapshots. */
+struct target_endpoint {
+    struct slice key;  /* "service/address:port" */
+    struct slice name; /* as configured; of DNS: "address:port" */
+    struct slice dns;  /* the name that it was found by; empty: configured */
+    struct slice host; /* to resolve or parse */
+    uint16_t port;
+    struct slice region, zone;
+    const struct pair *labels; /* of DNS: none */
+    size_t label_count;
+    unsigned weight;                  /* 0: no new requests */
+    struct health_slot *health_state; /* borrowed from the snapshot's reference */
+    bool is_home; /* of this node's region, or else of the nearest: panic is judged on these
+                   */
+    uint32_t index; /* within the service */
+    uint64_t id;    /* of the key, the same on every node */
+};
+
+/* What health goes by. Services that are watched alike share one. */
+struct target_watch {
+    struct breaker_rules rules;      /* but for the revision, which is the Service's */
+    uint32_t panic_below;            /* share of endpoints available, in 1/10,000 */
+    uint32_t request_ms;             /* a request may take, as a probe */
+    enum health_type type;           /* never auto */
+    struct slice path, host, method; /* host empty: the endpoint's */
+    uint16_t port;                   /* 0: the endpoint's */
+    const uint16_t *expect;          /* see status_matches */
+    uint32_t expect_count;
+    uint32_t interval_ms, timeout_ms, fall, rise, probers;
+    bool is_interval_set, is_timeout_set; /* by the user */
+};
+
+/* A name that a Service finds endpoints by. */
+struct target_name {
+    struct slice name;
+    uint16_t port; /* unless SRV records say */
+    bool is_srv;
+};
+
+struct target_service {
+    struct slice name;
+    const struct target_endpoint *endpoints;
+    uint32_t endpoint_count;
+    struct health_slot *health_state; /* borrowed from the snapshot's reference */
+    struct conditions failures;       /* what its breaker counts as one */
+    bool ejects_on_5xx; /* a 5xx that is not in `failures` still counts for its endpoint */
+    bool is_auth_service;   /* some Route sends its auth.forward requests to it */
+    uint32_t route_count;   /* Routes and TCP Listeners that send requests to it */
+    uint8_t panic;          /* enum panic_mode */
+    bool is_panic_set;      /* the user has configured `panic` */
+    bool is_strictly_local; /* `locality: strict` */
+    bool detects_hangs;     /* see node/proxy/attempt/hang.h */
+    uint32_t home_count;    /* endpoints with `is_home` */
+    uint32_t connect_timeout_ms, idle_ms;
+    uint32_t h2_stream_window;    /* the largest; 0: the initial one */
+    uint32_t connect_failover_ms; /* shorter, if another endpoint can be tried; 0: none */
+    uint8_t protocol;             /* enum service_protocol */
+    uint32_t drain_ms;  /* for what is under way at removed or drained endpoints */
+    uint8_t introduces; /* enum proxy_header_versions; 0: connections say nothing first */
+    uint32_t pool_requests;            /* per connection; 0: unlimited */
+    uint32_t retry_ratio, retry_floor; /* retry budget */
+    bool is_retry_floor_per_worker;    /* the floor is not configured */
+    bool throttles_retries;            /* no field of the budget is configured */
+    uint8_t balance;                   /* enum balance of the schema */
+    struct balance_set balance_set;    /* for balance_pick; indices as endpoints */
+    uint8_t hash_by;                   /* enum hash_by; for hash */
+    struct slice hash_name;            /* of the header or cookie */
+    uint32_t hash_bound;               /* in 1/10,000 of the average load */
+    struct slice sticky_cookie;        /* its name; empty: none */
+    struct slice sticky_other_cookie;  /* read if that one is absent (compile_sticky.c) */
+    uint64_t sticky_ttl_s;             /* 0: of the browser's session */
+    bool sticky_secure;
+    bool buffers_requests;
+    uint32_t slow_for_ms, slow_from;       /* slow start; share in 1/10,000 */
+    uint32_t spill;                        /* see spill.h */
+    struct bulkhead_limits bulkhead;       /* of the node */
+    struct concurrency_limits concurrency; /* likewise */
+    uint32_t ewma_decay_ms;
+    uint32_t endpoint_in_flight; /* per endpoint and node; 0: unlimited */
+    uint32_t pool_connections;   /* per endpoint and node; 0: unlimited */
+    struct tls_upstream *tls;    /* how it is called; NULL: in plain text */
+    struct tls_upstream
+        *check_tls; /* for checks by https of one that has no `tls`; or NULL */
+    const struct target_watch *watch;
+    uint64_t revision; /* of its last change */
+    uint32_t number;   /* dense 0..n-1 within the snapshot */
+    uint32_t name_count;
+    const struct target_name *names;
+    /* The same Service without other regions, if it is the fallback or the mirror of a
+     * strict one (compile_locality.c); else NULL. */
+    const struct target_service *in_region;
+};
+
+/* By "address:port", as verdicts name it, one after the other. NULL: none, or no service.
+ */
+const struct target_endpoint *runtime_config_endpoint(const struct target_service *service,
+                                                      struct slice address);
+
+enum plan_action { PLAN_PROXY, PLAN_RESPOND, PLAN_REDIRECT };
+
+struct plan_split {
+    const struct target_service *service;
+    struct health_slot *health_state; /* see plan_route_health_state() */
+    uint32_t weight;
+    struct slice when_header, when_cookie, when_exact; /* empty: by weight */
+    bool when_present; /* being there is enough: when_exact does not count */
+};
+
+struct plan;
+struct router_route;
+
+struct plan_maintenance {
+    const struct cidr_set *allow; /* who pass all the same */
+    uint64_t retry_after_s;
+};
+
+struct plan_fallback {
+    const struct target_service *service; /* or */
+    const struct plan *respond;           /* status, headers and body of an answer */
+    struct health_slot *health_state;     /* see plan_route_health_state() */
+};
+
+/* Who may call; both parts NULL or empty: not there at all. */
+struct plan_guard {
+    const struct auth_plan *auth; /* NULL: anybody */
+    const struct authorize_plan *authorize;
+    uint32_t authorize_count;
+};
+
+/* What to do with a call: the route and its effective policy. */
+struct plan {
+    struct slice route;        /* name */
+    uint64_t revision;         /* of the snapshot */
+    struct slice path_pattern; /* what it matches: "/api/...", as traces tell it */
+    enum plan_action action;
+    const struct target_service *only; /* where there is no split: spares a look at them */
+    struct health_slot *only_health_state; /* see plan_route_health_state() */
+    const struct plan_split *splits;       /* one, with weight 1, for `service` */
+    uint32_t split_count, weight_total;
+    uint8_t split_by;                /* enum split_by of the schema */
+    struct bulkhead_limits bulkhead; /* of the node */
+    /* rewrite */
+    const struct template *rewrite_host;
+    bool has_prefix_rewrite;
+    bool rewrites_location;
+    struct slice matched_prefix, rewrite_prefix;
+    struct slice stripped_prefix;           /* for X-Forwarded-Prefix; empty: none */
+    const struct path_regex *rewrite_regex; /* regex + path template */
+    const struct pattern *match_regex;      /* of the path match, for ${capture.N} */
+    /* respond and redirect */
+    uint16_t status;
+    uint16_t https_port;  /* of a Listener's HTTPS redirect; 0: another kind of plan */
+    uint8_t body_quoting; /* enum body_quoting */
+    struct slice body;
+    const struct template *body_template; /* instead of `body`; NULL: it has no variables */
+    const struct template *redirect_location;
+    const struct header_change *respond_headers;
+    uint32_t respond_header_count;
+    const struct plan_maintenance *maintenance; /* NULL: open */
+    const struct plan_fallback *fallback;       /* NULL: none */
+    const struct target_service *mirror;        /* NULL: none */
+    uint32_t mirror_share;                      /* of requests, in 1/10,000 */
+    /* policy */
+    uint32_t timeout_ms; /* whole request; 0: none */
+    uint32_t idle_ms;
+    struct progress_plan progress;
+    uint64_t body_bytes;    /* 0: unlimited */
+    uint8_t tier;           /* of importance, see policy.h */
+    uint8_t secret_headers; /* enum secret_headers */
+    struct retry_plan retry;
+    const struct header_change *request_headers, *response_headers;
+    uint32_t request_header_count, response_header_count;
+    const struct addresses_plan *const *addresses; /* from where it may come */
+    uint32_t addresses_count;
+    uint64_t route_stat; /* its number where it is watched for anomalies; 0: it is not */
+    const struct anomaly_plan *anomaly; /* with a pulse */
+    const struct ban_plan *bans;        /* who fails too often is shut out */
+    uint32_t ban_count;
+    const struct plan_guard *guard;       /* NULL: all may pass */
+    const struct hedge_plan *hedge;       /* NULL: none */
+    const struct cors_plan *cors;         /* NULL: none */
+    const struct compress_plan *compress; /* NULL: none */
+    const struct rate_limit_plan *rate_limits;
+    uint32_t rate_limit_count;
+    const struct in_flight_plan *in_flight;
+    uint32_t in_flight_count;
+    const struct slice *upgrades; /* tokens that may become a tunnel */
+    uint32_t upgrade_count;
+    uint32_t log_sample;   /* in 1/10,000; GW_ABSENT_SHARE: as the Cluster says */
+    uint32_t trace_sample; /* the same */
+    uint32_t number;       /* dense 0..n-1 within the snapshot: for metrics cells */
+    const struct router_route *match; /* NULL: the plan belongs to no Route */
+    /* Those of `addresses` whose `allow` exempts a client from bans. */
+    const struct addresses_plan *const *ban_exemptions;
+    uint32_t ban_exemption_count;
+    bool any_upgrade; /* of those that get here: another gateway has looked at them */
+};
+
+struct health_slot *plan_find_route_health_state(const struct plan *plan,
+                                                 const struct target_service *service);
+/* The slot of the breaker for this route's requests to `service`, borrowed from the
+ * snapshot. NULL if no other Route uses the Service: its own breaker is as narrow. */
+static inline struct health_slot *
+plan_route_health_state(const struct plan *plan, const struct target_service *service)
+{
+    return plan->only == service ? plan->only_health_state
+                                 : plan_find_route_health_state(plan, service);
+}
+/* The same by the Route's name. Also NULL if there is no such Route or `service` is NULL.
+ */
+struct health_slot *runtime_config_route_health_state(const struct runtime_config *runtime,
+                                                      const struct target_service *service,
+                                                      struct slice route);
+
+/* A Listener as this node runs it. */
+struct runtime_config_rate {
+    uint64_t count, per_ms; /* per_ms 0: none */
+};
+
+struct router;
+
+struct runtime_config_listener {
+    struct slice name;
+    uint8_t mode;  /* enum listener_mode */
+    char bind[80]; /* after the node's override */
+    uint64_t header_bytes, header_count, target_bytes, body_bytes;
+    uint32_t header_timeout_ms, idle_ms, write_stall_ms, drain_ms;
+    uint32_t body_grace_ms, linger_ms;
+    uint32_t half_close_ms;         /* 0: unlimited */
+    uint64_t connections;           /* 0: unlimited */
+    uint64_t body_rate;             /* least bytes per second; 0: none */
+    uint64_t address_connections;   /* per client; 0: unlimited */
+    struct rate address_handshakes; /* the same; count 0: unlimited */
+    const struct cidr_set *trusted_proxies;
+    unsigned
+        proxy_versions; /* of the PROXY protocol: enum proxy_header_versions; 0: none */
+    bool forwarded_x, forwarded_rfc7239;
+    bool normalizes_paths;                /* paths: normalize */
+    const struct plan *tcp;               /* of mode tcp: where its bytes go; NULL: http */
+    const struct router *https_redirects; /* NULL: none */
+    bool is_relay; /* its clients are gateways of the cluster: see peer_relay_in.h */
+    bool speaks_http1, speaks_http2;
+    uint32_t h2_streams;
+    uint64_t h2_stream_window, h2_connection_window;
+    struct runtime_config_rate h2_resets, h2_control_frames;
+    bool h2_windows_grow;      /* streamWindow is not set */
+    bool h2_counts_all_resets; /* resets is set */
+    struct tls_server *tls;    /* NULL: plain text, or failed */
+    struct slice failure;      /* why it cannot be served, though others are; else empty */
+    uint32_t number;           /* of this snapshot: its place */
+};
+
+/* How gateways relay calls to each other (node/proxy/attempt/peer_relay_out.h,
+ * peer_relay_in.h). */
+#define RUNTIME_CONFIG_RELAY "_relay" /* no name of a resource */
+
+/* Another node, as compile_options give it. */
+struct relay_gateway {
+    uint64_t id;
+    struct slice name, region, address; /* address: "host:port" of its peer port */
+};
+
+struct runtime_config_relay {
+    struct target_service service; /* its endpoints are the other nodes' gateways */
+    const unsigned *regions;       /* of each: its number on the board, or RELAY_HERE */
+    const uint64_t
+        *node_ids; /* whose calls are taken: who was removed has a certificate yet */
+    size_t node_count;
+    struct health_slot *self; /* how busy this node is; the endpoints' are the others' */
+    struct runtime_config_listener listener; /* for those that relay to this one */
+    struct plan plan;                        /* of what they relay */
+    uint32_t spare; /* what it may take of the room that is left, in 1/10,000 */
+};
+#define RELAY_HERE UINT32_MAX /* this node's own region */
+
+/* What routing looks at. Path is normalised (request_path.h), host lower-case without port
+ * (IPv6 with its brackets), query without '?'. `listener` NULL: none of them. */
+struct route_query {
+    const struct runtime_config_listener *listener;
+    struct slice host, path, query;
+    struct slice sent_path; /* the bytes to forward; data NULL: `path`, an ordinary one */
+    const struct http_message *message; /* method and headers */
+    const struct http_message
+        *shown; /* before credentials were taken off; NULL: none were */
+    /* A trusted proxy received the request over HTTPS, so a redirect would loop. Set only
+     * on Listeners that have httpsRedirects. */
+    bool is_forwarded_https;
+    struct match_state *state; /* written by routing and rewrites; may be NULL */
+};
+
+/* The host name for a URL. HTTP/1.0 without Host gets the address that it connected to. */
+struct slice route_query_url_host(const struct route_query *query);
+
+/* Returns the Location of a plan with `https_port`. Its data is NULL if the request has no
+ * host or the arena is full. */
+struct slice plan_https_location(const struct plan *plan, const struct route_query *query,
+                                 struct arena *arena);
+
+/* For policies that go by a header: one that ends here, as an API key does, counts too. */
+static inline const struct http_header *route_query_header(const struct route_query *query,
+                                                           struct slice name)
+{
+    const struct http_header *header = message_find(query->message, name, NULL);
+
+    return header != NULL || query->shown == NULL ? header
+                                                  : message_find(query->shown, name, NULL);
+}
+
+/* How TLS is made of the configuration: reads files, unseals keys; pool thread. Whoever
+ * passes none (tests, simulated time) gets listeners that fail and services that are
+ * called in plain text. */
+struct compile_tls {
+    void *owner;
+    /* GW_OK, or a sentence why this listener cannot be served. */
+    enum result (*serve)(void *owner, const struct catalog *catalog,
+                         const struct resource *listener, struct tls_server **ret_serve,
+                         struct error *err);
+    /* `service` with the Cluster's defaults. What fails is told when it is called. */
+    enum result (*dial)(void *owner, const struct catalog *catalog, struct slice name,
+                        const struct service_spec *service, struct tls_upstream **ret_dial,
+                        struct error *err);
+    /* Both ends of connections between gateways; false: there are none to be had. */
+    bool (*relay)(void *owner, struct tls_server **ret_serve,
+                  struct tls_upstream **ret_dial);
+    void (*unserve)(struct tls_server *serve); /* any thread; NULL is fine */
+    void (*undial)(struct tls_upstream *dial);
+};
+
+/* The keys of a Jwks that are fetched. Whoever passes none has none. */
+struct compile_keys {
+    void *owner;
+    /* A reference for the caller, and who is told where a token's key is not known (NULL:
+     * nobody). GW_OK, or a sentence why there are none: then no token is good. */
+    enum result (*get)(void *owner, const struct resource *resource, struct jwks **ret_jwks,
+                       struct key_demand **ret_wanted, struct error *err);
+};
+
+/* The node's own files and what is sealed. Whoever passes none has none. */
+struct compile_files {
+    void *owner;
+    /* The content, in the arena or one that was given for the same snapshot before. */
+    enum result (*read)(void *owner, struct slice path, struct arena *arena,
+                        struct slice *ret_content, struct error *err);
+    /* What the field at `path` holds, for no client's eyes. Valid until the next call. */
+    enum result (*open)(void *owner, const struct resource *resource, const char *path,
+                        const struct blob *blob, struct slice *ret_content,
+                        struct error *err);
+};
+
+struct compile_options {
+    uint64_t revision;
+    struct slice node_name, node_region, node_zone;
+    bool is_witness;   /* opens no listener, whatever the catalog says */
+    uint64_t alone_ms; /* without a quorum: see consumers_build */
+    struct health_state *health_state;
+    const struct discovered *discovered; /* by DNS; NULL: nothing. Borrowed */
+    const struct bind_override {
+        struct slice listener, bind;
+    } * overrides;
+    size_t override_count;
+    const struct compile_tls *tls;        /* outlives all snapshots; may be NULL */
+    const struct compile_keys *keys;      /* may be NULL; `wanted` outlives all snapshots */
+    const struct compile_files *files;    /* may be NULL */
+    const struct relay_gateway *gateways; /* the other nodes, but witnesses */
+    size_t gateway_count;
+    /* Called once the last reference is gone, on whatever thread that was; it must see
+     * to runtime_config_dispose being called on a thread that may take its time (it frees
+     * megabytes, and takes the board's lock). NULL: disposed of there and then. */
+    void (*on_unused)(void *context, struct runtime_config *runtime);
+    void *context;
+};
+
+struct access_names {
+    const struct slice *items;
+    uint32_t count;
+};
+
+/* Region.quotaShare */
+struct runtime_config_share {
+    struct slice region;
+    uint32_t parts;
+};
+
+/* Settings of the Cluster object that the data side and health follow. */
+struct runtime_config_settings {
+    struct rate vote_rate, verdict_rate; /* Cluster.verdicts.nodeRate, .rate */
+    uint32_t verdict_burst;
+    struct quota_leases quota_leases;
+    const struct runtime_config_share *quota_shares; /* of the regions that have one */
+    uint32_t quota_share_count;
+    bool has_calendar_quotas;
+    bool reason_header;
+    bool endpoint_label;             /* in metrics */
+    size_t max_series;               /* of metrics */
+    uint32_t buffer_memory;          /* of the node's memory, in 1/10,000 */
+    uint32_t keep_alive_off, reject; /* the same */
+    uint32_t loop_lag_ms;
+    bool access_log, access_log_json;
+    bool access_log_by_route;                      /* some route has a sample of its own */
+    uint32_t access_log_sample, access_log_errors; /* hundredths of a percent */
+    struct slice access_log_file;                  /* empty: standard output */
+    bool traces;                                   /* a collector is named */
+    bool trace_honours;              /* whoever calls may say which trace it is */
+    uint32_t trace_sample;           /* in 1/10,000 */
+    struct access_names log_headers; /* logged as well */
+    struct access_names log_hidden_query, log_hidden_headers, log_hidden_cookies;
+    /* Headers that say who calls, besides those known by id: of no client, on any route. In
+     * lower case; bit n of identity_sizes: one of n bytes, n % 64. */
+    struct access_names identity_headers;
+    uint64_t identity_sizes;
+    bool watches_routes;                   /* some, for anomalies */
+    const struct cidr_set *never_ban;      /* wins over bans */
+    const struct cidr_set *const *allowed; /* by some addresses section: there bans end */
+    uint32_t allowed_count;
+};
+
+/* Pool thread; 10,000 routes take some 100 ms. The catalog has passed catalog_check; what
+ * still cannot be compiled (a regex) is an error and the old snapshot stays. */
+enum result runtime_config_compile(const struct catalog *catalog,
+                                   const struct compile_options *options,
+                                   struct runtime_config **ret_snapshot, struct error *err);
+/* Any thread. NULL is fine. */
+struct runtime_config *runtime_config_ref(struct runtime_config *runtime);
+void runtime_config_unref(struct runtime_config *runtime);
+/* Frees at once: only for who was called by on_unused. */
+void runtime_config_dispose(struct runtime_config *runtime);
+
+uint64_t runtime_config_revision(const struct runtime_config *runtime);
+uint32_t runtime_config_plan_count(const struct runtime_config *runtime);
+const struct plan *runtime_config_plan_at(const struct runtime_config *runtime,
+                                          uint32_t number);
+uint32_t runtime_config_listener_count(const struct runtime_config *runtime);
+const struct runtime_config_listener *
+runtime_config_listener_at(const struct runtime_config *runtime, uint32_t number);
+const struct runtime_config_listener *
+runtime_config_listener_named(const struct runtime_config *runtime, struct slice name);
+const struct target_service *runtime_config_service(const struct runtime_config *runtime,
+                                                    struct slice name);
+uint32_t runtime_config_service_count(const struct runtime_config *runtime);
+const struct target_service *runtime_config_service_at(const struct runtime_config *runtime,
+                                                       uint32_t number);
+struct health_state *runtime_config_health_state(const struct runtime_config *runtime);
+/* NULL: nothing is relayed, neither way. */
+const struct runtime_config_relay *
+runtime_config_relay(const struct runtime_config *runtime);
+/* How the way out of this node's region is watched (resilience/breaker/egress_breaker.h).
+ */
+const struct breaker_rules *runtime_config_path_rules(const struct runtime_config *runtime);
+/* Some rateLimit is counted by all nodes together. */
+bool runtime_config_shares_rates(const struct runtime_config *runtime);
+struct slice runtime_config_node_name(const struct runtime_config *runtime);
+struct slice runtime_config_node_region(const struct runtime_config *runtime);
+struct slice runtime_config_node_zone(const struct runtime_config *runtime);
+const struct runtime_config_settings *
+runtime_config_settings(const struct runtime_config *runtime);
+/* What was compiled but will not do as it says, for the log: "Route/hello: …". */
+uint32_t runtime_config_warning_count(const struct runtime_config *runtime);
+struct slice runtime_config_warning_at(const struct runtime_config *runtime,
+                                       uint32_t number);
+
+/* A hint: a call to this host is about to be routed; memory is fetched meanwhile. */
+void runtime_config_expect(const struct runtime_config *runtime, struct slice host);
+
+/* Returns the plan of a call, or NULL: no_route (or method_not_allowed when *ret_allowed !=
+ * 0: bits of the methods that would have matched). Borrowed: valid while pinned. */
+const struct plan *runtime_config_plan(const struct runtime_config *runtime,
+                                       const struct route_query *query,
+                                       uint32_t *ret_allowed);
+
+static inline struct slice route_query_sent_path(const struct route_query *query)
+{
+    return query->sent_path.data != NULL ? query->sent_path : query->path;
+}
+
+/* The plan of a connection of TLS that a Listener of mode tls-passthrough hands on, by the
+ * name it asks for, in lower case; empty: none, which only Routes without hosts take. Such
+ * Routes match by hosts and listeners alone, see router_takes_bytes. NULL: none. */
+const struct plan *
+runtime_config_plan_of_name(const struct runtime_config *runtime,
+                            const struct runtime_config_listener *listener,
+                            struct slice name);
+
+/* Expands a template at request time into the arena: ${region} ${node} ${request.id}
+ * ${client.ip} … */
+struct template_vars {
+    const struct runtime_config *runtime;
+    const struct plan *plan;
+    const struct route_query *query;
+    struct slice request_id, client_ip, scheme, service;
+    struct slice cert_subject; /* of the client's certificate */
+    struct slice consumer; /* who calls (principal.h); empty: his address stands for him */
+    const struct jwt *jwt; /* his token; NULL: none */
+    struct slice captures[10];
+    unsigned capture_count;
+};
+struct slice template_expand(const struct template *template,
+                             const struct template_vars *vars, struct arena *arena);
+/* How values stand in a body, by its content-type, so that a client cannot write markup. */
+enum body_quoting { BODY_UNTYPED, BODY_MARKUP, BODY_JSON, BODY_PLAIN };
+/* The body of a plan that has a `body_template`, in the arena. data NULL: out of memory. */
+struct slice plan_body(const struct plan *plan, const struct template_vars *vars,
+                       struct arena *arena);
+/* Where a redirect leads. */
+struct slice plan_redirect_location(const struct plan *plan,
+                                    const struct template_vars *vars, struct arena *arena);
+/* What `rewrite.host` becomes; data NULL: no host, by what the client said. */
+struct slice plan_rewrite_host(const struct plan *plan, const struct template_vars *vars,
+                               struct arena *arena);
+/* Returns the target for the upstream: the path and query of vars->query, after `rewrite`.
+ * Without a rewrite it borrows from the request. A rewrite by regex sets the captures. The
+ * data is NULL if the client's values make no valid target, or when out of memory. */
+struct slice plan_rewrite_target(const struct plan *plan, struct template_vars *vars,
+                                 struct arena *arena);
+
+/* Explain: the same search, told. Skipped: the other routes that come near, each with
+ * why it is not the one. Walks all routes: for the admin API. */
+struct explain_skip {
+    struct slice route;
+    char why[96];
+};
+struct explain_route {
+    const struct plan *plan; /* or NULL */
+    struct explain_skip skipped[64];
+    unsigned skipped_count;
+};
+void runtime_config_explain(const struct runtime_config *runtime,
+                            const struct route_query *query,
+                            struct explain_route *ret_explained);
+/* The same of a connection to a Listener that relays bytes; `name`: the one asked for by
+ * TLS, which only mode tls-passthrough looks at. */
+void runtime_config_explain_bytes(const struct runtime_config *runtime,
+                                  const struct runtime_config_listener *listener,
+                                  struct slice name, struct explain_route *ret_explained);
+
+#endif

@@ -1,0 +1,146 @@
+/* Inside a snapshot: shared by what compiles it and what reads it. */
+#ifndef GW_NODE_RUNTIME_CONFIG_RUNTIME_CONFIG_INTERNAL_H
+#define GW_NODE_RUNTIME_CONFIG_RUNTIME_CONFIG_INTERNAL_H
+
+#include "node/runtime_config/router.h"
+#include "node/runtime_config/runtime_config.h"
+#include "node/runtime_config/unreadable.h"
+
+#include <stdatomic.h>
+
+#define WARNINGS_MAX_KEPT 100u
+
+struct path_regex {
+    const struct pattern *pattern; /* NULL: any path */
+    const struct template *path;
+};
+
+struct runtime_config {
+    atomic_uint references;
+    struct arena arena; /* owns all below, but for patterns and the board's slots */
+    uint64_t revision;
+    struct slice node_name, node_region, node_zone;
+    struct runtime_config_settings settings;
+
+    struct target_service *services; /* by name */
+    uint32_t service_count;
+    struct runtime_config_listener *listeners; /* by name */
+    uint32_t listener_count;
+    /* Listeners with the same policies share the plans of a route; the last class
+     * is that of a call without a listener. */
+    uint32_t *listener_classes; /* by number */
+    uint32_t class_count;
+    struct router_route *routes; /* by name */
+    uint32_t route_count;
+    struct plan *plans; /* route by route, one for each class; then those of listeners */
+    uint32_t plan_count;
+    struct router *router;
+    const struct route_terms *route_terms; /* of each route */
+    /* The routes with reserved characters decoded. NULL: none has an escaped one. */
+    const struct router_route *decoded_routes;
+    struct router *decoded_router;
+    struct router *names; /* of those for tls-passthrough; NULL: no such Listener */
+
+    struct breaker_rules path_rules;
+    bool shares_rates;
+    struct runtime_config_relay *relay; /* NULL: none */
+    struct health_state *health_state;  /* borrowed; outlives all snapshots */
+    struct health_slot **slots;
+    size_t slot_count, slot_capacity;
+    struct pattern **patterns; /* owned */
+    size_t pattern_count, pattern_capacity;
+    struct slice *warnings;
+    size_t warning_count, warning_capacity;
+    struct unreadable unreadable[UNREADABLE_MAX];
+    uint32_t unreadable_count;
+
+    const struct consumers *consumers;
+    struct key_set *key_sets; /* by name, each with a reference to its keys */
+    uint32_t key_set_count;
+
+    const struct compile_tls *tls; /* borrowed; outlives all snapshots */
+    void (*on_unused)(void *context, struct runtime_config *runtime);
+    void *context;
+};
+
+/* What a compile carries along. */
+struct compile {
+    struct runtime_config *runtime;
+    const struct catalog *catalog;
+    const struct compile_options *options;
+    const struct resource **class_listeners; /* one of each class; NULL: none */
+    struct arena scratch;
+    const struct consumers *consumers; /* NULL: no Policy asks who calls */
+    struct table addresses;            /* addresses sections so far, by name */
+    struct table secrets;              /* secret headers that were opened so far */
+    struct slice subject;              /* "Route/hello", for warnings */
+    const struct target_watch *watch;  /* of the Service before */
+};
+
+void compile_warn(struct compile *compile, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* compile_secret.c: the hook `secret_header` of struct policy_compile. */
+bool compile_secret_header(void *context, const struct resource *resource, bool is_added,
+                           const struct pair *pair, const struct template **ret_value);
+/* A pattern that the snapshot owns. */
+enum result compile_pattern(struct compile *compile, struct slice text,
+                            const struct pattern **ret_pattern, struct error *err);
+/* The same for a regex that is matched against the normal form of paths. */
+enum result compile_path_pattern(struct compile *compile, struct slice text,
+                                 const struct pattern **ret_pattern, struct error *err);
+struct bulkhead_limits compile_bulkhead(const struct bulkhead_spec *spec);
+/* compile_dns.c: one as configured, or as though; `dns` is the name it was found by. */
+struct compile_endpoint {
+    struct endpoint_spec spec;
+    struct slice dns;
+    uint8_t tier; /* see discovered.h */
+};
+/* In the scratch arena. NULL: out of memory. */
+struct compile_endpoint *compile_endpoints(struct compile *compile,
+                                           const struct service_spec *spec,
+                                           size_t *ret_count);
+/* What it asks DNS for. False: out of memory. */
+bool compile_dns_names(struct compile *compile, const struct service_spec *spec,
+                       struct target_service *service);
+/* compile_health.c; its endpoints are compiled. False: out of memory. */
+bool compile_watch(struct compile *compile, const struct service_spec *spec,
+                   uint64_t revision, struct target_service *service);
+/* compile_quotas.c; false: out of memory. */
+bool compile_quotas(struct compile *compile);
+/* compile_auth.c */
+enum result compile_spared(struct compile *compile, struct error *err);
+enum result compile_consumers(struct compile *compile, struct error *err);
+enum result compile_key_sets(struct compile *compile, struct error *err);
+/* As `open` of compile_files; `context` is the compile. */
+enum result compile_open(void *context, const struct resource *resource, const char *path,
+                         const struct blob *blob, struct slice *ret_content,
+                         struct error *err);
+bool compile_note(void *context, enum policy_note note, struct slice name);
+enum result compile_guard(struct compile *compile, const struct policy_set *set,
+                          struct plan *plan, struct error *err);
+/* A slot of the board that the snapshot holds. */
+enum result compile_slot(struct compile *compile, struct slice key,
+                         struct health_slot **ret_slot, struct error *err);
+/* route_keys.c: after the plans of Routes and Listeners. */
+enum result compile_route_keys(struct compile *compile, struct error *err);
+/* compile_locality.c: after route_keys.c. */
+enum result compile_locality(struct compile *compile, struct error *err);
+/* Whether an endpoint of `region` counts as one of this node's region. */
+bool compile_is_in_region(const struct compile *compile, struct slice region);
+/* compile_relay.c: after services and routes. */
+enum result compile_relay(struct compile *compile, struct error *err);
+/* By place in the catalog's lists. */
+enum result compile_services(struct compile *compile, struct error *err);
+enum result compile_listeners(struct compile *compile, struct error *err);
+enum result compile_routes(struct compile *compile, struct error *err);
+/* Copies the hosts of `match` into `route`, in the form that requests have them. */
+enum result compile_hosts(struct compile *compile, const struct route_match *match,
+                          struct router_route *route, struct error *err);
+/* The plan of a route for one class of listeners, whose policies are added. */
+enum result compile_plan(struct compile *compile, const struct resource *resource,
+                         const struct router_route *route, struct plan *ret_plan,
+                         struct error *err);
+/* Called once all services are compiled (compile_sticky.c). */
+enum result compile_sticky_cookies(struct runtime_config *runtime, struct error *err);
+
+#endif

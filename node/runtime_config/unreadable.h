@@ -1,0 +1,26 @@
+/* Response bodies and secret headers that this node could not read when it compiled a
+ * snapshot. Their routes fail, and `doctor` reports why. */
+#ifndef GW_NODE_RUNTIME_CONFIG_UNREADABLE_H
+#define GW_NODE_RUNTIME_CONFIG_UNREADABLE_H
+
+#include "base/slice.h"
+
+#define UNREADABLE_MAX 16 /* listed per snapshot; the log has more */
+
+struct compile;
+struct runtime_config;
+
+struct unreadable {
+    struct slice object; /* "Route/shop" */
+    struct slice cause;  /* begins with the field */
+    bool is_secret;
+};
+
+/* Records and logs it for the compile's subject. */
+void unreadable_note(struct compile *compile, bool is_secret, const char *field,
+                     const char *cause);
+/* Borrowed from the snapshot. NULL after the last. */
+const struct unreadable *unreadable_at(const struct runtime_config *runtime,
+                                       uint32_t index);
+
+#endif

@@ -1,0 +1,79 @@
+/* What the rooms of the responder share. Its thread only, but for the mailbox and the
+ * counts. */
+#ifndef GW_NODE_STEER_RESPONDER_INTERNAL_H
+#define GW_NODE_STEER_RESPONDER_INTERNAL_H
+
+#include "base/list.h"
+#include "net/socket/listener.h"
+#include "net/socket/mailbox.h"
+#include "net/stream/stream.h"
+#include "node/steer/responder.h"
+#include "node/steer/rrl.h"
+
+#include <netinet/in.h>
+#include <sys/socket.h>
+
+/* Connections of a kind at a time: above that the oldest goes. */
+#define TCP_SERVER_MAX 128
+
+struct tcp_server { /* of one port */
+    struct responder *responder;
+    struct listener listener;
+    struct list_link all; /* struct visitor: who has waited longest first */
+    unsigned count;
+    uint64_t patience_ms;
+    bool is_agent;
+};
+
+/* Datagrams read at once. */
+#define LETTERS 32
+struct letter {
+    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct in6_pktinfo))];
+    struct sockaddr_storage from;
+    char data[DNS_QUERY_BYTES_MAX + 1]; /* one byte more tells that there was more */
+};
+struct letters {
+    struct letter items[LETTERS];
+    struct iovec parts[LETTERS];
+    struct mmsghdr heads[LETTERS];
+};
+
+struct responder {
+    uv_thread_t thread;
+    uv_loop_t loop;
+    struct mailbox inbox;
+    uv_timer_t timer;
+    struct tcp_server dns, agents;
+    uv_poll_t udp_server;
+    int udp_server_fd; /* -1: none */
+    struct rrl rrl;
+    struct rng rng;
+    struct steer_config *steer_config; /* owned; NULL: not yet */
+    struct chart chart;
+    char line[RESPONDER_LINE + 1];
+    uint8_t reply[2 + ZONE_REPLY_BYTES]; /* the size goes before it, by TCP */
+    struct letters letters;
+    struct responder_counts counts;
+};
+
+static inline void responder_count(_Atomic uint64_t *counter)
+{
+    atomic_store_explicit(counter, atomic_load_explicit(counter, memory_order_relaxed) + 1,
+                          memory_order_relaxed);
+}
+
+/* responder.c: the reply's size; it stands behind the two bytes for it. */
+size_t responder_answer(struct responder *responder, const struct zone_call *call);
+
+/* udp.c. Takes `fd`. */
+enum result udp_server_open(struct responder *responder, int fd, struct error *err);
+void udp_server_close(struct responder *responder);
+
+/* tcp.c. Takes `fd`. */
+enum result tcp_server_open(struct tcp_server *tcp_server, struct responder *responder,
+                            int fd, struct error *err);
+/* Whose patience is over. */
+void tcp_server_tick(struct tcp_server *tcp_server, uint64_t now_ms);
+void tcp_server_close(struct tcp_server *tcp_server);
+
+#endif

@@ -1,0 +1,93 @@
+/* What arbiter.c, which hears and hands out, shares with arbiter_eval.c, which weighs one
+ * key.
+ */
+#ifndef GW_RESILIENCE_BREAKER_ARBITER_INTERNAL_H
+#define GW_RESILIENCE_BREAKER_ARBITER_INTERNAL_H
+
+#include "resilience/breaker/arbiter.h"
+
+#include "base/table.h"
+#include "base/wheel.h"
+
+#define ARBITER_AGAIN_MS 200 /* after an act that changed nothing */
+#define ARBITER_CLAIMS   4   /* kept for a key; the oldest goes */
+#define ARBITER_DOUBTS   2 /* services of a region that open before it may be the path … */
+#define ARBITER_DOUBT_MS 500 /* … and so long the others wait for that to be known */
+#define ARBITER_ASK_IDLE 2   /* nodes that look, for one that saw something alone */
+#define ARBITER_REGION   64
+
+struct voter { /* a node that may vote */
+    uint64_t id;
+    char region[ARBITER_REGION];
+    bool is_live;
+};
+
+/* What a node said last of a key. */
+struct word {
+    struct node_vote vote;
+    uint64_t step_epoch;
+    uint32_t step, requests, failures;
+};
+
+struct claim {
+    uint64_t node, number, timeout_ms, heard_ms;
+};
+
+struct subject { /* a key */
+    struct slice key;
+    struct verdict_key parts;
+    struct breaker *record; /* owned; NULL: there is none */
+    struct word *words;     /* owned */
+    size_t word_count;
+    struct claim claims[ARBITER_CLAIMS]; /* by when they were heard; number 0: none */
+    struct message_item result;     /* of a probe; epoch 0: none. Its key is not kept */
+    uint64_t asked_ms, held_ms;     /* not before */
+    uint64_t dissenter, dissent_ms; /* who alone speaks against it, and when that is odd */
+    uint64_t doubted_ms;            /* until then it may be the path; 0: no matter */
+    bool is_proposed, is_revised;
+    struct list_link link;      /* in `ready` or `proposed`, or nowhere */
+    struct list_link record_of; /* in `records` */
+    struct wheel_timer timer;
+    struct arbiter *arbiter;
+    char text[];
+};
+
+struct arbiter {
+    struct arbiter_options options;
+    struct table subjects; /* key → struct subject, owned */
+    struct list_link ready, proposed, records;
+    struct wheel wheel;
+    struct voter jurors[VOTES_MAX];
+    size_t voter_count;
+    uint64_t hearing_ms; /* until then nothing is opened */
+    bool is_busy, is_tick_due;
+    struct rate rate; /* of tokens; both numbers are above 0 */
+    uint64_t tokens, filled_ms;
+    uint64_t part; /* of the next token, in 1/rate.per_ms */
+    struct arbiter_counters counters;
+    /* What the acts of one turn point at. */
+    struct breaker_rules rules[ARBITER_ACTS];
+    struct node_vote votes[ARBITER_ACTS][VOTES_MAX];
+};
+
+/* NULL unless it is of the key's region. */
+const struct voter *arbiter_voter(const struct arbiter *arbiter, uint64_t node,
+                                  const struct subject *subject);
+/* A vote for each live node of the region: who said nothing is idle. */
+size_t arbiter_gather(const struct arbiter *arbiter, const struct subject *subject,
+                      struct node_vote *votes);
+
+enum look_end {
+    LOOK_WAITS,    /* till *ret_wake_ms, or news */
+    LOOK_PROPOSED, /* an act is in the work */
+    LOOK_IS_DUE,   /* a tick is */
+    LOOK_FORGET    /* nothing of it is worth keeping */
+};
+enum look_end arbiter_look(struct arbiter *arbiter, struct subject *subject,
+                           uint64_t now_ms, struct arbiter_work *work,
+                           uint64_t *ret_wake_ms);
+
+/* Turns the votes against the subject into idle ones. */
+void arbiter_drop_evidence(struct subject *subject);
+
+#endif

@@ -1,0 +1,193 @@
+/* The replicated record of one key, and how acts change it.
+ *
+ *   CLOSED ─evidence─▶ OPEN ─probes, once due─▶ RECOVERING ─steps─▶ CLOSED
+ *
+ * With rules.has_series a lease covers a series of probes, and only its result is an act.
+ * HALF_OPEN then follows only the end of FORCED_OPEN. With the rules of an older format,
+ * every probe has a lease of its own, and the first claim makes the breaker HALF_OPEN.
+ *
+ * A pure function of record, act, and the entry's log time and index: every node comes to
+ * the same. No record means CLOSED, with nothing to remember. */
+#ifndef GW_RESILIENCE_BREAKER_BREAKER_H
+#define GW_RESILIENCE_BREAKER_BREAKER_H
+
+#include "resilience/breaker/rules.h"
+#include "resilience/breaker/vote.h"
+
+#define BREAKER_SUSPECTS       4
+#define BREAKER_ACTOR_SIZE     128
+#define BREAKER_NOTE_SIZE      256
+#define BREAKER_SUSPECT_MS     60000
+#define BREAKER_DOUBT_MS       10000 /* for another node to try what failed */
+#define BREAKER_SLACK_MS       2000  /* of a lease, beyond its probe's timeout */
+#define BREAKER_DUE_AGAIN_MS   5000  /* edits make a probe due no more often */
+#define BREAKER_FORCE_MAX_MS   86400000
+#define BREAKER_TIMEOUT_MAX_MS 600000 /* of a probe */
+
+enum breaker_state {
+    BREAKER_CLOSED,
+    BREAKER_OPEN,
+    BREAKER_HALF_OPEN,
+    BREAKER_RECOVERING,
+    BREAKER_FORCED_OPEN,
+    BREAKER_FORCED_CLOSED
+};
+/* Why it is in this state; half-open and recovering, why it opened. EXPIRY: what an
+ * operator had forced was over. DRAIN: of FORCED_OPEN alone, see breaker_is_drained. */
+enum breaker_reason {
+    BREAKER_BY_NOTHING,
+    BREAKER_BY_REQUESTS,
+    BREAKER_BY_CHECKS,
+    BREAKER_BY_PROBE,
+    BREAKER_BY_RAMP,
+    BREAKER_BY_OPERATOR,
+    BREAKER_BY_EXPIRY,
+    BREAKER_BY_DRAIN
+};
+
+/* What fails, as far as it is known. It decides how the upstream is probed. Numbers are
+ * stored. */
+enum breaker_cause {
+    CAUSE_REQUESTS,    /* requests: error statuses or timeouts */
+    CAUSE_CONNECTIONS, /* the connections of requests; no check has confirmed it */
+    CAUSE_UNREACHABLE, /* a check cannot connect to the port that requests go to */
+    CAUSE_UNHEALTHY    /* a check fails in another way */
+};
+
+/* One probe at a time. The epoch is the index of the entry that granted it. */
+struct breaker_lease {
+    uint64_t epoch;    /* 0: the slot is free */
+    uint64_t node;     /* holder */
+    uint64_t claim;    /* that it answers: the holder's own number */
+    uint64_t until_ms; /* log time from which on the slot may be given away again */
+    bool is_void;      /* its result decides nothing */
+};
+struct breaker_suspect { /* a node whose own way there seems broken */
+    uint64_t node, until_ms;
+};
+
+struct breaker {
+    enum breaker_state state;
+    enum breaker_reason reason;
+    uint64_t since_ms; /* log time, of the state */
+    uint64_t index;    /* of the entry that began the state: the verdict's index */
+    uint32_t level;    /* n: doublings of the time open */
+    /* OPEN: claims are granted from then on. FORCED_*: ends then. HALF_OPEN while a failure
+     * is doubted: OPEN again then. Else 0. */
+    uint64_t next_ms;
+    struct breaker_lease lease;
+    enum breaker_cause cause; /* with rules.has_series only */
+    uint32_t successes;       /* HALF_OPEN, in a row */
+    uint64_t doubted; /* HALF_OPEN: the node whose probe failed, till another has tried */
+    uint32_t step;    /* RECOVERING: of rules.steps */
+    uint64_t stepped_ms; /* log time of the step's begin */
+    uint64_t edited_ms;  /* log time when an edit last made a probe due */
+    struct breaker_rules rules;
+    size_t suspect_count;
+    struct breaker_suspect suspects[BREAKER_SUSPECTS];
+    size_t vote_count;
+    struct node_vote votes[VOTES_MAX];                       /* that the state rests on */
+    char actor[BREAKER_ACTOR_SIZE], note[BREAKER_NOTE_SIZE]; /* of an operator */
+};
+
+/* Numbers are stored: never reused. What each brings:
+ *
+ *  TRIP     votes, rules: CLOSED or RECOVERING → OPEN
+ *  CLAIM    node, number, timeout_ms: it wants to probe. → HALF_OPEN, if that is due
+ *  PROBED   node, epoch, is_good; number and timeout_ms, the claim for the next probe, 0:
+ *           none; is_alone: no other live node could confirm a failure
+ *           Of a series: node, epoch, is_good; step, the cause that the holder found;
+ *           number, 1 if a trial request failed
+ *  STEP     step, votes: each node's requests and failures since that step began
+ *  SUSPECT  votes, rules: one is alone with its trouble
+ *  FORCE    is_good: closed, else open; for_ms, rules, actor, note
+ *  RESET    actor, note: ends what is forced, forgets doublings and suspects, makes
+ *           the next probe due; closes nothing by itself
+ *  RULES    rules: the configuration says otherwise now
+ *  FORGET   the configuration has no such endpoint or region any more
+ *  DRAIN    for_ms, rules, actor, note: FORCE open, of an endpoint, which is drained */
+enum breaker_act_type {
+    ACT_TRIP = 1,
+    ACT_CLAIM = 2,
+    ACT_PROBED = 3,
+    ACT_STEP = 4,
+    ACT_SUSPECT = 5,
+    ACT_FORCE = 6,
+    ACT_RESET = 7,
+    ACT_RULES = 8,
+    ACT_FORGET = 9,
+    ACT_DRAIN = 10
+};
+struct breaker_act {
+    enum breaker_act_type type;
+    struct slice key;
+    /* TRIP, STEP, SUSPECT: `index` of the record that it was thought out against, 0: none.
+     * When that is past, nothing happens. */
+    uint64_t basis;
+    uint64_t node, epoch, number, timeout_ms, for_ms;
+    uint32_t step;
+    bool is_good, is_alone;
+    const struct breaker_rules *rules; /* borrowed */
+    const struct node_vote *votes;     /* borrowed; by rising node */
+    size_t vote_count;
+    struct slice actor, note;
+};
+
+/* What the state machine knows beside the record. */
+struct breaker_input {
+    struct slice key;
+    uint64_t now_ms, index; /* of the entry */
+    unsigned region_nodes;  /* members in the key's region */
+    unsigned ejected;       /* other endpoints of the Service that are out, once each */
+};
+enum breaker_outcome {
+    BREAKER_SAME,    /* the act changed nothing: it came too late, or is not borne out */
+    BREAKER_CHANGED, /* write the record */
+    BREAKER_GONE     /* closed, nothing to remember: delete it */
+};
+
+/* `breaker` all zero: there is no record. Left alone when the same. */
+enum breaker_outcome breaker_apply(struct breaker *breaker, const struct breaker_act *act,
+                                   const struct breaker_input *input);
+/* Log time at which something happens by itself, by a tick; 0: nothing will. */
+uint64_t breaker_due_ms(const struct breaker *breaker);
+/* Does it, if it is due. */
+enum breaker_outcome breaker_expire(struct breaker *breaker,
+                                    const struct breaker_input *input);
+/* The Service was edited: what is in flight decides nothing, the next probe is due. */
+enum breaker_outcome breaker_edit(struct breaker *breaker,
+                                  const struct breaker_input *input);
+/* The Service was deleted. CHANGED: closed, but a probe may still be under way, and its
+ * slot stays taken till it must be over. */
+enum breaker_outcome breaker_delete(struct breaker *breaker,
+                                    const struct breaker_input *input);
+
+/* With rules.has_series: how long a step of the ramp lasts at most. */
+uint64_t breaker_step_max_ms(const struct breaker_rules *rules);
+/* A claim of `node` would be granted at `now_ms`. */
+bool breaker_grants(const struct breaker *breaker, uint64_t node, uint64_t now_ms);
+bool breaker_is_suspect(const struct breaker *breaker, uint64_t node, uint64_t now_ms);
+/* Share of requests that the verdict lets through, in 1/10,000. */
+uint32_t breaker_share(const struct breaker *breaker);
+/* Requests are kept away, but for probes and the ramp. */
+bool breaker_is_out(const struct breaker *breaker);
+/* Out by what nodes found: not held so by an operator, nor only waiting for probes after
+ * that. */
+bool breaker_is_found_out(const struct breaker *breaker);
+/* An endpoint that is forced open, and more: no panic calls it, what is under way there has
+ * Service.drain to finish, and how that goes says nothing of its Service. */
+bool breaker_is_drained(const struct breaker *breaker);
+/* "closed", "open", "half-open", "recovering", "forced-open", "forced-closed". */
+const char *breaker_state_name(enum breaker_state state);
+const char *breaker_reason_name(enum breaker_reason reason);
+
+void breaker_pack(struct buffer *out, const struct breaker *breaker);
+bool breaker_unpack(struct slice bytes, struct breaker *ret_breaker);
+/* Whether the act has something that only RULES_SERIES_FORMAT can store. */
+bool breaker_act_is_extended(const struct breaker_act *act);
+void breaker_act_pack(struct buffer *out, const struct breaker_act *act);
+/* `rules` and `votes` (VOTES_MAX) are where the act's are put; slices borrow the bytes. */
+bool breaker_act_unpack(struct wire *in, struct breaker_act *ret_act,
+                        struct breaker_rules *rules, struct node_vote *votes);
+
+#endif

@@ -1,0 +1,177 @@
+/* The way out of the region, as this node finds it: drawn from what it thinks of each
+ * Service, once a turn. Its key is kept while any Service is called, so that who reaches
+ * them can say so; a region without calls has none. */
+#include "resilience/breaker/observer_internal.h"
+
+#include "base/injected_bug.h"
+#include "resilience/breaker/egress_breaker.h"
+
+#define SERVING_MS 2000 /* a successful request outweighs checks for so long */
+
+/* Whether an ejected endpoint was ejected for connection failures. A record of an older
+ * format does not say, so this node's own last failure stands in. */
+static bool is_ejected_as_unreachable(const struct observed *endpoint)
+{
+    const struct breaker *record = endpoint->record;
+
+    if (endpoint->series.has_passed || (record != NULL && !breaker_is_found_out(record)))
+        return false;
+    if (record == NULL || !record->rules.has_series)
+        return endpoint->is_check_unreachable || endpoint->is_unreachable;
+    return record->cause == CAUSE_CONNECTIONS || record->cause == CAUSE_UNREACHABLE;
+}
+
+/* Evidence from before the Service was reached again does not count. Nor does a health page
+ * that fails or is slow, or a separate health port. */
+static bool is_unreachable(const struct observed *endpoint, uint64_t now_ms)
+{
+    const uint64_t freed_ms = endpoint->service->freed_ms;
+
+    if (observed_is_out(endpoint))
+        return (freed_ms == 0 || endpoint->step_ms > freed_ms) &&
+               is_ejected_as_unreachable(endpoint);
+    return endpoint->is_check_unreachable && observed_has_fallen(endpoint, now_ms) &&
+           (freed_ms == 0 ||
+            endpoint->check_until_ms > freed_ms + endpoint->config.rules->evidence_ms);
+}
+
+/* None of its endpoints accepts connections, though it may have had no request. */
+static bool has_no_endpoint(const struct observed *service, uint64_t now_ms)
+{
+    uint32_t down = 0;
+
+    list_each (&service->endpoints, link) {
+        const struct observed *endpoint = container_of(link, struct observed, sibling);
+        if (endpoint->window.good_ms > endpoint->window.bad_ms &&
+            now_ms < endpoint->window.good_ms + SERVING_MS)
+            return false;
+        down += is_unreachable(endpoint, now_ms);
+    }
+    return down > 0 && down >= service->config.rules->endpoints;
+}
+
+/* Only connection failures count. An upstream that returns errors was reached. */
+bool path_cuts_off(const struct observed *service, uint64_t now_ms)
+{
+    return (service->is_unreachable && service->good_ms <= service->failed_ms &&
+            (service->vote.vote == VOTE_BAD ||
+             local_eject_is_on(&service->local_eject, now_ms))) ||
+           has_no_endpoint(service, now_ms);
+}
+
+/* Bad by now, or agreed to be so a moment ago. */
+static bool is_bad_lately(const struct observed *service, uint32_t evidence_ms,
+                          uint64_t now_ms)
+{
+    return service->is_cut || path_cuts_off(service, now_ms) ||
+           (observed_state(service) == BREAKER_OPEN && service->is_unreachable &&
+            service->record->reason != BREAKER_BY_OPERATOR &&
+            now_ms < service->step_ms + evidence_ms);
+}
+
+static enum vote vote_of(struct observer *observer, struct observed *path, uint64_t now_ms)
+{
+    const struct breaker_rules *rules = path->config.rules;
+    uint32_t bad = 0, cut = 0, lost = 0;
+    bool is_called = false;
+
+    list_each (&observer->services, link) {
+        const struct observed *service = container_of(link, struct observed, link);
+        bad += is_bad_lately(service, rules->evidence_ms, now_ms);
+        is_called |= service->vote.vote == VOTE_WELL;
+        cut += service->is_cut;
+        lost += service->is_cut || observed_is_out(service);
+    }
+    bool is_bad = egress_breaker_is_bad(rules, bad, rules->endpoints);
+    observer->way_by = is_bad && cut > 0         ? WAY_BY_CUT
+                       : lost < rules->endpoints ? WAY_BY_REACHED
+                       : cut > 0                 ? WAY_BY_CUT
+                                                 : WAY_BY_ALL;
+    path->sum = (struct window_sum){.requests = rules->endpoints, .failures = bad};
+    path->good = is_bad ? 0 : observer->served;
+    if (observed_state(path) != BREAKER_CLOSED)
+        return VOTE_IDLE;
+    return is_bad ? VOTE_BAD : is_called ? VOTE_WELL : VOTE_IDLE;
+}
+
+bool path_is_out(const struct observer *observer)
+{
+    const struct observed *path = observer->path;
+
+    return path != NULL && !observer->is_alone && path->record != NULL &&
+           breaker_is_out(path->record);
+}
+
+void path_free(struct observer *observer, struct observed *service,
+               const struct observer_time *time)
+{
+    uint64_t came_ms = service->came_ms;
+
+    observed_begin_again(service);
+    service->came_ms = came_ms;
+    service->is_cut = false;
+    service->freed_ms = time->now_ms;
+    vote_turn(observer, service, time); /* the vote of before would cut it off again */
+}
+
+void path_turn(struct observer *observer, const struct observer_time *time)
+{
+    struct observed *path = observer->path;
+
+    if (path == NULL && !list_is_empty(&observer->services))
+        path = observed_get(observer, EGRESS_BREAKER_NAME);
+    if (path == NULL)
+        return;
+    enum vote vote = vote_of(observer, path, time->now_ms);
+    bool is_other = vote != path->vote.vote;
+    path->vote.vote = vote;
+    /* It looks in each turn, so what it said last still holds. */
+    path->vote.check = vote == VOTE_BAD ? CHECK_FAILS : CHECK_NONE;
+    path->failed_ms = time->now_ms;
+    observed_decay(path, time->now_ms);
+    observer->served = 0;
+    if (!observer->is_alone) {
+        if (is_other ||
+            (vote == VOTE_BAD && time->now_ms >= path->told_ms + OBSERVER_AGAIN_MS))
+            observed_tell(observer, path, TELL_VOTE);
+        probe_turn(observer, path, time);
+    }
+    if (list_is_empty(&observer->services) && path->record == NULL && path->tell == 0 &&
+        path->probe.kind == PROBE_NONE)
+        observed_drop(observer, path);
+}
+
+bool observer_is_cut(const struct observer *observer, struct slice name)
+{
+    const struct observed *service = observed_find(observer, name);
+
+    return service != NULL && service->is_cut && path_is_out(observer);
+}
+
+/* Where too few are left to blame the way, those that are reached speak for it: one that is
+ * dead for good would keep it out for ever, and so would nobody to ask, as after a restart.
+ */
+bool observer_is_on_way(const struct observer *observer, struct slice name)
+{
+    const struct observed *service = observed_find(observer, name);
+
+    if (!path_is_out(observer))
+        return false;
+    if (GW_PLANTED("way-by-cut"))
+        return service != NULL && service->is_cut;
+    if (service == NULL) /* there is nothing to say against it */
+        return observer->way_by != WAY_BY_CUT;
+    return (service->probe.kind == PROBE_NONE || service->config.has_series) &&
+           (observer->way_by == WAY_BY_CUT ? service->is_cut
+            : observer->way_by == WAY_BY_REACHED
+                ? !service->is_cut && !observed_is_out(service)
+                : true);
+}
+
+bool observer_lends_calls(const struct observer *observer, struct slice name)
+{
+    const struct observed *service = observed_find(observer, name);
+
+    return service != NULL && service->is_cut && !service->config.has_series &&
+           observed_state(service) == BREAKER_CLOSED;
+}

@@ -1,0 +1,271 @@
+/* What the rooms of the observer share. */
+#ifndef GW_RESILIENCE_BREAKER_OBSERVER_INTERNAL_H
+#define GW_RESILIENCE_BREAKER_OBSERVER_INTERNAL_H
+
+#include "base/list.h"
+#include "base/table.h"
+#include "resilience/breaker/local_breaker.h"
+#include "resilience/breaker/local_eject.h"
+#include "resilience/breaker/observer.h"
+#include "resilience/breaker/probe_series.h"
+#include "resilience/breaker/window.h"
+
+#define OBSERVER_CLAIMS 4
+#define OBSERVER_CLAIM_MS                                           \
+    1000 /* between two claims; who asked no longer ago still waits \
+          */
+
+#define OBSERVER_AGAIN_MS 5000 /* a bad vote is told again */
+
+/* Routes with a key on one node. Every turn visits each key. Successes alone may fill only
+ * half of them, so that failing routes find room. */
+#define OBSERVER_ROUTES_MAX 4096
+
+enum probe_kind {
+    PROBE_NONE,
+    PROBE_TRIAL, /* while this node keeps its calls away */
+    PROBE_LEASE, /* the cluster's one */
+    PROBE_ALONE, /* without a quorum */
+    PROBE_FLOOR, /* a ramp lets one call a second through, however few there are */
+    PROBE_LOOK   /* the leader asked */
+};
+
+struct probe {
+    enum probe_kind kind;
+    uint64_t number, epoch;
+    uint64_t call_ms; /* a request has it, if this is past and nobody said otherwise */
+    uint64_t until_ms;
+    uint32_t timeout_ms; /* LEASE: that was claimed */
+    bool is_call;        /* LEASE: for a request, not for a check */
+    bool is_of_series;
+};
+struct claim {
+    uint64_t number, boot_ms;
+    uint32_t timeout_ms;
+    bool is_call;
+};
+
+/* What the leader has still to hear. */
+enum tell { TELL_VOTE = 1, TELL_CLAIM = 2, TELL_PROBED = 4, TELL_STEP = 8 };
+
+/* The state of a Service's endpoints and routes, as the trip rules need it. */
+struct survey {
+    uint64_t turn; /* in which it was made */
+    /* Numbers of endpoints: */
+    uint32_t drained;
+    uint32_t down;        /* ejected, or their checks fail */
+    uint32_t unreachable; /* down, or failing to connect */
+    uint32_t tried;       /* down, avoided, or with a failure in the window */
+    /* Of the endpoints in use: */
+    uint32_t run;           /* the sum of their failures in a row */
+    uint64_t run_ms;        /* the first of those failures */
+    uint64_t succeeding_ms; /* the last success of one that succeeds steadily */
+    bool has_flawless;      /* one has many successes and no failure in the window */
+    uint32_t failing_routes, healthy_routes;
+    uint64_t healthy_route_ms; /* the last success of a route that has not failed since */
+};
+
+/* A Service, an endpoint or a route of a Service. */
+struct observed {
+    struct list_link link;      /* observer->services, else ->endpoints */
+    struct list_link sibling;   /* endpoint, route: of its Service */
+    struct list_link endpoints; /* Service: those that are known */
+    struct list_link routes;    /* the same */
+    struct list_link telling;   /* observer->telling */
+    struct observed *service;   /* endpoint, route: its Service */
+    struct slice key, name;     /* with and without region, one text behind this struct */
+    uint64_t order;             /* message_order of the key */
+    void *tag;
+    struct observer_service config;
+
+    /* The outcomes of requests. */
+    struct window window;
+    struct window_sum sum;
+    uint32_t good, bad;          /* since the last turn */
+    uint64_t came_ms, failed_ms; /* of the last outcome, the last failure */
+    bool is_unreachable;         /* the last failure was a connection failure */
+    bool is_route;
+    uint64_t unreachable_ms;    /* of the last connection failure */
+    struct {                    /* the other failures */
+        uint64_t client, at_ms; /* of the last one */
+        uint64_t other_ms;      /* of the last one of another client */
+    } errors;
+    uint64_t good_ms;      /* of the last success; unlike the window's, never cleared */
+    uint64_t failed_route; /* endpoint: `order` of the route of its last failure; or 0 */
+    uint32_t route_count;  /* Service: the length of `routes` */
+    uint64_t untracked_good_ms; /* Service: the last success of a route without a key */
+    struct survey survey;       /* Service */
+    uint32_t out_count;         /* Service: endpoints that are out, this turn */
+
+    /* What follows for this node alone. */
+    struct local_eject local_eject;
+    bool is_shut;     /* the overlay keeps calls away; else it only votes */
+    bool is_diverted; /* the overlay is this node's alone: it does not vote */
+    bool is_by_check; /* it began by checks, which end it too */
+    struct local_breaker alone;
+    bool is_alone;
+    bool is_cut;       /* Service: turned bad while the way out of the region was out */
+    uint64_t freed_ms; /* Service: was cut off, and a trial has reached it again */
+
+    struct breaker *record; /* owned; NULL: closed */
+    uint64_t closed_ms;     /* when it was seen to close */
+    uint32_t decays;        /* periods with successes since then */
+    uint64_t step_ms;       /* RECOVERING: when its step was seen to begin */
+    uint32_t step_requests, step_failures, step_told;
+
+    enum vote_check check;
+    uint64_t check_until_ms; /* a check says nothing after this */
+    struct node_vote vote;   /* as last told */
+    uint64_t told_ms;
+
+    struct probe probe;
+    uint64_t barred, floor_ms;
+    uint64_t back_ms; /* when a check passed after failed ones; 0 after any failure */
+    struct claim claims[OBSERVER_CLAIMS]; /* the newest at the number of them, modulo */
+    unsigned claim_count;
+    uint64_t claim_ms, epoch_done;
+    struct {
+        uint64_t epoch;
+        uint32_t timeout_ms; /* of the next claim, which goes with a success */
+        bool is_good, is_call;
+        enum breaker_cause cause; /* this and the next: of a series */
+        bool has_failed_trial;
+    } result;
+    struct series series;
+    bool was_out; /* it had a series in the last turn */
+    struct {
+        uint64_t epoch; /* that this node holds for a series; 0: none */
+        uint64_t until_boot_ms;
+        uint64_t seen_epoch; /* in the record */
+        uint64_t waiting_ms; /* since when this node wants it and no node holds it; or 0 */
+        uint64_t repeat_ms;  /* when a release is sent again; 0: not planned yet */
+        uint64_t quiet_ms;   /* no doubt before this */
+        bool has_failed_trial;
+    } lease;
+    bool is_look_due;          /* the leader asked while a probe was in flight */
+    bool is_check_unreachable; /* endpoint: its last failed check could not connect */
+    unsigned tell;             /* bits of enum tell */
+
+    struct observer_word word;
+    bool has_said;
+};
+
+/* Which Services tell whether the way out of the region is well again. */
+enum way_by {
+    WAY_BY_CUT,
+    WAY_BY_REACHED, /* too few are cut off to blame it */
+    WAY_BY_ALL      /* none is reached, and none is cut off by it */
+};
+
+struct observer {
+    struct observer_hooks hooks;
+    uint64_t node;
+    char region[64];
+    struct rng rng;
+    struct table keys; /* by name */
+    struct list_link services, endpoints, telling;
+    struct list_link paths;        /* the one below, or nothing */
+    struct observed *path;         /* observer_egress.c; NULL: nothing to say of it */
+    enum way_by way_by;            /* while it is out */
+    uint32_t served;               /* calls of this turn that went well, for any Service */
+    const struct window **scratch; /* owned */
+    size_t scratch_count;
+    uint64_t turn;    /* counts from 1 */
+    uint64_t numbers; /* of probes and claims */
+    uint64_t leader, term, lost_ms;
+    bool is_alone;
+    uint32_t batch_ms;  /* between two batches */
+    uint64_t tokens_ms; /* batches that may go at once, as time that has passed */
+    uint32_t open_count, open_counted; /* keys with an open record: last turn, this turn */
+    uint32_t route_count;              /* keys of routes */
+    struct observer_counters counters;
+};
+
+static inline bool observed_is_endpoint(const struct observed *observed)
+{
+    return observed->service != NULL && !observed->is_route;
+}
+static inline bool observed_is_service(const struct observed *observed)
+{
+    return observed->service == NULL;
+}
+static inline bool observed_is_route(const struct observed *observed)
+{
+    return observed->is_route;
+}
+static inline enum breaker_state observed_state(const struct observed *observed)
+{
+    return observed->record == NULL ? BREAKER_CLOSED : observed->record->state;
+}
+/* Finds or makes; NULL: it is not configured, or no memory. */
+struct observed *observed_get(struct observer *observer, struct slice name);
+struct observed *observed_find(const struct observer *observer, struct slice name);
+void observed_drop(struct observer *observer, struct observed *observed);
+/* Forgets what came of calls: the next failures are the first. */
+void observed_begin_again(struct observed *observed);
+/* Keeps calls away, or lets few through. */
+bool observed_is_out(const struct observed *observed);
+/* Out, or avoided by this node on its own account. */
+bool observed_is_kept_away(const struct observed *observed, uint64_t now_ms);
+bool observed_is_drained(const struct observed *observed);
+/* Whether its checks fail. */
+bool observed_has_fallen(const struct observed *observed, uint64_t now_ms);
+
+void observed_tell(struct observer *observer, struct observed *observed, enum tell what);
+
+/* observer_probe.c */
+void probe_turn(struct observer *observer, struct observed *observed,
+                const struct observer_time *time);
+void probe_look(struct observer *observer, struct observed *observed,
+                const struct observer_time *time);
+/* The record is another: a lease may have come, or gone. */
+void probe_follow(struct observer *observer, struct observed *observed,
+                  const struct observer_time *time);
+
+/* Notes a claim that is sent now, and returns it. */
+const struct claim *probe_claim(struct observer *observer, struct observed *observed,
+                                uint32_t timeout_ms, bool is_call,
+                                const struct observer_time *time);
+
+/* observer_series.c. Without series, observer_probe.c does all the probing. */
+bool observed_has_series(const struct observed *observed);
+void observed_series_turn(struct observer *observer, struct observed *observed,
+                          const struct observer_time *time);
+/* The record has changed. `claim`: this node's claim that its lease names, or NULL. */
+void observed_series_follow(struct observer *observer, struct observed *observed,
+                            const struct claim *claim, const struct observer_time *time);
+void observed_series_ended(struct observer *observer, struct observed *observed,
+                           const struct probe *probe, enum observer_outcome outcome,
+                           const struct observer_time *time);
+/* This node has found the key healthy without a quorum, so an open record is out of date.
+ */
+void observed_series_pass(struct observer *observer, struct observed *observed,
+                          uint64_t now_ms);
+/* After a new verdict. `before`: the series that this node ran until then. */
+void observed_series_resume(struct observer *observer, struct observed *observed,
+                            const struct series *before, uint64_t now_ms);
+/* The share that this node lets through although the key is out; usually 0. */
+uint32_t observed_series_share(const struct observed *observed, uint64_t now_ms);
+/* See struct observer_word. `share`: what this node lets through. */
+bool observed_allows_extra_trials(const struct observed *observed, uint32_t share);
+
+/* observer_egress.c: after all Services had their turn. */
+void path_turn(struct observer *observer, const struct observer_time *time);
+/* This node does not reach the Service, so it is one of those that the way out takes along.
+ */
+bool path_cuts_off(const struct observed *service, uint64_t now_ms);
+/* A trial has reached a Service that was cut off. */
+void path_free(struct observer *observer, struct observed *service,
+               const struct observer_time *time);
+/* The cluster has agreed that the way out is broken. */
+bool path_is_out(const struct observer *observer);
+
+/* observer_eval.c: successes count against the doublings of the last outage, a period at a
+ * time. */
+void observed_decay(struct observed *observed, uint64_t now_ms);
+
+/* observer_report.c: the vote as it is now, and whether it must be told. */
+void vote_turn(struct observer *observer, struct observed *observed,
+               const struct observer_time *time);
+
+#endif

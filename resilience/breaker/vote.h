@@ -1,0 +1,66 @@
+/* A node's word on one key: what it has seen itself, never raw samples.
+ *
+ * Key: "SERVICE@REGION", a service as seen from a region, or
+ * "SERVICE/ADDRESS:PORT@REGION", one endpoint of it, or "SERVICE:ROUTE@REGION", the
+ * requests that one Route sends to it. A node votes for its own region's
+ * keys only. */
+#ifndef GW_RESILIENCE_BREAKER_VOTE_H
+#define GW_RESILIENCE_BREAKER_VOTE_H
+
+#include "base/buffer.h"
+#include "model/formats/msgpack_read.h"
+
+#define VOTES_MAX       32  /* nodes of a cluster */
+#define VERDICT_KEY_MAX 420 /* bytes */
+
+enum vote {
+    VOTE_IDLE, /* no request in the last 10 s */
+    VOTE_WELL, /* requests, and the rule does not hold */
+    VOTE_BAD   /* the rule holds, or held and every trial since has failed */
+};
+
+enum vote_check {
+    CHECK_NONE, /* the node checks nothing here */
+    CHECK_WELL, /* its last check was well */
+    CHECK_FAILS /* it fails now */
+};
+
+struct node_vote {
+    uint64_t node; /* id */
+    enum vote vote;
+    enum vote_check check;
+    uint64_t at_ms; /* log time, by that node's estimate, of what was seen last: for `bad`
+                       the last failure, trials and checks included */
+    uint32_t requests, failures,
+        clients;     /* of the window; in a ramp: since its step began */
+    uint32_t decays; /* times decay_ms with a success in it since the breaker closed;
+                        UINT32_MAX where decay_ms is 0 */
+    /* A bad vote whose last failure was a connection failure. From stored format 7 on. */
+    bool is_unreachable;
+};
+
+void vote_pack(struct buffer *out, const struct node_vote *vote);
+bool vote_unpack(struct wire *in, struct node_vote *ret_vote);
+/* A run of votes, by rising node; false also where one stands twice. */
+void votes_pack(struct buffer *out, const struct node_vote *votes, size_t count);
+bool votes_unpack(struct wire *in, struct node_vote votes[VOTES_MAX], size_t *ret_count);
+
+/* The parts of a key. At most one of `endpoint` and `route` is not empty. */
+struct verdict_key {
+    struct slice service, endpoint, route, region;
+};
+static inline bool verdict_key_is_service(const struct verdict_key *parts)
+{
+    return parts->endpoint.size == 0 && parts->route.size == 0;
+}
+/* False: it is no key. */
+bool verdict_key_parse(struct slice key, struct verdict_key *ret_parts);
+/* The Service that a key without its region belongs to. */
+struct slice verdict_name_service(struct slice name);
+/* Whether a key without its region is a route's. */
+bool verdict_name_is_route(struct slice name);
+/* Into `out`; empty when it does not fit. `endpoint` may be empty. */
+struct slice verdict_key_make(struct slice service, struct slice endpoint,
+                              struct slice region, char out[VERDICT_KEY_MAX]);
+
+#endif

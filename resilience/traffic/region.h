@@ -1,0 +1,142 @@
+/* Which regions take traffic: ACTIVE → DRAINING → EVACUATED → RECOVERING → ACTIVE.
+ *
+ * One function decides, by what the leader saw of each region. The leader asks it
+ * whether anything would change, and then proposes what it saw; the state machine of
+ * every node asks it again. So an entry carries its evidence, nobody has to believe the
+ * leader's conclusion, and nothing is written while nothing changes.
+ *
+ * Invariants, whatever is seen and ordered: at least one region is ACTIVE; where a region
+ * is well, one that is well takes traffic. The exception is a region that an operator took
+ * out: it is rescued only after all ACTIVE regions have been down for `evacuate_after_ms`.
+ * Pure; time is log time. */
+#ifndef GW_RESILIENCE_TRAFFIC_REGION_H
+#define GW_RESILIENCE_TRAFFIC_REGION_H
+
+#include "base/buffer.h"
+#include "base/error.h"
+#include "resilience/breaker/flap_damping.h"
+
+#define REGIONS_MAX      32
+#define REGION_NAME_SIZE 64
+#define REGION_STEPS_MAX 8
+#define REGION_SHARE_ALL 10000u /* shares are in hundredths of a percent */
+
+enum region_phase { REGION_ACTIVE, REGION_DRAINING, REGION_EVACUATED, REGION_RECOVERING };
+
+/* Why it is in its phase. */
+enum region_cause {
+    REGION_CAUSE_NONE,  /* always was ACTIVE */
+    REGION_ABSENT,      /* no site had a round trip with it */
+    REGION_FAILING,     /* its own nodes vote it so */
+    REGION_BY_OPERATOR, /* and only an operator, or a rescue, brings it back */
+    REGION_BY_DRILL,    /* likewise its end */
+    REGION_CLEAN,       /* well for long enough */
+    REGION_RESCUED,     /* nobody else was well */
+    REGION_CAUSES
+};
+
+/* Cluster.failover. */
+struct region_rules {
+    bool is_auto; /* may evacuate by itself */
+    uint64_t evacuate_after_ms, clean_for_ms, step_ms;
+    uint32_t steps[REGION_STEPS_MAX], step_count; /* above 0 */
+    struct damping_rules damping;
+    /* An operator's evacuation survives short outages elsewhere, and a rescue only suspends
+     * it. Not part of an entry: it follows from the stored format. */
+    bool keeps_orders;
+};
+
+/* What the leader knows of a region. Every region there is has one, ACTIVE or not. Times
+ * are without a break, and begin anew with each leader. */
+struct region_observation {
+    struct slice name;
+    bool is_well;        /* now: it is heard of, and its nodes do not vote it failing */
+    uint64_t absent_ms;  /* no site, the witness's included, heard it; 0: one does */
+    uint64_t failing_ms; /* 0: it is not */
+    uint64_t clean_ms;   /* well */
+    bool may_fail_back;  /* by itself */
+    uint64_t load;       /* requests a second */
+    uint64_t capacity;   /* the same; 0: unknown */
+};
+
+struct region {
+    char name[REGION_NAME_SIZE];
+    enum region_phase phase;
+    enum region_cause cause;
+    uint64_t since_ms; /* of the phase, and of the step while it recovers */
+    uint64_t until_ms; /* of DRAINING */
+    uint32_t step;     /* of RECOVERING */
+    struct damping damping;
+    /* From stored format 5 on; else 0. */
+    uint64_t index;   /* of the entry that began the phase */
+    uint64_t seen_ms; /* for how long the leader had seen its cause by then */
+    /* From stored format 7 on: an operator took it out, and a rescue overrides that. */
+    bool is_order_suspended;
+};
+
+/* By name. Who is not among them is ACTIVE and has not changed of late. */
+struct regions {
+    struct region items[REGIONS_MAX];
+    uint32_t count;
+};
+
+/* Sights are by name, each once, REGIONS_MAX at most: else nothing is decided. Returns
+ * whether anything changed. */
+bool regions_decide(struct regions *regions, const struct region_rules *rules,
+                    const struct region_observation *sights, uint32_t count,
+                    uint64_t now_ms);
+
+enum region_order_type { REGION_DRAIN, REGION_EVACUATE, REGION_RESTORE };
+struct region_order {
+    enum region_order_type type;
+    struct slice name;
+    uint64_t over_ms; /* of DRAIN */
+    bool is_forced;   /* out: whatever the others can take, but never the last one; RESTORE:
+                         at once, whatever it looks like */
+    bool is_drill;
+    bool counts_the_unwell; /* as receivers: how entries before stored format 5 are read */
+};
+/* GW_NOT_FOUND, GW_CONFLICT: nothing was changed, and `err` says why. Doing again what is
+ * done is GW_OK. */
+enum result regions_order(struct regions *regions, const struct region_order *order,
+                          const struct region_observation *sights, uint32_t count,
+                          uint64_t now_ms, struct error *err);
+
+/* A drill is over that began at `begun_ms` and concerned `name` (may be empty): whatever
+ * went for its sake takes traffic again, at once and without a penalty. False: nothing did.
+ */
+bool regions_end_drill(struct regions *regions, struct slice name, uint64_t begun_ms,
+                       uint64_t now_ms);
+
+/* NULL: ACTIVE since ever. */
+const struct region *regions_find(const struct regions *regions, struct slice name);
+enum region_phase regions_phase(const struct regions *regions, struct slice name);
+/* The part of its entry traffic that a region gets now. */
+uint32_t regions_share(const struct regions *regions, const struct region_rules *rules,
+                       struct slice name, uint64_t now_ms);
+
+/* When its phase or step changes at the earliest, if it goes on to look so; 0: not by time.
+ */
+uint64_t regions_next_ms(const struct regions *regions, const struct region_rules *rules,
+                         const struct region_observation *observation, uint64_t now_ms);
+
+void regions_pack(struct buffer *out, const struct regions *regions);
+bool regions_unpack(struct slice bytes, struct regions *ret_regions);
+
+/* What an entry says: what was seen, and what an operator wants, if one does. */
+struct region_act {
+    struct region_rules rules;
+    uint32_t observation_count;
+    struct region_observation sights[REGIONS_MAX]; /* by name */
+    bool has_order;
+    struct region_order order;
+};
+void region_act_pack(struct buffer *out, const struct region_act *act);
+/* Slices borrow the bytes. */
+bool region_act_unpack(struct slice bytes, struct region_act *ret_act);
+
+/* "active"; "absent". */
+const char *region_phase_name(enum region_phase phase);
+const char *region_cause_name(enum region_cause cause);
+
+#endif
