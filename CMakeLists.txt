@@ -28,7 +28,7 @@ include(cmake/options.cmake)
 include(cmake/dependencies.cmake)
 include(cmake/layers.cmake)
 
-# One library per folder; a folder may link only what docs/ARCHITECTURE.md allows.
+# One library per folder; a folder may link only what docs/internals/architecture.md allows.
 add_subdirectory(base)
 add_subdirectory(pki)
 add_subdirectory(http)

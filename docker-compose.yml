@@ -1,4 +1,4 @@
-# Three nodes in three regions and three sample upstreams, from one image. Read docs/CONTAINERS.md before it carries
+# Three nodes in three regions and three sample upstreams, from one image. Read docs/operations/containers.md before it carries
 # anything of value. For Compose v2; Debian's docker-compose 1.29 takes it too, which is why it has no `name:`.
 #
 #   docker compose up -d                      (where no image can be pulled: deploy/image.sh first)

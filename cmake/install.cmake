@@ -6,7 +6,7 @@ add_executable(settings_reference node/settings_reference.c node/settings.c node
 target_compile_definitions(settings_reference PRIVATE GW_VERSION="${PROJECT_VERSION}")
 target_link_libraries(settings_reference PRIVATE gw_model gw_pki)
 add_custom_target(update_gwd_yaml_page
-  COMMAND settings_reference markdown > "${PROJECT_SOURCE_DIR}/docs/getting-started/gwd-yaml.md"
+  COMMAND settings_reference markdown > "${PROJECT_SOURCE_DIR}/docs/reference/gwd-yaml.md"
   VERBATIM)
 
 add_custom_command(

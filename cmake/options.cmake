@@ -31,7 +31,7 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_BUILD_TYPE STREQUAL "RelWithDebI
 endif()
 
 # A request passes through some hundred small functions of eight folders. Optimised as one when gwd is linked, they take
-# a quarter less time (docs/PERFORMANCE.md). Their objects hold ordinary code too, so that no other program pays for such a link.
+# a quarter less time (docs/reference/benchmarks.md). Their objects hold ordinary code too, so that no other program pays for such a link.
 set(gw_request_path "")
 if(CMAKE_BUILD_TYPE MATCHES "^Rel" AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND NOT GW_SANITIZE)
   set(gw_request_path base http observe health_state policy balance runtime_config proxy)

@@ -34,7 +34,7 @@ DESTDIR=$tree cmake --install "$build" --prefix /usr --strip >/dev/null
 strip --remove-section=.comment --remove-section=.note "$tree"/usr/bin/*
 mv "$tree/usr/share/zsh/site-functions" "$tree/usr/share/zsh/vendor-completions"
 rm "$doc/LICENSE" "$doc/LICENSE.libraft"
-printf 'quorumgate (%s) unstable; urgency=medium\n\n  * Built from source. docs/UPGRADES.md lists the changes.\n\n -- %s  %s\n' \
+printf 'quorumgate (%s) unstable; urgency=medium\n\n  * Built from source. docs/operations/upgrades.md lists the changes.\n\n -- %s  %s\n' \
     "$version" "$maintainer" "$(date -uR -d "@$SOURCE_DATE_EPOCH")" >"$doc/changelog"
 gzip -9n "$doc/changelog" "$tree"/usr/share/man/man?/*
 

@@ -1,5 +1,5 @@
 /* URI paths: validation, and the normal form that routes and rules are matched on.
- * docs/PATHS.md has the rules. Any thread; no state and no allocation. */
+ * docs/reference/paths.md has the rules. Any thread; no state and no allocation. */
 #ifndef GW_HTTP_URI_PATH_H
 #define GW_HTTP_URI_PATH_H
 

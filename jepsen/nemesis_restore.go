@@ -15,7 +15,7 @@ import (
 // puts the copy back. The leader stays up. The follower must catch up without an election.
 //
 // Membership changes rest meanwhile, because they could move the leadership or remove the
-// follower before the leader has detected the loss (docs/CONSISTENCY.md).
+// follower before the leader has detected the loss (docs/reference/consistency.md).
 func restoreOnce(c *cluster, random *rand.Rand) (func() error, error) {
 	if err := c.waitLeader(); err != nil {
 		return nil, err

@@ -1,7 +1,7 @@
 /* A build-time program that prints the reference of gwd.yaml from its schema:
  *
  *   settings_reference man        gwd.yaml(5)
- *   settings_reference markdown   docs/getting-started/gwd-yaml.md */
+ *   settings_reference markdown   docs/reference/gwd-yaml.md */
 #include "model/formats/units.h"
 #include "node/settings.h"
 

@@ -11,7 +11,7 @@
  * apply-only batch stays open for a while, so that state rides on the next append:
  * `linger_us` where it changed the configuration, else `lazy_us`; not at all when
  * somebody waits for it to be visible.
- * Order, pipelining and why: notes in docs/ARCHITECTURE.md, "A write".
+ * Order, pipelining and why: notes in docs/internals/architecture.md, "A write".
  *
  * Threads: push, take_completed, durable, visible: the member's. step: the store
  * thread's (or the simulator's only thread). */

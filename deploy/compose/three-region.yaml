@@ -1,5 +1,5 @@
 # Five nodes in three regions (2 + 2 + 1), each region a network of its own with a sample upstream. Between two regions
-# every packet goes through `wan`, the lab's link emulator, which makes the distance. docs/CONTAINERS.md says more.
+# every packet goes through `wan`, the lab's link emulator, which makes the distance. docs/operations/containers.md says more.
 #
 #   docker compose -f deploy/compose/three-region.yaml up -d
 #   curl -H 'host: demo.example' http://127.0.0.1:8080/hello               (eu-1; 8081 eu-2, 8082 us-1, 8083 us-2, 8084 ap-1)

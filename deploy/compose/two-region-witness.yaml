@@ -1,5 +1,5 @@
 # Two regions that take traffic, and a witness at a third site: it votes and stores, and serves nobody. Without it nobody
-# could tell a lost region from a cut between the two. docs/CONTAINERS.md says more.
+# could tell a lost region from a cut between the two. docs/operations/containers.md says more.
 #
 #   docker compose -f deploy/compose/two-region-witness.yaml up -d
 #   curl -H 'host: demo.example' http://127.0.0.1:8080/hello               (eu-1; 8081 eu-2, 8082 us-1, 8083 us-2)

@@ -58,7 +58,7 @@ tests:
         alertname: BreakerOpen
         exp_alerts:
           - exp_labels: {severity: warning, service: hello, region: eu}
-            exp_annotations: {summary: "nodes of eu keep calls away from hello: gwctl explain breaker hello", runbook: docs/HEALTH.md}
+            exp_annotations: {summary: "nodes of eu keep calls away from hello: gwctl explain breaker hello", runbook: docs/guides/health-checks.md}
   - name: a tenth of the requests fail
     interval: 15s
     input_series:
@@ -204,7 +204,7 @@ tests:
         alertname: AccessLogLost
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
-            exp_annotations: {summary: "a lost 8 lines of its access log", runbook: docs/ACCESS_LOG.md}
+            exp_annotations: {summary: "a lost 8 lines of its access log", runbook: docs/operations/access-log.md}
   - name: spans are lost
     interval: 15s
     input_series:
@@ -216,7 +216,7 @@ tests:
         alertname: SpansLost
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, sink: traces}
-            exp_annotations: {summary: "a lost 8 spans of its traces", runbook: docs/TRACES.md}
+            exp_annotations: {summary: "a lost 8 spans of its traces", runbook: docs/operations/traces.md}
   - name: a backup fails
     interval: 15s
     input_series:
@@ -228,7 +228,7 @@ tests:
         alertname: BackupFailed
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, result: failed}
-            exp_annotations: {summary: "a could not back up", runbook: docs/BACKUP.md}
+            exp_annotations: {summary: "a could not back up", runbook: docs/operations/backup.md}
   - name: each finding of two nodes fires one alert, which ends with it
     interval: 15s
     input_series:
@@ -272,22 +272,22 @@ tests:
         alertname: ServiceUnavailable
         exp_alerts:
           - exp_labels: {severity: critical, object: service/shop}
-            exp_annotations: {summary: "service/shop has no healthy endpoint: gwctl doctor", runbook: docs/STATUS.md}
+            exp_annotations: {summary: "service/shop has no healthy endpoint: gwctl doctor", runbook: docs/operations/status.md}
       - eval_time: 6m
         alertname: ServiceDownInRegion
         exp_alerts:
           - exp_labels: {severity: warning, object: service/shop}
-            exp_annotations: {summary: "service/shop has no healthy endpoint in a region: gwctl doctor", runbook: docs/STATUS.md}
+            exp_annotations: {summary: "service/shop has no healthy endpoint in a region: gwctl doctor", runbook: docs/operations/status.md}
       - eval_time: 6m
         alertname: RouteBreakerOpen
         exp_alerts:
           - exp_labels: {severity: warning, object: route/cart@eu}
-            exp_annotations: {summary: "the breaker of route/cart@eu is open: gwctl doctor", runbook: docs/HEALTH.md}
+            exp_annotations: {summary: "the breaker of route/cart@eu is open: gwctl doctor", runbook: docs/guides/health-checks.md}
       - eval_time: 6m
         alertname: LocalBreakerOpen
         exp_alerts:
           - exp_labels: {severity: warning, object: service/shop}
-            exp_annotations: {summary: "a node has opened its own breaker for service/shop: gwctl doctor", runbook: docs/HEALTH.md}
+            exp_annotations: {summary: "a node has opened its own breaker for service/shop: gwctl doctor", runbook: docs/guides/health-checks.md}
       - eval_time: 6m
         alertname: CertificateInvalid
         exp_alerts:
@@ -302,52 +302,52 @@ tests:
         alertname: ClusterCaExpiring
         exp_alerts:
           - exp_labels: {severity: warning, object: cluster}
-            exp_annotations: {summary: "the CA certificate of the cluster expires within 30 days", runbook: docs/CERTIFICATES.md}
+            exp_annotations: {summary: "the CA certificate of the cluster expires within 30 days", runbook: docs/operations/cluster-pki.md}
       - eval_time: 6m
         alertname: ListenerFailed
         exp_alerts:
           - exp_labels: {severity: critical, object: listener/web}
-            exp_annotations: {summary: "listener/web is not open on some node: gwctl doctor", runbook: docs/STATUS.md}
+            exp_annotations: {summary: "listener/web is not open on some node: gwctl doctor", runbook: docs/operations/status.md}
       - eval_time: 6m
         alertname: HealthChecksLate
         exp_alerts:
           - exp_labels: {severity: warning, object: health-checks}
-            exp_annotations: {summary: "health checks run late, so failed endpoints are found late", runbook: docs/STATUS.md}
+            exp_annotations: {summary: "health checks run late, so failed endpoints are found late", runbook: docs/operations/status.md}
       - eval_time: 6m
         alertname: MetricSeriesDropped
         exp_alerts:
           - exp_labels: {severity: warning, object: metrics}
-            exp_annotations: {summary: "metric series are counted as _other: raise telemetry.metrics.maxSeries", runbook: docs/METRICS.md}
+            exp_annotations: {summary: "metric series are counted as _other: raise telemetry.metrics.maxSeries", runbook: docs/operations/monitoring.md}
       - eval_time: 6m
         alertname: MemberStuck
         exp_alerts:
           - exp_labels: {severity: critical, object: node/eu-2}
-            exp_annotations: {summary: "node/eu-2 does not follow the log: gwctl doctor", runbook: docs/MEMBERS.md}
+            exp_annotations: {summary: "node/eu-2 does not follow the log: gwctl doctor", runbook: docs/operations/membership.md}
       - eval_time: 6m
         alertname: JwksUnavailable
         exp_alerts:
           - exp_labels: {severity: critical, object: jwks/id}
-            exp_annotations: {summary: "jwks/id has no keys, so its tokens are rejected: gwctl doctor", runbook: docs/AUTHENTICATION.md}
+            exp_annotations: {summary: "jwks/id has no keys, so its tokens are rejected: gwctl doctor", runbook: docs/guides/authentication.md}
       - eval_time: 6m
         alertname: MemberCloned
         exp_alerts:
           - exp_labels: {severity: critical, object: node/eu-2}
-            exp_annotations: {summary: "node/eu-2 runs on a cloned or restored data directory: gwctl doctor", runbook: docs/MEMBERS.md}
+            exp_annotations: {summary: "node/eu-2 runs on a cloned or restored data directory: gwctl doctor", runbook: docs/operations/membership.md}
       - eval_time: 6m
         alertname: MapFull
         exp_alerts:
           - exp_labels: {severity: critical, object: node/eu-1}
-            exp_annotations: {summary: "the store of node/eu-1 has reached store.mapSize", runbook: docs/DISK.md}
+            exp_annotations: {summary: "the store of node/eu-1 has reached store.mapSize", runbook: docs/operations/disk.md}
       - eval_time: 6m
         alertname: MapNearlyFull
         exp_alerts:
           - exp_labels: {severity: warning, object: node/eu-1}
-            exp_annotations: {summary: "the store of node/eu-1 is close to store.mapSize", runbook: docs/DISK.md}
+            exp_annotations: {summary: "the store of node/eu-1 is close to store.mapSize", runbook: docs/operations/disk.md}
       - eval_time: 6m
         alertname: ClockSkew
         exp_alerts:
           - exp_labels: {severity: warning, object: node/eu-2}
-            exp_annotations: {summary: "the clock of node/eu-2 differs from the others: gwctl doctor", runbook: docs/STATUS.md}
+            exp_annotations: {summary: "the clock of node/eu-2 differs from the others: gwctl doctor", runbook: docs/operations/status.md}
   - name: an unused Service that is down fires no alert
     interval: 15s
     input_series:

@@ -47,7 +47,7 @@ groups:
           unless on (service) label_replace(gw_finding{condition="unused_service_unavailable"}, "service", "$1", "object", "service/(.*)")
         for: 30s
         labels: {severity: warning}
-        annotations: {summary: "nodes of {{ $labels.region }} keep calls away from {{ $labels.service }}: gwctl explain breaker {{ $labels.service }}", runbook: docs/HEALTH.md}
+        annotations: {summary: "nodes of {{ $labels.region }} keep calls away from {{ $labels.service }}: gwctl explain breaker {{ $labels.service }}", runbook: docs/guides/health-checks.md}
       - alert: RequestsFail
         expr: sum by (route) (rate(gw_http_requests_total{code=~"5.."}[5m])) / sum by (route) (rate(gw_http_requests_total[5m])) > 0.05
         for: 2m
@@ -82,15 +82,15 @@ groups:
       - alert: AccessLogLost
         expr: increase(gw_access_log_lost_lines_total[5m]) > 0
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} lost {{ $value }} lines of its access log", runbook: docs/ACCESS_LOG.md}
+        annotations: {summary: "{{ $labels.instance }} lost {{ $value }} lines of its access log", runbook: docs/operations/access-log.md}
       - alert: SpansLost
         expr: increase(gw_telemetry_dropped_total{sink="traces"}[5m]) > 0
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} lost {{ $value }} spans of its traces", runbook: docs/TRACES.md}
+        annotations: {summary: "{{ $labels.instance }} lost {{ $value }} spans of its traces", runbook: docs/operations/traces.md}
       - alert: BackupFailed
         expr: increase(gw_backups_total{result="failed"}[1d]) > 0
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} could not back up", runbook: docs/BACKUP.md}
+        annotations: {summary: "{{ $labels.instance }} could not back up", runbook: docs/operations/backup.md}
   # gw_finding is what gwctl doctor reports. Every node exports the findings of all nodes, so each alert fires once.
   - name: quorumgate-findings
     rules:
@@ -98,22 +98,22 @@ groups:
         expr: max by (object) (gw_finding{condition="service_unavailable",severity!="notice"}) == 1
         for: 30s
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.object }} has no healthy endpoint: gwctl doctor", runbook: docs/STATUS.md}
+        annotations: {summary: "{{ $labels.object }} has no healthy endpoint: gwctl doctor", runbook: docs/operations/status.md}
       - alert: ServiceDownInRegion
         expr: max by (object) (gw_finding{condition="service_down_in_region",severity!="notice"}) == 1
         for: 1m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.object }} has no healthy endpoint in a region: gwctl doctor", runbook: docs/STATUS.md}
+        annotations: {summary: "{{ $labels.object }} has no healthy endpoint in a region: gwctl doctor", runbook: docs/operations/status.md}
       - alert: RouteBreakerOpen
         expr: max by (object) (gw_finding{condition="route_breaker_open",severity!="notice"}) == 1
         for: 30s
         labels: {severity: warning}
-        annotations: {summary: "the breaker of {{ $labels.object }} is open: gwctl doctor", runbook: docs/HEALTH.md}
+        annotations: {summary: "the breaker of {{ $labels.object }} is open: gwctl doctor", runbook: docs/guides/health-checks.md}
       - alert: LocalBreakerOpen
         expr: max by (object) (gw_finding{condition="local_breaker_open",severity!="notice"}) == 1
         for: 30s
         labels: {severity: warning}
-        annotations: {summary: "a node has opened its own breaker for {{ $labels.object }}: gwctl doctor", runbook: docs/HEALTH.md}
+        annotations: {summary: "a node has opened its own breaker for {{ $labels.object }}: gwctl doctor", runbook: docs/guides/health-checks.md}
       - alert: CertificateInvalid
         expr: max by (object) (gw_finding{condition="certificate_invalid",severity!="notice"}) == 1
         for: 30s
@@ -128,49 +128,49 @@ groups:
         expr: max by (object) (gw_finding{condition="cluster_ca_expiring",severity!="notice"}) == 1
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "the CA certificate of the {{ $labels.object }} expires within 30 days", runbook: docs/CERTIFICATES.md}
+        annotations: {summary: "the CA certificate of the {{ $labels.object }} expires within 30 days", runbook: docs/operations/cluster-pki.md}
       - alert: ListenerFailed
         expr: max by (object) (gw_finding{condition="listener_failed",severity!="notice"}) == 1
         for: 30s
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.object }} is not open on some node: gwctl doctor", runbook: docs/STATUS.md}
+        annotations: {summary: "{{ $labels.object }} is not open on some node: gwctl doctor", runbook: docs/operations/status.md}
       - alert: HealthChecksLate
         expr: max by (object) (gw_finding{condition="checks_late",severity!="notice"}) == 1
         for: 2m
         labels: {severity: warning}
-        annotations: {summary: "health checks run late, so failed endpoints are found late", runbook: docs/STATUS.md}
+        annotations: {summary: "health checks run late, so failed endpoints are found late", runbook: docs/operations/status.md}
       - alert: MetricSeriesDropped
         expr: max by (object) (gw_finding{condition="metric_series_dropped",severity!="notice"}) == 1
         for: 1m
         labels: {severity: warning}
-        annotations: {summary: "metric series are counted as _other: raise telemetry.metrics.maxSeries", runbook: docs/METRICS.md}
+        annotations: {summary: "metric series are counted as _other: raise telemetry.metrics.maxSeries", runbook: docs/operations/monitoring.md}
       - alert: JwksUnavailable
         expr: max by (object) (gw_finding{condition="jwks_unavailable",severity!="notice"}) == 1
         for: 30s
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.object }} has no keys, so its tokens are rejected: gwctl doctor", runbook: docs/AUTHENTICATION.md}
+        annotations: {summary: "{{ $labels.object }} has no keys, so its tokens are rejected: gwctl doctor", runbook: docs/guides/authentication.md}
       - alert: MemberStuck
         expr: max by (object) (gw_finding{condition="member_stuck",severity!="notice"}) == 1
         for: 30s
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.object }} does not follow the log: gwctl doctor", runbook: docs/MEMBERS.md}
+        annotations: {summary: "{{ $labels.object }} does not follow the log: gwctl doctor", runbook: docs/operations/membership.md}
       - alert: MemberCloned
         expr: max by (object) (gw_finding{condition="member_cloned",severity!="notice"}) == 1
         for: 30s
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.object }} runs on a cloned or restored data directory: gwctl doctor", runbook: docs/MEMBERS.md}
+        annotations: {summary: "{{ $labels.object }} runs on a cloned or restored data directory: gwctl doctor", runbook: docs/operations/membership.md}
       - alert: MapFull
         expr: max by (object) (gw_finding{condition="map_full",severity!="notice"}) == 1
         for: 30s
         labels: {severity: critical}
-        annotations: {summary: "the store of {{ $labels.object }} has reached store.mapSize", runbook: docs/DISK.md}
+        annotations: {summary: "the store of {{ $labels.object }} has reached store.mapSize", runbook: docs/operations/disk.md}
       - alert: MapNearlyFull
         expr: max by (object) (gw_finding{condition="map_nearly_full",severity!="notice"}) == 1
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "the store of {{ $labels.object }} is close to store.mapSize", runbook: docs/DISK.md}
+        annotations: {summary: "the store of {{ $labels.object }} is close to store.mapSize", runbook: docs/operations/disk.md}
       - alert: ClockSkew
         expr: max by (object) (gw_finding{condition="clock_skew",severity!="notice"}) == 1
         for: 1m
         labels: {severity: warning}
-        annotations: {summary: "the clock of {{ $labels.object }} differs from the others: gwctl doctor", runbook: docs/STATUS.md}
+        annotations: {summary: "the clock of {{ $labels.object }} differs from the others: gwctl doctor", runbook: docs/operations/status.md}

@@ -1,4 +1,5 @@
-/* Limits on the size of the configuration; docs/CONFIGURATION_LIMITS.md lists them.
+/* Limits on the size of the configuration; docs/reference/configuration-limits.md lists
+ * them.
  *
  * This module checks the counts that span objects. review_limits.c checks single objects.
  * A count over its limit blocks only the changes that increase it, so a stored

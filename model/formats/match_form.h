@@ -1,5 +1,6 @@
 /* The paths, hosts and path regexes of rules, in the normal form that requests are matched
- * in (docs/PATHS.md). Everything that compiles or compares rules gets them from here.
+ * in (docs/reference/paths.md). Everything that compiles or compares rules gets them from
+ * here.
  *
  * A result borrows the input or lives in `arena`. Its data is NULL if the arena is full.
  * Any thread. */

@@ -1,6 +1,7 @@
 /* Routes that never get a request, because other Routes take precedence for everything that
- * they match (docs/PATHS.md). The check is review_shadowed_routes() and uses the catalog's
- * index. It reports only what is certain: it does not compare two different regexes. */
+ * they match (docs/reference/paths.md). The check is review_shadowed_routes() and uses the
+ * catalog's index. It reports only what is certain: it does not compare two different
+ * regexes. */
 #ifndef GW_MODEL_REVIEW_ROUTE_SHADOW_H
 #define GW_MODEL_REVIEW_ROUTE_SHADOW_H
 

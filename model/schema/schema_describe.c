@@ -1,4 +1,4 @@
-/* Help and reference from the tables: `gwctl schema`, docs/resources. */
+/* Help and reference from the tables: `gwctl schema`, docs/reference/resources. */
 #include "model/schema/schema.h"
 
 #include "model/formats/units.h"
@@ -163,10 +163,11 @@ static void document_rows(const struct schema *schema, struct buffer *out,
 
 void schema_document(struct buffer *out)
 {
-    buffer_printf(out, "# Resources\n\n"
-                       "Every field of every kind, made from the schema tables. "
-                       "**!**: required.\n[File formats](../FILES.md) explains how to "
-                       "write the values.\n");
+    buffer_printf(out,
+                  "# Resources\n\n"
+                  "Every field of every kind, made from the schema tables. "
+                  "**!**: required.\n[File formats](../file-formats.md) explains how to "
+                  "write the values.\n");
     for (int i = 0; i < KIND_COUNT; i++) {
         const struct schema *schema = kind_schema((enum kind)i);
         buffer_printf(out, "\n## %s\n\n", kind_name((enum kind)i));

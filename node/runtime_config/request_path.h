@@ -1,6 +1,6 @@
 /* Decides which path a request is matched on and which bytes the upstream gets, and rejects
- * a path that an upstream could read as that of a stricter route (docs/PATHS.md). The proxy
- * and `explain` share this code. Any thread. */
+ * a path that an upstream could read as that of a stricter route (docs/reference/paths.md).
+ * The proxy and `explain` share this code. Any thread. */
 #ifndef GW_NODE_RUNTIME_CONFIG_REQUEST_PATH_H
 #define GW_NODE_RUNTIME_CONFIG_REQUEST_PATH_H
 

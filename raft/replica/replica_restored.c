@@ -17,7 +17,7 @@
  * candidate whose log reaches the stored position. It would have granted that vote with its
  * log intact, so no committed entry is lost.
  *
- * docs/CONSISTENCY.md describes the window before detection. */
+ * docs/reference/consistency.md describes the window before detection. */
 #include "raft/replica/replica_internal.h"
 
 #include "raft/replica/wire_acked.h"

@@ -1,6 +1,6 @@
 /* The guards against libraft 0.22.1's known bugs that can be told from a
  * message and a few numbers. Pure: no libraft state, no clock; each can be tried
- * alone. The letters are those of the study they come from; docs/ARCHITECTURE.md
+ * alone. The letters are those of the study they come from; docs/internals/architecture.md
  * lists all of them.
  *
  *   A  a partial resend must not move the commit index backwards

@@ -26,8 +26,8 @@ enum peer_frame {
 
 enum peer_class { PEER_CONSENSUS, PEER_BULK };
 
-/* What is spoken, and the oldest that this program speaks with; docs/UPGRADES.md lists
- * them. Whoever changes what frames or messages look like takes the next number, and
+/* What is spoken, and the oldest that this program speaks with; docs/operations/upgrades.md
+ * lists them. Whoever changes what frames or messages look like takes the next number, and
  * speaks the last one still to whoever's hello says so, for one version. */
 #define PEER_PROTOCOL        2
 #define PEER_PROTOCOL_OLDEST 2

@@ -1,5 +1,5 @@
 /* Trip rules: whether new failures make this node consider a Service, a route or an
- * endpoint as failed. docs/HEALTH.md describes them for operators.
+ * endpoint as failed. docs/guides/health-checks.md describes them for operators.
  *
  * The rules follow three principles:
  * - A failure counts for the narrowest key that explains it.

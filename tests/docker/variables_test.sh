@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The environment variables that docs/CONTAINERS.md names reach the services of the compose files.
+# The environment variables that docs/operations/containers.md names reach the services of the compose files.
 # shellcheck source=tests/lib/tap.sh
 . "$GW_ROOT/tests/lib/tap.sh"
 # shellcheck source=tests/lib/cluster.sh

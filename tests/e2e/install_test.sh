@@ -26,7 +26,7 @@ expect 1 "no installed text names the checkout" grep -rlIF "$GW_ROOT/" "$prefix"
 
 "$GW_BIN/settings_reference" markdown >"$dir/gwd-yaml.md"
 expect 0 "gwd-yaml.md is current (ninja target update_gwd_yaml_page)" \
-    diff "$dir/gwd-yaml.md" "$GW_ROOT/docs/getting-started/gwd-yaml.md"
+    diff "$dir/gwd-yaml.md" "$GW_ROOT/docs/reference/gwd-yaml.md"
 
 # A file where a directory is needed stops root too. The stand-in keeps the test from using the real sudo.
 mkdir "$dir/bad" "$dir/bin"

@@ -32,7 +32,7 @@ shop=https://shop.example:$port
 customer="authorization: Bearer $(cat "$files/customer.jwt")"
 partner="x-api-key: $(cat "$files/partner.key")"
 
-# The first rates that a new cluster shares are dealt out in its first seconds (docs/RATE_LIMITS.md).
+# The first rates that a new cluster shares are dealt out in its first seconds (docs/guides/rate-limits.md).
 dealt_out() {
     local i
     for i in 1 2 3 4 5; do

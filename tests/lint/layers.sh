@@ -1,5 +1,5 @@
 #!/bin/sh
-# Compares every #include with the layers and libraries of docs/ARCHITECTURE.md.
+# Compares every #include with the layers and libraries of docs/internals/architecture.md.
 #
 #   layers.sh [DIRECTORY]      check a work tree (default: this one); one line per violation, exit 1 if there is any
 #   layers.sh --self-test      plant violations in a copy and see that each is found
@@ -46,7 +46,7 @@ check() { # DIRECTORY
                 name = names[i]
                 if (name == "*") { everything[from] = 1; continue }
                 if (sub(/!$/, "", name)) { may[from, name] = 1; continue }
-                if (!(name in row)) { fail("docs/ARCHITECTURE.md: layer " at " names " name ", which has no row"); continue }
+                if (!(name in row)) { fail("docs/internals/architecture.md: layer " at " names " name ", which has no row"); continue }
                 may[from, name] = 1
                 close_over(from, name)
             }
@@ -65,16 +65,16 @@ check() { # DIRECTORY
 
         END {
             for (name in row) count++
-            if (count == 0) { print "docs/ARCHITECTURE.md: no layers block found"; exit 1 }
+            if (count == 0) { print "docs/internals/architecture.md: no layers block found"; exit 1 }
             for (name in row) close_over(name, name)
-            for (name in row) if ((name, name) in may) fail("docs/ARCHITECTURE.md: layer " name " is part of a cycle")
+            for (name in row) if ((name, name) in may) fail("docs/internals/architecture.md: layer " name " is part of a cycle")
             while ((getline text < exceptions) > 0) if (text !~ /^#/) excepted[text] = 0
 
             while ((getline file < list) > 0) {
                 folder = folder_of(file)
                 # Programs beside the product (upstream, demo) stand on base alone.
                 beside = file ~ /^(examples|deploy)\//
-                if (folder == "" && !beside) { fail(file ": its folder has no row in docs/ARCHITECTURE.md"); continue }
+                if (folder == "" && !beside) { fail(file ": its folder has no row in docs/internals/architecture.md"); continue }
                 if (!beside && ++size[folder] == 56) fail(folder ": more than 55 source files; split it by subject")
                 line = 0
                 while ((getline text < file) > 0) {
@@ -107,15 +107,15 @@ check() { # DIRECTORY
             }
             for (text in excepted) if (!excepted[text]) fail(exceptions ": remove \"" text "\", which is no longer needed")
             if (bad) exit 1
-            print "layers: " files " includes agree with docs/ARCHITECTURE.md"
+            print "layers: " files " includes agree with docs/internals/architecture.md"
         }
-    ' docs/ARCHITECTURE.md
+    ' docs/internals/architecture.md
 }
 
 self_test() {
     copy=$work/tree
-    mkdir -p "$copy/docs"
-    cp "$root/docs/ARCHITECTURE.md" "$copy/docs/"
+    mkdir -p "$copy/docs/internals"
+    cp "$root/docs/internals/architecture.md" "$copy/docs/internals/"
     failed=0
     # plant EXPECTED FILE INCLUDE-LINE
     plant() {

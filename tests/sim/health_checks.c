@@ -126,8 +126,8 @@ static bool is_fresh(const struct node_vote *vote, const struct breaker *before,
 }
 
 /* By default, an endpoint with a flawless sibling is ejected if a fifth of `min_requests`
- * fail, or 3 in a row if no threshold is set (docs/HEALTH.md). Both are fewer than
- * `consecutive`. */
+ * fail, or 3 in a row if no threshold is set (docs/guides/health-checks.md). Both are fewer
+ * than `consecutive`. */
 static unsigned least_failures(int number)
 {
     const bool is_endpoint = number / HEALTH_REGIONS % (1 + HEALTH_ENDPOINTS) != 0;

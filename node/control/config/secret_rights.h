@@ -1,6 +1,7 @@
 /* What an operator may do with secrets that nodes send: those of Webhooks, of OTLP and of
  * request headers. A secret that the operator does not own may stay where it is, or go. It
- * may not be put in another field or be sent to a new destination (docs/THREATS.md).
+ * may not be put in another field or be sent to a new destination
+ * (docs/internals/threat-model.md).
  *
  * Any thread. */
 #ifndef GW_NODE_CONTROL_CONFIG_SECRET_RIGHTS_H

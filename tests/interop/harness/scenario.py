@@ -25,7 +25,7 @@ class Scenario:
     client: str = ''  # 'go' or 'chromium': a client that must be prepared first
     wait_s: int = 0  # how long the scenario waits on purpose
     costly: bool = False  # needs too much CPU time for the quick run
-    exception: str = ''  # words from its row in the table of rejected requests in docs/HTTP.md
+    exception: str = ''  # words from its row in the table of rejected requests in docs/reference/http.md
 
     @property
     def is_quick(self):

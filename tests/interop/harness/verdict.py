@@ -10,7 +10,7 @@ REJECTIONS = {400, 405, 417, 501, 505}
 
 def documented_exceptions():
     """Returns the first cell of each row in the table of exceptions."""
-    page = (ROOT / 'docs/HTTP.md').read_text()
+    page = (ROOT / 'docs/reference/http.md').read_text()
     section = re.search(rf'^#+ {EXCEPTIONS_HEADING}\n(.*?)(?=^#|\Z)', page, re.M | re.S)
     return re.findall(r'^\| (.*?) \|', section[1], re.M)[2:] if section else []
 
@@ -22,9 +22,9 @@ def judge(exception, documented, ours, peers):
         return False, 'no proxy passes, so the scenario is broken'
     if exception:
         if not any(exception in row for row in documented):
-            return False, f"docs/HTTP.md has no exception '{exception}'"
+            return False, f"docs/reference/http.md has no exception '{exception}'"
         if ours is None:
-            return False, 'served, although docs/HTTP.md says that it is rejected'
+            return False, 'served, although docs/reference/http.md says that it is rejected'
         if not isinstance(ours, WrongStatus) or ours.status not in REJECTIONS:
             return False, 'failed, but not with a rejection'
         return True, 'documented exception'

@@ -1,11 +1,11 @@
-/* docs/resources/README.md is made from the schema tables: this test fails when it
- * is out of date, and writes it when GW_WRITE_REFERENCE is set. */
+/* docs/reference/resources/README.md is made from the schema tables: this test fails when
+ * it is out of date, and writes it when GW_WRITE_REFERENCE is set. */
 #include "tests/unit/model/fixture.h"
 
 static void the_reference_is_what_the_tables_say(void **state)
 {
     (void)state;
-    const char *path = GW_SOURCE "docs/resources/README.md";
+    const char *path = GW_SOURCE "docs/reference/resources/README.md";
     struct buffer out;
     buffer_init(&out, 0);
     schema_document(&out);
@@ -19,8 +19,9 @@ static void the_reference_is_what_the_tables_say(void **state)
     assert_non_null(text);
     bool equal = slice_equal(slice_from_string(text), buffer_slice(&out));
     if (!equal)
-        fprintf(stderr, "docs/resources/README.md is out of date: run this test with "
-                        "GW_WRITE_REFERENCE=1\n");
+        fprintf(stderr,
+                "docs/reference/resources/README.md is out of date: run this test with "
+                "GW_WRITE_REFERENCE=1\n");
     assert_true(equal);
     free(text);
     buffer_deinit(&out);

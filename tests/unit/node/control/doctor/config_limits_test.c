@@ -1,6 +1,6 @@
-/* The limits of docs/CONFIGURATION_LIMITS.md: each is accepted at its number and rejected
- * one above, and the page has the same numbers as the code. e2e/config_limits_test.sh
- * serves traffic at the limits. */
+/* The limits of docs/reference/configuration-limits.md: each is accepted at its number and
+ * rejected one above, and the page has the same numbers as the code.
+ * e2e/config_limits_test.sh serves traffic at the limits. */
 #include "model/catalog/config_limits.h"
 
 #include "node/balance/spill.h"
@@ -287,7 +287,7 @@ static void assert_size_row(const char *page, const struct limit_case *one)
 
 static void the_page_has_exactly_these_limits(void **state)
 {
-    char *page = read_whole(GW_SOURCE "docs/CONFIGURATION_LIMITS.md");
+    char *page = read_whole(GW_SOURCE "docs/reference/configuration-limits.md");
     size_t rows = 0;
 
     (void)state;

@@ -1,4 +1,5 @@
-/* The path that an upstream gets, and the paths that are rejected (docs/PATHS.md). */
+/* The path that an upstream gets, and the paths that are rejected
+ * (docs/reference/paths.md). */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "base/rng.h"
