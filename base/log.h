@@ -29,6 +29,9 @@ struct log_pair {
 #define LOG_I64(k, v)   \
     ((struct log_pair){ \
         .key = (k), .type = LOG_PAIR_SIGNED, .number = (uint64_t)(int64_t)(v)})
+/* What happened, as a sentence for people. Tools match `event`, which never changes, so
+ * only the message may be reworded. It comes last, so the other pairs keep their order. */
+#define LOG_MESSAGE(text) LOG_STR("message", text)
 
 /* Process-wide; set before threads start, level may change at any time. */
 void log_configure(enum log_level level, enum log_format format, const char *node_name);
@@ -45,7 +48,8 @@ struct log_module {
 void log_modules_set(const struct log_module *modules);
 enum log_level log_level_of(const char *module);
 
-/* log_event(LOG_INFO, "member", "leader elected", LOG_U64("term", t)); */
+/* log_event(LOG_INFO, "member", "leader elected", LOG_U64("term", term),
+ *           LOG_MESSAGE("a new leader was elected")); */
 #define log_event(level, module, event, ...)              \
     do {                                                  \
         if ((level) >= log_level_of(module)) {            \
