@@ -10,6 +10,7 @@
 #include "net/tls/tls_alloc_cache.h"
 #include "node/observe/access_log.h"
 #include "node/proxy/attempt/bulkhead_queue.h"
+#include "node/proxy/attempt/endpoint_drain.h"
 #include "node/proxy/downstream/acceptor.h"
 #include "node/proxy/downstream/client.h"
 #include "node/proxy/downstream/drain.h"
@@ -24,7 +25,6 @@
 #include "node/proxy/filters/password_check.h"
 #include "node/proxy/filters/rate_wait.h"
 #include "node/proxy/upstream/connection_pool.h"
-#include "node/proxy/upstream/endpoint_drain.h"
 #include "node/proxy/upstream/upstream_h2.h"
 #include "node/proxy/worker/request_id.h"
 

@@ -10,7 +10,7 @@
 #include "http/h2_head.h"
 #include "node/proxy/downstream/h2_session.h"
 #include "node/proxy/downstream/min_body_rate.h"
-#include "node/proxy/io/h2_window.h"
+#include "node/proxy/worker/h2_window.h"
 
 /* Of an answer: above this its source waits, at the lower one it goes on. */
 #define H2_STREAM_FULL_BYTES ((size_t)64 << 10)

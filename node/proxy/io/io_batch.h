@@ -14,10 +14,10 @@
 #define GW_NODE_PROXY_IO_IO_BATCH_H
 
 #include "base/time.h"
+#include "node/proxy/io/backpressure.h"
 #include "node/proxy/io/buffer_pool.h"
 #include "node/proxy/io/io_syscalls.h"
 #include "node/proxy/io/poller.h"
-#include "node/proxy/worker/backpressure.h"
 
 #include <uv.h>
 

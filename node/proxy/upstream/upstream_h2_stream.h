@@ -7,8 +7,8 @@
 #define GW_NODE_PROXY_UPSTREAM_UPSTREAM_H2_STREAM_H
 
 #include "http/h2_head.h"
-#include "node/proxy/io/h2_window.h"
 #include "node/proxy/upstream/upstream_h2.h"
+#include "node/proxy/worker/h2_window.h"
 
 struct h2_part {
     struct block *bytes; /* of the fields; owned */

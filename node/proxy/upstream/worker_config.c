@@ -3,7 +3,7 @@
 #include "node/proxy/upstream/worker_config.h"
 
 #include "base/time.h"
-#include "node/proxy/upstream/endpoint_drain.h"
+#include "node/proxy/attempt/endpoint_drain.h"
 #include "node/runtime_config/endpoint_name.h"
 
 #include <stdlib.h>

@@ -15,8 +15,8 @@
  * given no longer (buffer_pool.h), and then calls end, which frees what they held.
  *
  * Shut above the budget, open again below seven eighths of it. The worker's thread only. */
-#ifndef GW_NODE_PROXY_WORKER_BACKPRESSURE_H
-#define GW_NODE_PROXY_WORKER_BACKPRESSURE_H
+#ifndef GW_NODE_PROXY_IO_BACKPRESSURE_H
+#define GW_NODE_PROXY_IO_BACKPRESSURE_H
 
 #include "base/list.h"
 #include "base/wheel.h"

@@ -4,8 +4,8 @@
  *
  * The first are noticed when a snapshot is joined to the worker's endpoints, the others on
  * the board; both are looked after once a second. The worker's thread only. */
-#ifndef GW_NODE_PROXY_UPSTREAM_ENDPOINT_DRAIN_H
-#define GW_NODE_PROXY_UPSTREAM_ENDPOINT_DRAIN_H
+#ifndef GW_NODE_PROXY_ATTEMPT_ENDPOINT_DRAIN_H
+#define GW_NODE_PROXY_ATTEMPT_ENDPOINT_DRAIN_H
 
 #include "node/proxy/upstream/connection_pool.h"
 #include "node/runtime_config/runtime_config.h"

@@ -6,8 +6,8 @@
  * it is a promise of memory. A window therefore starts small and grows only while its bytes
  * are passed on quickly. All growth is reserved from a quarter of the node's
  * `overload.bufferMemory`. The worker's thread only. */
-#ifndef GW_NODE_PROXY_IO_H2_WINDOW_H
-#define GW_NODE_PROXY_IO_H2_WINDOW_H
+#ifndef GW_NODE_PROXY_WORKER_H2_WINDOW_H
+#define GW_NODE_PROXY_WORKER_H2_WINDOW_H
 
 #include <stddef.h>
 #include <stdint.h>

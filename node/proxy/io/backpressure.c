@@ -1,5 +1,5 @@
 /* One list and one timer, which runs only while somebody waits. */
-#include "node/proxy/worker/backpressure.h"
+#include "node/proxy/io/backpressure.h"
 
 #include "node/proxy/worker/worker_internal.h"
 

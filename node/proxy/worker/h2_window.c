@@ -1,7 +1,7 @@
 /* Each time half of a window has been passed on, the window is sized for one second at the
  * rate that was observed. A peer that is limited by the window sends in bursts, and so
  * shows the rate of its link. */
-#include "node/proxy/io/h2_window.h"
+#include "node/proxy/worker/h2_window.h"
 
 #include "node/proxy/worker/worker_internal.h"
 

@@ -1,7 +1,7 @@
 /* Each joining of a snapshot has a number, which the endpoints named by it carry. The
  * price of a look at all endpoints is paid per publish, and when some time is over; a drain
  * comes by no message, and costs a load for each endpoint and second. */
-#include "node/proxy/upstream/endpoint_drain.h"
+#include "node/proxy/attempt/endpoint_drain.h"
 
 #include "node/proxy/exchange/exchange.h"
 #include "node/proxy/upstream/worker_config.h"
