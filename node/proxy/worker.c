@@ -15,6 +15,7 @@
 #include "node/proxy/downstream/client.h"
 #include "node/proxy/downstream/drain.h"
 #include "node/proxy/downstream/h2_session.h"
+#include "node/proxy/downstream/reclaim.h"
 #include "node/proxy/exchange/access_format.h"
 #include "node/proxy/exchange/exchange.h"
 #include "node/proxy/exchange/tracing.h"
@@ -182,8 +183,8 @@ static void deliver(struct mail *mail, void *owner)
 /* Each may leave something to do for the others, which is not to wait for the next turn. */
 static void settle(struct worker *worker)
 {
-    fd_limit_settle(worker);
-    backpressure_run(worker);
+    reclaim_excess_sockets(worker);
+    backpressure_run(&worker->backpressure);
     overload_turn(worker, &worker->overload, core_now_ms(worker));
     conn_tls_state_run(&worker->tls);
     do {
@@ -253,6 +254,7 @@ static void on_sweep(struct wheel_timer *timer, uint64_t now_ms)
     tell_lag(worker, now_ms);
     access_sweep(worker);
     tracing_sweep(worker);
+    reclaim_memory(worker);
     memory_limit_sweep(worker);
     fd_limit_sweep(worker);
     metric_add(worker->slow_lane, worker->flows.lane_total);
@@ -314,7 +316,7 @@ static void worker_free(struct worker *worker)
     revocation_deinit(&worker->revocation);
     buffer_pool_deinit(&worker->blocks);
     conn_tls_state_deinit(&worker->tls);
-    conn_limit_deinit(&worker->conn_limit);
+    conn_limit_free_all(worker);
     io_batch_deinit(&worker->flows);
     free(worker->request);
     free(worker->response);
@@ -377,9 +379,11 @@ enum result worker_start(const struct worker_options *options, struct worker **r
         worker_free(worker);
         return error_set(err, GW_NO_MEMORY, "start worker %u", options->number);
     }
-    memory_limit_init(worker, options->metrics, options->memory_bytes);
+    memory_limit_init(
+        worker, options->metrics, options->memory_bytes,
+        (struct memory_limit_sizes){.client_bytes = sizeof(struct client),
+                                    .exchange_bytes = sizeof(struct exchange)});
     fd_limit_init(worker, options->metrics, options->descriptors);
-    backpressure_init(worker, options->metrics);
     overload_init(worker, options->metrics, options->memory_used_bytes);
     worker->log_written = metrics_counter(options->metrics, "gw_access_log_lines_total",
                                           "Lines of the access log.",

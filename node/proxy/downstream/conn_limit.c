@@ -6,6 +6,7 @@
 #include "base/time.h"
 #include "model/kinds/kind_listener.h"
 #include "node/proxy/downstream/acceptor.h"
+#include "node/proxy/downstream/reclaim.h"
 #include "node/proxy/exchange/local_reply.h"
 #include "node/proxy/filters/ban.h"
 
@@ -57,11 +58,11 @@ void conn_limit_count(struct acceptor *acceptor, enum conn_limit_limit limit)
     report(acceptor, limit);
 }
 
-void conn_limit_deinit(struct conn_limit *conn_limit)
+void conn_limit_free_all(struct worker *worker)
 {
-    while (conn_limit->free != NULL) {
-        struct conn_limit_place *place = conn_limit->free;
-        conn_limit->free = place->next_free;
+    while (worker->free_conn_limit_places != NULL) {
+        struct conn_limit_place *place = worker->free_conn_limit_places;
+        worker->free_conn_limit_places = place->next_free;
         free(place);
     }
 }
@@ -91,10 +92,10 @@ static bool client_of(int fd, const struct cidr_set *trusted, uint64_t *ret_clie
 /* Returns NULL if out of memory. */
 static struct conn_limit_place *place_new(struct worker *worker)
 {
-    struct conn_limit_place *place = worker->conn_limit.free;
+    struct conn_limit_place *place = worker->free_conn_limit_places;
 
     if (place != NULL) {
-        worker->conn_limit.free = place->next_free;
+        worker->free_conn_limit_places = place->next_free;
     } else {
         place = malloc(sizeof *place);
         if (place == NULL)
@@ -112,8 +113,8 @@ void conn_limit_leave(struct worker *worker, struct conn_limit_place *place)
     if (place->listener != NULL)
         atomic_fetch_sub(place->listener, 1);
     in_flight_table_leave(place->address);
-    place->next_free = worker->conn_limit.free;
-    worker->conn_limit.free = place;
+    place->next_free = worker->free_conn_limit_places;
+    worker->free_conn_limit_places = place;
 }
 
 /* Counts without a limit too, so that a limit that is set later includes the connection. */
@@ -195,8 +196,7 @@ static enum conn_limit_limit check_limits(struct acceptor *acceptor, int fd,
             return CONN_LIMIT_ADDRESS_HANDSHAKES;
     }
     /* Last, so that no connection is closed for one that is rejected anyway. */
-    return fd_limit_make_room(acceptor->worker) ? CONN_LIMIT_LIMIT_COUNT
-                                                : CONN_LIMIT_SOCKETS;
+    return reclaim_socket(acceptor->worker) ? CONN_LIMIT_LIMIT_COUNT : CONN_LIMIT_SOCKETS;
 }
 
 bool conn_limit_admits(struct acceptor *acceptor, int fd,

@@ -35,11 +35,8 @@ enum conn_limit_limit {
         CONN_LIMIT_LIMIT_COUNT
 };
 
-struct conn_limit {
-    struct conn_limit_place *free; /* kept for reuse */
-};
-
-void conn_limit_deinit(struct conn_limit *conn_limit);
+/* Frees the objects that the worker keeps for reuse. */
+void conn_limit_free_all(struct worker *worker);
 /* False: refused; the descriptor is closed. *ret_place goes to conn_limit_leave when the
  * connection ends. */
 bool conn_limit_admits(struct acceptor *acceptor, int fd,

@@ -1,20 +1,14 @@
-/* One list and one timer, which runs only while somebody waits. */
+/* One list and one timer, which runs only while a reader waits. */
 #include "node/proxy/io/backpressure.h"
-
-#include "node/proxy/worker/worker_internal.h"
-
-static struct worker *worker_of(struct backpressure *backpressure)
-{
-    return container_of(backpressure, struct worker, backpressure);
-}
 
 static bool is_shut(struct backpressure *backpressure)
 {
-    const struct worker *worker = worker_of(backpressure);
-    const uint64_t limit = worker->budget.limit_bytes;
-    if (limit == 0 || memory_limit_used(worker) <= MEMORY_LIMIT_LOW(limit))
+    const uint64_t limit = backpressure->limit_bytes;
+    const uint64_t used = limit == 0 ? 0 : backpressure->used_bytes(backpressure);
+
+    if (used <= BACKPRESSURE_LOW(limit))
         backpressure->is_shut = false;
-    else if (memory_limit_used(worker) > limit)
+    else if (used > limit)
         backpressure->is_shut = true;
     return backpressure->is_shut;
 }
@@ -35,13 +29,12 @@ bool backpressure_admits(struct backpressure *backpressure, struct backpressure_
         return true;
     if (list_is_linked(&wait->link))
         return false;
-    struct worker *worker = worker_of(backpressure);
     list_append(&backpressure->waiting, &wait->link);
     set_count(backpressure, backpressure->waiting_count + 1);
     metric_add(backpressure->waited, 1);
     if (!wheel_is_armed(&backpressure->tick)) {
-        backpressure->lowest_bytes = memory_limit_used(worker);
-        loop_start_timer(&worker->loop, &backpressure->tick, BACKPRESSURE_TURN_MS);
+        backpressure->lowest_bytes = backpressure->used_bytes(backpressure);
+        loop_start_timer(backpressure->loop, &backpressure->tick, BACKPRESSURE_TURN_MS);
     }
     return false;
 }
@@ -55,10 +48,9 @@ void backpressure_leave(struct backpressure *backpressure, struct backpressure_w
     set_count(backpressure, backpressure->waiting_count - 1);
 }
 
-void backpressure_run(struct worker *worker)
+void backpressure_run(struct backpressure *backpressure)
 {
-    struct backpressure *backpressure = &worker->backpressure;
-    /* As many as there are: whoever finds it shut again waits at the end. */
+    /* One pass only: a reader that is paused again goes to the end of the queue. */
     uint64_t count = backpressure->waiting_count;
     while (count-- > 0 && !list_is_empty(&backpressure->waiting) &&
            !is_shut(backpressure)) {
@@ -69,16 +61,15 @@ void backpressure_run(struct worker *worker)
     }
 }
 
-/* Somebody's turn, unless memory is becoming free without it. */
+/* Lets one reader go on, unless memory is becoming free without that. */
 static void on_tick(struct wheel_timer *timer, uint64_t now_ms)
 {
     struct backpressure *backpressure = container_of(timer, struct backpressure, tick);
-    struct worker *worker = worker_of(backpressure);
-    const uint64_t used = memory_limit_used(worker);
+    const uint64_t used = backpressure->used_bytes(backpressure);
 
     if (list_is_empty(&backpressure->waiting))
         return;
-    wheel_start(&worker->loop.wheel, timer, now_ms + BACKPRESSURE_TURN_MS);
+    wheel_start(&backpressure->loop->wheel, timer, now_ms + BACKPRESSURE_TURN_MS);
     if (used < backpressure->lowest_bytes) {
         backpressure->lowest_bytes = used;
         return;
@@ -91,12 +82,15 @@ static void on_tick(struct wheel_timer *timer, uint64_t now_ms)
     wait->go_on(wait);
 }
 
-void backpressure_init(struct worker *worker, struct metrics *metrics)
+void backpressure_init(struct backpressure *backpressure, struct loop *loop,
+                       uint64_t (*used_bytes)(struct backpressure *backpressure),
+                       struct metrics *metrics, int shard)
 {
     const struct slice none = {NULL, 0};
-    const int shard = (int)worker->number;
-    struct backpressure *backpressure = &worker->backpressure;
+
     *backpressure = (struct backpressure){
+        .used_bytes = used_bytes,
+        .loop = loop,
         .tick = {.fire = on_tick},
         .waiting_now = metrics_gauge(metrics, "gw_reads_waiting",
                                      "Connections and streams whose bytes are not read "

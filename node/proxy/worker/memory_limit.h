@@ -2,21 +2,24 @@
  * including what OpenSSL and nghttp2 keep for them. Any worker may use all of it. Each
  * worker adds its usage to the node's sum once per turn of its loop.
  *
- * Above it new connections and new requests are refused (503 overloaded), bytes of bodies
- * are not read (backpressure.h), and connections that rest are closed, where that helps. A
- * quarter above it blocks are no longer given either, and whoever needs one ends. So the
- * sum stays bounded whatever clients do, and the kernel never has to choose. */
+ * Above the budget, new connections and requests are rejected (503 overloaded), bodies are
+ * not read (io/backpressure.h), and idle connections are closed if that helps
+ * (downstream/reclaim.h). At a quarter above it no more buffers are handed out, and a
+ * request that needs one fails. Usage therefore stays bounded whatever clients do. */
 #ifndef GW_NODE_PROXY_WORKER_MEMORY_LIMIT_H
 #define GW_NODE_PROXY_WORKER_MEMORY_LIMIT_H
 
 #include "node/observe/metrics.h"
 
-/* Below this there is room again, once it was used up. */
-#define MEMORY_LIMIT_LOW(limit) ((limit) - (limit) / 8)
-
 struct worker;
 
+/* What one object of the higher layers counts for, without its buffers. */
+struct memory_limit_sizes {
+    uint64_t client_bytes, exchange_bytes;
+};
+
 struct memory_limit {
+    struct memory_limit_sizes sizes;
     uint64_t memory_bytes;        /* of the node; 0: not known, and so no limit */
     uint64_t limit_bytes;         /* of the node; 0: none */
     _Atomic uint64_t *node_bytes; /* the sum over all workers; borrowed; may be NULL */
@@ -25,10 +28,10 @@ struct memory_limit {
     struct metric_cell *used, *limit, *denied;
 };
 
-/* `memory_bytes`: what the node may use in all. */
+/* `memory_bytes`: what the node may use in all. Also initializes worker->backpressure. */
 void memory_limit_init(struct worker *worker, struct metrics *metrics,
-                       uint64_t memory_bytes);
-/* To the newest configuration. */
+                       uint64_t memory_bytes, struct memory_limit_sizes sizes);
+/* Applies the newest configuration. */
 void memory_limit_update(struct worker *worker);
 /* For the metrics; once a second. */
 void memory_limit_sweep(struct worker *worker);
@@ -39,6 +42,8 @@ void memory_limit_deinit(struct worker *worker);
 /* Whether a buffer was denied since the last call or turn of the loop. A failure that
  * follows is then caused by the budget, not by the client or the upstream. */
 bool memory_limit_take_denial(struct worker *worker);
+/* Bytes in use by this worker. */
+uint64_t memory_limit_own_bytes(const struct worker *worker);
 /* Bytes in use on the node. */
 uint64_t memory_limit_used(const struct worker *worker);
 bool memory_limit_is_spent(const struct worker *worker);

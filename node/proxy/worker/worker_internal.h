@@ -9,7 +9,6 @@
 #include "node/balance/retry_throttle.h"
 #include "node/policy/ban_set.h"
 #include "node/policy/limits/shared_counters.h"
-#include "node/proxy/downstream/conn_limit.h"
 #include "node/proxy/filters/revocation.h"
 #include "node/proxy/io/backpressure.h"
 #include "node/proxy/io/buffer_pool.h"
@@ -78,7 +77,7 @@ struct worker {
     struct overload overload;
     struct pause pause;
     struct headroom headroom;
-    struct conn_limit conn_limit;
+    struct conn_limit_place *free_conn_limit_places;
     struct io_batch flows;
     struct metric_cell *slow_lane;
     struct conn_tls_state tls;        /* what flows in TLS share */

@@ -1,11 +1,12 @@
 /* Who reads when memory is used up: nobody, then one after another, then all. */
-#include "node/proxy/worker/worker_internal.h"
+#include "node/proxy/io/backpressure.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -16,38 +17,48 @@ struct reader {
     unsigned reads;
 };
 
-static struct worker worker;
+static uv_loop_t uv;
+static struct loop loop;
+static struct backpressure backpressure;
+static uint64_t held_bytes;
 static struct metrics *metrics;
 static struct reader readers[3];
 
 /* A read when it may. */
 static void ask(struct backpressure_wait *wait)
 {
-    if (backpressure_admits(&worker.backpressure, wait))
+    if (backpressure_admits(&backpressure, wait))
         container_of(wait, struct reader, wait)->reads++;
 }
 
 static void hold(size_t bytes)
 {
-    worker.blocks.used_bytes = bytes;
+    held_bytes = bytes;
+}
+
+static uint64_t used_bytes(struct backpressure *asked)
+{
+    (void)asked;
+    return held_bytes;
 }
 
 static void tick(void)
 {
-    worker.backpressure.tick.fire(&worker.backpressure.tick, 0);
+    backpressure.tick.fire(&backpressure.tick, 0);
 }
 
 static int set_up(void **state)
 {
     struct error err;
     (void)state;
-    memset(&worker, 0, sizeof worker);
+    memset(&loop, 0, sizeof loop);
+    held_bytes = 0;
     memset(readers, 0, sizeof readers);
     metrics = metrics_new(100);
-    uv_loop_init(&worker.uv);
-    assert_int_equal(loop_open(&worker.loop, &worker.uv, &err), GW_OK);
-    backpressure_init(&worker, metrics);
-    worker.budget.limit_bytes = LIMIT;
+    uv_loop_init(&uv);
+    assert_int_equal(loop_open(&loop, &uv, &err), GW_OK);
+    backpressure_init(&backpressure, &loop, used_bytes, metrics, 0);
+    backpressure.limit_bytes = LIMIT;
     for (size_t i = 0; i < 3; i++)
         readers[i].wait.go_on = ask;
     return 0;
@@ -56,9 +67,9 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     (void)state;
-    loop_close(&worker.loop, NULL, NULL);
-    uv_run(&worker.uv, UV_RUN_DEFAULT);
-    uv_loop_close(&worker.uv);
+    loop_close(&loop, NULL, NULL);
+    uv_run(&uv, UV_RUN_DEFAULT);
+    uv_loop_close(&uv);
     metrics_free(metrics);
     return 0;
 }
@@ -83,14 +94,14 @@ static void it_shuts_above_the_limit_and_opens_well_below(void **state)
     hold(LIMIT + 1);
     ask_all();
     assert_int_equal(all_reads(), 3);
-    assert_int_equal(worker.backpressure.waiting_count, 3);
+    assert_int_equal(backpressure.waiting_count, 3);
     hold(LIMIT * 7 / 8 + 1);
-    backpressure_run(&worker);
+    backpressure_run(&backpressure);
     assert_int_equal(all_reads(), 3);
     hold(LIMIT * 7 / 8);
-    backpressure_run(&worker);
+    backpressure_run(&backpressure);
     assert_int_equal(all_reads(), 6);
-    assert_int_equal(worker.backpressure.waiting_count, 0);
+    assert_int_equal(backpressure.waiting_count, 0);
     hold(LIMIT);
     ask_all();
     assert_int_equal(all_reads(), 9);
@@ -99,7 +110,7 @@ static void it_shuts_above_the_limit_and_opens_well_below(void **state)
 static void without_a_limit_nobody_waits(void **state)
 {
     (void)state;
-    worker.budget.limit_bytes = 0;
+    backpressure.limit_bytes = 0;
     hold(SIZE_MAX / 2);
     ask_all();
     assert_int_equal(all_reads(), 3);
@@ -145,9 +156,9 @@ static void who_leaves_has_no_turn(void **state)
     (void)state;
     hold(LIMIT + 1);
     ask_all();
-    backpressure_leave(&worker.backpressure, &readers[0].wait);
-    backpressure_leave(&worker.backpressure, &readers[0].wait);
-    assert_int_equal(worker.backpressure.waiting_count, 2);
+    backpressure_leave(&backpressure, &readers[0].wait);
+    backpressure_leave(&backpressure, &readers[0].wait);
+    assert_int_equal(backpressure.waiting_count, 2);
     tick();
     assert_int_equal(readers[0].reads, 0);
     assert_int_equal(readers[1].reads, 1);

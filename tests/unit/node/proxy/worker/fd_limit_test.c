@@ -2,6 +2,7 @@
  * blamed for it. */
 #include "tests/unit/node/proxy/fixture.h"
 
+#include "node/proxy/downstream/reclaim.h"
 #include "node/proxy/worker/fd_limit.h"
 #include "tests/unit/node/proxy/h2_guest.h"
 
@@ -149,7 +150,7 @@ static void who_has_had_a_request_makes_way_once_he_has_rested(void **state)
     }
     eventually(ask_status(gateway.port, GET("/head")) == 200);
     /* Never sooner, but for the loop's clock being that of its turn's beginning. */
-    assert_true(time_monotonic_ms() - begun_ms >= FD_LIMIT_REST_MS / 2);
+    assert_true(time_monotonic_ms() - begun_ms >= RECLAIM_IDLE_MS / 2);
     eventually(is_ended(resting[0].fd));
     assert_int_equal(status_on(&resting[FULL - 2]), 200);
     for (size_t i = 0; i < FULL - 1; i++)
