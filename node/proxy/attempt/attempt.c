@@ -6,6 +6,7 @@
 #include "node/proxy/attempt/breaker_check.h"
 #include "node/proxy/attempt/bulkhead_queue.h"
 #include "node/proxy/attempt/deadline_header.h"
+#include "node/proxy/attempt/endpoint_wait.h"
 #include "node/proxy/attempt/evidence.h"
 #include "node/proxy/attempt/fallback.h"
 #include "node/proxy/attempt/hedge.h"
@@ -217,7 +218,7 @@ static void find_none(struct exchange *exchange)
     if (hedge_take_over(exchange)) /* a hedge must not outlive the current attempt */
         return;
     const uint32_t tried_count = exchange->tried_count - (exchange->tried_count > 0);
-    if (!endpoint_limit_wait(exchange, tried_count) &&
+    if (!endpoint_wait_begin(exchange, tried_count) &&
         !bulkhead_queue_wait_endpoint(exchange, tried_count))
         exchange_fail(exchange, REASON_OVERLOADED);
 }
@@ -325,7 +326,7 @@ void attempt_start(struct exchange *exchange)
 {
     const struct target_service *target = exchange->service->target;
     uint64_t at_us = io_batch_now_us(&exchange->worker->flows);
-    endpoint_limit_leave(exchange);
+    endpoint_wait_end(exchange);
     if (!breaker_check_ask(exchange))
         return;
     const uint32_t tried_count = exchange->tried_count;
@@ -334,7 +335,7 @@ void attempt_start(struct exchange *exchange)
                          : enter_endpoint(exchange, at_us);
     if (index == BALANCE_NONE) {
         bool is_full = balance_available(&target->balance_set) > 0;
-        if (is_full && (endpoint_limit_wait(exchange, tried_count) ||
+        if (is_full && (endpoint_wait_begin(exchange, tried_count) ||
                         bulkhead_queue_wait_endpoint(exchange, tried_count)))
             return;
         if (!is_full && peer_relay_out_take(exchange) == PEER_RELAY_OUT_TAKEN)

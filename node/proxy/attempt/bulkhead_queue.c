@@ -6,47 +6,11 @@
 #include "base/time.h"
 #include "node/proxy/attempt/attempt.h"
 #include "node/proxy/attempt/breaker_check.h"
+#include "node/proxy/attempt/endpoint_wait.h"
 #include "node/proxy/attempt/peer_relay_in.h"
 #include "node/proxy/attempt/ramp.h"
 #include "node/proxy/exchange/exchange.h"
 #include "node/proxy/filters/rate_wait.h"
-#include "node/proxy/upstream/endpoint_limit.h"
-
-bool bulkhead_queue_init(struct worker *worker, struct bulkhead_queue *gate, char kind,
-                         struct slice name)
-{
-    struct bulkhead_queue_node *node =
-        shared_zone_ref(&worker->shared_counters->shared_zone, kind, name, sizeof *node);
-
-    if (node == NULL)
-        return false;
-    *gate = (struct bulkhead_queue){.node = node, .bulkhead = {.node = &node->bulkhead}};
-    list_init(&gate->waiting);
-    return true;
-}
-
-/* Must follow every change to the bulkhead. */
-static void settle(struct worker *worker, struct bulkhead_queue *gate)
-{
-    struct bulkhead *bulkhead = &gate->bulkhead;
-
-    if (bulkhead->queued == 0)
-        list_remove(&gate->in_lined);
-    else if (!list_is_linked(&gate->in_lined))
-        list_append(&worker->lined_gates, &gate->in_lined);
-    if (!bulkhead->has_news)
-        return;
-    bulkhead->has_news = false;
-    shared_zone_call(&worker->shared_counters->shared_zone, &worker->ear);
-}
-
-void bulkhead_queue_deinit(struct worker *worker, struct bulkhead_queue *gate)
-{
-    bulkhead_deinit(&gate->bulkhead);
-    settle(worker, gate);
-    shared_zone_unref(&worker->shared_counters->shared_zone, gate->node);
-    gate->node = NULL;
-}
 
 static bool is_adaptive(const struct target_service *target)
 {
@@ -265,7 +229,7 @@ static enum bulkhead_result ask_gate(struct exchange *exchange, struct bulkhead_
     struct exchange *last;
 
     if (result == BULKHEAD_ENTERED) {
-        settle(exchange->worker, gate);
+        bulkhead_state_settle(exchange->worker, gate);
         return result;
     }
     const enum fair_share_standing standing = fair_share_standing(exchange, &node->share);
@@ -291,7 +255,7 @@ static enum bulkhead_result ask_gate(struct exchange *exchange, struct bulkhead_
         atomic_fetch_add(&node->over_queue, exchange->is_over_queue);
     }
     exchange->goes_first &= result == BULKHEAD_QUEUED;
-    settle(exchange->worker, gate);
+    bulkhead_state_settle(exchange->worker, gate);
     return result;
 }
 
@@ -429,7 +393,7 @@ static void advance(struct worker *worker, struct bulkhead_queue *gate)
         next->is_admitted = breaker_check_is_trial(next);
         list_append(&worker->through_gates, &next->in_queue);
     }
-    settle(worker, gate);
+    bulkhead_state_settle(worker, gate);
 }
 
 void bulkhead_queue_give(struct worker *worker, struct bulkhead_queue *gate)
@@ -518,14 +482,14 @@ void bulkhead_queue_stand_down(struct exchange *exchange)
 {
     struct bulkhead_queue *gate = exchange->waits_at;
 
-    endpoint_limit_leave(exchange);
+    endpoint_wait_end(exchange);
     fair_share_withdraw(exchange);
     list_remove(&exchange->in_queue);
     if (gate == NULL)
         return;
     dequeue(exchange, gate);
     bulkhead_give_up(&gate->bulkhead);
-    settle(exchange->worker, gate);
+    bulkhead_state_settle(exchange->worker, gate);
 }
 
 void bulkhead_queue_leave(struct exchange *exchange)
@@ -608,7 +572,7 @@ void bulkhead_queue_run(struct worker *worker)
         while ((link = list_take_first(&evicted)) != NULL)
             reject(container_of(link, struct exchange, in_queue));
         rate_wait_run(worker);
-        endpoint_limit_called(worker);
+        endpoint_wait_run(worker);
     }
     while ((link = list_take_first(&worker->through_gates)) != NULL)
         bulkhead_queue_enter(container_of(link, struct exchange, in_queue));

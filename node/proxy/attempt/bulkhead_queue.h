@@ -11,52 +11,17 @@
  * Near the node's own limits, headroom.h bounds a service that has no `inFlight`.
  * Clients share all limits as fair_share.h describes.
  *
- * All limits hold for the node. A `struct bulkhead_queue` belongs to one worker's thread.
- */
+ * All limits hold for the node. The worker's thread only. */
 #ifndef GW_NODE_PROXY_ATTEMPT_BULKHEAD_QUEUE_H
 #define GW_NODE_PROXY_ATTEMPT_BULKHEAD_QUEUE_H
 
-#include "base/list.h"
-#include "base/slice.h"
-#include "node/balance/bulkhead.h"
-#include "node/balance/concurrency_node.h"
-#include "node/balance/retry_budget.h"
-#include "node/policy/policy.h"
 #include "node/proxy/attempt/fair_share.h"
-
-/* Queue priorities: each tier has one for ordinary requests and one for `goes_first`. */
-#define BULKHEAD_QUEUE_RANKS (2 * POLICY_TIERS)
+#include "node/proxy/upstream/bulkhead_state.h"
 
 struct exchange;
 struct worker_config_service;
 struct worker;
 
-/* What all workers share of one route or service. */
-struct bulkhead_queue_node {
-    struct bulkhead_node bulkhead;
-    _Atomic uint32_t waiting[BULKHEAD_QUEUE_RANKS]; /* queued requests, by rank */
-    _Atomic uint32_t over_queue; /* of these, the ones that are `is_over_queue` */
-    struct fair_share share;
-    atomic_bool is_evicting; /* a worker is shortening the queue */
-    /* Services only. */
-    _Atomic uint32_t held[POLICY_TIERS]; /* slots by importance, under an adaptive limit */
-    _Atomic uint32_t guests;             /* requests that other gateways relay here */
-    struct concurrency_node concurrency;
-    struct retry_budget_node retries;
-};
-
-struct bulkhead_queue {
-    struct bulkhead bulkhead;
-    struct bulkhead_queue_node *node; /* shares */
-    struct list_link waiting;         /* struct exchange, by rank and then by arrival */
-    struct list_link in_lined;        /* linked while requests wait */
-    uint32_t held[POLICY_TIERS];      /* this worker's part of node->held */
-};
-
-/* Gates of the same kind and name share their limits. Returns false if out of memory. */
-bool bulkhead_queue_init(struct worker *worker, struct bulkhead_queue *gate, char kind,
-                         struct slice name);
-void bulkhead_queue_deinit(struct worker *worker, struct bulkhead_queue *gate);
 /* Starts the first attempt, now or once there is a place. The exchange may end. */
 void bulkhead_queue_enter(struct exchange *exchange);
 /* The timer of a queued exchange has fired. The exchange may end. */

@@ -1,17 +1,10 @@
-/* Each joining of a snapshot has a number, which the endpoints named by it carry. The
- * price of a look at all endpoints is paid per publish, and when some time is over; a drain
- * comes by no message, and costs a load for each endpoint and second. */
+/* Each adopted configuration has a number, which worker_config.c stamps on its endpoints.
+ * All endpoints are scanned once per configuration, and when a drain time ends. No message
+ * announces a drained endpoint, so that costs one load per endpoint and second. */
 #include "node/proxy/attempt/endpoint_drain.h"
 
 #include "node/proxy/exchange/exchange.h"
 #include "node/proxy/upstream/worker_config.h"
-
-void endpoint_drain_named(struct endpoint *endpoint, const struct target_service *target)
-{
-    endpoint->joined = endpoint->worker->joined;
-    endpoint->drain_ms = target->drain_ms;
-    endpoint->retire_ms = 0;
-}
 
 static void look_again(struct worker *worker, uint64_t at_ms)
 {

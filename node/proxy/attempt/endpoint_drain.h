@@ -1,20 +1,16 @@
-/* Endpoints that the newest configuration names no more, or that are drained: what is under
- * way there may finish for as long as `Service.drain` said, and is then cut, tunnels
- * included.
+/* Draining of endpoints that were removed from the configuration or marked as drained.
+ * Their requests and tunnels may finish within `Service.drain`, and are then ended.
  *
- * The first are noticed when a snapshot is joined to the worker's endpoints, the others on
- * the board; both are looked after once a second. The worker's thread only. */
+ * Removed endpoints are found when the worker adopts a configuration, and drained ones in
+ * the health state. The worker's thread only. */
 #ifndef GW_NODE_PROXY_ATTEMPT_ENDPOINT_DRAIN_H
 #define GW_NODE_PROXY_ATTEMPT_ENDPOINT_DRAIN_H
 
-#include "node/proxy/upstream/connection_pool.h"
-#include "node/runtime_config/runtime_config.h"
+struct worker;
 
-/* The snapshot that is being joined names it. */
-void endpoint_drain_named(struct endpoint *endpoint, const struct target_service *target);
-/* It is joined: whom it did not name has until then. */
+/* Starts the drain time of the endpoints that the newest configuration does not name. */
 void endpoint_drain_others(struct worker *worker);
-/* Cuts what has had its time. */
+/* Ends the requests whose drain time is over. Called once a second. */
 void endpoint_drain_sweep(struct worker *worker);
 
 #endif

@@ -11,6 +11,7 @@
 
 #include "base/list.h"
 #include "node/policy/limits/in_flight_table.h"
+#include "node/proxy/upstream/bulkhead_state.h"
 
 /* How often a waiting request asks for a preemption. */
 #define FAIR_SHARE_POLL_MS 25u
@@ -21,16 +22,6 @@
 
 struct exchange;
 struct worker;
-
-/* Of one route or service, shared by all workers. Starts as zeros. */
-struct fair_share {
-    _Atomic uint32_t total;  /* slots held */
-    _Atomic uint64_t top;    /* crowd key of the client that was last seen to hold most */
-    _Atomic uint32_t askers; /* requests that wait for a preemption */
-    _Atomic uint32_t wanted; /* preemptions still to be made for them */
-    _Atomic uint32_t full;   /* `total` when the last one asked */
-    _Atomic uint8_t tier;    /* the importance of the last one that asked */
-};
 
 /* An exchange's part. Starts as zeros. */
 struct fair_share_claim {

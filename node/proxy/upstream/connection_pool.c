@@ -144,10 +144,10 @@ struct service_live *pool_service_ref(struct worker *worker, struct slice name)
         shared_zone_ref(&worker->shared_counters->shared_zone, 'l', SLICE("partial hangs"),
                         sizeof *service->partial_hangs);
     const bool has_gate = service->latencies != NULL && service->partial_hangs != NULL &&
-                          bulkhead_queue_init(worker, &service->gate, 's', service->name);
+                          bulkhead_state_init(worker, &service->gate, 's', service->name);
     if (!has_gate || !table_put(&worker->services, service->name, service)) {
         if (has_gate)
-            bulkhead_queue_deinit(worker, &service->gate);
+            bulkhead_state_deinit(worker, &service->gate);
         shared_zone_unref(&worker->shared_counters->shared_zone, service->latencies);
         shared_zone_unref(&worker->shared_counters->shared_zone, service->partial_hangs);
         free(copy);
@@ -264,7 +264,7 @@ static void service_free(struct worker *worker, struct service_live *service)
     list_remove(&service->in_unused);
     table_remove(&worker->services, service->name);
     retry_budget_deinit(&service->budget);
-    bulkhead_queue_deinit(worker, &service->gate);
+    bulkhead_state_deinit(worker, &service->gate);
     shared_zone_unref(&worker->shared_counters->shared_zone, service->latencies);
     shared_zone_unref(&worker->shared_counters->shared_zone, service->partial_hangs);
     free((void *)(uintptr_t)service->name.data);

@@ -13,7 +13,7 @@
 #include "node/balance/latency_table.h"
 #include "node/balance/partial_hang.h"
 #include "node/balance/retry_budget.h"
-#include "node/proxy/attempt/bulkhead_queue.h"
+#include "node/proxy/upstream/bulkhead_state.h"
 #include "node/proxy/upstream/endpoint_limit.h"
 #include "node/proxy/upstream/reconnect.h"
 #include "node/proxy/worker/worker_internal.h"

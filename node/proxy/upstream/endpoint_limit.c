@@ -1,18 +1,12 @@
-/* Nobody is forgotten: who waits is counted (shared_counters.h) before it looks for a place
- * for the last time, and who gives one back looks for that afterwards, and calls all. Who
- * then finds the place taken waits again while there are idle ones, a few times at most. */
+/* No wake-up is lost: a request is counted as waiting (shared_counters.h) before its last
+ * look for a free connection. A worker that closes one reads that count afterwards, and
+ * wakes all workers. */
 #include "node/proxy/upstream/endpoint_limit.h"
 
 #include "model/kinds/kind_service.h"
-#include "node/proxy/attempt/pick_endpoint.h"
-#include "node/proxy/exchange/exchange.h"
 #include "node/proxy/upstream/connection_pool.h"
+#include "node/proxy/upstream/upstream_conn.h"
 #include "node/proxy/upstream/upstream_h2.h"
-
-#define WAITS_MAX 8u
-/* An answer is there a moment before its connection is idle: who asks another worker in
- * that moment is not to be refused for it. */
-#define GRACE_MS 50u
 
 static void count_connections(struct endpoint *endpoint, bool is_common)
 {
@@ -140,71 +134,11 @@ bool endpoint_limit_is_wanted(const struct endpoint *endpoint)
            atomic_load(&endpoint->node->connections) >= endpoint->connection_limit;
 }
 
-/* Whether an attempt has a chance by now. */
-static bool may_go_on(const struct exchange *exchange)
-{
-    const struct worker_config_service *service = exchange->service;
-
-    for (uint32_t i = 0; i < service->target->endpoint_count; i++)
-        if (pick_endpoint_has_connection(service, i, exchange->downstream->peer))
-            return true;
-    return false;
-}
-
-bool endpoint_limit_wait(struct exchange *exchange, uint32_t tried_count)
-{
-    struct worker *worker = exchange->worker;
-    const struct worker_config_service *service = exchange->service;
-    bool has_idle = false, has_others = false;
-
-    if (worker->count == 1 || exchange->place_waits >= WAITS_MAX)
-        return false;
-    for (uint32_t i = 0; i < service->target->endpoint_count && !has_idle; i++) {
-        const struct endpoint *endpoint = service->endpoints[i];
-        if (!endpoint->is_common)
-            continue;
-        has_idle = atomic_load(&endpoint->node->idle) > endpoint->idle_count;
-        has_others |= atomic_load(&endpoint->node->connections) > endpoint->placed_count;
-    }
-    if (!has_idle && !has_others)
-        return false;
-    if (has_idle)
-        exchange->place_waits++;
-    else
-        exchange->place_waits = WAITS_MAX;
-    exchange->is_placeless = true;
-    if (exchange->tried_count > tried_count)
-        exchange->tried_count = tried_count;
-    exchange->phase = PHASE_WAIT;
-    exchange->try_due_ms =
-        core_after(worker, has_idle ? service->target->connect_timeout_ms : GRACE_MS);
-    list_append(&worker->placeless, &exchange->in_queue);
-    exchange_rearm(exchange);
-    atomic_fetch_add(&worker->shared_counters->placeless, 1);
-    shared_zone_call(&worker->shared_counters->shared_zone, NULL);
-    return true;
-}
-
-void endpoint_limit_leave(struct exchange *exchange)
-{
-    if (!exchange->is_placeless)
-        return;
-    exchange->is_placeless = false;
-    list_remove(&exchange->in_queue);
-    atomic_fetch_sub(&exchange->worker->shared_counters->placeless, 1);
-}
-
-void endpoint_limit_called(struct worker *worker)
+void endpoint_limit_close_wanted(struct worker *worker)
 {
     list_each (&worker->with_idle, at) {
         struct endpoint *endpoint = container_of(at, struct endpoint, in_idle);
         if (endpoint_limit_is_wanted(endpoint))
             upstream_conn_close_oldest(endpoint);
-    }
-    list_each (&worker->placeless, waiting) {
-        if (!may_go_on(container_of(waiting, struct exchange, in_queue)))
-            continue;
-        list_remove(waiting);
-        list_append(&worker->through_gates, waiting);
     }
 }

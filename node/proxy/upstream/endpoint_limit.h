@@ -12,7 +12,6 @@
 #include "node/proxy/worker/worker_internal.h"
 
 struct endpoint;
-struct exchange;
 struct upstream_conn;
 
 /* Of all workers, by the endpoint's key. */
@@ -40,13 +39,7 @@ void endpoint_limit_give(struct upstream_conn *upstream_conn);
 void endpoint_limit_idle(struct endpoint *endpoint, int change);
 /* Whether another worker waits for a place: then none is kept idle. */
 bool endpoint_limit_is_wanted(const struct endpoint *endpoint);
-
-/* Waits for an idle connection of another worker's to be closed, or a moment for one to
- * become idle, and then tries again, with so many of `tried`; false: there is none. */
-bool endpoint_limit_wait(struct exchange *exchange, uint32_t tried_count);
-/* It waits no longer. Nothing happens where it did not. */
-void endpoint_limit_leave(struct exchange *exchange);
-/* Others called: closes what they wait for, and lets our own try again. */
-void endpoint_limit_called(struct worker *worker);
+/* Closes one idle connection of each endpoint that is wanted. */
+void endpoint_limit_close_wanted(struct worker *worker);
 
 #endif

@@ -3,7 +3,6 @@
 #include "node/proxy/upstream/worker_config.h"
 
 #include "base/time.h"
-#include "node/proxy/attempt/endpoint_drain.h"
 #include "node/runtime_config/endpoint_name.h"
 
 #include <stdlib.h>
@@ -25,12 +24,12 @@ static struct route_gate *route_gate_ref(struct worker *worker, struct slice rou
     gate = calloc(1, sizeof *gate);
     char *copy = slice_to_string(route);
     if (gate != NULL && copy != NULL &&
-        bulkhead_queue_init(worker, &gate->gate, 'r', route)) {
+        bulkhead_state_init(worker, &gate->gate, 'r', route)) {
         gate->route = slice_of(copy, route.size);
         gate->refs = 1;
         if (table_put(&worker->route_gates, gate->route, gate))
             return gate;
-        bulkhead_queue_deinit(worker, &gate->gate);
+        bulkhead_state_deinit(worker, &gate->gate);
     }
     free(copy);
     free(gate);
@@ -42,7 +41,7 @@ static void route_gate_unref(struct worker *worker, struct route_gate *gate)
     if (gate == NULL || --gate->refs > 0)
         return;
     table_remove(&worker->route_gates, gate->route);
-    bulkhead_queue_deinit(worker, &gate->gate);
+    bulkhead_state_deinit(worker, &gate->gate);
     free((void *)(uintptr_t)gate->route.data);
     free(gate);
 }
@@ -102,7 +101,9 @@ static bool join_service(struct worker_config *serving,
         pool_endpoint_speak(endpoint, target->protocol, target->introduces);
         endpoint->reconnect.is_enabled = target->balance_set.member_count > 1;
         endpoint->idle_ms = target->idle_ms;
-        endpoint_drain_named(endpoint, target);
+        endpoint->joined = serving->worker->joined;
+        endpoint->drain_ms = target->drain_ms;
+        endpoint->retire_ms = 0;
         endpoint->h2_stream_window = target->h2_stream_window;
         endpoint->request_limit = target->pool_requests;
         endpoint_limit_limit(endpoint, target->endpoint_in_flight,

@@ -1,0 +1,39 @@
+/* The shared counters live in the node's shared zone, under the kind and the name. */
+#include "node/proxy/upstream/bulkhead_state.h"
+
+#include "node/proxy/worker/worker_internal.h"
+
+bool bulkhead_state_init(struct worker *worker, struct bulkhead_queue *gate, char kind,
+                         struct slice name)
+{
+    struct bulkhead_queue_node *node =
+        shared_zone_ref(&worker->shared_counters->shared_zone, kind, name, sizeof *node);
+
+    if (node == NULL)
+        return false;
+    *gate = (struct bulkhead_queue){.node = node, .bulkhead = {.node = &node->bulkhead}};
+    list_init(&gate->waiting);
+    return true;
+}
+
+void bulkhead_state_settle(struct worker *worker, struct bulkhead_queue *gate)
+{
+    struct bulkhead *bulkhead = &gate->bulkhead;
+
+    if (bulkhead->queued == 0)
+        list_remove(&gate->in_lined);
+    else if (!list_is_linked(&gate->in_lined))
+        list_append(&worker->lined_gates, &gate->in_lined);
+    if (!bulkhead->has_news)
+        return;
+    bulkhead->has_news = false;
+    shared_zone_call(&worker->shared_counters->shared_zone, &worker->ear);
+}
+
+void bulkhead_state_deinit(struct worker *worker, struct bulkhead_queue *gate)
+{
+    bulkhead_deinit(&gate->bulkhead);
+    bulkhead_state_settle(worker, gate);
+    shared_zone_unref(&worker->shared_counters->shared_zone, gate->node);
+    gate->node = NULL;
+}
