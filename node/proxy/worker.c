@@ -113,10 +113,10 @@ static void publish(struct worker *worker, struct command *command)
         runtime_config_unref(runtime);
         acceptor_update_all(worker, command->sockets, command->socket_count);
     }
-    memory_limit_update(worker);
-    fd_limit_update(worker);
+    memory_limit_update(worker, worker->serving->runtime);
+    fd_limit_update(worker, worker->serving->runtime);
     worker->health_state = runtime_config_health_state(worker->serving->runtime);
-    overload_set(worker);
+    overload_set(worker, worker->serving->runtime);
     say_serves(worker);
 }
 

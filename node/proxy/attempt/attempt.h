@@ -4,6 +4,7 @@
 #ifndef GW_NODE_PROXY_ATTEMPT_ATTEMPT_H
 #define GW_NODE_PROXY_ATTEMPT_ATTEMPT_H
 
+#include "node/proxy/attempt/bulkhead_queue.h"
 #include "node/proxy/exchange/exchange.h"
 #include "node/proxy/io/send_vec.h"
 #include "node/proxy/worker/worker_metrics.h"

@@ -3,6 +3,7 @@
 #include "node/proxy/filters/mirror.h"
 
 #include "http/connection_auth.h"
+#include "node/proxy/attempt/bulkhead_queue.h"
 #include "node/proxy/attempt/subrequest.h"
 #include "node/proxy/exchange/request_buffer.h"
 #include "node/proxy/io/proxy_protocol.h"

@@ -46,22 +46,22 @@ uint64_t fd_limit_publish(struct worker *worker)
 /* Listening sockets may fill half of the reserve, and the rest of them reduce the limit.
  * Control and a worker each hold a descriptor of every one. Listeners that are not open yet
  * count, so that idle connections make room for them. */
-static uint64_t listening_excess(const struct worker *worker)
+static uint64_t listening_excess(const struct worker *worker,
+                                 const struct runtime_config *runtime)
 {
     const uint64_t descriptors = worker->sockets.descriptors;
-    uint64_t held = 2 * (uint64_t)worker->count *
-                    runtime_config_listener_count(worker->serving->runtime);
+    uint64_t held = 2 * (uint64_t)worker->count * runtime_config_listener_count(runtime);
 
     if (held > descriptors / 2)
         held = descriptors / 2;
     return held > reserve_of(descriptors) / 2 ? held - reserve_of(descriptors) / 2 : 0;
 }
 
-void fd_limit_update(struct worker *worker)
+void fd_limit_update(struct worker *worker, const struct runtime_config *runtime)
 {
     struct fd_limit *sockets = &worker->sockets;
-    const uint64_t limit =
-        sockets->descriptors - reserve_of(sockets->descriptors) - listening_excess(worker);
+    const uint64_t limit = sockets->descriptors - reserve_of(sockets->descriptors) -
+                           listening_excess(worker, runtime);
 
     if (limit == 0)
         return;

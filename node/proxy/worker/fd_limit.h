@@ -11,6 +11,7 @@
 /* Each reserve is a quarter, and no more than this. */
 #define FD_LIMIT_RESERVE 1024u
 
+struct runtime_config;
 struct worker;
 
 struct fd_limit {
@@ -25,7 +26,7 @@ struct fd_limit {
 
 void fd_limit_init(struct worker *worker, struct metrics *metrics, uint64_t descriptors);
 /* Call it when the number of workers or Listeners changes. */
-void fd_limit_update(struct worker *worker);
+void fd_limit_update(struct worker *worker, const struct runtime_config *runtime);
 /* Adds this worker's changes to the node's count, and returns that count. */
 uint64_t fd_limit_publish(struct worker *worker);
 /* Withdraws this worker's count when it ends. */

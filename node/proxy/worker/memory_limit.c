@@ -104,10 +104,10 @@ void memory_limit_init(struct worker *worker, struct metrics *metrics,
                       shard);
 }
 
-void memory_limit_update(struct worker *worker)
+void memory_limit_update(struct worker *worker, const struct runtime_config *runtime)
 {
     struct memory_limit *budget = &worker->budget;
-    const uint32_t share = runtime_config_settings(worker->serving->runtime)->buffer_memory;
+    const uint32_t share = runtime_config_settings(runtime)->buffer_memory;
     budget->limit_bytes = budget->memory_bytes / GW_SHARE_ALL * share;
     worker->backpressure.limit_bytes = budget->limit_bytes;
     memory_limit_publish(worker);

@@ -11,6 +11,7 @@
 
 #include "node/observe/metrics.h"
 
+struct runtime_config;
 struct worker;
 
 /* What one object of the higher layers counts for, without its buffers. */
@@ -32,7 +33,7 @@ struct memory_limit {
 void memory_limit_init(struct worker *worker, struct metrics *metrics,
                        uint64_t memory_bytes, struct memory_limit_sizes sizes);
 /* Applies the newest configuration. */
-void memory_limit_update(struct worker *worker);
+void memory_limit_update(struct worker *worker, const struct runtime_config *runtime);
 /* For the metrics; once a second. */
 void memory_limit_sweep(struct worker *worker);
 /* Publishes this worker's usage. Called once per turn of the loop. */

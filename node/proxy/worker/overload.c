@@ -42,10 +42,13 @@ void overload_init(struct worker *worker, struct metrics *metrics,
     }
 }
 
-void overload_set(struct worker *worker)
+void overload_set(struct worker *worker, const struct runtime_config *runtime)
 {
-    worker->overload.fine_us =
-        runtime_config_settings(worker->serving->runtime)->loop_lag_ms * UINT64_C(1000);
+    const struct runtime_config_settings *settings = runtime_config_settings(runtime);
+
+    worker->overload.fine_us = settings->loop_lag_ms * UINT64_C(1000);
+    worker->overload.keep_alive_off_share = settings->keep_alive_off;
+    worker->overload.reject_share = settings->reject;
 }
 
 unsigned overload_buffers(const struct worker *worker)
@@ -82,12 +85,10 @@ void overload_sweep(struct worker *worker)
 
     if (overload->memory_used_bytes == NULL || memory_bytes == 0 || worker->serving == NULL)
         return;
-    const struct runtime_config_settings *settings =
-        runtime_config_settings(worker->serving->runtime);
     uint64_t used_bytes = overload->memory_used_bytes();
     uint64_t share = used_bytes / (memory_bytes / GW_SHARE_ALL + 1);
-    overload->keeps_no_connection = share >= settings->keep_alive_off;
-    overload->takes_nothing = share >= settings->reject;
+    overload->keeps_no_connection = share >= overload->keep_alive_off_share;
+    overload->takes_nothing = share >= overload->reject_share;
     if (overload->memory != NULL)
         metric_set(overload->memory, used_bytes);
 }

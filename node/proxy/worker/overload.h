@@ -17,6 +17,7 @@
 #define OVERLOAD_BUFFERS_FINE 80u
 
 struct exchange;
+struct runtime_config;
 struct worker;
 
 struct overload {
@@ -25,16 +26,17 @@ struct overload {
     uint64_t update_ms;            /* when to look again */
     uint64_t late_us;              /* the most since then */
     uint64_t fine_us;              /* how late is fine; 0: before the first configuration */
-    uint64_t (*memory_used_bytes)(void); /* of the process; NULL: not known */
-    bool keeps_no_connection;            /* memory is scarce */
-    bool takes_nothing;                  /* it is nearly gone */
+    uint64_t (*memory_used_bytes)(void);         /* of the process; NULL: not known */
+    uint32_t keep_alive_off_share, reject_share; /* thresholds for the next two */
+    bool keeps_no_connection;                    /* memory is scarce */
+    bool takes_nothing;                          /* it is nearly gone */
     struct metric_cell *shed[POLICY_TIERS], *level, *memory;
 };
 
 void overload_init(struct worker *worker, struct metrics *metrics,
                    uint64_t (*memory_used_bytes)(void));
 /* To the newest configuration. */
-void overload_set(struct worker *worker);
+void overload_set(struct worker *worker, const struct runtime_config *runtime);
 void overload_update(struct worker *worker, uint64_t now_ms);
 /* How full the buffers are, in percent of what is fine. */
 unsigned overload_buffers(const struct worker *worker);
