@@ -33,10 +33,12 @@ static void publish_status(struct files_applier *applier, const struct error *st
         log_event(LOG_ERROR, "main", "resource files not applied",
                   LOG_STR("why", status->text),
                   LOG_STR("effect", "the stored configuration stays in force"),
-                  LOG_STR("next", "correct the files and send SIGHUP"));
+                  LOG_STR("next", "correct the files and send SIGHUP"),
+                  LOG_MESSAGE("the resource files are invalid and were not applied"));
     else if (should_retry(status->code) && strcmp(status->text, applier->status.text) != 0)
         log_event(LOG_WARN, "main", "resource files not applied yet; retrying",
-                  LOG_STR("why", status->text));
+                  LOG_STR("why", status->text),
+                  LOG_MESSAGE("the resource files could not be applied yet; retrying"));
     applier->status = *status;
     metric_set(applier->failed, status->code == GW_INVALID);
     metric_set(applier->pending, should_retry(status->code));

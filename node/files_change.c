@@ -66,7 +66,8 @@ static enum result report_diagnostics(struct files_change *change, struct error 
                       "problem in a resource file", LOG_SLICE("file", problem->file),
                       LOG_U64("line", problem->line), LOG_U64("column", problem->column),
                       LOG_SLICE("problem", problem->message),
-                      LOG_SLICE("hint", problem->hint));
+                      LOG_SLICE("hint", problem->hint),
+                      LOG_MESSAGE("a resource file has an error or a warning"));
         if (problem->is_warning || result != GW_OK)
             continue;
         result = error_set(err, GW_INVALID, "%.*s", SLICE_ARG(problem->message));
@@ -160,12 +161,15 @@ static void log_skipped(struct source_walk *walk)
     diagnostics_deinit(&ignored);
     for (size_t i = 0; i < walk->skipped_count; i++)
         if (source_walk_is_broken_link(walk->skipped[i]))
-            log_event(LOG_WARN, "main", "a broken symbolic link was skipped",
-                      LOG_STR("path", walk->skipped[i]));
+            log_event(
+                LOG_WARN, "main", "a broken symbolic link was skipped",
+                LOG_STR("path", walk->skipped[i]),
+                LOG_MESSAGE("a broken symbolic link among the resource files was skipped"));
         else
             log_event(LOG_WARN, "main", "a directory with resource files was skipped",
                       LOG_STR("directory", walk->skipped[i]),
-                      LOG_STR("next", "start gwd with -R, or name the directory with -f"));
+                      LOG_STR("next", "start gwd with -R, or name the directory with -f"),
+                      LOG_MESSAGE("a subdirectory that holds resource files was skipped"));
 }
 
 static enum result read_paths(struct files_change *change, struct error *err)
@@ -245,7 +249,8 @@ static size_t log_failed_listeners(const struct value *failures)
                   LOG_SLICE("listener", value_text(failure, "name")),
                   LOG_SLICE("on", value_text(failure, "node")),
                   LOG_SLICE("why", value_text(failure, "error")),
-                  LOG_STR("effect", "the change is stored, and the node keeps retrying"));
+                  LOG_STR("effect", "the change is stored, and the node keeps retrying"),
+                  LOG_MESSAGE("a Listener from the resource files could not be opened"));
     return failures->count;
 }
 
@@ -262,7 +267,8 @@ static enum result read_response(struct files_change *change, const struct answe
         log_event(failed == 0 ? LOG_INFO : LOG_WARN, "main", "resource files applied",
                   LOG_U64("failed_listeners", failed),
                   LOG_U64("objects", change->source.object_count),
-                  LOG_SLICE("revision", value_text(response->root, "revision")));
+                  LOG_SLICE("revision", value_text(response->root, "revision")),
+                  LOG_MESSAGE("the resource files were applied"));
         return GW_OK;
     }
     if (response->status == 408 || response->status == 429 || response->status >= 500)
@@ -295,13 +301,16 @@ enum result files_change_apply(struct files_change *change, struct error *err)
     struct files_record record;
 
     if (change->source.object_count == 0) {
-        log_event(LOG_WARN, "main", "resource files contain no resources");
+        log_event(LOG_WARN, "main", "resource files contain no resources",
+                  LOG_MESSAGE("the resource files contain no resources"));
         return GW_OK;
     }
     if (files_record_read(data_dir, &record, err) != GW_OK)
         return err->code;
     if (record.pending[0] == '\0' && strcmp(record.applied, change->digest) == 0) {
-        log_event(LOG_INFO, "main", "resource files unchanged");
+        log_event(LOG_INFO, "main", "resource files unchanged",
+                  LOG_MESSAGE(
+                      "the resource files have not changed since they were last applied"));
         return GW_OK;
     }
     if (strcmp(record.pending, change->digest) != 0) {

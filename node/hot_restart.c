@@ -62,11 +62,11 @@ static void on_ended(uv_process_t *process, int64_t status, int term_signal)
     if (hot_restart->state == HOT_RESTART_READY || hot_restart->state == HOT_RESTART_FAILED)
         return;
     if (hot_restart->why[0] == '\0' && term_signal != 0)
-        snprintf(hot_restart->why, sizeof hot_restart->why, "it was ended by signal %d",
-                 term_signal);
+        snprintf(hot_restart->why, sizeof hot_restart->why,
+                 "the new process was killed by signal %d", term_signal);
     else if (hot_restart->why[0] == '\0')
         snprintf(hot_restart->why, sizeof hot_restart->why,
-                 "it exited with %d: what is wrong stands above", (int)status);
+                 "the new process exited with %d; see its error above", (int)status);
     become(hot_restart, HOT_RESTART_FAILED);
 }
 
@@ -75,8 +75,8 @@ static void on_timeout(uv_timer_t *timer)
     struct hot_restart *hot_restart = timer->data;
 
     hot_restart_cancel(hot_restart, hot_restart->state == HOT_RESTART_STARTED
-                                        ? "it said nothing in time"
-                                        : "it did not serve in time");
+                                        ? "the new process did not respond in time"
+                                        : "the new process did not become ready in time");
 }
 
 static void on_message(uv_poll_t *poll, int status, int events)
@@ -99,7 +99,8 @@ static void on_message(uv_poll_t *poll, int status, int events)
         /* It is gone, or about to be; or it is no gwd. */
         uv_poll_stop(&hot_restart->poll);
         if (got > 0)
-            hot_restart_cancel(hot_restart, "it does not speak as a gwd does");
+            hot_restart_cancel(hot_restart,
+                               "the new process sent an invalid hot restart message");
         else
             uv_timer_start(&hot_restart->timer, on_timeout, 2000, 0);
     }
@@ -136,7 +137,7 @@ static enum result spawn(struct hot_restart *hot_restart, const char *program, c
     int pair[2];
 
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0)
-        return error_set(err, GW_IO, "make a socket pair: %s", strerror(errno));
+        return error_set(err, GW_IO, "create a socket pair: %s", strerror(errno));
     fcntl(pair[0], F_SETFL, O_NONBLOCK);
     uv_stdio_container_t stdio[4];
     for (int i = 0; i < 3; i++)
@@ -273,7 +274,7 @@ void hot_restart_give(struct hot_restart *hot_restart,
     is_sent = is_sent && send_one(hot_restart->fd, &go, -1);
     fcntl(hot_restart->fd, F_SETFL, O_NONBLOCK);
     if (!is_sent)
-        hot_restart_cancel(hot_restart, "it did not take the sockets");
+        hot_restart_cancel(hot_restart, "the sockets could not be sent to the new process");
 }
 
 long hot_restart_pid(const struct hot_restart *hot_restart)
@@ -337,14 +338,14 @@ enum result hot_restart_take(int fd, struct control_listener **ret_listeners,
 {
     const struct message hello = {.type = 'H'};
     struct control_listener *listeners = NULL;
-    const char *why = "the process before ended or thought better of it";
+    const char *why = "the old process exited or cancelled the hot restart";
     struct message message;
     size_t count = 0;
     int passed;
 
     if (!send_one(fd, &hello, -1))
         return error_set(err, GW_CLOSED,
-                         "take the sockets over: the process before is gone");
+                         "take over the sockets: the old process has exited");
     restart_import(-1);
     while (receive(fd, &message, &passed)) {
         if (message.type == 'T') {
@@ -383,7 +384,7 @@ enum result hot_restart_take(int fd, struct control_listener **ret_listeners,
     while (count > 0)
         close(listeners[--count].fd);
     free(listeners);
-    return error_set(err, GW_CLOSED, "take the sockets over: %s", why);
+    return error_set(err, GW_CLOSED, "take over the sockets: %s", why);
 }
 
 void hot_restart_ready(int fd)
@@ -393,6 +394,7 @@ void hot_restart_ready(int fd)
     if (fd < 0)
         return;
     if (!send_one(fd, &ready, -1))
-        log_event(LOG_WARN, "main", "the process before was gone when this one was ready");
+        log_event(LOG_WARN, "main", "the process before was gone when this one was ready",
+                  LOG_MESSAGE("the old process exited before this process was ready"));
     close(fd);
 }

@@ -38,7 +38,8 @@ static enum result read_authorities(const char *data_dir,
         certificate_bundle_from_pem(buffer_slice(&pem), ret_cas, err) != GW_OK)
         result =
             error_set(err, GW_DAMAGED,
-                      "'%s/ca.pem' is not one or two certificates; " KEYS_NEXT, data_dir);
+                      "'%s/ca.pem' does not hold one or two valid certificates; " KEYS_NEXT,
+                      data_dir);
     buffer_deinit(&pem);
     return result;
 }
@@ -52,8 +53,9 @@ static enum result read_certificate(const char *data_dir, const char *name,
     enum result result = read_file(data_dir, name, &pem, err);
     if (result == GW_OK &&
         certificate_from_pem(buffer_slice(&pem), ret_certificate, err) != GW_OK)
-        result = error_set(err, GW_DAMAGED, "'%s/%s' is no certificate; " KEYS_NEXT,
-                           data_dir, name);
+        result =
+            error_set(err, GW_DAMAGED, "'%s/%s' is not a valid certificate; " KEYS_NEXT,
+                      data_dir, name);
     buffer_deinit(&pem);
     return result;
 }
@@ -65,8 +67,9 @@ static enum result read_key(const char *data_dir, EVP_PKEY **ret_key, struct err
     buffer_init(&pem, KEYS_FILE_MAX);
     enum result result = read_file(data_dir, "node.key", &pem, err);
     if (result == GW_OK && key_from_pem(buffer_slice(&pem), ret_key, err) != GW_OK)
-        result = error_set(err, GW_DAMAGED, "'%s/node.key' is no private key; " KEYS_NEXT,
-                           data_dir);
+        result =
+            error_set(err, GW_DAMAGED,
+                      "'%s/node.key' is not a valid private key; " KEYS_NEXT, data_dir);
     key_buffer_wipe(&pem);
     return result;
 }
@@ -92,7 +95,8 @@ static void finish_renewal(const char *data_dir)
             certificate_key_matches(certificate, key) &&
             keyfile_rename(next, place, &ignored) == GW_OK)
             log_event(LOG_INFO, "keys", "a renewal that was cut off is finished",
-                      LOG_STR("file", "node.key"));
+                      LOG_STR("file", "node.key"),
+                      LOG_MESSAGE("an interrupted certificate renewal was completed"));
     }
     key_buffer_wipe(&pem);
     key_free(key);
@@ -109,8 +113,8 @@ static enum result check_cluster_key(const char *data_dir, struct error *err)
     memset(&key, 0, sizeof key);
     if (result == GW_OK)
         return GW_OK;
-    return error_set(err, GW_DAMAGED, "'%s' is missing or no cluster key; " KEYS_NEXT,
-                     path);
+    return error_set(err, GW_DAMAGED,
+                     "'%s' is missing or is not a valid cluster key; " KEYS_NEXT, path);
 }
 
 static enum result check_pair(const char *data_dir, const struct identity_file *identity,
@@ -123,25 +127,26 @@ static enum result check_pair(const char *data_dir, const struct identity_file *
     if (identity_from_certificate(certificate, &shown, err) != GW_OK ||
         shown.kind != IDENTITY_NODE)
         return error_set(err, GW_FOREIGN,
-                         "'%s/node.pem' is no node's certificate; " KEYS_NEXT, data_dir);
+                         "'%s/node.pem' is not a node certificate; " KEYS_NEXT, data_dir);
     if (strcmp(shown.cluster_id, identity->cluster_id) != 0 ||
         shown.node_id != identity->node_id)
+        return error_set(err, GW_FOREIGN,
+                         "'%s/node.pem' belongs to node %llu of cluster %s, but this "
+                         "directory belongs to node %llu of cluster %s; " KEYS_NEXT,
+                         data_dir, (unsigned long long)shown.node_id, shown.cluster_id,
+                         (unsigned long long)identity->node_id, identity->cluster_id);
+    if (!certificate_key_matches(certificate, key))
         return error_set(
             err, GW_FOREIGN,
-            "'%s/node.pem' is of node %llu of cluster %s, this directory of node "
-            "%llu of cluster %s; " KEYS_NEXT,
-            data_dir, (unsigned long long)shown.node_id, shown.cluster_id,
-            (unsigned long long)identity->node_id, identity->cluster_id);
-    if (!certificate_key_matches(certificate, key))
-        return error_set(err, GW_FOREIGN,
-                         "'%s/node.key' is not the key of node.pem beside it; " KEYS_NEXT,
-                         data_dir);
+            "'%s/node.key' does not match node.pem in the same directory; " KEYS_NEXT,
+            data_dir);
     for (size_t i = 0; i < cas->count; i++)
         is_signed |= certificate_is_signed_by(certificate, cas->items[i]);
     if (!is_signed)
-        return error_set(err, GW_FOREIGN,
-                         "'%s/node.pem' was not signed by ca.pem beside it; " KEYS_NEXT,
-                         data_dir);
+        return error_set(
+            err, GW_FOREIGN,
+            "'%s/node.pem' was not signed by ca.pem in the same directory; " KEYS_NEXT,
+            data_dir);
     return GW_OK;
 }
 
@@ -167,7 +172,9 @@ enum result keys_check(const char *data_dir, const struct identity_file *identit
         certificate_validity(certificate, &from_ms, &until_ms);
         if (now_ms < from_ms || now_ms > until_ms)
             log_event(LOG_WARN, "keys", "certificate not valid now; peers will refuse it",
-                      LOG_STR("file", "node.pem"));
+                      LOG_STR("file", "node.pem"),
+                      LOG_MESSAGE("the node certificate is expired or not yet valid; peers "
+                                  "will reject it"));
     }
     certificate_free(certificate);
     certificate_bundle_deinit(&cas);

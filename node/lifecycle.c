@@ -62,7 +62,9 @@ static void leave(struct node *node, uint32_t delay_ms, bool is_handed_over)
         uv_run(&node->loop, UV_RUN_ONCE);
     uv_timer_stop(&node->limit);
     log_event(LOG_INFO, "main",
-              node->is_worker_pool_gone ? "drained" : "drain ran out of time");
+              node->is_worker_pool_gone ? "drained" : "drain ran out of time",
+              LOG_MESSAGE(node->is_worker_pool_gone ? "all workers have drained"
+                                                    : "the drain timed out"));
 }
 
 /* Control has ended for the sake of another process. True: that one serves, or this one was
@@ -91,7 +93,8 @@ static bool give_over(struct node *node)
         node_notify(text);
         dns_file_close(&node->dns_file); /* the new process writes it from now on */
         log_event(LOG_INFO, "main", "handed over",
-                  LOG_U64("pid", (uint64_t)hot_restart_pid(hot_restart)));
+                  LOG_U64("pid", (uint64_t)hot_restart_pid(hot_restart)),
+                  LOG_MESSAGE("the new process is serving; this process is draining"));
         leave(node, (uint32_t)node->settings.document.drain.delay_ms, true);
         return true;
     }
@@ -112,7 +115,7 @@ static enum result take_back(struct node *node, struct error *err)
         free(node->kept);
         node->kept = control_listeners(old, &node->kept_count);
         if (node->kept == NULL)
-            return error_set(err, GW_NO_MEMORY, "open control");
+            return error_set(err, GW_NO_MEMORY, "open the control plane");
         for (size_t i = 0; i < node->kept_count; i++)
             node->kept[i].fd = fcntl(node->kept[i].fd, F_DUPFD_CLOEXEC, 3);
         node->phase = NODE_LET_GO;
@@ -121,7 +124,7 @@ static enum result take_back(struct node *node, struct error *err)
         struct control **more =
             realloc(node->before, (node->before_count + 1) * sizeof(struct control *));
         if (more == NULL)
-            return error_set(err, GW_NO_MEMORY, "open control");
+            return error_set(err, GW_NO_MEMORY, "open the control plane");
         node->before = more;
         node->before[node->before_count++] = old;
         node->control = NULL;
@@ -165,10 +168,13 @@ static enum result serve(struct node *node, struct error *err)
         /* The workers serve from memory. What is in the way may be gone at the next
          * attempt: the node does not end for it. */
         while (!is_back) {
-            log_event(LOG_ERROR, "main", "the control side does not come back yet",
-                      LOG_STR("why", err->text),
-                      LOG_STR("effect", "traffic is served as last configured; no admin "
-                                        "API, no health port, no vote"));
+            log_event(
+                LOG_ERROR, "main", "the control side does not come back yet",
+                LOG_STR("why", err->text),
+                LOG_STR("effect",
+                        "traffic is served with the last configuration; the admin API, the "
+                        "health port and Raft voting are unavailable"),
+                LOG_MESSAGE("the control plane could not be restarted yet; retrying"));
             *err = ERROR_NONE;
             if (!wait_to_try(node, pause_ms))
                 return GW_OK;
@@ -187,7 +193,8 @@ static void hot_restart_changed(struct hot_restart *hot_restart)
     if (hot_restart->state != HOT_RESTART_FAILED)
         return;
     log_event(LOG_ERROR, "main", "the program started anew did not take over",
-              LOG_STR("program", node->program), LOG_STR("why", hot_restart->why));
+              LOG_STR("program", node->program), LOG_STR("why", hot_restart->why),
+              LOG_MESSAGE("hot restart failed: the new process did not take over"));
     if (node->phase == NODE_WHOLE)
         hot_restart_close(hot_restart);
 }
@@ -201,22 +208,29 @@ static void hand_over(struct node *node)
         !control_has_started(node->control)) {
         log_event(LOG_WARN, "main",
                   "USR2 without effect: the node starts, ends, or hands "
-                  "over already");
+                  "over already",
+                  LOG_MESSAGE("SIGUSR2 ignored: the node is starting, stopping or already "
+                              "in a hot restart"));
         return;
     }
     if (getpid() == 1) {
-        log_event(LOG_ERROR, "main", "USR2 without effect",
-                  LOG_STR("why", "this is the first process of a container, which ends "
-                                 "with it"),
-                  LOG_STR("next", "replace the container: TERM drains"));
+        log_event(
+            LOG_ERROR, "main", "USR2 without effect",
+            LOG_STR(
+                "why",
+                "gwd is the first process of a container, which would stop when it exits"),
+            LOG_STR("next", "replace the container; SIGTERM drains the node"),
+            LOG_MESSAGE("SIGUSR2 ignored: hot restart is not possible as process 1"));
         return;
     }
     dns_file_flush(&node->dns_file);
     if (hot_restart_start(&node->hot_restart, node->program, node->argv, &err) != GW_OK)
-        log_event(LOG_ERROR, "main", "USR2 without effect", LOG_STR("why", err.text));
+        log_event(LOG_ERROR, "main", "USR2 without effect", LOG_STR("why", err.text),
+                  LOG_MESSAGE("hot restart failed: the new process could not be started"));
     else
         log_event(LOG_INFO, "main", "started anew", LOG_STR("program", node->program),
-                  LOG_U64("pid", (uint64_t)hot_restart_pid(&node->hot_restart)));
+                  LOG_U64("pid", (uint64_t)hot_restart_pid(&node->hot_restart)),
+                  LOG_MESSAGE("a new process was started for a hot restart"));
 }
 
 /* TERM, INT and HUP are control's while there is one. */
@@ -229,14 +243,15 @@ static void on_signal(uv_signal_t *handle, int number)
     } else if (node->phase == NODE_WHOLE) {
         return;
     } else if (number == SIGHUP) {
-        log_event(LOG_WARN, "main", "HUP without effect while the node hands over");
+        log_event(LOG_WARN, "main", "HUP without effect while the node hands over",
+                  LOG_MESSAGE("SIGHUP ignored during a hot restart"));
     } else if (node->phase == NODE_LEAVING) {
         node->is_over = true;
     } else {
         node->is_told_to_end = true;
         node->end_delay_ms =
             number == SIGINT ? 0 : (uint32_t)node->settings.document.drain.delay_ms;
-        hot_restart_cancel(&node->hot_restart, "this process was told to end");
+        hot_restart_cancel(&node->hot_restart, "this process received a signal to stop");
     }
 }
 
@@ -257,10 +272,10 @@ static void listen_to_signals(struct node *node)
 enum result node_run(struct node *node, struct error *err)
 {
     if (uv_loop_init(&node->loop) != 0)
-        return error_set(err, GW_NO_MEMORY, "make a loop");
+        return error_set(err, GW_NO_MEMORY, "create the event loop");
     node->metrics = metrics_new(MAX_SERIES);
     if (node->metrics == NULL)
-        return error_set(err, GW_NO_MEMORY, "make the metrics");
+        return error_set(err, GW_NO_MEMORY, "create the metrics registry");
     node->hot_restart = (struct hot_restart){
         .loop = &node->loop, .fd = -1, .changed = hot_restart_changed, .owner = node};
     listen_to_signals(node);

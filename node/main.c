@@ -123,7 +123,10 @@ static int run(struct node *node, struct error *err)
                                                                : "joined the cluster",
                   LOG_STR("cluster", node->identity.cluster_id),
                   LOG_STR("data_dir", node->data_dir),
-                  LOG_STR("peer", node->peer_advertise));
+                  LOG_STR("peer", node->peer_advertise),
+                  LOG_MESSAGE(node->bootstrap.outcome == BOOTSTRAP_FOUNDED
+                                  ? "this node created a new cluster"
+                                  : "this node joined the cluster"));
     if (node->arguments.no_start) {
         if (node->overridden != 0 && node->bootstrap.outcome == BOOTSTRAP_EXISTING)
             return exit_code(

@@ -24,8 +24,9 @@ static unsigned within_share(unsigned workers)
     if (most < workers)
         log_event(LOG_WARN, "main", "more workers than the control group has CPUs",
                   LOG_U64("workers", workers), LOG_U64("cpus", most),
-                  LOG_STR("effect", "there is one for each CPU"),
-                  LOG_STR("next", "raise its share, and HUP"));
+                  LOG_STR("effect", "one worker is started for each CPU"),
+                  LOG_STR("next", "raise the cgroup's CPU quota and send SIGHUP"),
+                  LOG_MESSAGE("the workers setting exceeds the cgroup's CPU quota"));
     return most;
 }
 
@@ -125,11 +126,10 @@ enum result node_settings_load(struct node *node, struct error *err)
         err->text[0] = '\0'; /* all is said */
     diagnostics_deinit(&diagnostics);
     if (result == GW_NOT_FOUND)
-        return error_set(
-            err, GW_INVALID,
-            "'%s' is not there; next: restore it, or write one with at least node: "
-            "{name, region}",
-            node->config);
+        return error_set(err, GW_INVALID,
+                         "'%s' does not exist; next: restore it, or write one with at "
+                         "least node: {name, region}",
+                         node->config);
     if (result != GW_OK)
         return result;
     node->overridden = overrides_apply(&node->arguments.node, &node->settings);
@@ -203,7 +203,8 @@ static void start_files(struct node *node)
     else if (options.path_count > 0 &&
              files_applier_open(&options, node->metrics, &node->files, &err) != GW_OK)
         log_event(LOG_ERROR, "main", "resource files not applied", LOG_STR("why", err.text),
-                  LOG_STR("next", "send SIGHUP to try again"));
+                  LOG_STR("next", "send SIGHUP to try again"),
+                  LOG_MESSAGE("the resource files could not be applied"));
 }
 
 static enum result files_status(void *owner, struct error *ret_status)
@@ -232,8 +233,10 @@ static bool reload(void *owner, struct control_reload *ret_reload)
     diagnostics_deinit(&diagnostics);
     struct older_settings *older = malloc(sizeof *older);
     if (result != GW_OK || older == NULL || !make_binds(&fresh, &binds)) {
-        log_event(LOG_ERROR, "main", "settings kept as they were",
-                  LOG_STR("why", err.text));
+        log_event(
+            LOG_ERROR, "main", "settings kept as they were", LOG_STR("why", err.text),
+            LOG_MESSAGE(
+                "gwd.yaml could not be reloaded; the previous settings stay in force"));
         if (result == GW_OK)
             settings_deinit(&fresh);
         free(older);
@@ -264,14 +267,16 @@ static void save_overrides(struct node *node)
     if (node->arguments.config == NULL &&
         overrides_save(node->config, &node->settings, node->overridden, &err) == GW_OK)
         log_event(LOG_INFO, "main", "saved command-line settings",
-                  LOG_STR("file", node->config));
+                  LOG_STR("file", node->config),
+                  LOG_MESSAGE("the command-line settings were saved in the settings file"));
     else
         log_event(LOG_WARN, "main", "command-line settings are in force but not saved",
                   LOG_STR("file", node->config),
                   LOG_STR("why", err.code != GW_OK
                                      ? err.text
                                      : "the file of --config is never written"),
-                  LOG_STR("next", "keep the options, or put their values in the file"));
+                  LOG_STR("next", "keep the options, or put their values in the file"),
+                  LOG_MESSAGE("the command-line settings are in force but were not saved"));
     node->overridden = 0;
 }
 

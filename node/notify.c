@@ -24,6 +24,7 @@ void node_notify(const char *state)
         return;
     if (sendto(fd, state, strlen(state), MSG_NOSIGNAL, (const struct sockaddr *)&address,
                (socklen_t)(offsetof(struct sockaddr_un, sun_path) + strlen(path))) < 0)
-        log_event(LOG_DEBUG, "main", "notify failed", LOG_STR("why", strerror(errno)));
+        log_event(LOG_DEBUG, "main", "notify failed", LOG_STR("why", strerror(errno)),
+                  LOG_MESSAGE("the service manager could not be notified"));
     close(fd);
 }

@@ -22,7 +22,8 @@ void ownership_warn(const char *data_dir)
         LOG_WARN, "main", "running as root in another user's data directory",
         LOG_U64("owner", info.st_uid),
         LOG_STR("effect", "that user cannot read the files that this process creates"),
-        LOG_STR("next", next));
+        LOG_STR("next", next),
+        LOG_MESSAGE("gwd is running as root in a data directory that another user owns"));
 }
 
 void ownership_explain(const char *data_dir, struct error *err)

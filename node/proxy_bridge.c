@@ -135,10 +135,11 @@ void node_workers_change(struct node *node, unsigned count)
     if (count == before || node->worker_pool.is_ending)
         return;
     log_event(LOG_INFO, "main", "workers change", LOG_U64("from", before),
-              LOG_U64("to", count));
+              LOG_U64("to", count), LOG_MESSAGE("the number of workers is changing"));
     if (count > before) {
         if (worker_pool_grow(&node->worker_pool, count, &err) != GW_OK)
-            log_event(LOG_ERROR, "main", "not all workers start", LOG_STR("why", err.text));
+            log_event(LOG_ERROR, "main", "not all workers start", LOG_STR("why", err.text),
+                      LOG_MESSAGE("some workers could not be started"));
         control_workers_set(node->control, node->worker_pool.count);
         return;
     }

@@ -52,7 +52,7 @@ static const struct field peer_fields[] = {
     ADDRESS(2, struct settings_peer, advertise, "advertise", .honoured = true,
             .help = "The address that other nodes connect to."),
     LIST(ADDRESS, 3, struct settings_peer, seeds, "seeds", .honoured = true,
-         .help = "Peer addresses to try while a member does not answer at its recorded "
+         .help = "Peer addresses to try while a member does not respond at its recorded "
                  "address."),
     END,
 };
@@ -68,7 +68,8 @@ static const struct field admin_fields[] = {
            .help =
                "The path of the admin socket (default: admin.sock in the data directory)."),
     STRING(4, struct settings_admin, socket_mode, "socketMode", .initial = "0660",
-           .honoured = true, .check = is_mode, .expected = "four octal digits, as \"0660\"",
+           .honoured = true, .check = is_mode,
+           .expected = "four octal digits, such as \"0660\"",
            .help =
                "The socket's file mode. Any user that can open it is an administrator."),
     END,
@@ -236,25 +237,25 @@ static void check_document(struct decode *decode, const struct value *root,
     if (identity != NULL && document->node.name.size != 0 &&
         !slice_equal(document->node.name, slice_from_string(identity->name)))
         decode_error(decode, node, "name", "contradiction",
-                     "node.name is '%.*s', but this data directory is node '%s': correct "
-                     "gwd.yaml, or start with the other node's directory",
+                     "node.name is '%.*s', but this data directory belongs to node '%s': "
+                     "correct gwd.yaml, or start with the other node's directory",
                      SLICE_ARG(document->node.name), identity->name);
 
     if (document->admin.names.count > CERTIFICATE_MORE_NAMES_MAX)
         decode_error(decode, value_get(root, "admin"), "names", "bad_value",
-                     "admin.names has %zu names, %d at most", document->admin.names.count,
-                     CERTIFICATE_MORE_NAMES_MAX);
+                     "admin.names has %zu names; the maximum is %d",
+                     document->admin.names.count, CERTIFICATE_MORE_NAMES_MAX);
 
     if (document->peer.seeds.count > SETTINGS_SEEDS_MAX)
         decode_error(decode, value_get(root, "peer"), "seeds", "bad_value",
-                     "peer.seeds has %zu addresses, %d at most", document->peer.seeds.count,
-                     SETTINGS_SEEDS_MAX);
+                     "peer.seeds has %zu addresses; the maximum is %d",
+                     document->peer.seeds.count, SETTINGS_SEEDS_MAX);
 
     const struct value *backup = value_get(root, "backup");
     if (backup != NULL &&
         (value_get(backup, "every") == NULL || value_get(backup, "dir") == NULL))
         decode_error(decode, backup, NULL, "missing",
-                     "backup needs both every and dir, as {every: 6h, dir: "
+                     "backup needs both every and dir, such as {every: 6h, dir: "
                      "/var/backups/quorumgate}");
 
     for (const struct value *item = listeners == NULL ? NULL : listeners->first;
@@ -263,8 +264,8 @@ static void check_document(struct decode *decode, const struct value *root,
         uint16_t port;
         if (!host_port_parse(item->text, true, &host, &port))
             decode_error(decode, item, NULL, "bad_value",
-                         "listeners.%.*s is '%.*s': an address and a port are needed, as "
-                         "\"127.0.0.1:8080\" or \":8080\"",
+                         "listeners.%.*s is '%.*s': expected an address and a port, such "
+                         "as \"127.0.0.1:8080\" or \":8080\"",
                          SLICE_ARG(item->key), SLICE_ARG(item->text));
     }
 }
@@ -293,7 +294,7 @@ enum result settings_read(struct slice file, struct slice text,
         place_file(&place, file);
         place.line = documents->first->next->line;
         diagnostics_add(diagnostics, &place, "many_documents",
-                        "gwd.yaml is one document; a second one begins here");
+                        "gwd.yaml must be one YAML document, but a second one begins here");
         goto invalid;
     }
 

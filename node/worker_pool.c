@@ -53,7 +53,8 @@ static void on_drained(struct worker_pool *worker_pool, unsigned number)
         worker_pool->leaving[number] = NULL;
         worker_pool->leaving_count--;
         worker_stop(gone);
-        log_event(LOG_INFO, "main", "a worker has left", LOG_U64("worker", number));
+        log_event(LOG_INFO, "main", "a worker has left", LOG_U64("worker", number),
+                  LOG_MESSAGE("a removed worker has stopped"));
     }
     check_over(worker_pool);
 }
@@ -80,8 +81,8 @@ enum result worker_pool_grow(struct worker_pool *worker_pool, unsigned count,
         unsigned number = free_number(worker_pool);
         if (number == SETTINGS_WORKERS_MAX)
             return error_set(err, GW_LIMIT,
-                             "start worker %u: too many that were told to go still have "
-                             "clients; next: send HUP again once they are gone",
+                             "start worker %u: too many removed workers are still "
+                             "draining; next: send SIGHUP again once they have stopped",
                              worker_pool->count);
         const struct worker_options options = {
             .number = number,

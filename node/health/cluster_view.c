@@ -176,7 +176,8 @@ void cluster_view_read(struct health *health, bool is_all)
     txn_abort(txn);
     if (result != GW_OK && result != GW_NOT_FOUND)
         log_event(LOG_ERROR, "health", "verdicts unreadable",
-                  LOG_STR("why", result_text(result)));
+                  LOG_STR("why", result_text(result)),
+                  LOG_MESSAGE("the stored breaker verdicts could not be read"));
 }
 
 /* ---- nodes ---- */

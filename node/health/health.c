@@ -407,7 +407,7 @@ static enum result open_rooms(struct health *health, struct error *err)
     close_handle(&health->turn_end);
     if (has_alarm)
         close_handle(&health->alarm);
-    return error_set(err, GW_NO_MEMORY, "open health");
+    return error_set(err, GW_NO_MEMORY, "start the health checker");
 }
 
 enum result health_open(const struct health_options *options, struct health **ret_health,
@@ -419,7 +419,7 @@ enum result health_open(const struct health_options *options, struct health **re
         uv_loop_init(&health->uv) != 0) {
         free(health == NULL ? NULL : health->last);
         free(health);
-        return error_set(err, GW_NO_MEMORY, "open health");
+        return error_set(err, GW_NO_MEMORY, "start the health checker");
     }
     health->options = *options;
     pthread_mutex_init(&health->member_lock, NULL);

@@ -23,9 +23,10 @@ state_cell(struct health *health, const struct verdict_key *parts, enum breaker_
                   health->options.metrics, "gw_route_breaker_state",
                   "State of a route's breaker in a region: 1 for the current state.",
                   buffer_slice(&labels), -1)
-            : metrics_gauge(health->options.metrics, "gw_breaker_state",
-                            "State of a Service's breaker in a region: 1 where it is.",
-                            buffer_slice(&labels), -1);
+            : metrics_gauge(
+                  health->options.metrics, "gw_breaker_state",
+                  "State of a Service's breaker in a region: 1 for the current state.",
+                  buffer_slice(&labels), -1);
     buffer_deinit(&labels);
     return cell;
 }
@@ -52,12 +53,11 @@ static void find_endpoint_cells(struct health *health, const struct verdict_key 
     metric_label(&labels, "endpoint", name);
     metric_label(&labels, "region", parts->region);
     figure->state = metrics_gauge(health->options.metrics, "gw_endpoint_up",
-                                  "0 while nodes of a region keep away from an endpoint.",
+                                  "0 while an endpoint is ejected in a region, else 1.",
                                   buffer_slice(&labels), -1);
-    figure->ejections =
-        metrics_counter(health->options.metrics, "gw_endpoint_ejections_total",
-                        "Times nodes of a region began to keep away from an endpoint.",
-                        buffer_slice(&labels), -1);
+    figure->ejections = metrics_counter(
+        health->options.metrics, "gw_endpoint_ejections_total",
+        "Times that an endpoint was ejected in a region.", buffer_slice(&labels), -1);
     figure->names = health->figures_names;
     buffer_deinit(&labels);
 }
@@ -171,23 +171,26 @@ void health_metrics_tick(struct health *health, uint64_t now_ms)
     if (now_ms < health->figures_ms + 1000)
         return;
     health->figures_ms = now_ms;
-    count(health, "gw_health_checks_total", "Regular checks of endpoints by this node.",
-          health->checks);
-    count(health, "gw_health_checks_failed_total", "Those that failed.",
+    count(health, "gw_health_checks_total",
+          "Periodic health checks of endpoints run by this node.", health->checks);
+    count(health, "gw_health_checks_failed_total", "Periodic health checks that failed.",
           health->checks_failed);
-    count(health, "gw_health_checks_late_total",
-          "Those that had to wait for others to end, or for a descriptor.",
-          health->checks_late);
+    count(
+        health, "gw_health_checks_late_total",
+        "Periodic health checks delayed by other checks or by a lack of file descriptors.",
+        health->checks_late);
     if (health->observer != NULL) {
         struct observer_counters seen = observer_counters(health->observer);
-        count(health, "gw_breaker_votes_total", "Votes that this node told the leader.",
-              seen.votes);
+        count(health, "gw_breaker_votes_total",
+              "Breaker votes that this node sent to the leader.", seen.votes);
         count(health, "gw_breaker_probes_total",
-              "Single calls and checks to upstreams that are kept away.", seen.probes);
+              "Trial requests and health checks sent to upstreams whose breaker is open.",
+              seen.probes);
     }
     struct arbiter_counters judged = arbiter_counters(health->arbiter);
     count(health, "gw_verdicts_proposed_total",
-          "Changes of breakers that this node proposed.", judged.proposed);
+          "Breaker state changes that this node proposed.", judged.proposed);
     count(health, "gw_verdicts_delayed_total",
-          "Turns in which the cluster's rate of verdicts was used up.", judged.delayed);
+          "Times that verdicts were delayed by the cluster's rate limit on verdicts.",
+          judged.delayed);
 }

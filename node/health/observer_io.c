@@ -107,12 +107,20 @@ static void log_word(struct hand *hand, const struct observer_word *word)
                   : word->share == HEALTH_STATE_ALL ? "upstream gets all requests"
                                                     : "upstream gets some requests",
                   LOG_SLICE("upstream", hand->name), LOG_U64("percent", word->share / 100),
-                  LOG_STR("by", by[word->by]), LOG_U64("verdict", word->verdict));
+                  LOG_STR("by", by[word->by]), LOG_U64("verdict", word->verdict),
+                  LOG_MESSAGE(word->share == 0 ? "the upstream is out of rotation"
+                              : word->share == HEALTH_STATE_ALL
+                                  ? "the upstream is fully in rotation"
+                                  : "the upstream receives a reduced share of requests"));
     if (word->is_panic != hand->is_panic)
         log_event(LOG_WARN, "health",
                   word->is_panic ? "too few endpoints are left: see Service.panic"
                                  : "enough endpoints are back",
-                  LOG_SLICE("upstream", hand->name));
+                  LOG_SLICE("upstream", hand->name),
+                  LOG_MESSAGE(
+                      word->is_panic
+                          ? "the Service entered panic mode: too few endpoints are healthy"
+                          : "the Service left panic mode"));
     hand->share = word->share;
     hand->by = word->by;
     hand->is_panic = word->is_panic;
@@ -265,7 +273,7 @@ static void on_checked(void *owner, enum check_result result, const char *why)
         hand->outcome = OBSERVER_UNREACHABLE;
     if (result != CHECK_RESULT_PASSED)
         log_event(LOG_DEBUG, "health", "probe failed", LOG_SLICE("key", hand->name),
-                  LOG_STR("why", why));
+                  LOG_STR("why", why), LOG_MESSAGE("a recovery probe failed"));
     if (--hand->checks_left > 0 && result != CHECK_RESULT_PASSED)
         return;
     end_probe(hand, hand->outcome, 0);

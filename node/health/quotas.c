@@ -85,16 +85,18 @@ bool quotas_open(struct health *health)
     }
     quotas->wakeup.data = health;
     uv_poll_start(&quotas->wakeup, UV_READABLE, on_wakeup);
-    quotas->keys = gauge(health, "gw_shared_rate_keys",
-                         "Keys of strict limits for which this node asks an owner.");
+    quotas->keys =
+        gauge(health, "gw_shared_rate_keys",
+              "Keys of strict limits for which this node requests grants from an owner.");
     quotas->owned = gauge(health, "gw_shared_rate_owned_keys",
                           "Keys of strict limits that this node owns.");
     quotas->asks = metrics_counter(health->options.metrics, "gw_shared_rate_asks_total",
                                    "Requests to the owners of strict limits.",
                                    (struct slice){NULL, 0}, -1);
-    quotas->turned_away = metrics_counter(
-        health->options.metrics, "gw_shared_rate_overflows_total",
-        "Requests that an owner had no room to track.", (struct slice){NULL, 0}, -1);
+    quotas->turned_away =
+        metrics_counter(health->options.metrics, "gw_shared_rate_overflows_total",
+                        "Grant requests that an owner had no capacity to track.",
+                        (struct slice){NULL, 0}, -1);
     health->quotas = quotas;
     cluster_view_read_nodes(health);
     cluster_view_read(health, false); /* before a worker has to know */

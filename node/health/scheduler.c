@@ -129,7 +129,9 @@ static void on_checked(void *owner, enum check_result result, const char *why)
     }
     if (had_fallen != round->streak.has_fallen)
         log_event(LOG_INFO, "health", had_fallen ? "endpoint is back" : "endpoint is down",
-                  LOG_SLICE("endpoint", round->endpoint->key), LOG_STR("why", why));
+                  LOG_SLICE("endpoint", round->endpoint->key), LOG_STR("why", why),
+                  LOG_MESSAGE(had_fallen ? "the endpoint passes its health checks again"
+                                         : "the endpoint is failing its health checks"));
     wait(round, next_after_ms(round, result));
     begin_waiting(rounds);
     health_soon(rounds->health);

@@ -187,12 +187,12 @@ struct usage *usage_open(struct health *health)
                              "Reports of rate limit and quota usage sent to other nodes.");
     usage->reports_dropped =
         counter(health, "gw_usage_reports_dropped_total",
-                "Keys left out of reports because a node did not answer or keep up.");
+                "Keys left out of reports because a node did not respond or keep up.");
     usage->checkpoints = counter(health, "gw_usage_checkpoints_total",
                                  "Checkpoints of usage that this node wrote to the log.");
     usage->checkpoints_dropped =
         counter(health, "gw_usage_checkpoints_dropped_total",
-                "Keys whose usage was not checkpointed, for lack of room.");
+                "Keys whose usage was not checkpointed for lack of capacity.");
     return usage;
 }
 

@@ -50,8 +50,11 @@ static void load_file(struct usage *usage)
         !usage_sync_load(usage->sync, buffer_slice(&content), usage_now()))
         error_set(&err, GW_MALFORMED, "'%s' is damaged", path);
     if (err.code != GW_OK && err.code != GW_NOT_FOUND)
-        log_event(LOG_WARN, "health", "usage from before the restart is lost",
-                  LOG_STR("why", err.text));
+        log_event(
+            LOG_WARN, "health", "usage from before the restart is lost",
+            LOG_STR("why", err.text),
+            LOG_MESSAGE(
+                "the usage saved before the restart could not be loaded and is lost"));
     buffer_deinit(&content);
 }
 
@@ -68,8 +71,11 @@ void checkpoints_save(struct usage *usage)
         unlink(path);
     else if (content.failed ||
              keyfile_write(path, buffer_slice(&content), 0600, &err) != GW_OK)
-        log_event(LOG_WARN, "health", "usage since the last checkpoint is lost",
-                  LOG_STR("why", content.failed ? "out of memory" : err.text));
+        log_event(
+            LOG_WARN, "health", "usage since the last checkpoint is lost",
+            LOG_STR("why", content.failed ? "out of memory" : err.text),
+            LOG_MESSAGE(
+                "the usage since the last checkpoint could not be saved and is lost"));
     buffer_deinit(&content);
 }
 
@@ -97,7 +103,8 @@ static bool absorb_page(void *owner, struct slice key, const struct record *reco
         usage_sync_absorb(usage->sync, &page, reading_time(usage));
     else
         log_event(LOG_ERROR, "health", "checkpoint of usage unreadable",
-                  LOG_SLICE("key", key));
+                  LOG_SLICE("key", key),
+                  LOG_MESSAGE("a usage checkpoint could not be decoded"));
     return true;
 }
 
@@ -118,7 +125,8 @@ void checkpoints_read(struct usage *usage, struct txn *txn)
         result = record_walk(txn, USAGE_PREFIX, absorb_page, usage);
     if (result != GW_OK && result != GW_NOT_FOUND) {
         log_event(LOG_ERROR, "health", "checkpoints of usage unreadable",
-                  LOG_STR("why", result_text(result)));
+                  LOG_STR("why", result_text(result)),
+                  LOG_MESSAGE("the usage checkpoints could not be read"));
         return;
     }
     usage->absorbed = mark.changed;

@@ -66,15 +66,16 @@ struct access_log {
 
 /* ---- where to ---- */
 
-static void complain(struct access_log *log, const char *what, const char *why)
+static void complain(struct access_log *log, const char *event, const char *why,
+                     const char *message)
 {
     uint64_t now_ms = time_monotonic_ms();
     if (log->complained_ms != 0 && now_ms - log->complained_ms < COMPLAIN_MS)
         return;
     log->complained_ms = now_ms;
-    log_event(LOG_ERROR, "access_log", what,
+    log_event(LOG_ERROR, "access_log", event,
               LOG_STR("to", log->path[0] == '\0' ? "stdout" : log->path),
-              LOG_STR("why", why));
+              LOG_STR("why", why), LOG_MESSAGE(message));
 }
 
 static void leave_target(struct access_log *log)
@@ -93,7 +94,8 @@ static void open_target(struct access_log *log)
         log->fd = STDOUT_FILENO;
     } else if (path_denylist_open(log->path, O_WRONLY | O_APPEND | O_CREAT, 0640, &log->fd,
                                   &err) != GW_OK) {
-        complain(log, "access log not opened", err.text);
+        complain(log, "access log not opened", err.text,
+                 "the access log could not be opened");
         return;
     }
     log->takes_all = fstat(log->fd, &stat) == 0 && S_ISREG(stat.st_mode);
@@ -177,7 +179,8 @@ static uint64_t write_out(struct access_log *log, struct slice bytes)
         if (written < 0 && (errno == EINTR || errno == EAGAIN))
             continue;
         if (written <= 0) {
-            complain(log, "access log not written", strerror(errno));
+            complain(log, "access log not written", strerror(errno),
+                     "the access log could not be written");
             log->is_torn = is_within;
             break;
         }

@@ -578,7 +578,8 @@ void metrics_render(struct metrics *metrics, struct buffer *out)
     pthread_mutex_unlock(&metrics->lock);
 
     render_head(out, SLICE("gw_metrics_series_dropped_total"),
-                "Series counted as _other because of the cap on series.", "counter");
+                "Series counted as _other because the limit on series was reached.",
+                "counter");
     buffer_printf(out, "gw_metrics_series_dropped_total %llu\n",
                   (unsigned long long)dropped);
 }

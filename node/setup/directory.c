@@ -72,11 +72,12 @@ static enum result check_name(const char *option, const char *value, bool needed
                               struct error *err)
 {
     if (value == NULL || value[0] == '\0')
-        return needed ? error_set(err, GW_USAGE, "%s is needed", option) : GW_OK;
+        return needed ? error_set(err, GW_USAGE, "%s is required", option) : GW_OK;
     if (!name_is_valid(slice_from_string(value)))
-        return error_set(err, GW_INVALID,
-                         "%s is '%s': a name of a-z, 0-9 and '-' is needed, 63 at most",
-                         option, value);
+        return error_set(
+            err, GW_INVALID,
+            "invalid %s '%s': expected up to 63 characters of a-z, 0-9 and '-'", option,
+            value);
     return GW_OK;
 }
 
@@ -89,14 +90,14 @@ static enum result check_address(const char *option, const char *value, bool may
     if (value == NULL ||
         host_port_parse(slice_from_string(value), may_be_empty, &host, &port))
         return GW_OK;
-    return error_set(err, GW_INVALID, "%s is '%s': %s is needed", option, value,
+    return error_set(err, GW_INVALID, "invalid %s '%s': expected %s", option, value,
                      may_be_empty ? "address:port or :port" : "host:port");
 }
 
 static enum result check_options(const struct offline_options *options, struct error *err)
 {
     if (options->data_dir == NULL || options->data_dir[0] == '\0')
-        return error_set(err, GW_USAGE, "--data-dir is needed");
+        return error_set(err, GW_USAGE, "--data-dir is required");
     if (check_name("--name", options->name, true, err) != GW_OK ||
         check_name("--region", options->region, true, err) != GW_OK ||
         check_name("--zone", options->zone, false, err) != GW_OK ||
@@ -112,7 +113,7 @@ static enum result check_options(const struct offline_options *options, struct e
         if (!name_is_valid(options->listeners[i].name) ||
             !host_port_parse(options->listeners[i].bind, true, &host, &port))
             return error_set(err, GW_INVALID,
-                             "--listener is '%.*s=%.*s': NAME=ADDRESS:PORT is needed",
+                             "invalid --listener '%.*s=%.*s': expected NAME=ADDRESS:PORT",
                              SLICE_ARG(options->listeners[i].name),
                              SLICE_ARG(options->listeners[i].bind));
     }
@@ -135,7 +136,8 @@ enum result directory_open(const struct offline_options *options,
         return GW_OK;
     if (result == GW_OK) {
         if (!options->if_needed || strcmp(identity.name, options->name) != 0)
-            return error_set(err, GW_CONFLICT, "'%s' is node '%s' of cluster %s already%s",
+            return error_set(err, GW_CONFLICT,
+                             "'%s' already holds node '%s' of cluster %s%s",
                              options->data_dir, identity.name, identity.cluster_id,
                              strcmp(identity.name, options->name) == 0
                                  ? ": nothing to do (--if-needed accepts that)"
@@ -153,7 +155,7 @@ enum result directory_open(const struct offline_options *options,
         return result;
     *err = ERROR_NONE;
     if (mkdir(options->data_dir, 0700) != 0 && errno != EEXIST)
-        return error_set(err, GW_IO, "make the directory '%s': %s", options->data_dir,
+        return error_set(err, GW_IO, "create the directory '%s': %s", options->data_dir,
                          strerror(errno));
     return GW_OK;
 }
@@ -195,11 +197,10 @@ enum result directory_write_settings(const struct offline_options *options,
     struct buffer out;
 
     buffer_init(&out, 1u << 20);
-    buffer_printf(
-        &out,
-        "# Settings of this node alone; not replicated. SIGHUP reads them again.\n"
-        "node: {name: \"%s\", region: \"%s\"",
-        options->name, options->region);
+    buffer_printf(&out,
+                  "# Settings of this node only; not replicated. See gwd.yaml(5).\nnode: "
+                  "{name: \"%s\", region: \"%s\"",
+                  options->name, options->region);
     if (options->zone != NULL && options->zone[0] != '\0')
         buffer_printf(&out, ", zone: \"%s\"", options->zone);
     buffer_printf(&out, "}\npeer: {listen: \"%s\"", directory_peer_listen(options, listen));

@@ -38,7 +38,7 @@ static enum result encode_format(const struct new_cluster *new_cluster,
 
     return format_encode(command, &header, format_spoken)
                ? GW_OK
-               : error_set(err, GW_NO_MEMORY, "make the first entries");
+               : error_set(err, GW_NO_MEMORY, "create the first log entries");
 }
 
 static enum result make_store(struct new_cluster *new_cluster, struct error *err)
@@ -57,7 +57,7 @@ static enum result make_store(struct new_cluster *new_cluster, struct error *err
         goto out;
     conf = conf_encode_founder(FOUNDER_ID);
     if (conf.data == NULL) {
-        error_set(err, GW_NO_MEMORY, "make the first configuration");
+        error_set(err, GW_NO_MEMORY, "create the first Raft configuration");
         goto out;
     }
     if (env_open(&env_options, &env, err) != GW_OK)
@@ -108,5 +108,5 @@ enum result offline_init(const struct offline_options *options,
         new_cluster_write(&new_cluster, err) == GW_OK)
         *ret_made = made;
     new_cluster_deinit(&new_cluster);
-    return err->code == GW_OK ? GW_OK : error_wrap(err, "make the cluster");
+    return err->code == GW_OK ? GW_OK : error_wrap(err, "create the cluster");
 }

@@ -146,7 +146,7 @@ static enum result exchange(struct slice peer, struct tls_context *tls,
                 (uint32_t)h[0] << 24 | (uint32_t)h[1] << 16 | (uint32_t)h[2] << 8 | h[3];
             if (h[4] != PEER_JOIN || size_of_body == 0 ||
                 size_of_body > peer_limits_join.max[PEER_JOIN]) {
-                error_set(err, GW_MALFORMED, "'%.*s' does not speak gw-join",
+                error_set(err, GW_MALFORMED, "'%.*s' does not speak the gw-join protocol",
                           SLICE_ARG(peer));
                 goto out;
             }
@@ -185,8 +185,8 @@ static enum result ask(const struct offline_options *options, const struct token
                                           buffer_slice(request), reply, was_sent, err);
             if (result == GW_OK) {
                 if (!decode_answer(buffer_slice(reply), answer))
-                    return error_set(err, GW_MALFORMED,
-                                     "the answer of '%s' does not decode", token->peers[i]);
+                    return error_set(err, GW_MALFORMED, "invalid join response from '%s'",
+                                     token->peers[i]);
                 if (answer->ok)
                     return GW_OK;
                 result = result_from_word(answer->code);
@@ -196,7 +196,7 @@ static enum result ask(const struct offline_options *options, const struct token
                 return result;
         }
         if (token->peer_count == 0)
-            return error_set(err, GW_MALFORMED, "the token names no peer");
+            return error_set(err, GW_MALFORMED, "the token contains no peer address");
         if (time_monotonic_ms() >= deadline_ms)
             return err->code;
         nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000000L}, NULL);
@@ -257,7 +257,7 @@ static enum result write_all(const struct offline_options *options,
     if (!identity_is_cluster_id(answer->cluster_id) || answer->id == 0 ||
         answer->cluster_key.size != sizeof cluster_key.bytes ||
         answer->lineage.size >= sizeof epoch.lineage)
-        return error_set(err, GW_MALFORMED, "the cluster's answer is not whole");
+        return error_set(err, GW_MALFORMED, "the cluster's join response is incomplete");
     snprintf(epoch.lineage, sizeof epoch.lineage, "%.*s", SLICE_ARG(answer->lineage));
     memcpy(cluster_key.bytes, answer->cluster_key.data, sizeof cluster_key.bytes);
     if (certificate_from_pem(answer->ca, &ca, err) != GW_OK ||
@@ -266,7 +266,8 @@ static enum result write_all(const struct offline_options *options,
     certificate_sha256(ca, hash);
     if (memcmp(hash, token->ca_sha256, sizeof hash) != 0 ||
         !certificate_key_matches(certificate, key)) {
-        error_set(err, GW_UNAUTHORISED, "the cluster's CA is not the one the token names");
+        error_set(err, GW_UNAUTHORISED,
+                  "the cluster's CA does not match the CA in the token");
         goto out;
     }
     if (certificate_check_dates(certificate, time_wall_ms(), err) != GW_OK ||

@@ -65,7 +65,7 @@ static enum result make_authority(struct new_cluster *new_cluster, struct error 
     struct buffer key_pem;
 
     if ((options->ca_certificate == NULL) != (options->ca_key == NULL))
-        return error_set(err, GW_USAGE, "--ca-cert and --ca-key belong together");
+        return error_set(err, GW_USAGE, "--ca-cert and --ca-key must be given together");
     if (!new_cluster->has_key)
         seal_key_generate(&new_cluster->key);
     identity_make_cluster_id(new_cluster->made->cluster_id);

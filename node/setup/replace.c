@@ -99,7 +99,7 @@ enum result replaced_put_aside(const char *data_dir, const struct replaced *repl
     snprintf(aside, sizeof aside, "%.4000s/replaced-%llu", data_dir,
              (unsigned long long)replaced->id);
     if (mkdir(aside, 0700) != 0 && errno != EEXIST)
-        return error_set(err, GW_IO, "make '%s': %s", aside, strerror(errno));
+        return error_set(err, GW_IO, "create '%s': %s", aside, strerror(errno));
     for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
         snprintf(from, sizeof from, "%.4000s/%s", data_dir, files[i]);
         snprintf(to, sizeof to, "%s/%s", aside, files[i]);

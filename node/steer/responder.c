@@ -114,12 +114,12 @@ static enum result open_ports(struct responder *responder,
             udp_server_open(responder, fd, err) != GW_OK ||
             open_socket(options, RESPONDER_DNS_TCP, &fd, err) != GW_OK ||
             tcp_server_open(&responder->dns, responder, fd, err) != GW_OK)
-            return error_wrap(err, "open the port of DNS '%s'", options->dns_listen);
+            return error_wrap(err, "open the DNS port '%s'", options->dns_listen);
     }
     if (is_given(options->agent_listen) &&
         (open_socket(options, RESPONDER_AGENT, &fd, err) != GW_OK ||
          tcp_server_open(&responder->agents, responder, fd, err) != GW_OK))
-        return error_wrap(err, "open the port of agentCheck '%s'", options->agent_listen);
+        return error_wrap(err, "open the agentCheck port '%s'", options->agent_listen);
     return GW_OK;
 }
 
@@ -142,7 +142,7 @@ enum result responder_open(const struct responder_options *options,
             rrl_deinit(&responder->rrl);
         free(responder);
         steer_config_free(options->steer_config);
-        return error_set(err, GW_NO_MEMORY, "start the responder");
+        return error_set(err, GW_NO_MEMORY, "start the DNS and agent-check server");
     }
     rng_init_random(&responder->rng);
     responder->udp_server_fd = -1;
@@ -165,7 +165,7 @@ enum result responder_open(const struct responder_options *options,
         return GW_OK;
     }
     if (err->code == GW_OK)
-        error_set(err, GW_NO_MEMORY, "start the responder's thread");
+        error_set(err, GW_NO_MEMORY, "start the thread of the DNS and agent-check server");
     stop(responder);
     uv_run(&responder->loop, UV_RUN_DEFAULT);
     responder_free(responder);

@@ -120,7 +120,7 @@ enum result udp_server_open(struct responder *responder, int fd, struct error *e
     int rc = uv_poll_init(&responder->loop, &responder->udp_server, fd);
     if (rc != 0) {
         close(fd);
-        return error_set(err, GW_IO, "watch the port of DNS: %s", uv_strerror(rc));
+        return error_set(err, GW_IO, "poll the DNS port: %s", uv_strerror(rc));
     }
     responder->udp_server_fd = fd;
     responder->udp_server.data = responder;

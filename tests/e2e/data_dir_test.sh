@@ -125,18 +125,18 @@ for file in node.pem node.key ca.pem cluster.key data.mdb; do
     damaged
     rm "$dir/damaged/$file"
     expect 11 "no $file: exit 11" start_at "$dir/damaged"
-    one_clear_line "no $file" '(missing|no data|no cluster key)'
+    one_clear_line "no $file" '(missing|no data|not a valid cluster key)'
 done
 damaged
 rm "$dir/damaged/gwd.yaml"
 expect 8 "no gwd.yaml: exit 8" start_at "$dir/damaged"
-one_clear_line "no gwd.yaml" 'gwd\.yaml.* is not there'
+one_clear_line "no gwd.yaml" 'gwd\.yaml.* does not exist'
 damaged
 cp "$dir/foreign/node.pem" "$dir/foreign/node.key" "$dir/foreign/ca.pem" "$dir/damaged/"
-refuses "the certificate of another cluster" "$dir/damaged" 'node\.pem.* is of node 1 of cluster'
+refuses "the certificate of another cluster" "$dir/damaged" 'node\.pem.* belongs to node 1 of cluster'
 damaged
 cp "$dir/foreign/node.key" "$dir/damaged/"
-refuses "the key of another certificate" "$dir/damaged" 'node\.key.* is not the key'
+refuses "the key of another certificate" "$dir/damaged" 'node\.key.* does not match node\.pem'
 damaged
 cp "$dir/foreign/cluster.key" "$dir/damaged/"
 refuses "the cluster key of another cluster" "$dir/damaged" "cluster\.key.* is not this cluster's key"

@@ -98,7 +98,7 @@ listener second one >"$dir/second.yaml"
 expect 0 "another Listener takes the address of the first, in one change" gw 1 apply -f "$dir/second.yaml" --prune -l is=secure --yes
 check "and serves there" wait_until 10 shown one
 
-workers_become() { grep -a 'workers change' "${data[1]}.log" | tail -n 1 | grep -q "\"to\":$1}"; }
+workers_become() { grep -a 'workers change' "${data[1]}.log" | tail -n 1 | grep -q "\"to\":$1,"; }
 for count in 3 1 2; do
     life_settings "$count" "$drain"
     kill -HUP "${pid[1]}"

@@ -65,7 +65,7 @@ static void write_log(enum limit_kind kind, const char *name, uint64_t count)
     snprintf(object, sizeof object, "%s/%s", limit->object, name);
     log_event(levels[limit->level], "proxy", "limit reached", LOG_STR("limit", limit->word),
               LOG_STR("object", object), LOG_STR("setting", limit->setting),
-              LOG_U64("count", count));
+              LOG_U64("count", count), LOG_MESSAGE("a limit was reached"));
 }
 
 void limit_hits_add(struct limit_hits *hits, enum limit_kind kind, const char *name,

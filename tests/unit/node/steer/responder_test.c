@@ -281,7 +281,7 @@ static void a_port_in_use_is_said_so(void **state)
 
     const struct responder_options both = {dns_listen, NULL};
     assert_int_equal(responder_open(&both, &second, &err), GW_LOCKED);
-    assert_non_null(strstr(err.text, "open the port of DNS"));
+    assert_non_null(strstr(err.text, "open the DNS port"));
     snprintf(other, sizeof other, "127.0.0.1:%u", free_port());
     const struct responder_options agent_only = {other, agent_listen};
     err = ERROR_NONE;
