@@ -1,6 +1,7 @@
-/* /proc/self/cgroup says where the process is in each hierarchy, /proc/self/mountinfo where
- * a hierarchy is to be seen, and which part of it: inside of a container the path may be
- * one of outside, of which the mount shows the end. What cannot be read limits nothing. */
+/* /proc/self/cgroup gives the process's path in each cgroup hierarchy, and
+ * /proc/self/mountinfo gives where a hierarchy is mounted and which part of it. Inside a
+ * container the path may be the host's, of which the mount shows only the end. A file that
+ * cannot be read imposes no limit. */
 #include "node/cpus.h"
 
 #include "base/slice.h"
@@ -15,8 +16,8 @@
 
 struct hierarchy {
     bool is_v2, is_found;
-    char path[PATH_SIZE];  /* of the process in it */
-    char mount[PATH_SIZE]; /* where it is mounted, and which of its paths that is */
+    char path[PATH_SIZE];  /* of the process in the hierarchy */
+    char mount[PATH_SIZE]; /* the mount point; `top` is the cgroup mounted there */
     char top[PATH_SIZE];
 };
 
@@ -38,7 +39,7 @@ static FILE *open_file(const char *root, const char *path)
     return size < 0 || (size_t)size >= sizeof full ? NULL : fopen(full, "re");
 }
 
-/* "0::/a/b" of version 2, "4:cpu,cpuacct:/a/b" of version 1. */
+/* Parses "0::/a/b" (version 2) or "4:cpu,cpuacct:/a/b" (version 1). */
 static bool find_path(const char *root, struct hierarchy *hierarchy)
 {
     char line[PATH_SIZE];
@@ -89,7 +90,8 @@ static bool find_mount(const char *root, struct hierarchy *hierarchy)
     return is_found;
 }
 
-/* "50000 100000" or "max 100000" of version 2; of version 1 two files, -1 for no limit. */
+/* Version 2 has "50000 100000" or "max 100000". Version 1 has two files, and -1 for no
+ * limit. */
 static uint64_t share_of(const char *root, const char *directory, bool is_v2)
 {
     char path[2 * PATH_SIZE], text[128] = "";
@@ -130,7 +132,7 @@ static uint64_t share_in(const char *root, bool is_v2)
         (below[top] == '/' || below[top] == '\0'))
         below += top;
     else
-        below = ""; /* not to be seen from here: what is mounted is all there is */
+        below = ""; /* the path is outside the mount: use the mount's root */
     snprintf(directory, sizeof directory, "%s%s", hierarchy.mount, below);
     for (size_t least = strlen(hierarchy.mount);;) {
         uint64_t here = share_of(root, directory, is_v2);

@@ -1,7 +1,7 @@
-/* How many workers `auto` is: as many as CPUs this process may use, by its affinity and by
- * the share of time its control groups have, of version 1 or 2, its own and all above it.
- * Asked at the start and on HUP; a share that is changed later is seen with the next HUP.
- */
+/* The worker count for `workers: auto`: the CPUs that this process may use, according to
+ * its affinity and the CPU quotas of its cgroup and all ancestors (version 1 or 2). It is
+ * read at start and on SIGHUP, so a changed quota takes effect at the next SIGHUP.
+ * Blocking; keeps no state. */
 #ifndef GW_NODE_CPUS_H
 #define GW_NODE_CPUS_H
 
@@ -11,10 +11,11 @@
 
 unsigned cpus_usable(void);
 
-/* The smallest share, in thousandths of a CPU. `root` stands before /proc and before the
- * places where control groups are mounted: "" but in tests. */
+/* The smallest CPU quota, in thousandths of a CPU. `root` is prepended to /proc and to the
+ * cgroup mount points; it is "" except in tests. */
 uint64_t cpus_share(const char *root);
-/* Pure. A part of a CPU counts as one: with less it could not be used up. At least 1. */
+/* Pure. Rounds a fraction of a CPU up, so that the whole quota can be used. Returns at
+ * least 1. */
 unsigned cpus_of(unsigned by_affinity, uint64_t share);
 
 #endif

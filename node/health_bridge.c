@@ -1,4 +1,4 @@
-/* Each hook is one call: what control hands over is what health takes. */
+/* Each hook forwards its arguments to one function of the health thread. */
 #include "node/health_bridge.h"
 
 #include "node/control/discovery/discover_record.h"

@@ -1,4 +1,5 @@
-/* Between control and the health thread, which do not know each other. Main thread. */
+/* Connects the control plane to the health thread, so that neither depends on the other.
+ * Main thread. */
 #ifndef GW_NODE_HEALTH_BRIDGE_H
 #define GW_NODE_HEALTH_BRIDGE_H
 
@@ -6,15 +7,15 @@
 
 struct health;
 
-struct health_bridge {    /* all zero before the first control */
-    uint64_t node;        /* this one's id */
+struct health_bridge {    /* all zero until the control plane first opens */
+    uint64_t node;        /* this node's ID */
     const char *data_dir; /* borrowed */
     struct metrics *metrics;
     struct shared_counters *shared_counters; /* of the workers */
     struct health *health;
 };
 
-/* For control_health_set; `vitals` outlives the control. */
+/* The hooks for control_health_set. `health_bridge` must outlive the control plane. */
 struct control_health health_bridge_hooks(struct health_bridge *health_bridge);
 
 #endif

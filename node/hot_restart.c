@@ -1,8 +1,9 @@
-/* Messages are fixed records over SOCK_SEQPACKET: whole or not at all. The new process
- * reads them blocking, as it has nothing else to do; the old one's loop goes on.
+/* Messages are fixed-size records over SOCK_SEQPACKET, so they arrive whole or not at all.
+ * The new process blocks on them, as it has nothing else to do. The old process keeps
+ * running its event loop.
  *
- * The old process waits for the end of the new one before it says FAILED: only then is the
- * data directory surely free again. */
+ * The old process waits for the new one to exit before it reports FAILED, because only then
+ * is the data directory certain to be free. */
 #include "node/hot_restart.h"
 
 #include "base/log.h"
@@ -96,7 +97,7 @@ static void on_message(uv_poll_t *poll, int status, int events)
         close_fd(hot_restart);
         become(hot_restart, HOT_RESTART_READY);
     } else {
-        /* It is gone, or about to be; or it is no gwd. */
+        /* The new process has exited or is about to, or it is not a gwd. */
         uv_poll_stop(&hot_restart->poll);
         if (got > 0)
             hot_restart_cancel(hot_restart,
@@ -262,7 +263,7 @@ void hot_restart_give(struct hot_restart *hot_restart,
     uv_timer_start(&hot_restart->timer, on_timeout, HOT_RESTART_READY_MS, 0);
     if (hot_restart->fd < 0)
         return;
-    /* Blocking: the other one reads, or is gone. */
+    /* Blocking is safe: the new process is either reading or has exited. */
     fcntl(hot_restart->fd, F_SETFL, 0);
     bool is_sent = send_control_side(hot_restart->fd);
     for (size_t i = 0; is_sent && i < count; i++) {

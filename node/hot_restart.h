@@ -1,17 +1,17 @@
-/* Handing the listening sockets to a program started anew (USR2), and taking them.
+/* Hot restart (SIGUSR2): passes the listening sockets to a new process.
  *
- * The two talk over a socket pair, whose end the new process finds as descriptor 3 and
- * named in the environment:
+ * The two processes use a socket pair. The new one inherits its end as descriptor 3, which
+ * an environment variable names. The messages, by sender:
  *
- *   new  H  started, the settings read; it waits
- *   old  P  one socket of the control side (control/ports.h); older programs close it
- *   old  T  a file with the state of control/restart.h; likewise
- *   old  S  one listening socket, with its Listener's name and bind (SCM_RIGHTS)
- *   old  G  these were all, and the data directory is free
- *   new  R  it serves, all its ports are open
+ *   new  H  it has started and read its settings, and waits
+ *   old  P  a control plane socket (node/control/ports.h); older releases close it
+ *   old  T  a file with the state of node/control/restart.h; likewise
+ *   old  S  a listening socket, with its Listener's name and bind (SCM_RIGHTS)
+ *   old  G  all sockets are sent, and the data directory is free
+ *   new  R  it is serving, and all its ports are open
  *
- * An end of the connection at any time says that the other is gone. Until H the old process
- * has given nothing up; until R it can take everything back. Main thread. */
+ * A closed connection means that the other process has exited. The old process gives up
+ * nothing before H, and can take everything back until R. Main thread. */
 #ifndef GW_NODE_HOT_RESTART_H
 #define GW_NODE_HOT_RESTART_H
 
@@ -28,10 +28,10 @@
 enum hot_restart_state {
     HOT_RESTART_NONE,
     HOT_RESTART_STARTED, /* until H */
-    HOT_RESTART_WAITING, /* it waits for the sockets */
+    HOT_RESTART_WAITING, /* the new process waits for the sockets */
     HOT_RESTART_GIVEN,   /* until R */
     HOT_RESTART_READY,
-    HOT_RESTART_FAILED /* and the other process is gone */
+    HOT_RESTART_FAILED /* and the new process has exited */
 };
 
 struct hot_restart {
@@ -42,38 +42,38 @@ struct hot_restart {
     uv_timer_t timer;
     int fd; /* owned; -1: none */
     bool is_running, has_handles;
-    unsigned closing; /* handles */
-    char why[256];    /* it failed */
-    /* On every change of state but to GIVEN. */
+    unsigned closing; /* handles that are being closed */
+    char why[256];    /* the cause of a failure */
+    /* Called on every state change except the one to GIVEN. */
     void (*changed)(struct hot_restart *hot_restart);
     void *owner;
 };
 
-/* Starts the program. `handover` is the caller's, zeroed, with loop, changed and owner set.
- */
+/* Starts the new process. The caller owns `hot_restart`, which must be zeroed and have
+ * `loop`, `changed` and `owner` set. */
 enum result hot_restart_start(struct hot_restart *hot_restart, const char *program,
                               char **argv, struct error *err);
-/* WAITING → GIVEN. The descriptors stay the caller's. Also passes on the control side's
- * sockets, and closes them here. */
+/* Sends the sockets and moves from WAITING to GIVEN. The caller keeps its descriptors. Also
+ * sends the control plane's sockets, and closes those in this process. */
 void hot_restart_give(struct hot_restart *hot_restart,
                       const struct control_listener *listeners, size_t count);
-/* From now on the loop turns on for its sake, until READY or FAILED. */
+/* Keeps the event loop alive until the state is READY or FAILED. */
 void hot_restart_hold(struct hot_restart *hot_restart);
-/* Ends the other process; FAILED follows. */
+/* Kills the new process. FAILED follows. */
 void hot_restart_cancel(struct hot_restart *hot_restart, const char *why);
 long hot_restart_pid(const struct hot_restart *hot_restart);
-/* Lets go of the handles; after FAILED it is NONE again once the loop has turned. */
+/* Closes the handles. After FAILED, the state returns to NONE once the loop has run. */
 void hot_restart_close(struct hot_restart *hot_restart);
 
 /* ---- the new process ---- */
 
-/* The descriptor where this process was started so, else -1. Cleans the environment. */
+/* The inherited descriptor if a hot restart started this process, else -1. Removes the
+ * variable from the environment. */
 int hot_restart_inherited(void);
-/* Says H and waits for all the sockets, whose descriptors are the caller's, as is the
- * array. */
+/* Sends H and waits for all the sockets. The caller owns the array and its descriptors. */
 enum result hot_restart_take(int fd, struct control_listener **ret_listeners,
                              size_t *ret_count, struct error *err);
-/* Says R and closes. */
+/* Sends R and closes `fd`. */
 void hot_restart_ready(int fd);
 
 #endif

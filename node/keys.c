@@ -1,6 +1,6 @@
-/* A directory put together from two nodes starts well and fails later: links are
- * refused, joins eat tokens, secrets are sealed to a key nobody has. Four small
- * files are read for that, five after a renewal that was cut off. */
+/* A directory with files from two nodes would start and fail later: peers reject its
+ * connections, joins use up tokens, and secrets are sealed to a key that no node has. The
+ * check reads four small files, or five after an interrupted renewal. */
 #include "node/keys.h"
 
 #include "base/log.h"
@@ -74,10 +74,10 @@ static enum result read_key(const char *data_dir, EVP_PKEY **ret_key, struct err
     return result;
 }
 
-/* A renewal (node/control/keys/credentials.c) may have been cut off between the certificate
- * and its key: then the key waits beside its place. Whatever is not so stays as it is,
- * for the checks to speak of; a key without a certificate is written over by the next
- * renewal. */
+/* A renewal (node/control/keys/credentials.c) may have been interrupted between the
+ * certificate and its key, which leaves the new key in a file next to node.key. Any other
+ * state is left for the checks to report. The next renewal overwrites a key without a
+ * certificate. */
 static void finish_renewal(const char *data_dir)
 {
     char next[4200], place[4200];

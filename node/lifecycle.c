@@ -1,5 +1,5 @@
-/* A node from its start to its end: control and workers come up, another process may take
- * over, and control may end and come back while the workers serve. */
+/* The node's lifecycle: starts the control plane and the workers, and handles hot restarts.
+ * The control plane may stop and restart while the workers keep serving. */
 #include "base/log.h"
 #include "node/control/ports.h"
 #include "node/node.h"
@@ -36,7 +36,7 @@ static void stop_files(struct node *node)
     node->files = NULL;
 }
 
-/* ---- another process takes over ---- */
+/* ---- hot restart ---- */
 
 static void limit_over(uv_timer_t *timer)
 {
@@ -45,7 +45,7 @@ static void limit_over(uv_timer_t *timer)
     node->is_over = true;
 }
 
-/* Without control: the workers finish, and that is the end. */
+/* Drains the workers after the control plane has stopped. The process then exits. */
 static void leave(struct node *node, uint32_t delay_ms, bool is_handed_over)
 {
     uint32_t wait_ms = (uint32_t)node->settings.document.drain.wait_ms;
@@ -67,8 +67,9 @@ static void leave(struct node *node, uint32_t delay_ms, bool is_handed_over)
                                                     : "the drain timed out"));
 }
 
-/* Control has ended for the sake of another process. True: that one serves, or this one was
- * told to end, and has drained. False: all is to be taken back. */
+/* Runs after the control plane has stopped for a hot restart. True: this process has
+ * drained, because the new one is serving or a signal stopped this one. False: the restart
+ * failed, and this process must take everything back. */
 static bool give_over(struct node *node)
 {
     struct hot_restart *hot_restart = &node->hot_restart;
@@ -105,7 +106,7 @@ static bool give_over(struct node *node)
     return true;
 }
 
-/* Opens the control side again, over the sockets that there are. */
+/* Reopens the control plane with the existing sockets. */
 static enum result take_back(struct node *node, struct error *err)
 {
     struct control *old = node->control;
@@ -132,7 +133,7 @@ static enum result take_back(struct node *node, struct error *err)
     return open_control(node, err);
 }
 
-/* Between two attempts. False: it was told to end meanwhile, and has. */
+/* Waits between two attempts. False: a signal stopped the node meanwhile. */
 static bool wait_to_try(struct node *node, uint64_t ms)
 {
     node->is_over = false;
@@ -165,8 +166,8 @@ static enum result serve(struct node *node, struct error *err)
         if (has_begun)
             pause_ms = 1000;
         bool is_back = has_begun && take_back(node, err) == GW_OK;
-        /* The workers serve from memory. What is in the way may be gone at the next
-         * attempt: the node does not end for it. */
+        /* The workers serve from memory, and the cause may be gone at the next attempt, so
+         * the node does not exit. */
         while (!is_back) {
             log_event(
                 LOG_ERROR, "main", "the control side does not come back yet",
@@ -233,7 +234,7 @@ static void hand_over(struct node *node)
                   LOG_MESSAGE("a new process was started for a hot restart"));
 }
 
-/* TERM, INT and HUP are control's while there is one. */
+/* The control plane handles SIGTERM, SIGINT and SIGHUP while it is running. */
 static void on_signal(uv_signal_t *handle, int number)
 {
     struct node *node = handle->data;

@@ -1,9 +1,9 @@
-/* gwd: one node of the gateway.
+/* gwd: one gateway node.
  *
- * Settings → environment → last configuration served → member → admin and status
- * listeners: in that order, so that a node alone serves at once, and whatever is
- * wrong with the start is one line and an exit code. The rooms beside this one are the only
- * ones that see both the control side and the data side. */
+ * It reads the settings, opens the store, serves the last configuration, starts the Raft
+ * member, and then opens the admin and status listeners. In this order an isolated node
+ * serves at once, and a failed start gives one error line and an exit code. Only the files
+ * in this folder see both the control plane and the data plane. */
 #include "base/log.h"
 #include "base/log_queue.h"
 #include "net/tls/tls_alloc_cache.h"
@@ -30,9 +30,10 @@ static void raise_descriptor_limit(void)
     setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-/* The main heap grows by megabytes. Threads keep heaps of their own: in a shared one a
- * worker's objects fall into the holes that a large configuration leaves, a page each,
- * and workers meet at its lock, since OpenSSL allocates for each record. */
+/* The main heap grows in steps of megabytes. Each thread keeps its own heap. In a shared
+ * heap, a worker's objects would be scattered over the holes that a large configuration
+ * leaves, a page each, and workers would contend for its lock, since OpenSSL allocates for
+ * each record. */
 static void tune_allocator(void)
 {
 #ifdef M_TOP_PAD
@@ -40,8 +41,8 @@ static void tune_allocator(void)
 #endif
 }
 
-/* The path of the program as it was started, so that a file put in its place is what USR2
- * starts; /proc/self/exe would be the old one for ever. */
+/* Finds the path that the program was started with, so that SIGUSR2 starts a file that has
+ * replaced it. /proc/self/exe would always be the old file. */
 static void find_program(struct node *node, char **argv)
 {
     node->argv = argv;
@@ -53,7 +54,7 @@ static void find_program(struct node *node, char **argv)
     node->program[size > 0 ? size : 0] = '\0';
 }
 
-/* 10 and 11 speak of disk and data; all else that ends a start is 1. */
+/* 10 and 11 are disk and data errors. Any other failed start is 1. */
 static int exit_code(enum result result)
 {
     switch (result) {

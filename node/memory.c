@@ -1,6 +1,6 @@
-/* /proc/self/cgroup names the group, of version 2 ("0::/path") or of the memory
- * controller of version 1 ("5:memory:/path"); its limit and those of all above it count.
- * In a container the path may not exist below the mount: its root is the group then. */
+/* /proc/self/cgroup names the cgroup: "0::/path" in version 2, "5:memory:/path" in version
+ * 1. Its limit and those of all ancestors apply. In a container the path may not exist
+ * below the mount; the mount's root is then the cgroup. */
 #include "node/memory.h"
 
 #include <fcntl.h>
@@ -19,7 +19,8 @@ static uint64_t read_limit(const char *mount, const char *path, const char *file
     FILE *stream = fopen(name, "re");
     if (stream == NULL)
         return least;
-    if (fscanf(stream, "%llu", &limit) == 1 && limit < least) /* "max" is no number */
+    if (fscanf(stream, "%llu", &limit) == 1 &&
+        limit < least) /* "max" does not parse as a number */
         least = limit;
     fclose(stream);
     return least;

@@ -1,4 +1,5 @@
-/* What a node is told by its own files, and what of it control is to know. */
+/* Loads and reloads the node's own files, and derives the control plane's options from
+ * them. */
 #include "base/log.h"
 #include "base/node_file.h"
 #include "base/path_denylist.h"
@@ -15,8 +16,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* The kernel stops all threads of a group that has used up its share, for the rest of the
- * period: the member's too. */
+/* When a cgroup has used up its CPU quota, the kernel stops all its threads for the rest of
+ * the period, including the Raft member's. */
 static unsigned within_share(unsigned workers)
 {
     const unsigned most = cpus_of(workers, cpus_share(""));
@@ -74,7 +75,7 @@ static void place_socket(struct node *node)
                  node->data_dir, SLICE_ARG(path));
 }
 
-/* Likewise the directory of backups. */
+/* So is the backup directory. */
 static void place_backups(struct node *node)
 {
     struct slice path = node->settings.document.backup.dir;
@@ -123,7 +124,7 @@ enum result node_settings_load(struct node *node, struct error *err)
     if (diagnostics.errors + diagnostics.warnings != 0)
         print_diagnostics(&diagnostics);
     if (diagnostics.errors != 0)
-        err->text[0] = '\0'; /* all is said */
+        err->text[0] = '\0'; /* already printed */
     diagnostics_deinit(&diagnostics);
     if (result == GW_NOT_FOUND)
         return error_set(err, GW_INVALID,
@@ -214,8 +215,8 @@ static enum result files_status(void *owner, struct error *ret_status)
     return files_applier_status(node->files, ret_status);
 }
 
-/* HUP. The settings before live on until nothing borrows from them: they are kept,
- * which costs some kilobytes a time. */
+/* Handles SIGHUP. Other objects may borrow from the previous settings, so those are kept,
+ * at a few kilobytes for each reload. */
 static bool reload(void *owner, struct control_reload *ret_reload)
 {
     struct node *node = owner;
@@ -246,7 +247,7 @@ static bool reload(void *owner, struct control_reload *ret_reload)
     *older = (struct older_settings){node->older, node->settings, node->binds};
     node->older = older;
     log_level_set((enum log_level)settings_log_level(&fresh));
-    /* A compile on the pool may still read the old ones. */
+    /* A compilation on the thread pool may still read the old ones. */
     node->binds = binds;
     node->settings = fresh;
     *ret_reload = (struct control_reload){.binds = binds,

@@ -1,4 +1,4 @@
-/* What the service manager hears of this node (sd_notify(3)). */
+/* Notifications to the service manager (sd_notify(3)). */
 #include "base/log.h"
 #include "node/node.h"
 
@@ -7,7 +7,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-/* The service manager's socket, where there is one (sd_notify(3)). */
+/* Does nothing unless NOTIFY_SOCKET names a socket. */
 void node_notify(const char *state)
 {
     const char *path = getenv("NOTIFY_SOCKET");

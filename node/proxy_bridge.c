@@ -1,4 +1,4 @@
-/* Control's way to the workers, and theirs to control. */
+/* Connects the control plane and the workers, in both directions. */
 #include "base/log.h"
 #include "node/node.h"
 #include "node/observe/access_log.h"
@@ -31,7 +31,7 @@ static void workers_publish(void *owner, unsigned place, struct runtime_config *
         handed[i].id = sockets[i].id;
     }
     metrics_cap(node->metrics, runtime_config_settings(runtime)->max_series);
-    if (runtime_config_settings(runtime)->traces) /* without room its spans are dropped */
+    if (runtime_config_settings(runtime)->traces) /* out of memory: its spans are dropped */
         spans_add(node->worker_pool.spans, node->worker_pool.numbers[place]);
     access_log_target(node->worker_pool.access_log,
                       runtime_config_settings(runtime)->access_log_file);
@@ -164,7 +164,7 @@ enum result node_side_open(struct node *node, struct error *err)
                                 .spans = workers_spans};
 
     if (node->worker_pool.count == 0) {
-        /* Only now: what is wrong with the directory is said before anything runs. */
+        /* Started only now, so that errors in the data directory are reported first. */
         node->worker_pool.metrics = node->metrics;
         node->worker_pool.serves = worker_serves;
         node->worker_pool.over = workers_gone;

@@ -1,9 +1,10 @@
-/* A core dump would hold the cluster key and all that it unsealed, and assertions are on.
- * Only the soft limit goes, so that `prlimit --pid P --core=unlimited` still gets one.
+/* A core dump would hold the cluster key and every unsealed secret, and assertions are
+ * enabled. Only the soft limit is lowered, so `prlimit --pid P --core=unlimited` still
+ * allows a dump.
  *
- * The filter names what is refused, not what is allowed: another libc or libuv makes calls
- * that nobody has seen here. A supervisor's filter holds besides. Since it looks at no
- * argument, the kernel keeps its answers and does not run it for each call. */
+ * The seccomp filter is a deny list, because another libc or libuv may make system calls
+ * that were never seen here. A supervisor's filter applies as well. The filter inspects no
+ * arguments, so the kernel caches its results and does not run it for each call. */
 #include "node/sandbox.h"
 
 #include <errno.h>
@@ -17,8 +18,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* Listeners come at any time, on low ports too; and who starts a node as root may have it
- * use the directory or the files of another user. */
+/* Listeners may be added at any time, also on low ports. A node that runs as root may need
+ * another user's directory or files. */
 #define KEPT (1u << CAP_NET_BIND_SERVICE | 1u << CAP_DAC_OVERRIDE | 1u << CAP_FOWNER)
 
 static void forgo_core_dumps(void)
@@ -51,13 +52,14 @@ static void drop_capabilities(void)
 #else
 #define ARCHITECTURE AUDIT_ARCH_AARCH64
 #endif
-#define X32_CALLS 0x40000000u /* the same calls, by other numbers */
+#define X32_CALLS 0x40000000u /* the same system calls under other numbers */
 
 #define LOAD(field)  BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, field))
 #define REFUSAL      BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EPERM)
 #define REFUSE(call) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_##call, 0, 1), REFUSAL
 
-/* Ways into other processes, into the kernel, and to another view of the machine. */
+/* Denies system calls that reach into other processes or the kernel, or that change the
+ * process's view of the machine. */
 static void filter_calls(void)
 {
     struct sock_filter steps[] = {
@@ -67,7 +69,7 @@ static void filter_calls(void)
         LOAD(nr),
         BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, X32_CALLS, 0, 1),
         REFUSAL,
-#ifndef GW_SANITIZED /* the search for leaks stops threads with it */
+#ifndef GW_SANITIZED /* LeakSanitizer uses it to stop threads */
         REFUSE(ptrace),
 #endif
         REFUSE(process_vm_readv),

@@ -1,10 +1,11 @@
-/* What a node gives up, whoever started it and however: core dumps, capabilities and
- * system calls that it has no use for, and the means to gain any. */
+/* Process sandbox: disables core dumps, drops unneeded capabilities and system calls, and
+ * prevents gaining privileges, however the node was started. */
 #ifndef GW_NODE_SANDBOX_H
 #define GW_NODE_SANDBOX_H
 
-/* Before there is a second thread: these inherit it, and so does the program that USR2
- * starts. What the kernel refuses stays as it is, since a node is to serve. */
+/* Call before starting a second thread. Threads inherit the sandbox, and so does the
+ * process that SIGUSR2 starts. A step that the kernel rejects is skipped, so that the node
+ * still serves. */
 void sandbox_process(void);
 
 #endif

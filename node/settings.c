@@ -1,8 +1,8 @@
-/* gwd.yaml, by the schema machine that reads resources: one table of rows gives
- * decoding, defaults, bounds, and every error with its place.
+/* gwd.yaml is decoded by the same schema code as resources. One table provides decoding,
+ * defaults, bounds and errors with positions.
  *
- * The price is the table's care for numbers that are never packed; in return
- * nothing here parses. */
+ * The table needs field numbers although settings are never packed. In return, this file
+ * needs no parser. */
 #include "node/settings.h"
 
 #include "base/log.h"
@@ -226,7 +226,8 @@ static const struct field document_fields[] = {
 PUBLIC_SCHEMA(settings_schema, struct settings_document, "gwd.yaml",
               .fields = document_fields);
 
-/* What the table cannot say: fields that must fit each other or the identity. */
+/* Checks what the schema cannot express: fields that must agree with each other or with the
+ * identity. */
 static void check_document(struct decode *decode, const struct value *root,
                            const struct settings_document *document,
                            const struct identity_file *identity)

@@ -1,9 +1,9 @@
-/* gwd.yaml: what this node alone is told, never replicated, and who the data directory says
- * the node is.
+/* gwd.yaml: the settings of this node alone. They are never replicated, and are checked
+ * against the data directory's identity.
  *
- * Read once at start, and again on HUP, when a file that does not stand up
- * leaves the old settings in force. The schema machine of model/ reads it, so
- * errors carry line, column and "did you mean". Main thread. */
+ * The file is read at start and on SIGHUP. If it is invalid at a reload, the old settings
+ * stay in force. The schema code in model/ decodes it, so errors have a line, a column and
+ * "did you mean". Main thread. */
 #ifndef GW_NODE_SETTINGS_H
 #define GW_NODE_SETTINGS_H
 
@@ -69,7 +69,7 @@ struct settings_node_files {
 #define SETTINGS_NODE_FILES_DIRECTORIES 1 /* the field's number */
 struct settings_log {
     uint64_t set;
-    int level, format; /* places in the lists of the schema, see settings_log_level */
+    int level, format; /* indexes into the schema's lists; see settings_log_level */
 };
 
 /* The document, as the schema fills it. */
@@ -83,7 +83,7 @@ struct settings_document {
     struct settings_entry entry;
     struct slice workers;
     ARRAY(struct pair) listeners;
-    int fence; /* -1: the Cluster's */
+    int fence; /* -1: use the Cluster's */
     int on_disk_error;
     struct settings_store store;
     struct settings_drain drain;
@@ -96,20 +96,20 @@ struct settings_document {
 extern const struct schema settings_schema;
 
 struct settings {
-    struct arena arena; /* owns all texts of the document */
+    struct arena arena; /* owns all strings of the document */
     struct settings_document document;
-    unsigned workers; /* `auto` worked out: cpus.h */
+    unsigned workers; /* with `auto` resolved; see cpus.h */
     unsigned socket_mode;
 };
 
-/* Reads `path`. GW_INVALID with the problems filled in; GW_NOT_FOUND: the defaults
- * hold, unless `required`. Warnings are problems too. `identity` NULL: not checked
- * against. The caller owns what comes back: settings_deinit. */
+/* Reads `path`. GW_INVALID: `diagnostics` holds the problems. It also receives warnings. A
+ * missing file gives the defaults, or GW_NOT_FOUND if `required` is set. A NULL `identity`
+ * skips the check against it. The caller frees the result with settings_deinit. */
 enum result settings_load(const char *path, bool required,
                           const struct identity_file *identity,
                           struct settings *ret_settings, struct diagnostics *diagnostics,
                           struct error *err);
-/* From a text, for tests and tools. */
+/* The same from a string, for tests and tools. */
 enum result settings_read(struct slice file, struct slice text,
                           const struct identity_file *identity,
                           struct settings *ret_settings, struct diagnostics *diagnostics,

@@ -1,5 +1,5 @@
-/* Numbers are given again only once the worker that had one is gone: a metrics shard and a
- * ring of the access log have one writer each. */
+/* A number is reused only after its worker has stopped, because a metrics shard and an
+ * access log ring each allow one writer. */
 #include "node/worker_pool.h"
 
 #include "base/list.h"

@@ -1,40 +1,41 @@
-/* Picks an endpoint: the power of two choices, and simpler ways.
+/* Picks an endpoint, by the power of two choices (P2C) or a simpler method.
  *
- * P2C draws two different members by weight and takes the one whose next call
- * is expected to cost less [Mitzenmacher 2001; Finagle's peak EWMA]: nearly as
- * good as knowing the best, without herding on it when the knowledge is stale.
- * Draws that hit a member that is not eligible are repeated a few times; when
- * that fails the tier is walked once, so a mostly dead tier costs O(members).
+ * P2C draws two different members by weight and takes the one with the lower expected cost
+ * [Mitzenmacher 2001; Finagle's peak EWMA]. That is nearly as good as knowing the best
+ * member, and avoids herding on stale data. A draw that hits an ineligible member is
+ * repeated a few times. After that the tier is scanned once, so a mostly dead tier costs
+ * O(members).
  *
- * Two draws cannot heed weights where cost decides: of two endpoints the second draw is the
- * other one, whatever its weight. So where weights differ each has the chance of its weight
- * over its cost [Envoy, least request]: exact while all do equally well, little for who is
- * slow or busy. The price is two passes over the tier.
+ * Two draws cannot honour weights when cost decides: with two endpoints, the second draw is
+ * always the other one. So if weights differ, each member is picked with a probability
+ * proportional to weight / cost [Envoy, least request]. That follows the weights exactly
+ * while all perform equally, and gives a slow or busy member little. It costs two passes
+ * over the tier.
  *
- * An endpoint that is new or back up starts slowly: a draw that hits it counts
- * with the chance of its share [Envoy, slow start, aggression 1]. A key's place on
- * the ring does not: half a key is no key.
+ * A new or recovered endpoint starts slowly: a draw that hits it is accepted with the
+ * probability of its share [Envoy, slow start, aggression 1]. Slow start does not apply to
+ * the hash ring, because a key cannot be split.
  *
- * Who gets a share of calls from the board is picked as ever, and passed over as often
- * as that share says: so it takes that part of what it would have had. Of keys, the same
- * ones stay away until the share grows.
+ * A member that the health state limits to a share is picked as usual and then skipped at
+ * random, so it gets that share of its normal traffic. With hashing, the same keys stay
+ * away until the share grows.
  *
- * An endpoint that fails fast looks idle. So the methods that look at load pass over a
- * member by how much more often it fails than another one of its tier. A 4xx may be the
+ * An endpoint that fails fast looks idle. So the load-based methods skip a member in
+ * proportion to how much more often it fails than another one of its tier. A 4xx may be the
  * correct response, so a member that returns more of them is only held to its weight.
  *
- * Nearer tiers come first, and keep what spill.h says.
+ * Nearer tiers come first, and keep the share that spill.h computes.
  *
- * `hash` walks the ring from the key's place to the first endpoint whose load is
- * below the bound [Mirrokni, Thorup, Zadimoghaddam 2016]: at most ceil(bound x
- * average) calls, the new one included, each by its weight. Load is this worker's
- * own; a small average makes keys move early, which the bound allows for. */
+ * `hash` walks the ring from the key's position to the first endpoint whose load is below
+ * the bound [Mirrokni, Thorup, Zadimoghaddam 2016]: at most ceil(bound x average) requests
+ * including the new one, scaled by weight. The load is this worker's own. A small average
+ * makes keys move early, which the bound allows for. */
 #include "node/balance/balance.h"
 
 #define DRAWS_MAX 8u
-/* Points of a ring looked at before all members are. */
+/* Ring points to try before scanning all members. */
 #define WALK_MAX 32u
-/* Endpoints passed over for one call, as the board lets through a share. */
+/* Endpoints that one request may skip because they admit only a share. */
 #define PASSED_MAX 4u
 /* Members that one with recent failures is compared with. */
 #define COMPARED_MAX 16u
@@ -54,8 +55,8 @@ static bool takes_state(const struct balance_call *call,
               health_slot_by(member->health_state) == HEALTH_STATE_BY_OPERATOR));
 }
 
-/* Notes who is down, so that who comes back starts slowly. Nobody tells a worker of
- * that: what was not looked at while it was down comes back at once. */
+/* Notes which members are down, so that they start slowly when they return. Workers get no
+ * notification, so a member that this worker never saw down returns at full weight. */
 static bool is_up(const struct balance_call *call, const struct balance_member *member,
                   struct endpoint_live *live)
 {
@@ -67,14 +68,14 @@ static bool is_up(const struct balance_call *call, const struct balance_member *
         live->was_down = true;
     } else if (live != NULL && live->was_down && state == HEALTH_STATE_UP) {
         live->was_down = false;
-        /* Unless the board brings it back by steps. */
+        /* Unless the health state ramps it up itself. */
         if (health_slot_share(member->health_state) == HEALTH_STATE_ALL)
             live->since_us = call->now_us;
     }
     return takes_state(call, member, state);
 }
 
-/* Of the calls that balance would give it. */
+/* The admitted share of the requests that balancing would give the member. */
 static uint32_t allowed_of(const struct balance_call *call,
                            const struct balance_member *member)
 {
@@ -147,7 +148,7 @@ static uint32_t share_of(const struct balance_call *call,
                                               call->slow_from);
 }
 
-/* Whether a call that belongs to it by its key or cookie may go there. */
+/* Whether a request that maps to the member by key or cookie may go there. */
 static bool may_keep(const struct balance_call *call, const struct balance_member *member,
                      uint64_t key)
 {
@@ -190,8 +191,8 @@ static const struct balance_member *draw_eligible(const struct balance_call *cal
         if (share == ENDPOINT_SHARE_ALL || rng_below(call->rng, ENDPOINT_SHARE_ALL) < share)
             return member;
     }
-    /* Reservoir sampling: one pass, each with its weight's chance. A share of nothing
-     * is still a little: better the new one than none. */
+    /* Weighted reservoir sampling, in one pass. A share of 0 still gets a small weight,
+     * because a new member is better than none. */
     const struct balance_member *chosen = NULL;
     uint64_t weight = 0;
     for (uint32_t i = tier->begin; i < tier->end; i++) {
@@ -226,18 +227,18 @@ static double cost_of(const struct balance_call *call, const struct balance_memb
     return live == NULL ? 0 : endpoint_live_cost(live, call->now_us, call->decay_ms);
 }
 
-/* Never nothing: better the new one than none. */
+/* Never 0, because a new member is better than none. */
 static double warm_weight_of(const struct balance_call *call,
                              const struct balance_member *member)
 {
     return (double)member->weight * (share_of(call, member) + 1);
 }
 
-/* What a tier's eligible members carry, their weight, and the best latency among them. */
+/* The load of a tier's eligible members, their weight, and their best latency. */
 struct burden {
     uint64_t calls, weight;
-    double warm_weight; /* each by its share of a slow start */
-    double fastest_us;  /* 0: nothing is known of any */
+    double warm_weight; /* scaled by each member's slow start share */
+    double fastest_us;  /* 0: no member has a sample */
 };
 
 static struct burden burden_of(const struct balance_call *call,
@@ -260,12 +261,13 @@ static struct burden burden_of(const struct balance_call *call,
     return burden;
 }
 
-/* Latencies up to so many times the best are alike: averages of peaks differ by that much
- * by chance, and who is called more often has more peaks. */
+/* Latencies up to this multiple of the best count as equal. Peak averages differ that much
+ * at random, and a member with more requests has more peaks. */
 #define ALIKE 2.0
 
-/* How many times slower than the best, 1 at least. An average falls while nobody calls:
- * never below the best one, or who is called seldom, for its weight, would look fast. */
+/* How many times slower than the best member, at least 1. An average decays without
+ * requests. The lower bound keeps a member with a small weight, and so few requests, from
+ * looking fast. */
 static double slowness_of(const struct balance_call *call, const struct endpoint_live *live,
                           const struct burden *burden)
 {
@@ -277,7 +279,8 @@ static double slowness_of(const struct balance_call *call, const struct endpoint
     return slower <= 1 ? 1 : slower;
 }
 
-/* Weight over cost. Calls under way cost by how many there are beyond its part of all. */
+/* Weight divided by cost. Requests in flight count by how far they exceed the member's
+ * share of the total. */
 static double merit_of(const struct balance_call *call, const struct balance_member *member,
                        const struct burden *burden)
 {
@@ -331,8 +334,8 @@ static const struct balance_member *pick_of_two(const struct balance_call *call,
     const double second_cost = cost_of(call, second, is_by_load);
     if (second_cost >= first_cost)
         return first;
-    /* Among few the second draw finds a new one whatever its share, and it is the idlest:
-     * it has to be cheaper by as much as its share is smaller. */
+    /* Among few members, the second draw finds a new one whatever its share, and it is the
+     * idlest. So it must be cheaper by the factor by which its share is smaller. */
     return second_cost * share_of(call, first) < first_cost * share_of(call, second)
                ? second
                : first;
@@ -440,7 +443,7 @@ static const struct balance_member *pick_in_turn(const struct balance_call *call
         if (!is_eligible(call, member))
             continue;
         struct endpoint_live *live = live_of(call, member);
-        if (live == NULL) { /* never called: its turn now */
+        if (live == NULL) { /* it has had no request yet */
             return member;
         }
         int64_t own = (int64_t)member->weight * share_of(call, member);
@@ -456,8 +459,8 @@ static const struct balance_member *pick_in_turn(const struct balance_call *call
     return chosen;
 }
 
-/* Whether one call more keeps it within the bound. One alone always is: so the
- * burden is only added up when the first choice is busy. */
+/* Whether one more request keeps the member within the bound. A single request always does,
+ * so the tier's load is summed only when the first choice is busy. */
 static bool is_bearable(const struct balance_call *call, const struct balance_tier *tier,
                         const struct balance_member *member, struct burden *burden)
 {
@@ -473,8 +476,8 @@ static bool is_bearable(const struct balance_call *call, const struct balance_ti
     return (double)live->in_flight < most;
 }
 
-/* All members, the one that goes best with the key first: as steady as the ring,
- * and one pass, however many are down. */
+/* Rendezvous hashing over all members. It is as stable as the ring, and takes one pass
+ * however many are down. */
 static const struct balance_member *pick_by_affinity(const struct balance_call *call,
                                                      const struct balance_tier *tier,
                                                      struct burden *burden)
@@ -507,7 +510,7 @@ static const struct balance_member *pick_by_key(const struct balance_call *call,
 
     if (!call->has_key || tier->ring.count == 0)
         return pick_by_load(call, tier);
-    const struct balance_member *home = NULL; /* of the key, but over the bound */
+    const struct balance_member *home = NULL; /* the key's member, but over the bound */
     uint32_t at = ring_find(&tier->ring, call->key);
     for (uint32_t i = 0; i < WALK_MAX && i < tier->ring.count; i++) {
         const struct balance_member *member =
@@ -551,7 +554,8 @@ static bool is_let(const struct balance_call *call, const struct balance_member 
            rng_below(call->rng, HEALTH_STATE_ALL) < allowed;
 }
 
-/* Another one than `first`, which is passed over this time; itself if there is none. */
+/* Picks a member other than `first`, which is skipped this time. Returns `first` if there
+ * is none. */
 static const struct balance_member *pick_besides(const struct balance_call *call,
                                                  const struct balance_tier *tier,
                                                  const struct balance_member *first)
@@ -574,7 +578,8 @@ static const struct balance_member *pick_besides(const struct balance_call *call
     return first;
 }
 
-/* Whether this call is one of those that a tier keeps. Of keys, the same ones leave. */
+/* Whether the request stays in the tier instead of spilling. With hashing, the same keys
+ * always spill. */
 static bool is_kept(const struct balance_call *call, uint32_t tier)
 {
     if (call->spill == NULL || tier + 1 == call->set->tier_count || call->takes_down)

@@ -1,13 +1,13 @@
-/* Which endpoint takes an attempt.
+/* Load balancing: picks the endpoint for an attempt.
  *
- * A set is compiled once with the service: its members in tiers of locality,
- * each with its weights added up, so that a draw by weight is a binary search.
- * The board says who is up, the caller's live state how each is doing. Pure:
- * time and chance are arguments; nothing is allocated.
+ * A set is compiled once with its Service. It holds the members in locality tiers, with
+ * cumulative weights, so a weighted draw is a binary search. The health state shows which
+ * members are up, and the caller's live state how each performs. Time and randomness are
+ * arguments, and picking allocates nothing. Any worker may read a set.
  *
  * A tier is used while any of its members is eligible: up, not suspected, of weight above
- * 0, not yet tried by this request, and below its limit. Then the next tier is. When
- * nothing is eligible, the caller may ask again with fewer conditions. */
+ * 0, not yet tried by this request, and below its limit. Otherwise the next tier is used.
+ * When nothing is eligible, the caller may try again with fewer conditions. */
 #ifndef GW_NODE_BALANCE_BALANCE_H
 #define GW_NODE_BALANCE_BALANCE_H
 
@@ -27,9 +27,9 @@ struct balance_member {
     const struct health_slot *health_state; /* borrowed; NULL: up */
     uint32_t index;                         /* of the endpoint within its service */
     uint32_t weight;                        /* above 0 */
-    uint64_t weight_upto;                   /* of the members of this tier up to this one */
-    uint64_t id;                            /* of the endpoint, the same everywhere */
-    uint64_t region;                        /* its bit on the board; 0: none */
+    uint64_t weight_upto; /* cumulative weight in the tier, up to this member */
+    uint64_t id;          /* of the endpoint; the same on all nodes */
+    uint64_t region;      /* its bit in the health state; 0: none */
 };
 
 struct balance_tier {
@@ -52,20 +52,19 @@ struct balance_set {
     uint64_t regions; /* bits of all members */
 };
 
-/* An endpoint as the set is built from it. */
+/* An endpoint, as input to balance_set_build. */
 struct balance_input {
     const struct health_slot *health_state;
     uint32_t weight;
     uint32_t rank;   /* of locality: 0 is nearest; UINT32_MAX: never */
     uint64_t id;     /* for hashes and cookies; 0: none */
-    uint64_t region; /* its bit on the board; 0: none */
+    uint64_t region; /* its bit in the health state; 0: none */
 };
 
-/* Builds in the arena, which then owns the set; rings only if they are wanted. False:
- * out of memory. */
+/* Builds the set in `arena`, which owns it. False: out of memory. */
 bool balance_set_build(struct arena *arena, const struct balance_input *inputs,
                        uint32_t count, bool with_rings, struct balance_set *ret_set);
-/* The member with this id, or BALANCE_NONE: gone, out of reach, or of weight 0. */
+/* The member with this ID, or BALANCE_NONE if it is removed, unreachable or of weight 0. */
 uint32_t balance_set_find(const struct balance_set *set, uint64_t id);
 
 /* Which suspicions (suspicion.h) make a member ineligible. Each includes those above it. */
@@ -79,7 +78,7 @@ enum balance_avoid {
 struct balance_call {
     const struct balance_set *set;
     enum balance method;
-    /* By index of endpoint; an entry, or the whole, may be NULL: no calls yet. */
+    /* By endpoint index. An entry, or the array, may be NULL: no requests yet. */
     struct endpoint_live *const *live;
     const uint32_t *tried; /* indices */
     uint32_t tried_count;
@@ -93,7 +92,7 @@ struct balance_call {
     uint32_t bound;        /* of load, for hash, in 1/10,000 of the average; 0: none */
     struct spill *spill;   /* NULL: nothing is spilled */
     uint32_t spill_factor; /* of the healthy share that stays near, in 1/10,000 */
-    uint64_t avoided;      /* bits of regions that are called only when nobody else is up */
+    uint64_t avoided;      /* bits of regions used only if nothing else is up */
     bool only_remote;      /* and only tiers that are not in panic themselves */
     uint32_t panic_below;  /* their share of members that are up, in 1/10,000 */
     bool takes_down;       /* members that are down too, but never draining ones */
@@ -110,19 +109,19 @@ struct balance_call {
     struct rng *rng;
 };
 
-/* The index of the endpoint, or BALANCE_NONE. Two draws in the common case;
- * passes over a tier when most of it is not eligible, for round-robin, where weights
- * differ and cost decides, and for hash when the key's endpoint is busy. */
+/* Returns the endpoint's index, or BALANCE_NONE. The common case takes two draws. It scans
+ * a tier if most members are ineligible, for round robin, if weights differ and cost
+ * decides, and for hash if the key's endpoint is busy. */
 uint32_t balance_pick(const struct balance_call *call);
 /* Whether balance_pick would find a member if none were at its limit. */
 bool balance_has_candidate(const struct balance_call *call);
 /* Whether the request is the trial that this endpoint is due. */
 bool balance_is_trial(const struct balance_call *call, const struct endpoint_live *live);
-/* How many could take a call that has tried none: 0 means 503. */
+/* How many members could take a first attempt; 0 means 503. */
 uint32_t balance_available(const struct balance_set *set);
-/* None is available, and not just because all are drained. */
+/* Whether no member is available, for a reason other than that all are drained. */
 bool balance_is_down(const struct balance_set *set);
-/* Whether one that is up has not been tried. */
+/* Whether a member that is up has not been tried. */
 bool balance_has_untried(const struct balance_set *set, const uint32_t *tried,
                          uint32_t tried_count);
 

@@ -1,5 +1,5 @@
-/* Builds a Service's set of endpoints when a snapshot is compiled: its tiers, its hash
- * rings and its index by id. balance.c picks from the set. */
+/* Builds a Service's set of endpoints when a runtime config is compiled: its tiers, its
+ * hash rings and its index by ID. balance.c picks from the set. */
 #include "node/balance/balance.h"
 
 #include <stdlib.h>

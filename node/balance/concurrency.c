@@ -1,22 +1,23 @@
 /* Gradient2: g = clamp(usual / latest, 0.5, 1); L <- 0.8 L + 0.2 (g L + 4).
  *
- * The latest is the mean of a quarter of a second, not one sample: by samples any service
- * whose latency varies would look slower than usual half the time, and its limit sink. The
- * four are the queue that it may have, and how the limit finds its way up again. Below a
- * limit of 24 they are a sixth of it, so that with any number of workers and nodes a call
- * waits for no more than a fifth of its time.
+ * `latest` is the mean over a quarter of a second. With single samples, any service whose
+ * latency varies would look slow half the time, and its limit would sink. The 4 is the
+ * allowed queue, which also lets the limit grow again. Below a limit of 24 the queue is a
+ * sixth of the limit, so a request queues for at most a fifth of its time with any number
+ * of workers and nodes.
  *
- * It begins at the most: a node that has just started gets the traffic that the others
- * bear, and has no reason yet to refuse it. A limit of which less than half is used does
- * not fall by chance, only where answers take half as long again several times in a row: a
- * service may well be buried by fewer calls than that half.
+ * The limit starts at the maximum: a node that has just started gets the same traffic as
+ * the others, and has no reason yet to reject it. While less than half of the limit is
+ * used, noise does not lower it. It then falls only if responses take 1.5 times as long for
+ * several updates in a row, since fewer requests than that half may still overload a
+ * service.
  *
- * By Gradient2 alone that queue becomes usual, four more are let in, and so on up to the
- * most. Yet it must learn, as a service may have become slower for good. So while the limit
- * binds it dips for a tenth of the time, far enough for the queue to be gone, and only
- * calls that begin then tell what is usual [BBR, ProbeRTT]. All dip at once, by the clock,
- * or each would measure the others' queue. The price: 1.5 % fewer calls while some are held
- * back. */
+ * With Gradient2 alone, the queueing delay becomes the usual latency, four more requests
+ * are admitted, and so on up to the maximum. But the baseline must adapt, because a service
+ * may have become slower for good. So while the limit binds, it dips for a tenth of the
+ * time, far enough to empty the queue, and only requests that begin in the dip update the
+ * baseline [BBR, ProbeRTT]. All nodes dip at the same wall-clock time, or each would
+ * measure the others' queue. This costs 1.5% of throughput while requests are held back. */
 #include "node/balance/concurrency.h"
 
 #define UPDATE_US     250000u
@@ -27,15 +28,15 @@
 #define GRADIENT_MIN  0.5
 #define GRADIENT_SLOW (2.0 / 3)
 #define SLOW_UPDATES  3u
-#define PLUNGE        0.95      /* of the limit is left after an update, or less */
+#define PLUNGE        0.95      /* a plunge leaves at most this part of the limit */
 #define QUEUE_MAX     (1.0 / 6) /* of the limit */
-#define PLACES_ABOVE  4u /* with fewer, a few calls that matter wait for each other */
-#define BINDS         8u /* it binds where it holds back one request for so many samples */
-#define DIP_US        1000000u /* doubled until it is as long as so many calls: */
+#define PLACES_ABOVE  4u        /* with fewer, high-priority requests wait for each other */
+#define BINDS         8u /* the limit binds if it holds back one request per BINDS samples */
+#define DIP_US        1000000u /* doubled until it lasts for DIP_CALLS requests */
 #define DIP_CALLS     8u
 #define DIP_EVERY     10u  /* times its length */
 #define DIP_DEPTH     0.85 /* of the limit without its queue */
-#define DIP_MISSED    3u   /* so many in a row: traffic that comes only between them */
+#define DIP_MISSED    3u   /* in a row: traffic arrives only between dips */
 
 static double queue_of(double limit)
 {
@@ -76,14 +77,15 @@ uint32_t concurrency_limit_above(const struct concurrency *concurrency,
 static void learn(struct concurrency *concurrency, const struct concurrency_limits *limits,
                   double latest_us, double updates)
 {
-    /* The first alone may be far off, so at first the mean of all; but not for long, or a
-     * service that sickens in its first minutes would pass for one that was always slow. */
+    /* The first update may be far off, so the baseline starts as the mean of all. That
+     * phase is short, or a service that degrades in its first minutes would look as if it
+     * had always been slow. */
     double part = 2.0 * updates / limits->window;
     if (concurrency->updates < WARM_UP && ++concurrency->updates * part < 1)
         part = 1.0 / concurrency->updates;
     concurrency->usual_us += (latest_us - concurrency->usual_us) * (part > 1 ? 1 : part);
-    /* After a slow time the usual is soon forgotten, or the limit would not see the next.
-     */
+    /* After a slow period the baseline drops quickly, or the limit would miss the next
+     * one. */
     if (concurrency->usual_us > 2 * latest_us)
         concurrency->usual_us *= 0.95;
 }
@@ -112,10 +114,11 @@ static void update(struct concurrency *concurrency, const struct concurrency_lim
     const bool is_warm = concurrency->updates >= WARM_UP;
     const bool binds = is_warm && concurrency->held_back >= concurrency->count / BINDS;
     concurrency->bound_us = binds ? now_us : 0;
-    /* While it plunges, the waiting is of our own making and must not become usual. */
+    /* While the limit plunges, this gateway causes the queueing, which must not enter the
+     * baseline. */
     if (is_warm && concurrency->limit <= limit * PLUNGE)
         return;
-    /* Nor that of the updates before, which would stay for minutes. */
+    /* Nor must the queueing of the previous updates, which would stay for minutes. */
     if (is_warm && latest_us * GRADIENT_MIN > concurrency->usual_us)
         latest_us = concurrency->usual_us / GRADIENT_MIN;
     struct concurrency_dip *dip = &concurrency->dip;
@@ -125,8 +128,8 @@ static void update(struct concurrency *concurrency, const struct concurrency_lim
         learn(concurrency, limits, latest_us, 1);
 }
 
-/* A dip begins where the limit has bound since the one before. Its calls are given as long
- * again to end, or the quick ones alone would count. */
+/* A dip begins if the limit has been binding since the last dip. Its requests get the same
+ * time again to finish, or only the fast ones would count. */
 static void follow_dip(struct concurrency *concurrency,
                        const struct concurrency_limits *limits, uint64_t took_us,
                        uint64_t now_us)
@@ -165,7 +168,7 @@ void concurrency_sample(struct concurrency *concurrency,
     if (limits->least >= limits->most)
         return;
     follow_dip(concurrency, limits, took_us, now_us);
-    if (concurrency->dip.is_on) /* the limit itself stands still meanwhile */
+    if (concurrency->dip.is_on) /* the limit itself does not change meanwhile */
         return;
     if (concurrency->count == 0 || now_us < concurrency->begun_us)
         concurrency->begun_us = now_us;

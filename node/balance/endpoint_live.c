@@ -1,8 +1,8 @@
-/* Peak EWMA of latency, and the cost of one call more.
+/* Peak EWMA of latency, and the cost of one more request.
  *
- * Between samples the average decays towards zero, so an endpoint once slow is
- * asked again after some decay times: without calls it could not get better.
- * The price is one slow call per decay time or so. */
+ * Between samples the average decays towards zero, so an endpoint that was slow is tried
+ * again after a few decay times. Without requests its average could never improve. This
+ * costs about one slow request per decay time. */
 #include "node/balance/endpoint_live.h"
 
 #include <math.h>
@@ -17,8 +17,8 @@
  * of two endpoints differ by REJECTIONS_MARGIN about 2 % of the time. */
 #define REJECTION_WEIGHT  0.0625
 #define REJECTIONS_MARGIN 0.25
-/* What a call under way costs while nothing is known yet: an endpoint never
- * heard of gets one call, not all of them. */
+/* The cost of a request in flight while there is no sample, so that an unknown endpoint
+ * gets one request and not all of them. */
 #define UNKNOWN_US 100000.0
 
 double endpoint_live_latency(const struct endpoint_live *live, uint64_t now_us,

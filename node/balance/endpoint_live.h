@@ -27,20 +27,21 @@ struct endpoint_live {
     uint32_t run;       /* failures in a row */
     uint64_t run_us;    /* when the first of them was */
     int64_t round;      /* of smooth weighted round robin */
-    uint64_t since_us;  /* new, or back, since then: starts slowly; 0: long ago */
+    uint64_t since_us;  /* when its slow start began; 0: long ago */
     bool was_down;      /* when last looked at */
-    /* Under way on all workers, where they count together; NULL: they do not. Borrowed. */
+    /* Requests in flight on all workers. Borrowed; NULL: each worker counts alone. */
     _Atomic uint32_t *of_node;
     struct suspicion *suspicion; /* of all workers; borrowed; NULL: never suspected */
 };
 
-/* Whether so many are under way; 0: any number may be. */
+/* Whether `most` requests are in flight; 0: unlimited. */
 bool endpoint_live_is_full(const struct endpoint_live *live, uint32_t most);
 /* An attempt starts; each is ended by exactly one of those below. */
 void endpoint_live_begin(struct endpoint_live *live);
-/* The same, unless another worker has just taken the last place of the node. */
+/* The same, but fails if another worker has just taken the node's last slot. */
 bool endpoint_live_enter(struct endpoint_live *live, uint32_t most);
-/* All workers count together from now on, those under way too; NULL: no more. */
+/* Switches to a count shared by all workers, including the requests in flight. NULL
+ * switches back. */
 void endpoint_live_count_in(struct endpoint_live *live, _Atomic uint32_t *of_node);
 #define ENDPOINT_NO_SAMPLE UINT64_MAX
 /* It got a response below 500 after `took_us`, which may be ENDPOINT_NO_SAMPLE. */
@@ -56,22 +57,22 @@ double endpoint_live_excess_rejections(const struct endpoint_live *live,
 void endpoint_live_fail(struct endpoint_live *live, uint64_t now_us, uint64_t decay_ms);
 /* It was given up through no fault of the endpoint's (the client went away). */
 void endpoint_live_drop(struct endpoint_live *live);
-/* Its part of its weight while it starts slowly, in hundredths of a percent: from
- * `from` at the beginning to all of it after `for_ms`, in a straight line. */
+/* The share of its weight during slow start, in 1/10,000. It rises linearly from `from` to
+ * 100% over `for_ms`. */
 uint32_t endpoint_live_share(const struct endpoint_live *live, uint64_t now_us,
                              uint32_t for_ms, uint32_t from);
-/* The average of what it took, by now, in microseconds. */
+/* The current average latency, in microseconds. */
 double endpoint_live_latency(const struct endpoint_live *live, uint64_t now_us,
                              uint64_t decay_ms);
 /* The recent share of failed requests, from 0 to 1. */
 double endpoint_live_failures(const struct endpoint_live *live, uint64_t now_us,
                               uint64_t decay_ms);
-/* The chance that `live` keeps a request for which it was picked, although `better` fails
- * less often. It is 1 if both fail alike. */
+/* The probability that `live` keeps a request for which it was picked, although `better`
+ * fails less often. It is 1 if both fail alike. */
 double endpoint_live_keeps(const struct endpoint_live *live,
                            const struct endpoint_live *better, uint64_t now_us,
                            uint64_t decay_ms);
-/* The less, the better: expected microseconds of the next call. */
+/* The expected cost of the next request, in microseconds. Lower is better. */
 double endpoint_live_cost(const struct endpoint_live *live, uint64_t now_us,
                           uint64_t decay_ms);
 

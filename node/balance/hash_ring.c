@@ -1,6 +1,6 @@
-/* Points by qsort, keys by binary search. 64 bits are mixed as in SplitMix64
- * [Steele 2014] and cut to 32: with at most 65,536 points, equal hashes are rare,
- * and the owner's id then decides, so that all rings stay alike. */
+/* Points are sorted with qsort and found by binary search. Hashes are mixed as in
+ * SplitMix64 [Steele 2014] and truncated to 32 bits. With at most 65,536 points, collisions
+ * are rare. The owner's ID breaks ties, so all rings are identical. */
 #include "node/balance/hash_ring.h"
 
 #include <stdlib.h>
@@ -26,7 +26,7 @@ static int compare_points(const void *a, const void *b)
     return left->owner < right->owner ? -1 : left->owner > right->owner;
 }
 
-/* At least one, so that nobody is left out for a small weight. */
+/* At least one, so that a small weight does not exclude an owner. */
 static uint32_t points_of(const struct ring_owner *owner, uint32_t count, uint64_t weight)
 {
     uint64_t all = (uint64_t)count * RING_POINTS;

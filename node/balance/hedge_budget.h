@@ -1,6 +1,6 @@
-/* How many requests of a service may be asked twice: a share of all of them, saved up to
- * HEDGE_BUDGET_MOST, so that a quiet time does not pay for a storm. Per worker and
- * service. Pure. */
+/* Hedge budget: limits hedged requests to a share of a Service's requests. Credit is capped
+ * at HEDGE_BUDGET_MOST, so that a quiet period cannot pay for a burst. There is one for
+ * each worker and Service. Pure. */
 #ifndef GW_NODE_BALANCE_HEDGE_BUDGET_H
 #define GW_NODE_BALANCE_HEDGE_BUDGET_H
 

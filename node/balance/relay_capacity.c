@@ -1,5 +1,5 @@
-/* Little's law, as far as it is needed: if n calls make a node b busy, it bears n / b, and
- * each of them takes b / n. */
+/* By Little's law: if n requests in flight cause utilisation b, the node can handle n / b,
+ * and each request takes b / n. */
 #include "node/balance/relay_capacity.h"
 
 bool relay_capacity_admits_busy(const struct relay_capacity *spare, uint32_t busy)

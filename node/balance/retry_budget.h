@@ -1,8 +1,8 @@
-/* Retries draw on a budget, not a count per call: when an upstream fails,
- * three tries each would triple the load just as it is least able to bear it.
+/* Retry budget. With a fixed count per request, three attempts each would triple the load
+ * on an upstream just when it is failing.
  *
- * At most a share of a service's active requests on the node may be retries, but never
- * fewer than a floor, so that a quiet service can retry at all. Each worker writes only its
+ * At most a share of a Service's active requests on the node may be retries, but never
+ * fewer than a floor, so that a quiet Service can still retry. Each worker writes only its
  * own counts. They are summed, under a lock, only when a retry is wanted. */
 #ifndef GW_NODE_BALANCE_RETRY_BUDGET_H
 #define GW_NODE_BALANCE_RETRY_BUDGET_H

@@ -1,14 +1,14 @@
-/* A controller with a proportional and an integral part. The first sheds at once, but two
- * tiers at most: a moment without the processor is no overload. The second finds, within
- * seconds, the level at which the load is what is fine, and holds it without swinging. */
+/* A proportional-integral controller. The proportional part sheds at once, but at most two
+ * tiers, because a brief CPU stall is not an overload. The integral part finds the level
+ * that meets the target load within seconds, and holds it without oscillating. */
 #include "node/balance/shedding.h"
 
 #define LOAD_FINE  100
-#define PUSH       0.1 /* steps for each percent too much */
+#define PUSH       0.1 /* steps for each percent above the target */
 #define PUSH_MAX   20.0
 #define SETTLE     0.005 /* the same, every SHEDDING_UPDATE_MS */
 #define SETTLE_MAX 2.0
-#define REMEMBERED 1024u /* requests, by which a ration knows how tiers are mixed */
+#define REMEMBERED 1024u /* requests over which the mix of tiers is measured */
 
 static double within(double value, double least, double most)
 {
@@ -24,7 +24,8 @@ void shedding_update(struct shedding *shedding, uint32_t load, unsigned tiers,
     if (passed_ms < SHEDDING_UPDATE_MS)
         return;
     shedding->updated_ms = now_ms;
-    /* In a quiet time nobody calls this: then it falls for all of it. */
+    /* This is not called while the node is idle, so the level falls for the whole elapsed
+     * time. */
     double times = excess < 0 ? (double)passed_ms / SHEDDING_UPDATE_MS : 1;
     shedding->settled =
         within(shedding->settled + times * within(excess * SETTLE, -SETTLE_MAX, SETTLE_MAX),
@@ -54,7 +55,7 @@ bool shedding_ration_admits(struct shedding_ration *ration, unsigned tier, struc
     }
     for (unsigned i = 0; i < SHEDDING_TIERS && all >= REMEMBERED; i++)
         ration->came[i] /= 2;
-    /* All stand in a row by importance, this one anywhere among its like. */
+    /* Requests are ranked by priority. This one gets a random rank within its tier. */
     return tier + 1 == SHEDDING_TIERS ||
            below * 10000 + rng_below(rng, own * 10000) >= all * ration->excess;
 }

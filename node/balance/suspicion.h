@@ -16,7 +16,7 @@ enum hang_state {
     HANG_NONE,
     HANG_POSSIBLE,  /* a request is overdue; the next ones show whether it was alone */
     HANG_SUSPECTED, /* several are overdue: requests are diverted */
-    HANG_CONFIRMED, /* and another endpoint answered one of them in the usual time */
+    HANG_CONFIRMED, /* and another endpoint served one of them in the usual time */
 };
 
 struct suspicion {

@@ -1,7 +1,7 @@
-/* One active check of one endpoint: a connection, and where more is wanted a request on it.
+/* One active health check of one endpoint: a connection and, if configured, a request.
  *
- * On the health loop, never waiting. The check is on the heap and frees itself once it has
- * said how it went, or was cancelled. */
+ * It runs on the health thread's loop and never blocks. A check frees itself once it has
+ * reported its result or is cancelled. */
 #ifndef GW_NODE_HEALTH_CHECK_H
 #define GW_NODE_HEALTH_CHECK_H
 
@@ -18,12 +18,12 @@ enum check_result {
     CHECK_RESULT_VOID         /* no evidence: this process was paused or lacked resources */
 };
 
-/* `why`: what went wrong, for people; empty if it passed. */
+/* `why` describes the failure for people; it is empty if the check passed. */
 typedef void (*check_done_fn)(void *owner, enum check_result result, const char *why);
 
-/* The Service and its endpoint are of `snapshot`, which is shared until the end. NULL: out
- * of memory or of descriptors. `done` runs in a later turn of the loop, once, unless it is
- * cancelled. */
+/* `service` and `endpoint` belong to `runtime`, which the check references until it ends.
+ * NULL: out of memory or descriptors. `done` runs once, in a later loop iteration, unless
+ * the check is cancelled. */
 struct check *check_start(struct loop *loop, struct runtime_config *runtime,
                           const struct target_service *service,
                           const struct target_endpoint *endpoint, check_done_fn done,
@@ -31,7 +31,7 @@ struct check *check_start(struct loop *loop, struct runtime_config *runtime,
 /* Lets the check fail early if it has not connected within `connect_ms`; 0: no such limit.
  */
 void check_limit_connect(struct check *check, uint32_t connect_ms);
-/* `done` does not run any more. NULL is fine. */
+/* After this, `done` is not called. Accepts NULL. */
 void check_cancel(struct check *check);
 
 #endif

@@ -1,6 +1,7 @@
-/* What is replicated, as health needs it: read from the env when more is visible there.
+/* The health thread's view of replicated state, read from the store whenever new entries
+ * become visible.
  *
- * An entry that changed no verdict costs one lookup. One that did costs a walk over the
+ * An entry that changed no verdict costs one lookup. One that did costs a scan of the
  * records, of which only the changed ones are decoded. */
 #include "node/health/health_internal.h"
 
@@ -12,11 +13,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define VERDICTS_FORMAT \
-    3 /* before, no entry can carry a verdict, and nodes go by themselves */
+#define VERDICTS_FORMAT 3 /* older formats have no verdicts: each node decides alone */
 
 struct known_record {
-    struct slice key; /* behind this struct */
+    struct slice key; /* allocated after this struct */
     uint64_t changed; /* index of the entry */
     struct figure figure;
     bool is_there;
@@ -119,7 +119,7 @@ static void forget_gone(struct health *health)
     while ((slot = table_next(&health->records, &position)) != NULL) {
         struct known_record *record = slot->value;
         if (record->is_there) {
-            record->is_there = false; /* for the next time */
+            record->is_there = false; /* retried at the next read */
             continue;
         }
         tell(health, record, NULL);
@@ -128,7 +128,7 @@ static void forget_gone(struct health *health)
     }
 }
 
-/* Another region's addresses change without a new snapshot here. */
+/* Another region's addresses change without a new runtime config on this node. */
 static void read_seen(struct health *health, struct txn *txn)
 {
     struct record mark;
@@ -212,14 +212,16 @@ void cluster_view_read_nodes(struct health *health)
     txn_abort(txn);
 }
 
-/* As of when the member last told: if control is slow, nobody is dead for that. */
+/* Judged as of the member's last report, so that a slow control thread does not make nodes
+ * look dead. */
 bool cluster_view_is_live(const struct health *health, const struct health_node *node)
 {
     return node->id == health->options.node ||
            (node->seen_ms != 0 && node->seen_ms + ARBITER_SILENCE_MS > health->view_at_ms);
 }
 
-/* Rendezvous: the nodes with the lowest hashes, so that one more or fewer moves few. */
+/* Rendezvous hashing: the nodes with the lowest hashes probe, so adding or removing a node
+ * moves few assignments. */
 bool cluster_view_is_prober(const struct health *health, struct slice name,
                             uint32_t probers)
 {

@@ -8,7 +8,8 @@
  * stay as they are. The request borrows `body`, which is filled here. */
 void grpc_health_request(struct slice service, struct buffer *body,
                          struct http_request *request);
-/* GW_OK if the complete response says SERVING; otherwise `err` says what it says. */
+/* GW_OK if the complete response reports SERVING. Otherwise `err` describes the
+ * response. */
 enum result grpc_health_check_response(const struct http_response *response,
                                        struct error *err);
 

@@ -1,10 +1,10 @@
-/* The loop, its mail and its turns.
+/* The health thread's event loop, mailbox and turns.
  *
- * A turn draws all conclusions at once: look at the board, let the observer think, tell the
- * leader, let the judge propose. It runs 20 times a second, at the end of a round that
- * brought mail, and, since the votes of a cluster wait for the slowest, a hundred times a
- * second for a while once a call has failed. The price of an idle node is 20 wake-ups a
- * second. */
+ * A turn does all the work at once: it reads request outcomes, runs the observer, reports
+ * to the leader and lets the arbiter propose. It runs 20 times a second, and after each
+ * loop iteration that received mail. After a request fails it runs 100 times a second for a
+ * while, because a cluster's vote waits for the slowest node. An idle node pays 20 wake-ups
+ * a second. */
 #include "node/health/health_internal.h"
 
 #include "base/log.h"
@@ -19,7 +19,7 @@
 #define EAGER_MS  10
 #define EAGER_FOR 1000
 
-/* Mail of our own; calls come back as themselves. */
+/* This module's own messages. Calls to the member come back as struct health_call. */
 enum order_type { ORDER_SNAPSHOT = 200, ORDER_VIEW, ORDER_VISIBLE, ORDER_CLOSE };
 struct order {
     struct member_mail head;        /* type: enum order_type */
@@ -53,7 +53,7 @@ static void turn(struct health *health)
     if (health->is_stale)
         cluster_view_read(health, false);
     if (health->observer != NULL) {
-        observer_io_look(health); /* first: it tells how a trial failed */
+        observer_io_look(health); /* first, because it reports how a trial failed */
         observer_io_probes(health);
         time = health_time(health);
         observer_turn(health->observer, &time);
@@ -76,7 +76,7 @@ static void on_tick(uv_timer_t *timer)
     turn(health);
 }
 
-/* A call has failed, the first since the alarm was armed. */
+/* A request has failed, the first since the wake-up was armed. */
 static void on_alarm(uv_poll_t *poll, int status, int events)
 {
     struct health *health = container_of(poll, struct health, alarm);
@@ -103,7 +103,8 @@ static void on_turn_end(uv_check_t *check)
 
 /* ---- mail ---- */
 
-/* Cluster.verdicts: what a node may tell, and what all may decide. */
+/* Applies Cluster.verdicts: the rate limits on a node's votes and on the cluster's
+ * verdicts. */
 static void follow_pace(struct health *health)
 {
     const struct runtime_config_settings *settings =
@@ -190,7 +191,7 @@ static void close_all(struct health *health)
 {
     health->is_closing = true;
     scheduler_close(health);
-    observer_free(health->observer); /* says on the board that all may pass */
+    observer_free(health->observer); /* resets the health state to admit everything */
     health->observer = NULL;
     leader_close(health);
     quotas_close(health);
@@ -362,7 +363,7 @@ bool health_call_post(struct health *health, struct health_call *call)
     return has_member;
 }
 
-/* ---- life ---- */
+/* ---- start and stop ---- */
 
 static void run(void *argument)
 {
@@ -374,7 +375,7 @@ static void run(void *argument)
 
 static void health_free(struct health *health)
 {
-    uv_run(&health->uv, UV_RUN_DEFAULT); /* what a half-opened one has to close */
+    uv_run(&health->uv, UV_RUN_DEFAULT); /* runs the close callbacks of a partial open */
     uv_loop_close(&health->uv);
     pthread_mutex_destroy(&health->member_lock);
     buffer_deinit(&health->news_text);

@@ -1,5 +1,5 @@
-/* What the rooms of the health thread share; all of it is that thread's but where it says
- * otherwise. */
+/* The state that the health thread's modules share. Only that thread accesses it, unless a
+ * comment says otherwise. */
 #ifndef GW_NODE_HEALTH_HEALTH_INTERNAL_H
 #define GW_NODE_HEALTH_HEALTH_INTERNAL_H
 
@@ -22,28 +22,28 @@ struct health_node {
     uint64_t id;
     char region[64];
     bool is_witness;
-    uint64_t seen_ms; /* any frame; 0: never */
+    uint64_t seen_ms; /* when any frame last arrived; 0: never */
 };
 
-/* A call to the member, which comes back as mail. */
+/* A call to the Raft member. It returns through the mailbox. */
 struct health_call {
-    struct member_call member; /* first: who frees it knows no more than that */
+    struct member_call member; /* must be first: the struct is freed through it */
     enum {
         CALL_TELL,
         CALL_ASK,
         CALL_PROPOSE,
-        CALL_STANDING, /* the rest is quotas.c's */
+        CALL_STANDING, /* from here on: quotas.c */
         CALL_CONFIRM,
         CALL_GRANTS,
         CALL_PLEAS,
         CALL_DEAL,
-        CALL_REPORT, /* the rest is usage.c's: struct usage_call */
+        CALL_REPORT, /* from here on: usage.c, as struct usage_call */
         CALL_CHECKPOINT,
         CALL_TOKENS
     } type;
     uint64_t term;
     uint64_t asked_ms;                  /* CLOCK_BOOTTIME */
-    struct member_forwarded *forwarded; /* to be answered; owned; or NULL: this node asks */
+    struct member_forwarded *forwarded; /* owned; awaits a response; NULL: a local call */
 };
 
 struct health {
@@ -54,13 +54,13 @@ struct health {
     struct mailbox mailbox;
     uv_timer_t tick;
     uv_check_t turn_end;
-    uv_poll_t alarm; /* the board's */
+    uv_poll_t alarm; /* the health state's wake-up descriptor */
     uint64_t eager_until_ms;
-    bool is_due, is_stale, is_closing; /* stale: more is visible than was read */
-    struct order *last;                /* that ends the thread, made before it starts */
+    bool is_due, is_stale, is_closing; /* stale: the store has unread changes */
+    struct order *last; /* the stop message, allocated before the thread starts */
     struct rng rng;
 
-    pthread_mutex_t member_lock; /* for the two below: control sets them */
+    pthread_mutex_t member_lock; /* guards the next two, which the control thread sets */
     struct member *member;
     uint64_t life;
 
@@ -72,7 +72,7 @@ struct health {
     /* cluster_view.c */
     struct health_node nodes[NODES_LIMIT];
     size_t node_count;
-    uint64_t view_at_ms; /* when the member last told who was heard */
+    uint64_t view_at_ms; /* when the member last reported which nodes it heard from */
     uint64_t leader, term;
     bool is_leading, has_format;
     uint64_t format; /* the cluster's stored format */
@@ -84,12 +84,12 @@ struct health {
 
     /* leader.c */
     struct arbiter *arbiter;
-    uint64_t led_term; /* that the judge knows; 0: none */
+    uint64_t led_term; /* the term that the arbiter knows; 0: none */
     struct wheel_timer arbiter_timer;
 
     /* report.c */
     unsigned calls_out;
-    uint64_t again_ms; /* when to tell all again; 0: no need */
+    uint64_t again_ms; /* when to resend all votes; 0: not needed */
     uint64_t greeted_term;
 
     /* observer_io.c */
@@ -100,46 +100,45 @@ struct health {
 
     struct scheduler *rounds;
     struct quotas *quotas; /* NULL: this node has no workers to count with */
-    uint64_t checks, checks_failed,
-        checks_late; /* regular ones; late: had to wait in line */
+    uint64_t checks, checks_failed, checks_late; /* periodic checks; late: had to queue */
     uint64_t figures_ms;
-    uint64_t figures_names; /* sum of the hashes of who has a series; 0: too many */
+    uint64_t figures_names; /* sum of the hashes of keys with a series; 0: too many */
 };
 
 struct observer_time health_time(const struct health *health);
-/* A turn at the end of this round of the loop. */
+/* Schedules a turn at the end of this loop iteration. */
 static inline void health_soon(struct health *health)
 {
     health->is_due = true;
 }
-/* Posts, or frees it where there is no member. */
+/* Posts the call, or frees it if there is no member. */
 bool health_call_post(struct health *health, struct health_call *call);
 
 /* cluster_view.c */
 void cluster_view_open(struct health *health);
 void cluster_view_close(struct health *health);
-/* Reads what changed in the env; `is_all`: everything is told again. */
+/* Reads what changed in the store. With `is_all`, passes on every record again. */
 void cluster_view_read(struct health *health, bool is_all);
 void cluster_view_read_nodes(struct health *health);
-/* The leader says what log time it is. */
+/* Records the log time that the leader reported. */
 void cluster_view_log_time(struct health *health, uint64_t log_ms, uint64_t at_ms);
 bool cluster_view_is_live(const struct health *health, const struct health_node *node);
-/* As configured, by the name of a Service or an endpoint of it; NULL: there is none. */
+/* The configured Service, by its name or an endpoint's key; NULL: there is none. */
 const struct target_service *cluster_view_service(const struct health *health,
                                                   struct slice name);
-/* Is this node among those of its region that check `name`? */
+/* Whether this node is one of those in its region that check `name`. */
 bool cluster_view_is_prober(const struct health *health, struct slice name,
                             uint32_t probers);
 
 /* observer_io.c */
-extern const struct observer_hooks observer_io_hooks; /* but for the owner */
-void observer_io_look(struct health *health);   /* what came of calls → the observer */
-void observer_io_probes(struct health *health); /* what became of probes, likewise */
+extern const struct observer_hooks observer_io_hooks; /* `owner` is not set */
+void observer_io_look(struct health *health); /* passes request outcomes to the observer */
+void observer_io_probes(struct health *health); /* passes probe outcomes to the observer */
 
 /* scheduler.c */
 bool scheduler_open(struct health *health);
 void scheduler_close(struct health *health);
-/* The snapshot, or who is there, is another. */
+/* The runtime config or the set of nodes has changed. */
 void scheduler_follow(struct health *health);
 
 /* report.c */
@@ -149,7 +148,7 @@ void report_answer(struct health *health, struct member_forwarded *forwarded,
 void report_turn(struct health *health);
 void report_returned(struct health *health, struct health_call *call);
 void report_heard(struct health *health, struct member_forwarded *forwarded);
-/* To one node: look again. */
+/* Asks one node to re-examine `key`. */
 void report_ask(struct health *health, uint64_t node, struct slice key);
 
 struct figure { /* the series of one key; zeroed at first */
@@ -158,20 +157,21 @@ struct figure { /* the series of one key; zeroed at first */
     bool is_out;
 };
 
-/* metrics.c: the state of a breaker, NULL: none any more. And once a second the counts. */
+/* metrics.c: publishes a breaker's state (NULL: it was removed) and, once a second, the
+ * counters. */
 void health_metrics_state(struct health *health, struct slice key,
                           const struct breaker *breaker, struct figure *figure);
 void health_metrics_tick(struct health *health, uint64_t now_ms);
-/* Where the snapshot has other Services or endpoints, all states go off the page, and
- * records have to be told again. True: health_metrics_calm is to follow, for those without.
- */
+/* If the runtime config has other Services or endpoints, hides all state series; the
+ * records must then be passed on again. True: call health_metrics_calm afterwards, for the
+ * keys without a record. */
 bool health_metrics_forget(struct health *health);
 void health_metrics_calm(struct health *health);
 
 /* quotas.c */
 bool quotas_open(struct health *health);
 void quotas_close(struct health *health);
-/* The record, the members or the configuration may be others. */
+/* The record, the members or the configuration may have changed. */
 void quotas_read(struct health *health, struct txn *txn);
 void quotas_turn(struct health *health);
 void quotas_heard(struct health *health, struct member_forwarded *forwarded);

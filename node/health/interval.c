@@ -1,5 +1,5 @@
-/* Between two checks there is some rest whatever the first one took: with a timeout longer
- * than the interval a slow endpoint would else never be left in peace. */
+/* There is always a pause between two checks. Otherwise a slow endpoint would be checked
+ * continuously when the timeout is longer than the interval. */
 #include "node/health/interval.h"
 
 #define ALONE_TIMES 3

@@ -1,13 +1,14 @@
-/* When an endpoint is checked again, and what its checks add up to. Pure. */
+/* Health check timing, and the rise and fall counts of an endpoint. Pure; any thread. */
 #ifndef GW_NODE_HEALTH_INTERVAL_H
 #define GW_NODE_HEALTH_INTERVAL_H
 
 #include "base/rng.h"
 
-/* From the end of a check that took so long. The interval is from beginning to beginning, a
- * tenth more or less: a check that waits for its timeout does not put off the next one, or
- * a silent endpoint would be found out later than one that refuses. Alone everybody checks,
- * so it is anything up to six times as long. */
+/* The delay from the end of a check that took `took_ms` to the next check. The interval
+ * runs from start to start, with 10% jitter. So a check that times out does not delay the
+ * next one, and a silent endpoint is detected as early as one that refuses connections.
+ * With `is_alone` every node checks, so the interval is random and up to six times as
+ * long. */
 uint64_t interval_next_ms(struct rng *rng, uint64_t interval_ms, uint64_t took_ms,
                           bool is_alone);
 

@@ -1,5 +1,5 @@
-/* The judge's hands, while this node leads: what it wants is proposed, one entry at a time,
- * and it hears of what came of it once that is visible here. */
+/* Runs the arbiter while this node leads. Its decisions are proposed one log entry at a
+ * time, and it learns the result once the entry is visible on this node. */
 #include "node/health/health_internal.h"
 
 #include "base/time.h"
@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-#define RATE_PER_S 200 /* where there is no Cluster object: its defaults */
+#define RATE_PER_S 200 /* the defaults if there is no Cluster resource */
 #define BURST      2000
 
 static size_t regions_of_nodes(const struct health *health,
@@ -26,9 +26,9 @@ static size_t regions_of_nodes(const struct health *health,
     return count;
 }
 
-/* By what DNS told the key's region. `count` becomes that of all regions' endpoints, as
- * those that are out are counted so. What cannot be read just now is no reason to forget a
- * verdict. */
+/* Uses the addresses that DNS returned in the key's region. `count` becomes the number of
+ * endpoints in all regions, because ejected endpoints are counted that way. A read failure
+ * is no reason to drop a verdict. */
 static bool has_endpoint(const struct health *health, const struct target_service *service,
                          const struct verdict_key *key, uint32_t *count)
 {
@@ -44,7 +44,7 @@ static bool has_endpoint(const struct health *health, const struct target_servic
     return has;
 }
 
-/* By the configuration that this node serves. */
+/* Uses the configuration that this node serves. */
 static bool rules_of(void *owner, struct slice key, struct breaker_rules *ret_rules)
 {
     struct verdict_key parts;
@@ -107,7 +107,7 @@ static void tell_nodes(struct health *health)
 
     for (size_t i = 0; i < health->node_count; i++) {
         const struct health_node *node = &health->nodes[i];
-        if (!node->is_witness) /* it serves nobody, so it sees nothing */
+        if (!node->is_witness) /* it serves no traffic, so it observes nothing */
             nodes[count++] =
                 (struct arbiter_node){.id = node->id,
                                       .region = slice_from_string(node->region),
@@ -146,7 +146,7 @@ void leader_returned(struct health *health, struct health_call *call)
     arbiter_settle(health->arbiter, health_time(health).log_ms);
 }
 
-/* Elected anew, or not any more. */
+/* Handles winning an election or losing leadership. */
 static bool follow_term(struct health *health, uint64_t log_ms)
 {
     bool is_leading = health->is_leading && health->has_format;

@@ -1,5 +1,5 @@
-/* Metrics of the health thread. Where there are very many Services and endpoints, only
- * those have a series that were away once. */
+/* Metrics of the health thread. With very many Services and endpoints, only those that have
+ * been ejected at some time get a series. */
 #include "node/health/health_internal.h"
 
 #include "base/hash.h"
@@ -31,7 +31,7 @@ state_cell(struct health *health, const struct verdict_key *parts, enum breaker_
     return cell;
 }
 
-/* As in the series of attempts; empty: the snapshot does not have it. */
+/* The same name as in the attempt series; empty: not in the runtime config. */
 static struct slice name_of(const struct health *health, const struct verdict_key *parts)
 {
     const struct target_service *service =
@@ -69,7 +69,8 @@ static void endpoint_state(struct health *health, const struct verdict_key *part
 
     if (figure->state == NULL || figure->names != health->figures_names) {
         const struct slice name = name_of(health, parts);
-        /* One that was deleted; or its snapshot is still to come, and tells it again. */
+        /* It was deleted, or its runtime config has not arrived yet and will publish it
+         * again. */
         if (name.size == 0 && (breaker == NULL || health->runtime == NULL))
             return;
         find_endpoint_cells(health, parts, name.size > 0 ? name : parts->endpoint, figure);
@@ -98,9 +99,9 @@ void health_metrics_state(struct health *health, struct slice key,
     metric_set(figure->state, 1);
 }
 
-/* ---- who has no verdict ---- */
+/* ---- keys without a verdict ---- */
 
-/* Those by DNS come and go without end. */
+/* Endpoints from DNS change constantly, so their series would grow without bound. */
 static bool is_told(const struct runtime_config *runtime,
                     const struct target_endpoint *endpoint)
 {

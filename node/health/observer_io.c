@@ -1,8 +1,8 @@
-/* What the observer sees and does: the board's slots, and probes as calls or checks.
+/* The observer's I/O: health state slots, and probes by trial request or health check.
  *
- * A probe is offered to the next call first, where it may be one; if nobody takes it in its
- * time it is a check. Of trials the board is asked in each turn: no worker has to send
- * word. */
+ * A probe is first offered to the next request, if a request may serve as one. If no
+ * request takes it in time, it becomes a health check. Each turn polls the health state for
+ * trial results, so workers need not send a message. */
 #include "node/health/health_internal.h"
 
 #include "base/log.h"
@@ -23,27 +23,28 @@ struct hand_check {
     struct check *check; /* NULL: it has ended */
 };
 
-/* What the observer calls a key by. */
+/* The observer's handle for a key. */
 struct hand {
     struct health *health;
     struct health_slot *slot; /* owned reference */
-    /* Where its probe is offered: there, or, of the way out, at a Service that it cuts off.
-     * Owned reference; NULL: nowhere. */
+    /* The slot where its probe is offered: its own or, for the egress path, that of a
+     * Service that the path cuts off. Owned reference; NULL: none. */
     struct health_slot *at;
     struct list_link link; /* health->probing */
-    uint32_t share;        /* this and the next two as last said */
+    uint32_t share;        /* this and the next two as last published */
     enum observer_by by;
     bool is_panic;
     struct observer_probe probe;
-    bool is_offered;           /* to calls */
+    bool is_offered;           /* to requests */
     struct hand_check *checks; /* owned; of the probe in flight, or NULL */
     unsigned check_count, checks_left;
     enum observer_outcome outcome; /* of those that have ended */
-    struct slice name;             /* behind this struct */
+    struct slice name;             /* allocated after this struct */
     char text[];
 };
 
-/* One line of the board's news: told under its lock, so it is kept until that is over. */
+/* One batch of outcomes. It arrives under the health state's lock, so it is stored until
+ * the lock is released. */
 struct news {
     size_t name_at, name_size, route_size; /* the route follows the name */
     struct observer_news news;
@@ -92,14 +93,14 @@ static void hook_close(void *owner, void *tag)
     free(hand);
 }
 
-/* What people read is what changed for their calls. */
+/* Logs only the changes that affect requests. */
 static void log_word(struct hand *hand, const struct observer_word *word)
 {
     static const char *const by[] = {[OBSERVER_BY_CLUSTER] = "cluster",
                                      [OBSERVER_BY_NODE] = "node",
                                      [OBSERVER_BY_OPERATOR] = "operator"};
 
-    /* The cluster agrees with a node a little later: that is news, too. */
+    /* The cluster confirms a node's decision a little later. That is logged too. */
     if (word->share != hand->share ||
         (word->share < HEALTH_STATE_ALL && word->by != hand->by))
         log_event(LOG_INFO, "health",
@@ -149,8 +150,8 @@ static void hook_say(void *owner, void *tag, const struct observer_word *word)
                                     .said_ms = health_time(owner).now_ms});
 }
 
-/* Of those that can tell whether the way is still broken the one that was asked for last,
- * or else another one each time. */
+/* Chooses a Service that can show whether the egress path is still broken: the most
+ * recently requested one, or else a different one each time. */
 static const struct target_service *choose_cut(struct health *health,
                                                uint64_t *ret_asked_ms)
 {
@@ -287,7 +288,8 @@ static bool is_at(const struct target_endpoint *endpoint, struct slice name)
     return slice_equal(endpoint->key, name);
 }
 
-/* What a check of it says of its Service: one that is drained may well be stopped. */
+/* How much a check of the endpoint shows about its Service. A drained endpoint may simply
+ * be stopped. */
 static int worth_of(const struct target_endpoint *endpoint)
 {
     static const int worths[] = {
@@ -296,8 +298,8 @@ static int worth_of(const struct target_endpoint *endpoint)
     return endpoint->weight == 0 ? 0 : worths[health_slot_state(endpoint->health_state)];
 }
 
-/* A Service is checked at one of its endpoints, another each time, and not at one that is
- * out while there are others. */
+/* A Service is checked at a different endpoint each time. Ejected endpoints are used only
+ * if there are no others. */
 static const struct target_endpoint *
 choose(struct health *health, const struct target_service *service, struct slice name)
 {
@@ -387,7 +389,7 @@ static void hook_probe(void *owner, void *tag, const struct observer_probe *prob
     hand->at = health_slot_find(health->options.health_state,
                                 cut == NULL ? hand->name : cut->name);
     if (hand->at == NULL)
-        return; /* follow_probe sees to it */
+        return; /* follow_probe handles it */
     hand->is_offered = true;
     health_slot_offer(hand->at, &(struct health_state_trial){.number = probe->number,
                                                              .barred = probe->barred,
@@ -431,7 +433,7 @@ void observer_io_probes(struct health *health)
         follow_probe(container_of(link, struct hand, link), now_ms);
 }
 
-/* ---- news ---- */
+/* ---- request outcomes ---- */
 
 static enum failure_kind kind_of(enum health_state_outcome outcome)
 {

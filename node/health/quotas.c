@@ -19,7 +19,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define DEAL_MS      200 /* between looks at what is to change */
+#define DEAL_MS      200 /* between checks for needed reassignments */
 #define TIMEOUT_MS   1000
 #define CALLS_MAX    32
 #define FAILURES_MAX 3
@@ -31,13 +31,13 @@ struct quotas {
     struct quota_client *asker;
     struct quota_owner *owner;
     struct quota_lead lead;
-    struct quota_record record; /* as of the last look */
+    struct quota_record record; /* as of the last check */
     uint64_t start_ms;          /* of this process's floors; CLOCK_BOOTTIME */
     uint64_t led_term, part_asks;
     uint64_t standing_ms, dealt_ms, rested_ms;
     unsigned calls_out;
     unsigned failures;      /* in a row */
-    uint64_t dealt_version; /* proposed; it may happen as long as this node leads */
+    uint64_t dealt_version; /* proposed; may still commit while this node leads */
     bool is_wanted, is_dealing;
     struct uv_poll_s wakeup;
     struct metric_cell *keys, *owned, *turned_away, *asks;
@@ -99,7 +99,7 @@ bool quotas_open(struct health *health)
                         (struct slice){NULL, 0}, -1);
     health->quotas = quotas;
     cluster_view_read_nodes(health);
-    cluster_view_read(health, false); /* before a worker has to know */
+    cluster_view_read(health, false); /* before any worker needs it */
     return true;
 }
 
@@ -108,7 +108,7 @@ static void wakeup_closed(uv_handle_t *handle)
     free(container_of((uv_poll_t *)handle, struct quotas, wakeup));
 }
 
-/* Workers go on with what they have: a grant runs out, the floor stays. */
+/* Workers continue with what they have: grants expire, and floors remain. */
 void quotas_close(struct health *health)
 {
     struct quotas *quotas = health->quotas;
@@ -158,7 +158,7 @@ static uint32_t gather(const struct health *health, struct quota_node nodes[QUOT
     return count;
 }
 
-/* Before there is a record, an even part for each. */
+/* Until there is a record, each node gets an equal part. */
 static void set_parts(struct health *health, const struct quota_node *nodes, uint32_t count)
 {
     struct quotas *quotas = health->quotas;
@@ -252,7 +252,7 @@ static void post(struct health *health, struct health_call *call)
     health->quotas->calls_out += health_call_post(health, call);
 }
 
-/* The leader has itself confirmed before it says what is whose. */
+/* The leader confirms its leadership before it reports who owns which range. */
 static void confirm(struct health *health, uint64_t node, uint64_t version,
                     struct member_forwarded *forwarded)
 {
@@ -337,9 +337,9 @@ static void stand(struct health *health, uint64_t now_ms)
     }
 }
 
-/* ---- asking and granting ---- */
+/* ---- requesting and granting ---- */
 
-/* Calls wait only where there is somebody to wait for. */
+/* Requests wait only if there is an owner to wait for. */
 static void note_owner(struct quotas *quotas, bool has_answered)
 {
     quotas->failures = has_answered ? 0 : quotas->failures + 1;
@@ -422,7 +422,7 @@ static uint64_t owner_of(const struct quota_record *record, const struct quota_a
     return range == UINT32_MAX ? 0 : record->ranges[range].owner;
 }
 
-/* A message for each owner. */
+/* Sends one message to each owner. */
 static void ask_all(struct health *health)
 {
     struct quotas *quotas = health->quotas;
@@ -451,7 +451,7 @@ static void ask_all(struct health *health)
     } while (count == QUOTA_ITEMS);
 }
 
-/* ---- dealing out, while this node leads ---- */
+/* ---- assigning ranges, while this node leads ---- */
 
 static void deal(struct health *health)
 {
@@ -497,7 +497,7 @@ static void deal(struct health *health)
     quota_lead_settled(&quotas->lead);
 }
 
-/* ---- the room's doors ---- */
+/* ---- entry points ---- */
 
 void quotas_turn(struct health *health)
 {
@@ -514,7 +514,8 @@ void quotas_turn(struct health *health)
         struct quota_node nodes[QUOTA_NODES];
         uint32_t count = gather(health, nodes);
         set_parts(health, nodes, count);
-        /* Who is let go rings again with his next call that is refused. */
+        /* A key that is dropped from the queue is added again by its next rejected
+         * request. */
         if (time_monotonic_ms() >= quotas->rested_ms + DEAL_MS) {
             quotas->rested_ms = time_monotonic_ms();
             quota_client_rest(quotas->asker);
@@ -596,8 +597,8 @@ void quotas_returned(struct health *health, struct health_call *call)
     }
     if (call->type == CALL_DEAL && call->term == quotas->led_term) {
         cluster_view_read(health, false);
-        /* What may still happen is waited for: nobody hears meanwhile that he owns what he
-         * may lose. */
+        /* A proposal that may still commit is waited for, so that no node is told that it
+         * owns a range that it may lose. */
         if (call->member.result == GW_CONFLICT || call->member.result == GW_MALFORMED)
             quotas->dealt_version = 0;
     }

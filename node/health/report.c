@@ -1,8 +1,8 @@
-/* Between this node and the leader's judge, which may be here.
+/* Messages between this node and the leader's arbiter, which may run on this node.
  *
- * A lost message costs nothing but time: whenever an answer fails, all that still counts is
- * told again, half a second later. Each answer says what log time it is, so a node that has
- * just started knows it with the first one. */
+ * A lost message only costs time: when a call fails, all current votes are resent half a
+ * second later. Each response carries the log time, so a node that has just started learns
+ * it from the first one. */
 #include "node/health/health_internal.h"
 
 #include "base/time.h"
@@ -41,8 +41,7 @@ void report_ask(struct health *health, uint64_t node, struct slice key)
         observer_asked(health->observer, key, &time);
 }
 
-/* The leader's answer: its log time as it sent it, which is a little behind as it arrives.
- */
+/* The leader's response holds its log time, which is slightly old on arrival. */
 static bool take_log_time(struct health *health, struct slice reply)
 {
     struct wire wire;
@@ -52,7 +51,7 @@ static bool take_log_time(struct health *health, struct slice reply)
     if (reply.size == 0 || !wire_read_u64(&wire, &log_ms))
         return false;
     uint64_t guess_ms = health->log_ms + now_ms - health->log_at_ms;
-    if (log_ms > guess_ms + 1000) /* what was told so far looked older than it was */
+    if (log_ms > guess_ms + 1000) /* the votes sent so far looked older than they were */
         health->again_ms = now_ms;
     cluster_view_log_time(health, log_ms, now_ms);
     return true;
@@ -133,7 +132,7 @@ void report_turn(struct health *health)
         if (!is_here)
             post(health, CALL_TELL, 0, items, count);
     }
-    /* Nothing to say to a new leader is said too: for its answer. */
+    /* A new leader gets a report even if it is empty, for the log time in its response. */
     if (!is_here && health->greeted_term != health->term && health->calls_out == 0)
         post(health, CALL_TELL, 0, NULL, 0);
     health->greeted_term = health->term;

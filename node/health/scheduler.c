@@ -1,14 +1,13 @@
-/* Regular checks: each endpoint by a few nodes of the region, chosen by rendezvous hashing,
- * so that their number does not grow with that of the nodes. What they find is a vote like
- * any.
+/* Periodic health checks. A few nodes of the region check each endpoint. They are chosen by
+ * rendezvous hashing, so their number does not grow with the cluster. A check's result is
+ * an ordinary vote.
  *
- * Intervals jitter, and begin anywhere within the first one, so that checks do not come in
- * beats. So many may be under way or begin in a second; where there are more endpoints than
- * that allows, they wait in line, and the intervals grow. Nothing is checked regularly
- * while it is out: that is for leased probes.
+ * Intervals have jitter and start at a random offset, so checks do not arrive in bursts.
+ * The checks in flight and the checks started per second are limited. If there are more
+ * endpoints than that allows, checks queue and the intervals grow. An ejected endpoint gets
+ * no periodic checks, only leased probes.
  *
- * After a change of the configuration the list is made anew a little later, once for many.
- */
+ * The list is rebuilt shortly after a configuration change, once for several changes. */
 #include "node/health/health_internal.h"
 
 #include "base/log.h"
@@ -25,10 +24,10 @@
 
 struct round {
     struct scheduler *rounds;
-    const struct target_service *service; /* of rounds->snapshot */
+    const struct target_service *service; /* in the scheduler's runtime config */
     const struct target_endpoint *endpoint;
     struct wheel_timer timer;
-    struct list_link waiting; /* for its turn */
+    struct list_link waiting; /* in the queue */
     struct check *check;
     uint64_t begun_ms; /* the last one */
     struct interval_streak streak;
@@ -37,13 +36,13 @@ struct round {
 
 struct scheduler {
     struct health *health;
-    struct runtime_config *runtime; /* owned reference: that the rounds are of */
+    struct runtime_config *runtime; /* owned reference; the endpoints belong to it */
     struct table table;             /* struct round by the endpoint's key, owned */
     struct wheel_timer follow;
     struct wheel_timer resume; /* starts waiting checks in the next second */
     struct list_link waiting;
     unsigned under_way;
-    uint64_t second; /* of the clock, in which so many began */
+    uint64_t second; /* the second in which `begun` checks started */
     unsigned begun;
 };
 
@@ -82,7 +81,8 @@ static void arbiter(struct round *round, bool is_well)
     struct observer_time time = health_time(health);
 
     interval_streak_add(&round->streak, is_well, watch->fall, watch->rise);
-    /* The first success after a fall is told late, and failures before it not at all. */
+    /* Only results that agree with the current state are reported, so a change shows
+     * only after `fall` or `rise` checks. */
     if (health->observer != NULL && (round->streak.has_fallen ? !is_well : is_well))
         observer_checked(health->observer, round->endpoint->key,
                          round->streak.has_fallen ? CHECK_FAILS : CHECK_WELL, &time);
@@ -180,7 +180,7 @@ static void on_resume(struct wheel_timer *timer, uint64_t now_ms)
     begin_waiting(container_of(timer, struct scheduler, resume));
 }
 
-/* Who goes by itself has no use for what others find. */
+/* A node that decides alone cannot use other nodes' checks. */
 static bool is_ours(const struct round *round)
 {
     const struct health *health = round->rounds->health;
@@ -223,7 +223,7 @@ static void keep(struct scheduler *rounds, const struct target_service *service,
     round->endpoint = endpoint;
     round->is_kept = true;
     round->timer.fire = on_time;
-    /* Put again, since the key's text is the new snapshot's. */
+    /* Reinsert it, because the key's text belongs to the new runtime config. */
     table_remove(&rounds->table, endpoint->key);
     if (!table_put(&rounds->table, endpoint->key, round)) {
         end_round(round);

@@ -1,6 +1,6 @@
-/* Drives node/policy/limits/usage_sync.h. Workers ring a bell when usage should be reported
- * at once or a request waits for tokens. That runs only this module, not the thread's whole
- * turn. */
+/* Drives node/policy/limits/usage_sync.h. Workers signal an eventfd when usage should be
+ * reported at once or a request waits for tokens. That runs only this module, not the
+ * thread's whole turn. */
 #include "node/health/usage_internal.h"
 
 #include "base/time.h"

@@ -225,7 +225,7 @@ static void acknowledge(struct usage *usage)
     usage->checkpoint_count++;
 }
 
-/* The leader answers with one byte once the entry is applied. */
+/* The leader responds with one byte once the entry is applied. */
 void checkpoints_returned(struct usage *usage, struct usage_call *call)
 {
     const struct member_call *member = &call->call.member;

@@ -1,4 +1,4 @@
-/* What the health thread keeps for counting usage across nodes:
+/* The health thread's state for counting usage across nodes:
  *
  *   usage.c              reports to the other nodes, the timer, metrics
  *   usage_checkpoints.c  durable usage, to and from the log and the data directory
@@ -48,7 +48,7 @@ struct usage {
     struct token_owner *tokens;
     struct usage_owner {
         uint64_t node, probe_ns;
-        uint64_t down_ns; /* when the first message that it did not answer was sent */
+        uint64_t down_ns; /* when its first unacknowledged message was sent */
         bool is_down, is_probed;
     } owners[USAGE_NODES];
     uint64_t resume_ns; /* parts that were granted before format 7 have ended by then */
@@ -58,7 +58,7 @@ struct usage {
     bool was_alone; /* a node served alone before the first owners were chosen */
 };
 
-/* A call to the member, with what its answer needs. */
+/* A call to the member, with the state needed to handle its response. */
 struct usage_call {
     struct health_call call; /* first: it is freed as that */
     uint64_t sent_ns;

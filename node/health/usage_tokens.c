@@ -1,9 +1,10 @@
-/* Strict limits: asks owners for the tokens that requests wait for, and grants those of the
- * keys that this node owns. What decides is in resilience/quota/token_owner.h and
+/* Strict limits: asks owners for the tokens that requests wait for, and grants tokens for
+ * the keys that this node owns. The decision logic is in resilience/quota/token_owner.h and
  * node/policy/limits/token_stock.h.
  *
- * Requests wait only while an answer is likely. Once an owner has not answered for a
- * second, its keys are refused at once, until it answers an empty message again. */
+ * Requests wait only while a response is likely. Once an owner has not responded for a
+ * second, requests for its keys are rejected at once, until it responds to an empty
+ * message. */
 #include "node/health/usage_internal.h"
 
 #include "raft/fsm/quotas.h"
@@ -99,7 +100,7 @@ void tokens_follow(struct usage *usage, const struct quota_node *nodes, uint32_t
     atomic_store(&stock->mode, mode);
 }
 
-/* The answer for a key that has had no owner to ask since `since_ns`. */
+/* The result for a key that has had no reachable owner since `since_ns`. */
 static struct token_grant wait_or_refuse(uint64_t since_ns)
 {
     return (struct token_grant){.status = usage_clock_ns() < since_ns + GRACE_NS
@@ -196,7 +197,7 @@ static bool post(struct usage *usage, uint64_t owner, const struct batch *batch)
     return is_posted;
 }
 
-/* True: the batch has its answers already. */
+/* True: the batch already has its results. */
 static bool ask_owner(struct usage *usage, uint64_t owner, const struct batch *batch)
 {
     const bool is_here = owner == usage->health->options.node;
@@ -223,7 +224,7 @@ static uint64_t owner_of(const struct usage *usage, const struct token_ask *ask)
     return range == UINT32_MAX ? 0 : record->ranges[range].owner;
 }
 
-/* Sends one message to each owner, and empties `all`. True: some answers are in already. */
+/* Sends one message to each owner, and empties `all`. True: some results are already in. */
 static bool ask_owners(struct usage *usage, struct batch *all)
 {
     bool has_answers = false;
@@ -244,7 +245,7 @@ static bool ask_owners(struct usage *usage, struct batch *all)
     return has_answers;
 }
 
-/* An owner that is back must be known to be, before a request needs it. */
+/* Detects that an owner has recovered before a request needs it. */
 static void probe_owners(struct usage *usage)
 {
     static const struct batch empty;

@@ -14,10 +14,10 @@
 
 #include <stdatomic.h>
 
-/* Part of a request. All zero: it is no extra trial. */
+/* Part of a request. All zero: the request is not an extra trial. */
 struct extra_trial {
     struct health_slot *breaker;       /* borrowed */
-    _Atomic uint32_t *class_in_flight; /* borrowed from the board */
+    _Atomic uint32_t *class_in_flight; /* borrowed from the health state */
 };
 
 /* Whether the request may pass `breaker`, the open slot of a Service or a route. `class` is
@@ -25,7 +25,7 @@ struct extra_trial {
 bool extra_trial_begin(struct extra_trial *trial, struct health_state *health_state,
                        struct health_slot *breaker, uint64_t class,
                        const struct health_state_call *call);
-/* Does nothing if the request is no extra trial. */
+/* Does nothing if the request is not an extra trial. */
 void extra_trial_end(struct extra_trial *trial);
 /* Records a failed request for the slot of a Service or a route. */
 void extra_trial_note_failure(struct health_state *health_state,

@@ -1,10 +1,10 @@
-/* The board: slots in chunks that never move, found by key, counted.
+/* Slots are reference counted, indexed by key, and stored in chunks that never move.
  *
- * Only finding, making and giving back a slot takes the lock: control does so
- * when it compiles and when a snapshot dies. What health says is a handful of
- * relaxed atomics, since a verdict orders nothing but itself. A slot that nobody
- * holds goes to a free list and starts again as "up"; chunks are kept until the
- * board goes, which costs as much memory as the most slots ever held at once. */
+ * Only finding, creating and releasing a slot takes the lock. The control plane does that
+ * when it compiles or frees a runtime config. The health thread publishes with a few
+ * relaxed atomics, since a verdict orders no other memory. An unreferenced slot goes to a
+ * free list and is reused as "up". Chunks are kept until the health state is freed, so
+ * memory use follows the peak number of slots. */
 #include "node/health_state/health_state_internal.h"
 
 #include <assert.h>
@@ -16,7 +16,7 @@
 #define WORD_PANIC    0x20000u
 #define WORD_EXTRA    0x40000u
 
-#define ASKED_STEP_MS 10u /* a storm of refusals writes no more often */
+#define ASKED_STEP_MS 10u /* limits writes during a burst of rejections */
 
 struct health_state *health_state_new(void)
 {
@@ -136,7 +136,7 @@ static struct health_slot *slot_ref(struct health_state *health_state, struct sl
     return slot;
 }
 
-/* --- the same, for all -------------------------------------------------------- */
+/* ---- the same, taking the lock ---- */
 
 struct health_slot *health_slot_ref(struct health_state *health_state, struct slice key)
 {
@@ -211,7 +211,7 @@ uint64_t health_state_region_bit(struct health_state *health_state, struct slice
     return number < HEALTH_STATE_REGIONS ? UINT64_C(1) << number : 0;
 }
 
-/* --- what is said --------------------------------------------------------------- */
+/* ---- published decisions ---- */
 
 static uint64_t load(const _Atomic uint64_t *from)
 {
@@ -326,7 +326,7 @@ bool health_slot_is_calm(const struct health_slot *slot)
            atomic_load_explicit(&slot->trials, memory_order_relaxed) == 0;
 }
 
-/* --- asking ------------------------------------------------------------------- */
+/* ---- admission ---- */
 
 bool health_slot_admit(struct health_slot *slot, const struct health_state_call *call,
                        uint64_t *ret_trial)

@@ -1,4 +1,5 @@
-/* Inside the board: a slot, and where it stands. */
+/* The layout of the health state and its slots. Private to this folder; health_state.h has
+ * the threading rules. */
 #ifndef GW_NODE_HEALTH_STATE_HEALTH_STATE_INTERNAL_H
 #define GW_NODE_HEALTH_STATE_HEALTH_STATE_INTERNAL_H
 
@@ -22,8 +23,8 @@ enum extra_trial_kind {
     EXTRA_TRIAL_KINDS
 };
 
-/* Each field has one writer at a time, or is exchanged; all accesses are relaxed where
- * nothing else is said. */
+/* Each field has one writer at a time, or is changed by atomic exchange. Accesses are
+ * relaxed unless noted. */
 struct health_slot {
     /* Read for each attempt: share and the WORD_ flags of health_state.c. */
     _Atomic uint32_t word;
@@ -33,12 +34,12 @@ struct health_slot {
     _Atomic uint64_t hole_until_ms;
     _Atomic uint32_t run; /* of an endpoint: failures in a row, see failure_run.h */
     /* Fixed while referenced. */
-    uint32_t index, life;        /* life: of the key that it serves now */
+    uint32_t index, life;        /* life: changes when the slot is reused */
     struct health_slot *service; /* of an endpoint or route; holds a reference; else NULL */
-    /* Read by who is refused. */
+    /* Read for rejected requests. */
     _Atomic uint64_t verdict, next_ms;
     _Atomic uint8_t by;
-    _Atomic uint64_t ill_in; /* of a service: bits of regions where it is out */
+    _Atomic uint64_t ill_in; /* of a service: bits of regions where its breaker is open */
     _Atomic uint64_t asked_ms;
     _Atomic uint64_t drained_ms; /* read by each worker once a second */
     /* The trial, see probe_slot.c. */
@@ -88,10 +89,10 @@ static inline struct health_slot *slot_at(const struct health_state *health_stat
 
 void alarm_open(struct health_state *health_state);
 void alarm_close(struct health_state *health_state);
-/* Workers: a call has failed. */
+/* Workers call this when a request has failed. */
 void alarm_ring(struct health_state *health_state);
 
-/* outcomes.c, under the lock: what was booked so far is not the new key's. */
+/* outcomes.c, under the lock: discards the outcomes of a reused slot's previous key. */
 void outcomes_forget(struct health_state *health_state, uint32_t index);
 void outcomes_free(struct health_state *health_state);
 

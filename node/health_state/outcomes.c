@@ -1,12 +1,13 @@
-/* Books: what came of calls, from workers to health.
+/* Passes request outcomes from the workers to the health thread.
  *
- * Successes are many and all alike: a count per slot and worker, of which health takes the
- * difference since its last look. Failures are few and their order and clients matter: a
- * ring per worker, each with the count of successes before it. A ring that is full loses
- * the client, not the failure. A worker writes to its own shard alone, health reads all.
+ * Successes are frequent and all alike, so each slot and worker has a counter, and the
+ * health thread reads its increase. Failures are rare, and their order and clients matter.
+ * They go to a ring for each worker, each with the count of successes before it. A full
+ * ring loses the client but not the failure. A worker writes only its own shard; the health
+ * thread reads all.
  *
- * The price: 24 bytes a slot and worker, made with the first call to any of 256 slots, and
- * 80 KiB a worker. */
+ * The cost is 80 KiB for each worker, plus 24 bytes for each slot and worker, allocated for
+ * 256 slots at the first request to any of them. */
 #include "node/health_state/health_state_internal.h"
 
 #include <stdlib.h>
@@ -21,8 +22,8 @@ struct tally {
 
 struct page { /* of a chunk's slots */
     struct tally tallies[CHUNK_SLOTS];
-    _Atomic uint32_t turn; /* moves after any tally */
-    /* Health's: what it has seen. */
+    _Atomic uint32_t turn; /* incremented after any counter changes */
+    /* Health thread only: the values that it last read. */
     uint32_t seen_turn;
     struct {
         uint32_t good, lost;
@@ -41,10 +42,10 @@ struct health_state_shard {
     struct health_state *health_state;
     unsigned number;
     struct health_state_shard *next;
-    _Atomic(struct page *) pages[CHUNKS_MAX]; /* made by the worker */
-    _Atomic uint32_t head;                    /* moved by the worker */
+    _Atomic(struct page *) pages[CHUNKS_MAX]; /* allocated by the worker */
+    _Atomic uint32_t head;                    /* advanced by the worker */
     struct failure ring[RING_FAILURES];
-    _Atomic uint32_t tail; /* moved by health */
+    _Atomic uint32_t tail; /* advanced by the health thread */
 };
 
 struct health_state_shard *health_state_shard(struct health_state *health_state,
@@ -87,7 +88,7 @@ static struct page *page_of(struct health_state_shard *shard, uint32_t index)
     return page;
 }
 
-/* By the only writer. */
+/* Only the counter's single writer calls this. */
 static void add_one(_Atomic uint32_t *count)
 {
     atomic_store_explicit(count, atomic_load_explicit(count, memory_order_relaxed) + 1,
@@ -183,7 +184,7 @@ struct look {
     void *owner;
 };
 
-/* Successes since what was seen; 0 when a count of before comes late. */
+/* The successes since `seen`; 0 if `now` is an older count. */
 static uint32_t take_good(uint32_t *seen, uint32_t now)
 {
     uint32_t more = now - *seen;

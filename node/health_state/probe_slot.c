@@ -1,10 +1,11 @@
-/* Trials: one word says which trial a slot has and how far it is, so that whoever changes
- * it by compare-and-exchange alone has it: the call that takes it, health that withdraws
- * it, the call that says what became of it. A late word of a trial before changes nothing.
+/* Trials. One atomic word holds a slot's trial number and its phase. Every transition is a
+ * compare-and-swap, so exactly one party wins: the request that takes the trial, the health
+ * thread that withdraws it, or the request that records its outcome. A late outcome of an
+ * earlier trial changes nothing.
  *
- * Who took it and when stands beside the word and is written before it. A call that says so
- * late, just as the next trial is decided, can put its client there: health then bars the
- * wrong one once. */
+ * The client and the time are stored next to the word, and written before it. A late
+ * request can overwrite the client just as the next trial ends. The health thread then bars
+ * the wrong client once. */
 #include "node/health_state/health_state_internal.h"
 
 enum phase { PHASE_NONE, PHASE_OFFERED, PHASE_TAKEN, PHASE_OVER }; /* OVER + outcome */

@@ -76,7 +76,7 @@ enum symptom symptom_of(const struct health_slot *endpoint,
     if (checks > 0 && (checked == SYMPTOM_CONNECT || checked == SYMPTOM_TLS) &&
         checks + requests >= SYMPTOM_CONNECTS)
         return checked;
-    /* Workers book a failed handshake like a failed connect. */
+    /* Workers record a failed handshake like a failed connect. */
     if (requests >= SYMPTOM_CONNECTS)
         return checks == 0 && rules->is_tls_unchecked ? SYMPTOM_TLS : SYMPTOM_CONNECT;
     return checks > 0 && checks >= rules->failed_checks ? checked : SYMPTOM_NONE;

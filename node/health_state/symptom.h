@@ -1,8 +1,8 @@
 /* Symptoms: how the latest requests and health checks of an endpoint failed on this node.
  *
- * They are only for status reports and never affect balancing. An endpoint can fail
- * without being ejected, for example when it is the only one of its Service, so its state
- * on the board does not tell whether it works.
+ * They are only for status reports and never affect balancing. An endpoint can fail without
+ * being ejected, for example when it is the only one of its Service, so its health state
+ * does not show whether it works.
  *
  * The health thread writes them; any thread may read. Times are monotonic. */
 #ifndef GW_NODE_HEALTH_STATE_SYMPTOM_H

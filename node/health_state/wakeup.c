@@ -1,8 +1,8 @@
-/* Wakes health when calls begin to fail.
+/* Wakes the health thread when requests begin to fail.
  *
- * An eventfd, which lives as long as the board: so a worker that rings late rings at
- * nobody, and nobody has to wait for it. Only the first failure after health has armed the
- * alarm costs a system call; the others a load. */
+ * The eventfd lives as long as the health state, so a worker may signal it after the health
+ * thread has stopped, and shutdown need not wait for workers. Only the first failure after
+ * arming costs a system call; the others cost a load. */
 #include "node/health_state/health_state_internal.h"
 
 #include <sys/eventfd.h>

@@ -1,12 +1,12 @@
-/* One ring per worker (byte_ring.h), one thread for all.
+/* One ring for each worker (byte_ring.h), and one thread that writes them all.
  *
- * The thread sleeps until a worker finds its ring empty and says so; then it rests
- * for a moment, so that lines gather, and writes what there is.
+ * The thread sleeps until a worker adds a line to an empty ring and wakes it. It then waits
+ * briefly for more lines, and writes them.
  *
- * To a pipe or a terminal it writes only what fits at once (PIPE_BUF), after poll
- * reports room. A slow reader delays this thread, and then the rings fill.
- * A write can still block: on a stalled file, or when another writer took the room in a
- * shared pipe. Therefore no other thread waits for this one without a time limit. */
+ * To a pipe or a terminal it writes only what fits at once (PIPE_BUF), after poll reports
+ * space. A slow reader delays this thread, and then the rings fill. A write can still
+ * block: on a stalled file, or when another writer took the space in a shared pipe.
+ * Therefore no other thread waits for this one without a time limit. */
 #include "node/observe/access_log.h"
 
 #include "base/log.h"
@@ -28,9 +28,9 @@
 
 #define RING_BYTES    ((uint64_t)1 << 20)
 #define REST_MS       20u
-#define CHECK_MS      1000u /* between looks at whether the file is still there */
+#define CHECK_MS      1000u /* between checks that the file is still in place */
 #define STALL_MS      100u
-#define LAST_MS       1000u /* for a reader that takes nothing, at the end */
+#define LAST_MS       1000u /* at shutdown, for a reader that has stalled */
 #define CLOSE_ROUND_S 2     /* without a completed write; longer than LAST_MS */
 #define CLOSE_ROUNDS  5
 #define COMPLAIN_MS   10000u
@@ -38,33 +38,33 @@
 
 struct ring {
     struct byte_ring byte_ring;
-    _Atomic uint64_t lost; /* both sides'; rarely */
+    _Atomic uint64_t lost; /* written by both threads, rarely */
 };
 
 struct access_log {
     struct ring *rings;
     unsigned ring_max;
-    _Atomic unsigned ring_count; /* those below it may have bytes */
+    _Atomic unsigned ring_count; /* rings below this index may hold lines */
     int wake_fd;
     pthread_t thread;
     atomic_bool is_over;
-    uint64_t over_ms;        /* the thread's: when it was told */
+    uint64_t over_ms;        /* log thread only: when it was told to stop */
     _Atomic uint64_t writes; /* completed; shows progress to access_log_close() */
 
-    pthread_mutex_t lock; /* over what follows */
+    pthread_mutex_t lock; /* guards the following fields */
     char wanted[PATH_SIZE];
     unsigned wanted_number;
 
-    /* The thread's. */
+    /* Log thread only. */
     char path[PATH_SIZE]; /* empty: standard output */
     unsigned number;
     int fd;         /* -1: not open */
-    bool takes_all; /* a file: no need to ask, nor to write in pieces */
-    bool is_torn;   /* the last line is not whole */
+    bool takes_all; /* a regular file: no polling, no splitting of writes */
+    bool is_torn;   /* the last line was written only in part */
     uint64_t checked_ms, complained_ms;
 };
 
-/* ---- where to ---- */
+/* ---- the destination ---- */
 
 static void complain(struct access_log *log, const char *event, const char *why,
                      const char *message)
@@ -101,7 +101,7 @@ static void open_target(struct access_log *log)
     log->takes_all = fstat(log->fd, &stat) == 0 && S_ISREG(stat.st_mode);
 }
 
-/* Whether the file has gone its way, as with a rotation. */
+/* Whether the file was renamed or removed, as by log rotation. */
 static bool is_moved(const struct access_log *log)
 {
     struct stat here, there;
@@ -134,7 +134,7 @@ static void find_target(struct access_log *log)
 
 /* ---- writing ---- */
 
-/* False: nobody takes it, and the time is over. */
+/* False: the reader has stalled and the deadline has passed. */
 static bool wait_room(struct access_log *log)
 {
     while (!log->takes_all) {
@@ -152,7 +152,7 @@ static bool wait_room(struct access_log *log)
     return true;
 }
 
-/* As many bytes as go in one write: whole lines. */
+/* The size of the next write, in whole lines. */
 static size_t piece_of(const struct access_log *log, struct slice bytes)
 {
     if (log->takes_all || bytes.size <= ACCESS_LOG_LINE_MAX)
@@ -166,7 +166,7 @@ static size_t piece_of(const struct access_log *log, struct slice bytes)
 /* Returns how many lines were lost. */
 static uint64_t write_out(struct access_log *log, struct slice bytes)
 {
-    bool is_within = false; /* a line, of which a part is written: a disk that fills up */
+    bool is_within = false; /* part of a line is written, as on a full disk */
     while (bytes.size > 0) {
         if (log->fd < 0 || !wait_room(log))
             break;
@@ -191,7 +191,7 @@ static uint64_t write_out(struct access_log *log, struct slice bytes)
     return byte_ring_count(bytes);
 }
 
-/* What is there now, and no more: the others have their turn. */
+/* Writes only the lines that are in the ring now, so that other rings get their turn. */
 static void drain(struct access_log *log, struct ring *ring)
 {
     uint64_t head = byte_ring_head(&ring->byte_ring), end;
@@ -244,7 +244,7 @@ static void wake(struct access_log *log)
 {
     uint64_t one = 1;
     ssize_t written = write(log->wake_fd, &one, sizeof one);
-    (void)written; /* a full counter is awake */
+    (void)written; /* fails only if it is readable already */
 }
 
 static void log_free(struct access_log *log)

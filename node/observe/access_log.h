@@ -1,9 +1,9 @@
-/* The access log: lines of all workers, written by a thread of its own.
+/* The access log: a dedicated thread writes the lines of all workers.
  *
- * Each worker has a ring that only it fills and only the thread empties; a line
- * costs the worker a copy, and a system call only where the ring was empty. A
- * ring that is full takes no more lines: they are lost and counted, the worker
- * waits for nobody. Lines are never torn, nor mixed with others of the process. */
+ * Each worker has a ring that only it fills and only the log thread empties. A line costs
+ * the worker a copy, plus a system call if the ring was empty. When a ring is full, lines
+ * are dropped and counted: a worker never waits. Lines are never split or interleaved with
+ * other output of the process. */
 #ifndef GW_NODE_OBSERVE_ACCESS_LOG_H
 #define GW_NODE_OBSERVE_ACCESS_LOG_H
 
@@ -11,23 +11,25 @@
 
 struct access_log;
 
-#define ACCESS_LOG_LINE_MAX 4096u /* its LF included: what a pipe takes whole */
+#define ACCESS_LOG_LINE_MAX 4096u /* with the LF; the size of an atomic pipe write */
 
-/* `writers`: how many there may be. Writes to standard output until told otherwise. */
+/* `writers`: the maximum number of writers. The initial destination is standard output. */
 enum result access_log_open(unsigned writers, struct access_log **ret_log,
                             struct error *err);
-/* Before a writer's first line, by whoever starts it; again is fine. False: no memory. */
+/* The thread that starts a writer calls this before the writer's first line. May be
+ * repeated. False: out of memory. */
 bool access_log_add(struct access_log *log, unsigned writer);
-/* Once no writer is left: writes what there is, for a second at most where nobody
- * takes it. NULL is fine. */
+/* Call once all writers have stopped. Flushes the rings, for at most a second if the reader
+ * has stalled. Accepts NULL. */
 void access_log_close(struct access_log *log);
-/* Any thread. Where to from now on: a file, appended to and opened anew when it is
- * renamed or removed; empty: standard output. */
+/* Any thread. Sets the destination; empty: standard output. A file is appended to, and
+ * reopened when it is renamed or removed. */
 void access_log_target(struct access_log *log, struct slice file);
 
-/* The thread of that writer. `line` ends with LF. False: lost for want of room. */
+/* The writer's thread. `line` ends with LF. False: the ring is full and the line is
+ * lost. */
 bool access_log_put(struct access_log *log, unsigned writer, struct slice line);
-/* Lines of that writer lost since the last call: for want of room or when written. */
+/* The writer's lines lost since the last call, to a full ring or a write error. */
 uint64_t access_log_take_lost(struct access_log *log, unsigned writer);
 
 #endif

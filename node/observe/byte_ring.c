@@ -1,5 +1,5 @@
-/* No line goes over the ring's edge: what is left before it is padding, which no line
- * begins or ends with. */
+/* A line never wraps around the end of the ring. The unused bytes there are filled with a
+ * padding byte, with which no line begins or ends. */
 #include "node/observe/byte_ring.h"
 
 #include <stdlib.h>

@@ -1,15 +1,16 @@
-/* The registry: families by name, series by labels, a cell per series and shard.
+/* The registry: families by name, series by labels, and a cell for each series and shard.
  *
- * A shard's cells come from blocks of its own, aligned to cache lines, so two
- * workers never write to one line. The lock guards the lists only; adding to a
- * cell never takes it. Rendering lets go of the lock every few series, so that
- * a worker that meets a new label waits for microseconds, not for the page; the
- * price is that a page is no instant: cells move while it is written.
+ * A shard's cells come from its own cache-aligned blocks, so two workers never write to one
+ * cache line. The lock guards only the lists; updating a cell never takes it. Rendering
+ * releases the lock every few series, so a worker that registers a new label waits
+ * microseconds rather than for the whole page. As a result, a page is not an atomic
+ * snapshot.
  *
- * Above the cap a series counts into the family's series whose labels all say
- * _other, so sums stay right. Series without labels and the _other series do
- * not count against the cap: the program's text bounds them. Its last sixteenth is the
- * control side's, or the routes of a busy node would blind the alerts on its breakers. */
+ * Above the cap, a new series counts into the family's series whose labels are all _other,
+ * so sums stay correct. Series without labels and _other series do not count against the
+ * cap, because the source code bounds their number. The last sixteenth of the cap is
+ * reserved for the control plane. Otherwise the routes of a busy node would displace the
+ * breaker series that alerts need. */
 #include "node/observe/metrics.h"
 
 #include "base/table.h"
@@ -20,17 +21,17 @@
 
 #define LINE          64u
 #define BLOCK_BYTES   (16u * 1024)
-#define SERIES_BREATH 64u /* series rendered per turn of the lock */
+#define SERIES_BREATH 64u /* series rendered each time the lock is held */
 
-/* A gauge's value that is not shown; no sum comes to it. */
+/* Marks a hidden gauge. No real sum reaches this value. */
 #define HIDDEN ((uint64_t)1 << 63)
 
-/* What a histogram takes of the cap: its buckets, sum and count. */
+/* The series that a histogram counts against the cap: its buckets, sum and count. */
 #define HISTOGRAM_SERIES (METRIC_BUCKETS + 2u)
 
 struct series {
     struct series *next;
-    struct slice labels; /* owned, behind the struct */
+    struct slice labels; /* owned; allocated after the struct */
     void **cells;        /* owned; by shard + 1; NULL: never used there */
     int cell_count;
 };
@@ -45,7 +46,7 @@ struct family {
     struct series *first, *last;
 };
 
-/* Memory that one shard's cells are cut from. */
+/* A block from which one shard's cells are allocated. */
 struct shard_block {
     struct shard_block *next;
     size_t used;
@@ -57,14 +58,14 @@ struct shard {
 
 struct metrics {
     pthread_mutex_t lock;
-    size_t max_series, series_count; /* lines against the cap */
+    size_t max_series, series_count; /* series counted against the cap */
     struct family *families;
     struct table by_name;
     struct shard *shards; /* by shard + 1 */
     int shard_count;
     _Atomic bool is_dropping;
     uint64_t dropped; /* registrations turned to _other; under the lock */
-    /* Taken when memory is short: what is counted here is lost. */
+    /* Returned when out of memory. Whatever is counted in them is lost. */
     struct metric_cell spare_cell;
     struct metric_histogram spare_histogram;
 };
@@ -434,7 +435,7 @@ bool metric_label_read(struct slice labels, struct slice key, struct buffer *out
         while (at < labels.size && labels.data[at] != '=')
             at++;
         bool is_it = slice_equal(slice_sub(labels, start, at - start), key);
-        for (at += 2; at < labels.size && labels.data[at] != '"'; at++) { /* behind =" */
+        for (at += 2; at < labels.size && labels.data[at] != '"'; at++) { /* after =" */
             char byte = labels.data[at];
             if (byte == '\\' && at + 1 < labels.size) {
                 byte = labels.data[++at];
@@ -469,8 +470,8 @@ static void read_series(const struct family *family, const struct series *series
         }
         struct metric_histogram *histogram = series->cells[i];
         for (unsigned b = 0; b < METRIC_BUCKETS; b++) {
-            /* The count is that of the buckets, not the cell's own: an observation
-             * caught half way must not make +Inf and _count differ. */
+            /* The count is the sum of the buckets, not the cell's own count, so that a
+             * concurrent observation cannot make +Inf and _count differ. */
             uint64_t count = word_read(&histogram->buckets[b]);
             reading->buckets[b] += count;
             reading->value += count;
@@ -516,7 +517,7 @@ static void render_series(const struct family *family, const struct series *seri
         buffer_printf(out, "%llu\n", (unsigned long long)reading.value);
 }
 
-/* Families and series are only ever added and never move, so a walk may let go of the lock
+/* Families and series are only added and never move, so a traversal may release the lock
  * between two of them. */
 static void breathe(struct metrics *metrics, unsigned *breath)
 {

@@ -1,9 +1,9 @@
-/* Metrics: a registry of families; per-worker shards without locks.
+/* Metrics: a registry of families, with a lock-free shard for each worker.
  *
- * A shard is written by one thread with relaxed atomics and read by whoever
- * renders: no lock, no sharing of cache lines between workers. Series are bounded; above
- * the cap a family counts into one series labelled _other. Rendering is
- * Prometheus text 0.0.4, promtool-clean. */
+ * One thread writes a shard with relaxed atomics, and any thread may read it. Workers share
+ * no lock and no cache line. The number of series is capped; above the cap, a family counts
+ * into one series labelled _other. The output is Prometheus text format 0.0.4 and passes
+ * promtool. */
 #ifndef GW_NODE_OBSERVE_METRICS_H
 #define GW_NODE_OBSERVE_METRICS_H
 
@@ -15,7 +15,7 @@ enum metric_type { METRIC_COUNTER, METRIC_GAUGE, METRIC_HISTOGRAM };
 
 struct metrics; /* the registry */
 
-/* A series of one shard: plain words the owner adds to. */
+/* One shard's part of a series. Only the shard's thread writes it. */
 struct metric_cell {
     _Atomic uint64_t value;
 };
@@ -28,18 +28,18 @@ struct metric_histogram { /* seconds: .001 .0025 .005 .01 .025 .05 .1 .25 .5 1 2
 
 struct metrics *metrics_new(size_t max_series);
 void metrics_free(struct metrics *metrics);
-/* Any thread. Another cap from now on: series that are there stay, and so does what counts
- * as _other until its cell is asked for anew. */
+/* Any thread. Changes the cap. Existing series stay. A series that counts as _other
+ * continues to until its cell is looked up again. */
 void metrics_cap(struct metrics *metrics, size_t max_series);
 /* Any thread. Whether a series was counted as _other since the cap was last raised. */
 bool metrics_is_dropping(struct metrics *metrics);
 
-/* Any thread, rarely (locked): the series of a family for one shard (`shard`: worker
- * number, or -1 for the control side). Labels: "route=\"hello\",code=\"2xx\"" already
- * escaped by metric_labels(). Two calls with the same name, labels and shard give the same
- * cell. Never NULL: above the cap the _other cell.
- * Cells of one shard and name must be written by one thread. Gauges are summed
- * over shards and may go down: metric_add(cell, (uint64_t)-1). */
+/* Returns a series' cell for one shard: a worker's number, or -1 for the control plane. Any
+ * thread; takes the lock, so call it rarely. `labels` is escaped by metric_label(), as in
+ * route="hello",code="2xx". The same name, labels and shard always give the same cell.
+ * Never NULL: above the cap it returns the _other cell. One thread must write all cells of
+ * a shard and name. Gauges are summed over shards and may decrease: metric_add(cell,
+ * (uint64_t)-1). */
 struct metric_cell *metrics_counter(struct metrics *metrics, const char *name,
                                     const char *help, struct slice labels, int shard);
 struct metric_cell *metrics_gauge(struct metrics *metrics, const char *name,
@@ -47,7 +47,7 @@ struct metric_cell *metrics_gauge(struct metrics *metrics, const char *name,
 struct metric_histogram *metrics_histogram(struct metrics *metrics, const char *name,
                                            const char *help, struct slice labels,
                                            int shard);
-/* Cells that hold microseconds, whose page shows seconds. */
+/* Cells that hold microseconds and are rendered as seconds. */
 struct metric_cell *metrics_gauge_seconds(struct metrics *metrics, const char *name,
                                           const char *help, struct slice labels, int shard);
 struct metric_cell *metrics_counter_seconds(struct metrics *metrics, const char *name,
@@ -56,8 +56,8 @@ struct metric_cell *metrics_counter_seconds(struct metrics *metrics, const char 
 /* Appends key="value" with escaping, comma between pairs. */
 void metric_label(struct buffer *labels, const char *key, struct slice value);
 
-/* Takes all series of a gauge off the page, each until it is set again: for what may be no
- * more. By who sets them. */
+/* Hides each series of a gauge until it is set again, for objects that may have been
+ * deleted. Call it on the thread that sets them. */
 void metrics_hide(struct metrics *metrics, const char *name);
 
 static inline void metric_add(struct metric_cell *cell, uint64_t n)
@@ -72,11 +72,11 @@ static inline void metric_set(struct metric_cell *cell, uint64_t n)
 }
 void metric_observe_us(struct metric_histogram *histogram, uint64_t us);
 
-/* What a series says, over all shards. */
+/* The value of a series, summed over all shards. */
 struct metric_reading {
     struct slice labels;
-    uint64_t value;                   /* of a histogram: how many it has seen */
-    uint64_t buckets[METRIC_BUCKETS]; /* each by itself; 0 of what is no histogram */
+    uint64_t value;                   /* of a histogram: the number of observations */
+    uint64_t buckets[METRIC_BUCKETS]; /* not cumulative; 0 unless a histogram */
     uint64_t sum_us;                  /* of a histogram */
 };
 /* Each series of a family, in the order in which they were made; any thread. `see` is
@@ -87,9 +87,9 @@ void metrics_each(struct metrics *metrics, const char *name,
 /* Sums shards and writes the text; any thread. */
 void metrics_render(struct metrics *metrics, struct buffer *out);
 
-/* The value of a label as metric_label was given it, appended. False: there is none. */
+/* Appends the unescaped value of a label. False: there is no such label. */
 bool metric_label_read(struct slice labels, struct slice key, struct buffer *out);
-/* The upper bound of a histogram's bucket; UINT64_MAX: it has none. */
+/* The upper bound of a histogram bucket; UINT64_MAX for +Inf. */
 uint64_t metric_bound_us(unsigned bucket);
 
 #endif

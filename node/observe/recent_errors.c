@@ -1,6 +1,6 @@
-/* Records stand one after another in a ring of bytes, none of them over its end. A place is
- * counted from the start of all writing, so whether a record is still there is one
- * comparison. */
+/* Records are stored consecutively in a ring of bytes, and none wraps around its end.
+ * Offsets count all bytes ever written, so one comparison shows whether a record has been
+ * overwritten. */
 #include "node/observe/recent_errors.h"
 
 #include "base/hash.h"
@@ -16,8 +16,8 @@ struct answer {
 
 struct recent_errors {
     pthread_mutex_t lock;
-    uint64_t written; /* bytes, those that were left out at the end among them */
-    uint64_t count;   /* answers, ever */
+    uint64_t written; /* bytes, including those skipped at the ring's end */
+    uint64_t count;   /* responses ever recorded */
     struct answer answers[RECENT_ERRORS_ANSWERS];
     char bytes[RECENT_ERRORS_BYTES];
 };

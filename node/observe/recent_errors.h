@@ -1,9 +1,9 @@
-/* What this node answered of late with 4xx or 5xx, so that a user's request id is enough to
- * ask why.
+/* The node's recent 4xx and 5xx responses, so that a request ID is enough to find the cause
+ * of an error.
  *
- * The newest RECENT_ERRORS_ANSWERS, or as many of them as fit into RECENT_ERRORS_BYTES; the
- * oldest go first. Only pages that were written to cost memory. Any thread: the lock is
- * held for a copy, and only by calls that failed. */
+ * It keeps the newest RECENT_ERRORS_ANSWERS records, or as many as fit in
+ * RECENT_ERRORS_BYTES. Only pages that were written to use memory. Any thread. The lock is
+ * held for one copy, and only failed requests take it. */
 #ifndef GW_NODE_OBSERVE_RECENT_ERRORS_H
 #define GW_NODE_OBSERVE_RECENT_ERRORS_H
 
@@ -16,12 +16,12 @@ struct recent_errors;
 
 /* NULL: out of memory. */
 struct recent_errors *recent_errors_new(void);
-/* NULL is fine. */
+/* Accepts NULL. */
 void recent_errors_free(struct recent_errors *recall);
 /* `about` is a JSON object; copied. */
 void recent_errors_put(struct recent_errors *recall, struct slice request_id,
                        struct slice about);
-/* The newest with this id, appended to `out`. False: it knows none. */
+/* Appends the newest record with this ID to `out`. False: there is none. */
 bool recent_errors_find(struct recent_errors *recall, struct slice request_id,
                         struct buffer *out);
 

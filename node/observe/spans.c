@@ -1,4 +1,4 @@
-/* The reader comes five times a second: a ring holds some thousand spans until then. */
+/* The reader runs five times a second. A ring holds a few thousand spans in between. */
 #include "node/observe/spans.h"
 
 #include "node/observe/byte_ring.h"
@@ -9,7 +9,7 @@
 
 struct spans {
     unsigned writers;
-    unsigned next; /* whose turn it is: none fares better than others */
+    unsigned next; /* the ring to read next, round robin */
     struct byte_ring spools[];
 };
 

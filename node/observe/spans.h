@@ -1,8 +1,7 @@
-/* Spans of traces on their way from the workers to who exports them
- * (node/control/inspect/traces.c).
+/* Passes trace spans from the workers to the exporter (node/control/inspect/traces.c).
  *
- * Each worker has a ring that only it fills; one that is full takes no more, and the worker
- * waits for nobody. Without traces there are no rings. */
+ * Each worker has a ring that only it fills. A full ring drops spans, so a worker never
+ * waits. No rings are allocated while tracing is off. */
 #ifndef GW_NODE_OBSERVE_SPANS_H
 #define GW_NODE_OBSERVE_SPANS_H
 
@@ -10,17 +9,18 @@
 
 struct spans;
 
-/* `writers`: how many there may be. NULL: out of memory. */
+/* `writers`: the maximum number of writers. NULL: out of memory. */
 struct spans *spans_new(unsigned writers);
-/* Once no writer is left. NULL is fine. */
+/* Call once all writers have stopped. Accepts NULL. */
 void spans_free(struct spans *spans);
-/* The reader's thread, before a writer's first span; again is fine. False: no memory. */
+/* The reader's thread, before a writer's first span. May be repeated. False: out of
+ * memory. */
 bool spans_add(struct spans *spans, unsigned writer);
 
-/* The thread of that writer. `span`: a JSON object, a comma and LF. False: no room. */
+/* The writer's thread. `span` is a JSON object, a comma and LF. False: the ring is full. */
 bool spans_put(struct spans *spans, unsigned writer, struct slice span);
-/* The reader. Appends what stands together of a ring, the next one's each time; returns how
- * many spans, 0: there are none. */
+/* The reader's thread. Appends a contiguous run of spans from one ring, taking the rings in
+ * turn. Returns the number of spans; 0: there are none. */
 size_t spans_take(struct spans *spans, struct buffer *out);
 
 #endif

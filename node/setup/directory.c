@@ -1,5 +1,5 @@
-/* Small files, each written whole or not at all (pki/keyfile.h). gwd.yaml is
- * written by hand rather than through the schema: it is a person's from then on. */
+/* Each file is written atomically (pki/keyfile.h). gwd.yaml is formatted here rather than
+ * through the schema, because an operator edits it afterwards. */
 #include "node/setup/directory.h"
 
 #include "model/formats/units.h"

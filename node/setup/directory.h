@@ -1,4 +1,5 @@
-/* The files of a data directory that init and join write alike. */
+/* Writes the files of a data directory that init and join have in common. Blocking; one
+ * thread. */
 #ifndef GW_NODE_SETUP_DIRECTORY_H
 #define GW_NODE_SETUP_DIRECTORY_H
 
@@ -8,12 +9,12 @@
 #define DIRECTORY_PATH    4200
 #define DIRECTORY_ADDRESS 300
 
-/* Checks options, makes the directory (0700). *ret_was_there: it is this node already and
- * that is fine; then `ret_made` is filled. */
+/* Validates the options and creates the directory (0700). *ret_was_there: it already holds
+ * this node and `if_needed` is set; `ret_made` is then filled. */
 enum result directory_open(const struct offline_options *options,
                            struct offline_made *ret_made, bool *ret_was_there,
                            struct error *err);
-/* "DIR/NAME" into `out` of DIRECTORY_PATH. */
+/* Writes "DIR/NAME" to `out`, which holds DIRECTORY_PATH bytes. */
 const char *directory_path(const struct offline_options *options, const char *name,
                            char *out);
 enum result directory_write(const struct offline_options *options, const char *name,
@@ -25,7 +26,7 @@ enum result directory_write_ca(const struct offline_options *options, struct sli
                                struct error *err);
 enum result directory_write_settings(const struct offline_options *options,
                                      struct error *err);
-/* The last one: from now on it is a node's. */
+/* Call it last: the identity file marks the directory as complete. */
 enum result directory_write_identity(const struct offline_options *options,
                                      const struct offline_made *made, struct error *err);
 const char *directory_peer(const struct offline_options *options);
@@ -39,7 +40,7 @@ const char *directory_peer_listen(const struct offline_options *options,
 const char *directory_default_listen(struct slice peer, char out[DIRECTORY_ADDRESS]);
 /* Whether the host of "HOST:PORT" is a loopback address or localhost. */
 bool directory_is_loopback(struct slice address);
-/* What the node's certificate bears beside its identity; `out` holds 8. */
+/* The names for the node's certificate besides its identity. `out` holds 8. */
 size_t directory_names(const struct offline_options *options, struct slice *out);
 
 #endif

@@ -1,5 +1,5 @@
-/* The founder: cluster key, CA, its own and an admin's certificate, the first
- * entries of the log. */
+/* Creates the first node of a cluster: the cluster key, the CA, the node and admin
+ * certificates, and the first log entries. */
 #include "base/time.h"
 #include "node/setup/new_cluster.h"
 #include "raft/fsm/command.h"
@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* The cluster's first words: its creation, as one command. */
+/* Encodes the cluster's creation as one command. */
 static enum result encode_creation(struct new_cluster *new_cluster, struct buffer *command,
                                    struct error *err)
 {
@@ -29,7 +29,7 @@ static enum result encode_creation(struct new_cluster *new_cluster, struct buffe
     return GW_OK;
 }
 
-/* A new cluster begins with all this program can write. */
+/* A new cluster starts at the newest stored format that this program can write. */
 static enum result encode_format(const struct new_cluster *new_cluster,
                                  struct buffer *command, struct error *err)
 {

@@ -1,6 +1,6 @@
-/* The joiner: asks each peer of the token in turn until one answers for good.
- * The same request is repeated, so a lost answer costs nothing: the cluster
- * gives the same id again. */
+/* Joins a cluster: tries each peer of the token in turn until one gives a final response.
+ * Every attempt repeats the same join request, so a lost response is harmless: the cluster
+ * returns the same node ID again. */
 #include "base/time.h"
 #include "model/formats/msgpack_read.h"
 #include "net/stream/blocking.h"
@@ -109,7 +109,7 @@ static bool decode_answer(struct slice body, struct answer *answer)
     return true;
 }
 
-/* One frame there and one back. */
+/* Sends one frame and reads one. */
 static enum result exchange(struct slice peer, struct tls_context *tls,
                             struct slice request, struct buffer *reply, bool *was_sent,
                             struct error *err)
@@ -121,7 +121,7 @@ static enum result exchange(struct slice peer, struct tls_context *tls,
 
     if (blocking_connect(peer, tls, NULL, TRY_MS, &connection, err) != GW_OK)
         return err->code;
-    *err = ERROR_NONE; /* tries before the one that worked may have left a sentence */
+    *err = ERROR_NONE; /* an earlier attempt may have left an error */
     *was_sent = true;
     frame_head(head, PEER_JOIN, (uint32_t)request.size);
     if (blocking_write(connection, slice_of(head, sizeof head), deadline_ms, err) !=
@@ -159,7 +159,7 @@ out:
     return err->code;
 }
 
-/* Whether another try may go better. */
+/* Whether the error is transient. */
 static bool is_passing(enum result result)
 {
     return result == GW_UNREACHABLE || result == GW_TIMEOUT || result == GW_NO_QUORUM ||
@@ -231,7 +231,7 @@ static enum result make_store(const struct offline_options *options,
     return err->code;
 }
 
-/* gwd.yaml is a person's: one that is there stays when a node is replaced. */
+/* gwd.yaml belongs to the operator, so an existing one is kept when a node is replaced. */
 static bool has_settings(const struct offline_options *options)
 {
     char path[DIRECTORY_PATH];

@@ -1,5 +1,5 @@
-/* Every secret but the founder's own key is sealed before it is written into the
- * store; keys are files of their owner alone. */
+/* Every secret except the first node's own key is sealed before it is written to the store.
+ * Key files are readable only by their owner. */
 #include "node/setup/new_cluster.h"
 
 #include "model/formats/units.h"
@@ -168,7 +168,7 @@ enum result new_cluster_records(struct new_cluster *new_cluster,
     return GW_OK;
 }
 
-/* A PEM as a YAML block under its key. */
+/* Appends PEM text as a YAML block scalar under `key`. */
 static void append_block(struct buffer *out, const char *key, struct slice pem)
 {
     struct slice line;

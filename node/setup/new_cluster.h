@@ -1,6 +1,5 @@
-/* A new cluster's own things: its key, its authority, the first node's and the first
- * admin's certificate, and the files that hold them. What init and restore have in
- * common. Blocking; one thread. */
+/* Creates a new cluster's key, its CA, the certificates of the first node and the first
+ * admin, and the files that hold them. Shared by init and restore. Blocking; one thread. */
 #ifndef GW_NODE_SETUP_NEW_CLUSTER_H
 #define GW_NODE_SETUP_NEW_CLUSTER_H
 
@@ -11,13 +10,13 @@
 
 #define FOUNDER_ID 1
 
-/* What the steps share; all owned. */
+/* The state that the steps share. Fields are owned unless marked. */
 struct new_cluster {
     const struct offline_options *options; /* borrowed */
     struct offline_made *made;             /* borrowed */
     uint64_t now_ms;
     struct seal_key key;
-    bool has_key; /* given, not drawn */
+    bool has_key; /* supplied rather than generated */
     EVP_PKEY *ca_key, *node_key, *admin_key;
     X509 *ca, *node, *admin;
     struct buffer ca_pem, node_pem, admin_pem, sealed_key;
@@ -26,7 +25,7 @@ struct new_cluster {
     bool has_token;
 };
 
-/* The first records of the cluster; slices borrow from the founding. */
+/* The cluster's first records. Slices borrow from struct new_cluster. */
 struct new_cluster_records {
     struct cluster_record cluster;
     struct ca_record ca;
@@ -34,18 +33,18 @@ struct new_cluster_records {
     struct token_record token; /* if has_token */
 };
 
-/* `made` gets the name and the id at once. */
+/* Sets the node's name and ID in `made` immediately. */
 void new_cluster_init(struct new_cluster *new_cluster,
                       const struct offline_options *options, struct offline_made *made,
                       uint64_t now_ms);
 void new_cluster_deinit(struct new_cluster *new_cluster);
-/* Draws the cluster's id and keys and signs the certificates. */
+/* Generates the cluster's ID and keys, and signs the certificates. */
 enum result new_cluster_make(struct new_cluster *new_cluster, struct error *err);
 enum result new_cluster_records(struct new_cluster *new_cluster,
                                 struct new_cluster_records *ret_records, struct error *err);
-/* Writes all files, the identity last: then the directory is a node's. */
+/* Writes all files. The identity comes last and marks the directory as complete. */
 enum result new_cluster_write(struct new_cluster *new_cluster, struct error *err);
-/* A store left by a run that broke off before the identity was written. */
+/* Removes a store left by a run that was interrupted before it wrote the identity. */
 void new_cluster_remove_half(const struct offline_options *options);
 
 #endif

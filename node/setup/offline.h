@@ -1,8 +1,8 @@
 /* Creates a node's data directory, by founding a new cluster or by joining one. Used by gwd
  * and gwctl. Blocking; one thread.
  *
- * Both write `identity` last, so a directory that has one is whole; what a broken
- * run left behind is written over by the next. */
+ * Both write `identity` last, so a directory that has that file is complete. The next run
+ * overwrites whatever an interrupted run left behind. */
 #ifndef GW_NODE_SETUP_OFFLINE_H
 #define GW_NODE_SETUP_OFFLINE_H
 
@@ -22,7 +22,7 @@ struct offline_listener {
 
 /* Strings may be NULL: the default, or not given. */
 struct offline_options {
-    const char *data_dir, *name, *region; /* needed */
+    const char *data_dir, *name, *region; /* required */
     const char *zone;
     const char *cluster;     /* init; default "quorumgate" */
     const char *peer;        /* advertised; default 127.0.0.1:7000 */
@@ -39,7 +39,7 @@ struct offline_options {
     const char *role;      /* join: NULL: the token's */
     uint64_t wait_ms;      /* join: how long to try; 0: 10 s */
     const char *request_file; /* join: makes it resumable, see join_request.h */
-    bool if_needed;           /* a directory that already is this node is fine */
+    bool if_needed;           /* accept a directory that already holds this node */
     bool replace;             /* join: takes the place of the node of this name */
 };
 
@@ -50,11 +50,12 @@ struct offline_made {
     bool was_there; /* nothing was done: if_needed */
 };
 
-/* GW_CONFLICT: the directory is a node already; GW_INVALID: an option; GW_IO. */
+/* GW_CONFLICT: the directory already holds a node. GW_INVALID: an option is invalid. May
+ * also return GW_IO. */
 enum result offline_init(const struct offline_options *options,
                          struct offline_made *ret_made, struct error *err);
-/* Also: GW_MALFORMED token, GW_UNREACHABLE, GW_UNAUTHORISED by the cluster, GW_NO_QUORUM,
- * GW_TIMEOUT. */
+/* Also returns GW_MALFORMED for a bad token, GW_UNAUTHORISED if the cluster rejects the
+ * join, GW_UNREACHABLE, GW_NO_QUORUM and GW_TIMEOUT. */
 enum result offline_join(const struct offline_options *options,
                          struct offline_made *ret_made, struct error *err);
 

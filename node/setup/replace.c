@@ -1,5 +1,5 @@
-/* Nothing is deleted: what the cluster lost by going on without this node may be in
- * here, and only here. */
+/* Nothing is deleted: this directory may hold the only copy of data that the cluster lost
+ * when it continued without the node. */
 #include "node/setup/replace.h"
 
 #include "pki/identity.h"

@@ -1,4 +1,4 @@
-/* Copies what it needs, so that the catalog may go. */
+/* Copies what it needs, so that the catalog may be freed. */
 #include "node/steer/config.h"
 
 #include "model/catalog/catalog.h"

@@ -1,7 +1,7 @@
-/* Reads header, question, and the records behind it, of which only OPT matters. */
+/* Parses the header, the question and the records after it, of which only OPT is used. */
 #include "node/steer/dns_query.h"
 
-#define RECORDS_MAX   8 /* OPT, a signature, what a transfer says of itself */
+#define RECORDS_MAX   8 /* enough for OPT, a signature and a zone transfer's SOA */
 #define POINTER       0xc0
 #define OPTION_SUBNET 8
 #define FLAG_ANSWER   0x80
@@ -12,7 +12,7 @@ static uint16_t u16(const char *bytes)
     return (uint16_t)((uint8_t)bytes[0] << 8 | (uint8_t)bytes[1]);
 }
 
-/* The question's name: nothing stands before it that it could point to. */
+/* The question's name cannot be compressed, because no name precedes it. */
 static bool read_name(struct slice message, size_t *at, struct domain *name)
 {
     name->size = 0;
@@ -34,7 +34,7 @@ static bool read_name(struct slice message, size_t *at, struct domain *name)
     }
 }
 
-/* A record's owner: whatever it points to is of no interest. */
+/* Skips a record's owner name without following pointers. */
 static bool skip_name(struct slice message, size_t *at)
 {
     for (;;) {
@@ -53,7 +53,7 @@ static bool skip_name(struct slice message, size_t *at)
     }
 }
 
-/* RFC 7871 §6: as many bytes as the prefix needs, no bit behind it, no scope yet. */
+/* RFC 7871 §6: only the bytes that the prefix needs, no bits set after it, and scope 0. */
 static bool read_subnet(struct slice data, struct subnet *subnet)
 {
     if (data.size < 4 || data.data[3] != 0)
@@ -86,7 +86,7 @@ static bool read_options(struct slice data, struct dns_query *dns_query)
     return true;
 }
 
-/* RFC 6891 §6.1: one, of the root. */
+/* RFC 6891 §6.1: at most one OPT record, owned by the root. */
 static bool read_record(struct slice message, size_t *at, struct dns_query *dns_query)
 {
     bool is_root = *at < message.size && message.data[*at] == 0;

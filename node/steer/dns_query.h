@@ -1,16 +1,14 @@
-/* What a resolver asks: a message of DNS read (RFC 1035 §4), with EDNS (RFC 6891) and
- * the client's subnet (RFC 7871).
+/* DNS query parser (RFC 1035 §4), with EDNS (RFC 6891) and EDNS Client Subnet (RFC 7871).
  *
- * Pure, and sure of nothing: anybody may send anything. A question's name is read without
- * following pointers and every record is passed over once, so the work is bounded by the
- * message's size. Any thread. */
+ * The input is untrusted. The question's name is read without following pointers, and each
+ * record is visited once, so the work is bounded by the message size. Pure; any thread. */
 #ifndef GW_NODE_STEER_DNS_QUERY_H
 #define GW_NODE_STEER_DNS_QUERY_H
 
 #include "node/steer/domain.h"
 
 #define DNS_QUERY_HEADER_BYTES 12
-/* Longer ones hold nothing that we would read. */
+/* Longer messages hold nothing that the server would use. */
 #define DNS_QUERY_BYTES_MAX 4096
 
 enum dns_query_type {
@@ -28,8 +26,8 @@ enum dns_query_type {
 #define CLASS_INTERNET 1
 
 struct subnet {
-    uint16_t family; /* 1: IPv4, 2: IPv6, 0: it wants nothing told of it */
-    uint8_t bits;    /* that are known of the client's address */
+    uint16_t family; /* 1: IPv4, 2: IPv6, 0: the client opted out */
+    uint8_t bits;    /* the source prefix length */
     uint8_t address[16];
 };
 
@@ -38,23 +36,23 @@ struct dns_query {
     uint8_t opcode;
     bool wants_recursion;
     struct domain name;
-    size_t end; /* of the question in its message; 0: it has none that could be read */
+    size_t end; /* offset of the question's end; 0: no valid question */
     bool has_edns, is_dnssec_ok;
     uint8_t version;     /* of EDNS */
-    uint16_t room_bytes; /* for the answer to a datagram: 512 at least */
+    uint16_t room_bytes; /* the UDP response size limit; at least 512 */
     bool has_subnet;
     struct subnet subnet;
 };
 
 enum dns_query_state {
     DNS_QUERY_FINE,
-    DNS_QUERY_IGNORED,     /* no question at all: answering could go on for ever */
+    DNS_QUERY_IGNORED,     /* not a query: responding could cause a loop */
     DNS_QUERY_MALFORMED,   /* FORMERR */
-    DNS_QUERY_UNSUPPORTED, /* NOTIMP: another kind of message */
-    DNS_QUERY_NEWER        /* BADVERS: of an EDNS to come */
+    DNS_QUERY_UNSUPPORTED, /* NOTIMP: another opcode */
+    DNS_QUERY_NEWER        /* BADVERS: a newer EDNS version */
 };
 
-/* Fills what it could read, whatever it returns but DNS_QUERY_IGNORED. */
+/* Fills in the fields that it could parse, unless it returns DNS_QUERY_IGNORED. */
 enum dns_query_state dns_query_read(struct slice message, struct dns_query *ret_question);
 
 #endif

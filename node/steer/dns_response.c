@@ -1,4 +1,4 @@
-/* A record is written in place and taken back where it does not fit. */
+/* A record is written in place, and removed again if it does not fit. */
 #include "node/steer/dns_response.h"
 
 #include <assert.h>
@@ -31,7 +31,7 @@ static void put_u32(struct dns_response *reply, uint32_t value)
     put_u16(reply, value & 0xffff);
 }
 
-/* As many labels as it takes until the question's name goes on alike. */
+/* Writes labels until the rest is a suffix of the question's name, then a pointer to it. */
 static void put_name(struct dns_response *reply, const struct domain *name)
 {
     const struct domain *asked = &reply->dns_query->name;
@@ -55,7 +55,7 @@ static void put_name(struct dns_response *reply, const struct domain *name)
 
 /* ---- records ---- */
 
-/* Returns where the size of its data stands. */
+/* Returns the offset of the record's RDLENGTH. */
 static size_t begin_record(struct dns_response *reply, const struct domain *owner,
                            unsigned type, uint32_t ttl_s)
 {
@@ -134,7 +134,8 @@ bool dns_response_authority(struct dns_response *reply, enum dns_response_sectio
 bool dns_response_not_all(struct dns_response *reply, const struct domain *owner,
                           uint32_t ttl_s)
 {
-    static const char hardware[] = "\x07RFC8482"; /* and no system: the NUL is its size */
+    static const char hardware[] =
+        "\x07RFC8482"; /* the NUL is the length of the empty OS field */
     size_t before = reply->size;
     size_t at = begin_record(reply, owner, TYPE_HINFO, ttl_s);
 
@@ -169,7 +170,7 @@ static size_t write_opt(const struct dns_query *dns_query, enum dns_response_cod
     out[3] = DNS_RESPONSE_DATAGRAM_MAX >> 8;
     out[4] = DNS_RESPONSE_DATAGRAM_MAX & 0xff;
     out[5] = (uint8_t)(code >> 4);
-    out[7] = dns_query->is_dnssec_ok ? 0x80 : 0; /* RFC 3225 §3: as it came */
+    out[7] = dns_query->is_dnssec_ok ? 0x80 : 0; /* RFC 3225 §3: copied */
     if (!with_subnet)
         return size;
     const uint8_t head[8] = {0,

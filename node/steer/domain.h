@@ -1,6 +1,6 @@
-/* Names of DNS as they go over the wire (RFC 1035 §3.1): labels behind their sizes, the
- * root's last. Always in lower case, so that they are equal where their bytes are.
- * Plain values; any thread. */
+/* DNS names in wire format (RFC 1035 §3.1): length-prefixed labels, ending with the root.
+ * They are always in lower case, so they can be compared bytewise. Plain values; any
+ * thread. */
 #ifndef GW_NODE_STEER_DOMAIN_H
 #define GW_NODE_STEER_DOMAIN_H
 
@@ -14,15 +14,16 @@ struct domain {
     uint8_t bytes[DOMAIN_BYTES];
 };
 
-/* "gw.example.com", also with a dot at its end. False: no name, or too long. */
+/* Parses a name such as "gw.example.com", with an optional final dot. False: it is invalid
+ * or too long. */
 bool domain_parse(struct slice text, struct domain *ret_domain);
-/* `label` before it. False: too long; the domain is then as it was. */
+/* Prepends `label`. False: the result would be too long, and the domain is unchanged. */
 bool domain_prepend(struct domain *domain, struct slice label);
 bool domain_equal(const struct domain *a, const struct domain *b);
-/* Where `suffix` begins within the domain, at a label: 0 where they are equal; SIZE_MAX:
- * the domain is not below it. */
+/* The offset of the label at which `suffix` begins; 0: they are equal; SIZE_MAX: the domain
+ * is not under `suffix`. */
 size_t domain_find(const struct domain *domain, const struct domain *suffix);
-/* The first label, and the domain behind it. False for the root. */
+/* Splits off the first label. Returns false for the root. */
 bool domain_split(const struct domain *domain, struct slice *ret_label,
                   struct domain *ret_rest);
 

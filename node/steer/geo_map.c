@@ -1,5 +1,5 @@
-/* Prefixes are nested or apart, never across each other. So of those that begin at or
- * before an address the last one holds it, or what holds that one does, or nobody. */
+/* Prefixes are nested or disjoint. So the match for an address is the last prefix that
+ * begins at or before it, or one of that prefix's ancestors, or none. */
 #include "node/steer/geo_map.h"
 
 #include <stdlib.h>
@@ -75,15 +75,15 @@ uint32_t geo_map_find(const struct geo_map *nearest, const uint8_t *address, boo
     unsigned scope = 0;
 
     memcpy(key, address, is_v6 ? 16 : 4);
-    while (low < high) { /* the first that begins behind it */
+    while (low < high) { /* the first that begins after it */
         uint32_t middle = low + (high - low) / 2;
         if (memcmp(prefixes[middle].low, key, 16) <= 0)
             low = middle + 1;
         else
             high = middle;
     }
-    /* A neighbour that does not hold the address has another answer: the scope ends
-     * before it. */
+    /* A neighbouring prefix that does not contain the address gives another result, so the
+     * scope must exclude it. */
     if (low < nearest->counts[is_v6])
         scope = common(prefixes[low].low, key) + 1;
     uint32_t at = low > 0 ? low - 1 : UINT32_MAX;

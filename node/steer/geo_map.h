@@ -1,8 +1,7 @@
-/* Which region's `clients` an address belongs to: the longest prefix wins.
+/* Maps a client address to a region, by longest prefix match on the regions' `clients`.
  *
- * Compiled once, then only read, by any thread. Lives in the arena it was built in. A
- * lookup is a binary search and a walk up the prefixes that hold the one found, at most
- * one for each bit of an address. */
+ * It is built once in an arena; any thread may then read it. A lookup is a binary search
+ * and a walk up the enclosing prefixes, at most one for each address bit. */
 #ifndef GW_NODE_STEER_GEO_MAP_H
 #define GW_NODE_STEER_GEO_MAP_H
 
@@ -17,7 +16,7 @@ struct geo_map_item {
 struct geo_map_prefix {
     uint8_t low[16];
     uint32_t region;
-    uint32_t parent; /* the next longer one that holds it; UINT32_MAX: none */
+    uint32_t parent; /* the nearest enclosing prefix; UINT32_MAX: none */
     uint8_t bits;
 };
 
@@ -26,14 +25,14 @@ struct geo_map {
     uint32_t counts[2];
 };
 
-/* Of equal prefixes the first item counts. Sorts `items`. False: out of memory. */
+/* Among equal prefixes the first item wins. Sorts `items`. False: out of memory. */
 bool geo_map_build(struct arena *arena, struct geo_map_item *items, size_t count,
                    struct geo_map *ret_nearest);
 
 #define GEO_MAP_NONE UINT32_MAX
-/* The region, or GEO_MAP_NONE. Of `address` only the first `bits` are known, the others 0.
- * *ret_scope: everybody who shares so many bits with it gets the same answer; more than
- * `bits` where the answer is but the best for what is known. */
+/* Returns the region, or GEO_MAP_NONE. Only the first `bits` of `address` are known; the
+ * rest must be 0. All addresses that share the first *ret_scope bits get the same result.
+ * It exceeds `bits` if more bits could change the result. */
 uint32_t geo_map_find(const struct geo_map *nearest, const uint8_t *address, bool is_v6,
                       unsigned bits, uint8_t *ret_scope);
 

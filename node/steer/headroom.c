@@ -1,9 +1,9 @@
-/* Each part is a line between two points; in flight it is a proportion with a dead band,
- * without which nodes would pass load to and fro for ever. */
+/* Each component is a linear ramp between two points. The in-flight component is a ratio
+ * with a dead band, without which load would oscillate between nodes. */
 #include "node/steer/headroom.h"
 
 #define SMOOTHED_MS 5000.0
-/* A few requests more than the others have mean nothing. */
+/* A few more requests than the other nodes have are not significant. */
 #define IN_FLIGHT_FEW  16.0
 #define IN_FLIGHT_MORE 1.5
 
@@ -19,7 +19,7 @@ void headroom_take(struct headroom *headroom, const struct headroom_sample *samp
         return;
     }
     double part = (double)passed_ms / (SMOOTHED_MS + (double)passed_ms);
-    /* Workers that went away take their counts with them. */
+    /* The total drops when a worker is removed. */
     double begun = sample->requests > headroom->requests
                        ? (double)(sample->requests - headroom->requests)
                        : 0;

@@ -1,5 +1,5 @@
-/* Two steps: the regions in their order, then the nodes of each. With 32 nodes at most,
- * sorting by repeated choice is cheap enough for every question. */
+/* Orders the regions first, then the nodes of each. With at most 32 nodes, a selection sort
+ * is cheap enough for every query. */
 #include "node/steer/pick.h"
 
 enum standing { STANDING_POOR, STANDING_LAST, STANDING_GOOD };
@@ -8,7 +8,7 @@ enum standing { STANDING_POOR, STANDING_LAST, STANDING_GOOD };
 
 struct place { /* a region with candidates */
     struct slice name;
-    uint32_t region; /* in the atlas, or GEO_MAP_NONE */
+    uint32_t region; /* in the steering config, or GEO_MAP_NONE */
     uint32_t weight, rank;
     uint64_t total, best; /* of its candidates' weights */
     bool is_done;         /* or takes no part */
@@ -24,7 +24,7 @@ struct field_of_choice {
     struct place places[CHART_NODES];
     struct candidate items[CHART_NODES];
     unsigned place_count, count;
-    unsigned regions; /* places that take part */
+    unsigned regions; /* regions that take part */
 };
 
 const struct chart_port *chart_port(const struct chart_node *node, struct slice listener)
@@ -80,8 +80,9 @@ static unsigned place_of(struct field_of_choice *field,
     return i;
 }
 
-/* Those of the best standing there is, whatever the family of their addresses: who has
- * IPv6 only on a broken node is better off without. `rng` NULL: all regions take part. */
+/* Collects the nodes of the best available health class, whatever their address family. If
+ * only a broken node has IPv6, a client is better off with no IPv6 address. A NULL `rng`
+ * makes all regions take part. */
 static void gather(struct field_of_choice *field, const struct steer_config *steer_config,
                    const struct chart *chart, uint32_t home, enum pick_for what,
                    struct slice listener, struct rng *rng)
@@ -123,7 +124,7 @@ static void gather(struct field_of_choice *field, const struct steer_config *ste
     }
 }
 
-/* Of the regions left the nearest, drawn by weight where several are as near. */
+/* The nearest remaining region. Ties are broken by a weighted draw. */
 static struct place *next_place(struct field_of_choice *field, struct rng *rng)
 {
     uint64_t total = 0;
@@ -188,8 +189,8 @@ static struct pick pick_of(const struct place *place, const struct candidate *it
         .node = item->node, .priority = priority, .weight = (uint16_t)(weight + 1)};
 }
 
-/* Places that are left go to more addresses of the same nodes, one each in turn. Addresses
- * of a node stay together, and which comes first is drawn. */
+/* Fills the remaining answers with more addresses of the same nodes, round robin. A node's
+ * addresses stay together, starting at a random one. */
 static size_t spread(const struct chart *chart, enum pick_for what, unsigned answers,
                      struct rng *rng, struct pick *picks, size_t count)
 {
@@ -254,7 +255,7 @@ size_t pick_nodes(const struct steer_config *steer_config, const struct chart *c
             }
         }
     }
-    /* A client shall have another address to try, if it is a busy one. */
+    /* Give the client a second address to try, even if that node is busy. */
     if (count == 1 && answers > 1 && spare != NULL)
         ret_picks[count++] = pick_of(&field.places[spare->place], spare, spare_priority);
     return what == PICK_PORT ? count : spread(chart, what, answers, rng, ret_picks, count);

@@ -1,4 +1,4 @@
-/* The thread's life and its mail. */
+/* The responder thread's lifecycle and mailbox. */
 #include "node/steer/responder_internal.h"
 
 #include "base/log.h"
@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #define TICK_MS 500
-/* Beside a busy worker it gets a fifth of a core, which is ten thousands of answers a
- * second. */
+/* Next to a busy worker it gets a fifth of a core, enough for tens of thousands of
+ * responses a second. */
 #define NICENESS 6
 
 struct letter_in {
@@ -80,11 +80,12 @@ static void run(void *argument)
     sigemptyset(&pipe);
     sigaddset(&pipe, SIGPIPE);
     pthread_sigmask(SIG_BLOCK, &pipe, NULL);
-    setpriority(PRIO_PROCESS, 0, NICENESS); /* on Linux that is this thread */
+    setpriority(PRIO_PROCESS, 0,
+                NICENESS); /* on Linux this affects only the calling thread */
     uv_run(&responder->loop, UV_RUN_DEFAULT);
 }
 
-/* ---- the beginning and the end ---- */
+/* ---- start and stop ---- */
 
 static bool is_given(const char *listen)
 {
@@ -186,7 +187,7 @@ void responder_close(struct responder *responder)
     if (responder == NULL)
         return;
     struct letter_in *letter = calloc(1, sizeof *letter);
-    while (letter == NULL) { /* it must end before its memory goes */
+    while (letter == NULL) { /* it must stop before its memory is freed */
         usleep(1000);
         letter = calloc(1, sizeof *letter);
     }

@@ -1,9 +1,9 @@
-/* The thread that answers: questions of DNS by UDP and TCP, and load balancers that ask how
- * much this node is fit for (HAProxy's agent-check).
+/* The responder thread: serves DNS over UDP and TCP, and reports this node's weight to load
+ * balancers (HAProxy's agent-check).
  *
- * Nobody waits for it: what it answers from comes as mail, and it goes on with the last it
- * got. A flood of questions costs the workers little, as the thread stands back behind
- * them; what it cannot read in time the kernel drops. */
+ * No thread waits for it. Its data arrives through a mailbox, and it keeps using the last
+ * that it received. A flood of queries costs the workers little, because the thread has a
+ * lower priority. The kernel drops what it cannot read in time. */
 #ifndef GW_NODE_STEER_RESPONDER_H
 #define GW_NODE_STEER_RESPONDER_H
 
@@ -14,13 +14,13 @@
 
 #define RESPONDER_LINE 80
 
-/* Written by its thread, read by anybody. */
+/* Written by the responder thread; any thread may read them. */
 struct responder_counts {
     _Atomic uint64_t answers[2][ZONE_RESULTS]; /* by UDP, by TCP */
-    _Atomic uint64_t limited;                  /* questions left without an answer */
-    _Atomic uint64_t shortened;                /* sent to TCP instead */
-    _Atomic uint64_t unsent;                   /* the socket had no room */
-    _Atomic uint64_t connections, evicted;     /* evicted: for newer ones */
+    _Atomic uint64_t limited;                  /* queries dropped by the rate limit */
+    _Atomic uint64_t shortened;                /* truncated, to force a retry over TCP */
+    _Atomic uint64_t unsent;                   /* the socket buffer was full */
+    _Atomic uint64_t connections, evicted;     /* evicted: closed to admit newer ones */
     _Atomic uint64_t agent_checks;
 };
 
@@ -34,23 +34,23 @@ struct responder_options {
     enum result (*open_socket)(void *owner, enum responder_socket socket, int *ret_fd,
                                struct error *err);
     void *owner;
-    /* For the first answers; each may be NULL. The atlas is taken, also on failure. */
+    /* The initial data; each may be NULL. Takes `steer_config`, also on failure. */
     struct steer_config *steer_config;
     const struct chart *chart;
     const char *line;
 };
 
-/* Opens the sockets and starts the thread. Until it has an atlas and a chart it tells
- * resolvers to ask another server. */
+/* Opens the sockets and starts the thread. Until it has a configuration and a chart, it
+ * responds with SERVFAIL, so that resolvers try another server. */
 enum result responder_open(const struct responder_options *options,
                            struct responder **ret_responder, struct error *err);
-/* Closes them and ends the thread. NULL is fine. */
+/* Closes the sockets and stops the thread. Accepts NULL. */
 void responder_close(struct responder *responder);
 
-/* Any thread. Takes the atlas, also on failure: false, out of memory. */
+/* Any thread. Takes `steer_config`, also on failure. False: out of memory. */
 bool responder_set_steer_config(struct responder *responder,
                                 struct steer_config *steer_config);
-/* Any thread. Both are copied; `line` is what agent-check answers, without its end. */
+/* Any thread. Copies both. `line` is the agent-check response, without its newline. */
 bool responder_set_chart(struct responder *responder, const struct chart *chart,
                          const char *line);
 const struct responder_counts *responder_counts(const struct responder *responder);

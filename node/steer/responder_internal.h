@@ -1,5 +1,5 @@
-/* What the rooms of the responder share. Its thread only, but for the mailbox and the
- * counts. */
+/* The state that the responder's modules share. Only its thread accesses it, except for the
+ * mailbox and the counters. */
 #ifndef GW_NODE_STEER_RESPONDER_INTERNAL_H
 #define GW_NODE_STEER_RESPONDER_INTERNAL_H
 
@@ -13,13 +13,13 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
-/* Connections of a kind at a time: above that the oldest goes. */
+/* The connection limit of each port. Above it, the oldest connection is closed. */
 #define TCP_SERVER_MAX 128
 
 struct tcp_server { /* of one port */
     struct responder *responder;
     struct listener listener;
-    struct list_link all; /* struct visitor: who has waited longest first */
+    struct list_link all; /* its connections, the longest waiting first */
     unsigned count;
     uint64_t patience_ms;
     bool is_agent;
@@ -30,7 +30,7 @@ struct tcp_server { /* of one port */
 struct letter {
     _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct in6_pktinfo))];
     struct sockaddr_storage from;
-    char data[DNS_QUERY_BYTES_MAX + 1]; /* one byte more tells that there was more */
+    char data[DNS_QUERY_BYTES_MAX + 1]; /* the extra byte detects an oversized datagram */
 };
 struct letters {
     struct letter items[LETTERS];
@@ -51,7 +51,7 @@ struct responder {
     struct steer_config *steer_config; /* owned; NULL: not yet */
     struct chart chart;
     char line[RESPONDER_LINE + 1];
-    uint8_t reply[2 + ZONE_REPLY_BYTES]; /* the size goes before it, by TCP */
+    uint8_t reply[2 + ZONE_REPLY_BYTES]; /* the first two bytes are the TCP length prefix */
     struct letters letters;
     struct responder_counts counts;
 };
@@ -62,7 +62,8 @@ static inline void responder_count(_Atomic uint64_t *counter)
                           memory_order_relaxed);
 }
 
-/* responder.c: the reply's size; it stands behind the two bytes for it. */
+/* responder.c: writes the response after the length prefix in `reply`, and returns its
+ * size. */
 size_t responder_answer(struct responder *responder, const struct zone_call *call);
 
 /* udp.c. Takes `fd`. */
@@ -72,7 +73,7 @@ void udp_server_close(struct responder *responder);
 /* tcp.c. Takes `fd`. */
 enum result tcp_server_open(struct tcp_server *tcp_server, struct responder *responder,
                             int fd, struct error *err);
-/* Whose patience is over. */
+/* Closes the connections that have timed out. */
 void tcp_server_tick(struct tcp_server *tcp_server, uint64_t now_ms);
 void tcp_server_close(struct tcp_server *tcp_server);
 

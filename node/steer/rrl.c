@@ -1,5 +1,5 @@
-/* A place holds one time, as in the generic cell rate algorithm: each answer moves it on by
- * what one costs, and it may be ahead of the clock by a period. */
+/* A slot holds one timestamp, as in the generic cell rate algorithm. Each response advances
+ * it by its cost, and it may be up to one period ahead of the clock. */
 #include "node/steer/rrl.h"
 
 #include "base/hash.h"
@@ -27,7 +27,7 @@ enum rrl_says rrl_ask(struct rrl *rrl, const struct rate *rate, const uint8_t *a
     uint64_t cost_us = rate->count == 0 ? period_us : period_us / rate->count;
     bool is_over = true;
 
-    /* The sizes tell the families apart. */
+    /* The key length distinguishes the address families. */
     uint64_t hash = hash_keyed(slice_of(address, is_v6 ? 7 : 3));
     for (int i = 0; i < 2; i++) {
         places[i] = &rrl->tables[i][(hash >> 32 * i) % RRL_PLACES];

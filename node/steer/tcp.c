@@ -1,9 +1,8 @@
-/* Connections: resolvers that ask by TCP (RFC 7766), and load balancers.
+/* TCP connections from DNS resolvers (RFC 7766) and from load balancers.
  *
- * Each has a fixed buffer and a time within which it must have asked something whole; a
- * byte now and then buys no more. Where there are too many, who has waited longest goes:
- * someone in earnest is done within a round trip, so that holding connections open shuts
- * nobody out. */
+ * Each has a fixed buffer and a deadline for a complete query, which partial data does not
+ * extend. At the connection limit, the one that has waited longest is closed. A legitimate
+ * client finishes within a round trip, so holding connections open locks no client out. */
 #include "node/steer/responder_internal.h"
 
 #include <stdlib.h>
@@ -11,7 +10,7 @@
 
 #define DNS_PATIENCE_MS   10000
 #define AGENT_PATIENCE_MS 2000
-#define UNREAD_BYTES      ((size_t)64 << 10) /* of answers that nobody takes */
+#define UNREAD_BYTES      ((size_t)64 << 10) /* of unread responses */
 
 struct visitor {
     struct list_link link;
@@ -74,7 +73,7 @@ static bool answer(struct visitor *visitor, struct slice message)
     return stream_write(visitor->stream, slice_of(responder->reply, size + 2)) == GW_OK;
 }
 
-/* Bytes of the question under way, with the two that say so. */
+/* The size of the current query, including its two-byte length prefix. */
 static size_t size_of(const struct visitor *visitor)
 {
     return 2 + ((size_t)(uint8_t)visitor->bytes[0] << 8 | (uint8_t)visitor->bytes[1]);
@@ -117,18 +116,19 @@ static void on_open_agent(struct stream *stream, void *owner)
 
     responder_count(&responder->counts.agent_checks);
     stream_write(stream, slice_from_string(responder->line));
-    /* Its end is waited for: closed with something unread, TCP would take the line back. */
+    /* Wait for the peer to close. Closing with unread data would reset the connection and
+     * discard the response. */
     stream_end(stream);
 }
 
 static void on_agent_says(struct stream *stream, struct slice data, void *owner)
 {
-    (void)stream; /* agent-send: every backend of a node is as fit as the node */
+    (void)stream; /* agent-send is ignored: all backends get the node's weight */
     (void)data;
     (void)owner;
 }
 
-/* ---- coming and going ---- */
+/* ---- accepting and closing ---- */
 
 static void on_accepted(struct listener *listener, int fd, void *owner)
 {

@@ -1,9 +1,9 @@
-/* Questions by UDP: read and answered in batches, so that a system call serves many, and no
- * more than TURN_BATCHES at a time, so that TCP and mail have their turn in a flood.
+/* DNS over UDP. Queries are read and answered in batches to save system calls. At most
+ * TURN_BATCHES run at a time, so that a flood does not starve TCP and the mailbox.
  *
- * A socket of all addresses would answer from whichever the way back begins at; resolvers
- * drop what comes from another address than they asked. So each answer leaves from where
- * its question arrived. */
+ * A wildcard socket would send from the address that routing selects, and resolvers drop a
+ * response from an address that they did not query. So each response is sent from the
+ * address at which its query arrived. */
 #include "node/steer/responder_internal.h"
 
 #include "base/time.h"
@@ -13,7 +13,7 @@
 
 #define TURN_BATCHES 8
 
-/* Any interface may lead back. */
+/* The response may leave through any interface. */
 static void forget_interface(struct msghdr *head)
 {
     for (struct cmsghdr *control = CMSG_FIRSTHDR(head); control != NULL;
@@ -25,7 +25,7 @@ static void forget_interface(struct msghdr *head)
     }
 }
 
-/* False: of no family we know. */
+/* False: unknown address family. */
 static bool read_source(const struct sockaddr_storage *from, struct zone_call *call)
 {
     const struct sockaddr_in *ip4 = (const void *)from;
@@ -78,7 +78,7 @@ static void on_readable(uv_poll_t *poll, int status, int events)
     int count = LETTERS;
     struct letters *letters = &responder->letters;
 
-    (void)status; /* an error is read away like anything else */
+    (void)status; /* reading clears an error too */
     (void)events;
     for (int batch = 0; batch < TURN_BATCHES && count == LETTERS; batch++) {
         for (int i = 0; i < LETTERS; i++) {
@@ -101,14 +101,14 @@ static void on_readable(uv_poll_t *poll, int status, int events)
     }
 }
 
-/* Best effort: on a socket of one address nothing of it is needed. */
+/* Best effort: a socket that is bound to one address needs none of this. */
 static void prepare(int fd)
 {
     const int on = 1, omit = IP_PMTUDISC_OMIT, room = 1 << 20;
 
     setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof on);
     setsockopt(fd, IPPROTO_IPV6, IPV6_RECVPKTINFO, &on, sizeof on);
-    /* Whoever forges "your packets are too large" shall not have answers cut in pieces. */
+    /* A forged ICMP "packet too big" must not cause fragmented responses. */
     setsockopt(fd, IPPROTO_IP, IP_MTU_DISCOVER, &omit, sizeof omit);
     setsockopt(fd, IPPROTO_IPV6, IPV6_MTU_DISCOVER, &omit, sizeof omit);
     setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &room, sizeof room);

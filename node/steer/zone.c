@@ -1,8 +1,8 @@
-/* Names are compared with the zone's label by label; no record is stored anywhere. */
+/* Names are compared with the zone's label by label. Records are generated, not stored. */
 #include "node/steer/zone.h"
 
 #define STEADY_TTL_S 3600 /* of SOA and NS, which seldom change */
-#define TYPE_META    128  /* from here on types are questions of their own kind */
+#define TYPE_META    128  /* types from here on are meta-types and query types */
 #define SERVERS_TOLD 8    /* addresses of a nameserver's name */
 
 const char *const zone_result_names[ZONE_RESULTS] = {"answer",   "nodata",    "nxdomain",
@@ -51,7 +51,7 @@ static void node_addresses(const struct asking *asking, const struct chart_node 
                              is_v6 ? node->ip6[i] : node->ip4[i], is_v6);
 }
 
-/* From the client's subnet, where it is told, else from who asks. */
+/* Uses the client subnet if the query has one, else the source address. */
 static uint32_t home_of(const struct asking *asking)
 {
     const struct dns_query *dns_query = asking->dns_query;
@@ -83,8 +83,8 @@ static void gateways(const struct asking *asking)
     }
 }
 
-/* Without the targets' addresses, which whoever needs them asks for: a datagram that says
- * much more than its question would be of use to those who send in others' names. */
+/* Omits the targets' addresses, which a client can query separately. A response much larger
+ * than its query would be useful for amplification attacks. */
 static void services(const struct asking *asking, struct slice listener)
 {
     const struct chart *chart = asking->chart;
@@ -122,7 +122,7 @@ static void nameservers(const struct asking *asking)
     }
 }
 
-/* Every node answers alike, so each is as good as the other under any of these names. */
+/* All nodes serve the same zone, so any of them can stand for any of these names. */
 static void answering_nodes(const struct asking *asking)
 {
     unsigned told = 0;
@@ -158,7 +158,7 @@ static void apex(const struct asking *asking)
                                STEADY_TTL_S, &authority);
 }
 
-/* "_https", behind which "_tcp" stands. */
+/* A label such as "_https" that is followed by "_tcp". */
 static bool service_name(const struct asking *asking, struct slice label)
 {
     struct slice listener = slice_from(label, 1);
@@ -200,7 +200,7 @@ static bool below(const struct asking *asking)
             }
         }
         if (slice_equal(label, SLICE("_tcp")))
-            return true; /* what stands below it exists (RFC 8020) */
+            return true; /* an empty non-terminal (RFC 8020) */
     } else if (domain_split(&rest, &next, &zone) && slice_equal(next, SLICE("_tcp")) &&
                domain_equal(&zone, &asking->steer_config->zone)) {
         return service_name(asking, label);
@@ -246,7 +246,7 @@ static size_t answer(const struct asking *asking, enum zone_result *ret_result)
     *ret_result = !exists                              ? ZONE_NO_NAME
                   : reply->counts[SECTION_ANSWER] == 0 ? ZONE_NO_DATA
                                                        : ZONE_ANSWERED;
-    /* RFC 2308 §3: how long this may be remembered. */
+    /* RFC 2308 §3: the SOA gives the negative caching TTL. */
     if (*ret_result != ZONE_ANSWERED)
         dns_response_authority(reply, SECTION_AUTHORITY, &asking->steer_config->zone,
                                asking->steer_config->ttl_s, &authority);

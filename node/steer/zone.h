@@ -1,19 +1,19 @@
-/* The zone: which records a name has, and the message that says so.
+/* The steering zone: finds the records of a name and builds the response.
  *
- *   ZONE                  A, AAAA: gateways, as pick.h says; SOA, NS
- *   NODE.ZONE             A, AAAA of that node, well or not
- *   _LISTENER._tcp.ZONE   SRV: nodes that listen there, with their ports
- *   a nameserver's name   A, AAAA of the nodes that answer questions, where it is in ZONE
+ *   ZONE                 A, AAAA: gateways chosen by pick.h; SOA, NS
+ *   NODE.ZONE            A, AAAA of that node, healthy or not
+ *   _LISTENER._tcp.ZONE  SRV: the nodes with that Listener, and their ports
+ *   a nameserver's name  A, AAAA of the nodes that serve DNS, if the name is in ZONE
  *
- * Everything else does not exist (RFC 2308), and other zones are refused: this server
- * looks nothing up for anybody. Pure but for chance; any thread. */
+ * No other name exists (RFC 2308). Queries for other zones are refused: the server does not
+ * recurse. Pure apart from the random source; any thread. */
 #ifndef GW_NODE_STEER_ZONE_H
 #define GW_NODE_STEER_ZONE_H
 
 #include "node/steer/dns_response.h"
 #include "node/steer/pick.h"
 
-#define ZONE_REPLY_BYTES 8192 /* the longest there is, by TCP */
+#define ZONE_REPLY_BYTES 8192 /* the largest response, over TCP */
 
 enum zone_result {
     ZONE_ANSWERED,
@@ -22,8 +22,8 @@ enum zone_result {
     ZONE_REFUSED,
     ZONE_MALFORMED,
     ZONE_UNSUPPORTED,
-    ZONE_FAILED, /* nothing is known yet: another server may know */
-    ZONE_CUT,    /* more than fits: ask by TCP */
+    ZONE_FAILED, /* no data yet: try another server */
+    ZONE_CUT,    /* truncated: retry over TCP */
     ZONE_IGNORED,
     ZONE_RESULTS
 };
@@ -31,13 +31,13 @@ extern const char *const zone_result_names[ZONE_RESULTS]; /* for a label */
 
 struct zone_call {
     struct slice message;
-    const uint8_t *address; /* whose it is: 4 or 16 bytes */
+    const uint8_t *address; /* the source: 4 or 16 bytes */
     bool is_v6, is_tcp;
-    bool is_short; /* say no more than that there is more by TCP */
+    bool is_short; /* send only a truncated response */
 };
 
-/* `atlas` NULL: not made yet. `out` has ZONE_REPLY_BYTES. Returns the reply's size; 0: say
- * nothing. */
+/* `steer_config` is NULL until one is built. `out` holds ZONE_REPLY_BYTES. Returns the size
+ * of the response; 0: send nothing. */
 size_t zone_answer(const struct steer_config *steer_config, const struct chart *chart,
                    const struct zone_call *call, struct rng *rng, uint8_t *out,
                    enum zone_result *ret_result);

@@ -1,5 +1,5 @@
-/* A place is two numbers: who, and 22 bits of when (in quarters of a second) beside three
- * counts of 14 bits, the newest third of the window first. */
+/* A slot is two words: the client's hash, and a 22-bit time (in quarter seconds) with three
+ * 14-bit counts, the newest third of the window first. */
 #include "node/policy/limits/failure_table.h"
 
 #include "base/hash.h"
@@ -10,7 +10,7 @@
 #define TICK_MS     256u
 #define COUNT_BITS  14u
 #define COUNT_MASK  ((UINT64_C(1) << COUNT_BITS) - 1)
-#define THIRDS      3u /* of the window; the schema has none below a second */
+#define THIRDS      3u /* of the window, which is at least a second */
 #define COUNTS_MASK ((UINT64_C(1) << THIRDS * COUNT_BITS) - 1)
 #define TIME_MASK   ((UINT64_C(1) << 22) - 1)
 
@@ -24,14 +24,14 @@ struct failure_table_set { /* a cache line */
 
 enum { SLOT_FREE, SLOT_BUSY, SLOT_FULL };
 struct failure_table_slot {
-    _Atomic int state; /* whoever made it BUSY may touch the strike */
+    _Atomic int state; /* only the thread that set BUSY may access the entry */
     struct strike strike;
 };
 
 bool failure_table_init(struct failure_table *strikes)
 {
     memset(strikes, 0, sizeof *strikes);
-    /* calloc of this size maps pages of zeros: memory comes with use. */
+    /* calloc of this size maps zero pages, which use memory only once touched. */
     strikes->sets = calloc(FAILURE_TABLE_SETS, sizeof *strikes->sets);
     strikes->tray = calloc(FAILURE_TABLE_TRAY, sizeof *strikes->tray);
     return strikes->sets != NULL && strikes->tray != NULL;
@@ -62,13 +62,13 @@ static uint64_t sum_of(uint64_t seen)
            (seen >> 2 * COUNT_BITS & COUNT_MASK);
 }
 
-/* Since it was written, in ticks; wraps after 12 days, as any guess would. */
+/* Ticks since the slot was written. It wraps after 12 days. */
 static uint64_t age_of(uint64_t seen, uint64_t tick)
 {
     return (tick - (seen >> THIRDS * COUNT_BITS)) & TIME_MASK;
 }
 
-/* How much would be lost: failures, worth half after each minute. */
+/* What evicting the slot would lose: its failures, halved for each minute of age. */
 static uint64_t worth_of(const struct failure_table_place *place, uint64_t tick)
 {
     uint64_t seen = get(&place->seen), minutes = age_of(seen, tick) * TICK_MS / 60000;
@@ -92,7 +92,7 @@ static struct failure_table_place *claim(struct failure_table *strikes, uint64_t
                 least = &set->places[i];
         uint64_t before = get(&least->key), worth = worth_of(least, tick);
         if (!change(&least->key, before, key))
-            continue; /* another came, perhaps for the same client */
+            continue; /* another thread took it, perhaps for the same client */
         if (worth > 0)
             atomic_fetch_add_explicit(&strikes->forgotten, 1, memory_order_relaxed);
         atomic_store_explicit(&least->seen, tick << THIRDS * COUNT_BITS,
@@ -101,7 +101,7 @@ static struct failure_table_place *claim(struct failure_table *strikes, uint64_t
     }
 }
 
-/* One more, after moving the counts on to where `tick` stands. */
+/* Shifts the counts forward to `tick` and adds one failure. */
 static uint64_t moved(uint64_t seen, uint64_t tick, uint64_t window_ms)
 {
     uint64_t third = window_ms / THIRDS / TICK_MS;

@@ -1,17 +1,19 @@
-/* Who failed how often lately, for all ban sections, and who has failed too often.
+/* Counts recent failures by client for all ban sections, and reports the clients that reach
+ * a section's threshold.
  *
- * A table of fixed size: 2^17 clients in 2 MiB, of which the kernel gives what is touched.
- * A client is known by a hash of 64 bits under the process's secret. What counts is kept in
- * thirds of the section's window, so nothing older than the window counts, and `after`
- * failures within two thirds of it always do. Where four clients of a line are not enough,
- * the one with least to say gives way, and is counted: a million addresses that fail once
- * each push nobody out who fails again and again.
+ * The table has a fixed size: 2^17 clients in 2 MiB, of which only touched pages use
+ * memory. A client is identified by a 64-bit keyed hash. Failures are counted in thirds of
+ * the section's window. So none older than the window counts, and `after` failures within
+ * two thirds of it always reach the threshold. When a set of four slots is full, the client
+ * with the fewest recent failures is evicted and counted. A million addresses that fail
+ * once each do not evict a client that keeps failing.
  *
- * Who has failed too often goes into a tray, from which control takes it; one that finds it
- * full is counted, and comes again with his next failures.
+ * A client that reaches the threshold goes to a queue (`tray`) that the control thread
+ * reads. If the queue is full, the loss is counted, and the client's next failures queue it
+ * again.
  *
- * Any thread, without locks. Two that meet new clients of the same line at the same moment
- * may forget a failure. */
+ * Any thread, without locks. Two threads that add new clients to the same set at once may
+ * lose a failure. */
 #ifndef GW_NODE_POLICY_LIMITS_FAILURE_TABLE_H
 #define GW_NODE_POLICY_LIMITS_FAILURE_TABLE_H
 
@@ -22,7 +24,7 @@
 #define FAILURE_TABLE_WAYS      4u
 #define FAILURE_TABLE_SETS      (1u << 15)
 #define FAILURE_TABLE_TRAY      256u
-#define FAILURE_TABLE_AFTER_MAX 10000u /* failures, that the schema allows */
+#define FAILURE_TABLE_AFTER_MAX 10000u /* the largest `after` that the schema allows */
 
 /* One ban section, compiled. */
 struct ban_plan {
@@ -50,20 +52,22 @@ struct failure_table {
     struct failure_table_slot *tray; /* owned */
     _Atomic uint32_t next;
     _Atomic uint32_t waiting;
-    _Atomic uint64_t forgotten; /* clients that gave way */
-    _Atomic uint64_t lost;      /* that found the tray full */
+    _Atomic uint64_t forgotten; /* evicted clients */
+    _Atomic uint64_t lost;      /* reports dropped because the queue was full */
 };
 
 /* False: out of memory. */
 bool failure_table_init(struct failure_table *strikes);
 void failure_table_deinit(struct failure_table *strikes);
-/* An IPv4 address, also where it came mapped; of IPv6 the network that is one client. */
+/* The network that counts as one client: an IPv4 address, also if it is IPv4-mapped, or an
+ * IPv6 prefix. */
 void failure_table_client_of(const uint8_t *ip, bool is_ip6, unsigned ipv6_prefix,
                              struct cidr *ret_client);
 /* A failure of the client at this address (4 or 16 bytes in network order). */
 void failure_table_add(struct failure_table *strikes, const struct ban_plan *plan,
                        const uint8_t *ip, bool is_ip6, uint64_t now_ms);
-/* One thread: takes out who has failed too often; false: nobody more. */
+/* One thread. Takes the next client that reached its threshold. False: there are no
+ * more. */
 bool failure_table_take(struct failure_table *strikes, struct strike *ret_strike);
 
 #endif

@@ -1,5 +1,5 @@
-/* 40 bits of the hash, then the count. Two threads that meet a caller for the first time
- * while others leave its line may give it two places once; it then has its limit twice,
+/* A slot holds 40 bits of the hash, then the count. Two threads that add the same new
+ * client while others leave its set may give it two slots. It then has twice its limit
  * until one of them is empty. */
 #include "node/policy/limits/in_flight_table.h"
 
@@ -9,7 +9,7 @@
 
 bool in_flight_table_init(struct in_flight_table *crowd)
 {
-    /* calloc of this size maps pages of zeros: memory comes with use. */
+    /* calloc of this size maps zero pages, which use memory only once touched. */
     crowd->places = calloc((size_t)IN_FLIGHT_TABLE_SETS * IN_FLIGHT_TABLE_WAYS,
                            sizeof(in_flight_table_place));
     return crowd->places != NULL;

@@ -33,7 +33,7 @@ static bool is_recent(const struct limit_hit *hit, uint64_t now_ms)
     return hit->count > 0 && now_ms < hit->last_ms + LIMIT_HITS_RECENT_MS;
 }
 
-/* Returns NULL if there is no room. A new entry has a count of 0. */
+/* Returns NULL if the table is full. A new entry has a count of 0. */
 static struct limit_hit *find_or_add(struct limit_hits *hits, enum limit_kind kind,
                                      const char *name, uint64_t now_ms)
 {

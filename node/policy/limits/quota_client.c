@@ -1,24 +1,24 @@
-/* A walk over all keys it asks for, which are few: those near their limit. */
+/* Scans all keys that need grants. They are few: only those near their limit. */
 #include "node/policy/limits/quota_client.h"
 
 #include "base/table.h"
 
 #include <stdlib.h>
 
-#define EAGER_MS         60   /* while calls are refused */
-#define QUIET_MS         300  /* without a call: it is given back */
+#define EAGER_MS         60   /* while requests are rejected */
+#define QUIET_MS         300  /* without a request, the grant is returned */
 #define CALM_MS          3000 /* likewise, where floors have to be lent again first */
-#define LEASE_REQUEST_MS 1500 /* a floor stays lent after the last plea */
+#define LEASE_REQUEST_MS 1500 /* a floor stays lent after an owner last asked */
 
 struct want {
     uint64_t key;
     uint32_t place;
     uint64_t asked_ms; /* 0: never */
     uint64_t called_ms, lease_request_ms;
-    uint64_t wanted;            /* as of the last ask */
+    uint64_t wanted;            /* as of the last grant request */
     uint64_t demand;            /* parts */
     uint64_t nonce, granted_ms; /* to be acknowledged */
-    bool is_waiting;            /* for an answer */
+    bool is_waiting;            /* for a response */
 };
 struct quota_client {
     struct quota_table *quotas; /* borrowed */
@@ -99,8 +99,8 @@ static void take_line(struct quota_client *asker, uint64_t now_ms)
     }
 }
 
-/* How fast calls come, and at least room for those that wait: at first they are all there
- * is to go by. It falls slower than it rises. */
+/* Estimates demand from the request rate, and at least enough for the waiting requests,
+ * which are the only evidence at first. The estimate falls more slowly than it rises. */
 static void measure(struct want *want, const struct quota_place *place, uint64_t now_ms)
 {
     uint64_t wanted = atomic_load_explicit(&place->wanted, memory_order_relaxed);
@@ -110,7 +110,7 @@ static void measure(struct want *want, const struct quota_place *place, uint64_t
     uint64_t count = wanted - want->wanted, demand = 0;
 
     if (count > 1000000000u)
-        count = 0; /* another key's number */
+        count = 0; /* the count belonged to another key */
     if (count > 0 && burst > 0) {
         demand = (count + 1) * QUOTA_WHOLE / burst;
         uint64_t past_ms = want->asked_ms == 0 ? 0 : now_ms - want->asked_ms;
@@ -138,14 +138,14 @@ static bool is_due(const struct quota_client *asker, const struct want *want,
         return past_ms >= asker->quotas->times.renew_ms * 5 / 2; /* overdue */
     if (past_ms >= asker->quotas->times.renew_ms)
         return true;
-    /* Calls come, and the grant does not even let one through. */
+    /* Requests arrive, and the grant does not admit even one. */
     uint64_t burst = atomic_load_explicit(&place->burst, memory_order_relaxed);
     return past_ms >= EAGER_MS &&
            atomic_load_explicit(&place->wanted, memory_order_relaxed) != want->wanted &&
            quota_table_parts(asker->quotas, want->place, now_ms) * burst < QUOTA_WHOLE;
 }
 
-/* Nobody calls, and no owner needs to hear of it. */
+/* The key has no requests, and no owner needs an update. */
 static bool is_quiet(const struct quota_client *asker, const struct want *want,
                      uint64_t now_ms)
 {
@@ -218,7 +218,7 @@ void quota_client_granted(struct quota_client *asker, const struct quota_grant *
     struct want *want = table_get(&asker->keys, name_of(&grant->key));
 
     if (want == NULL || asked_ms != want->asked_ms)
-        return; /* given back, or asked for again, since */
+        return; /* returned or requested again since then */
     want->is_waiting = false;
     if (now_ms >= asked_ms + asker->quotas->times.grant_ms)
         return;

@@ -1,34 +1,37 @@
-/* Asks for grants of the keys that need one, while they do.
+/* Requests grants from owners for the keys of quota_table.h that need one.
  *
- * A key is asked for when its floor runs short, then twice in a second, at once where calls
- * are refused; and given back, with what is left, when nobody calls any more. So callers
- * far from their limit cost no message. One thread; all but the table is its own. */
+ * A grant is requested when a key's floor runs short, then twice a second, and at once when
+ * requests are rejected. It is returned with its unused tokens when the key becomes idle.
+ * So clients far below their limit cost no messages. One thread; it owns everything except
+ * the table. */
 #ifndef GW_NODE_POLICY_LIMITS_QUOTA_CLIENT_H
 #define GW_NODE_POLICY_LIMITS_QUOTA_CLIENT_H
 
 #include "node/policy/limits/quota_table.h"
 #include "resilience/quota/quota_owner.h"
 
-#define QUOTA_ASKED_KEYS (1u << 16) /* the others have to do with their floors */
+#define QUOTA_ASKED_KEYS (1u << 16) /* further keys get only their floors */
 
 struct quota_client;
 
-/* NULL: out of memory. `region`: hash of this node's. */
+/* NULL: out of memory. `region` is the hash of this node's region. */
 struct quota_client *quota_client_new(struct quota_table *table, uint64_t node);
 void quota_client_free(struct quota_client *asker);
 void quota_client_region(struct quota_client *asker, uint64_t region);
-/* What there is to ask now; a key again once its answer came, or is overdue. */
+/* Returns the grant requests that are due. A key is due again only after its response has
+ * arrived or timed out. */
 uint32_t quota_client_take(struct quota_client *asker, uint64_t now_ms,
                            struct quota_ask *asks, uint32_t most);
-/* The answer to what was asked at `asked_ms`. */
+/* Handles the response to the grant request sent at `asked_ms`. */
 void quota_client_granted(struct quota_client *asker, const struct quota_grant *grant,
                           uint64_t asked_ms, uint64_t now_ms);
-/* An owner needs this node's floor: it asks for nothing, and says that nothing came. */
+/* An owner needs this node's floor. The node then requests nothing and reports no
+ * demand. */
 void quota_client_pleaded(struct quota_client *asker, const struct quota_ask *ask,
                           uint64_t now_ms);
-/* There is nobody to ask: whoever is in line leaves it. */
+/* There is no owner to ask: empties the queue of keys. */
 void quota_client_rest(struct quota_client *asker);
-/* How many keys it asks for. */
+/* The number of keys for which it requests grants. */
 uint32_t quota_client_count(const struct quota_client *asker);
 
 #endif

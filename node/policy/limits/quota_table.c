@@ -1,8 +1,9 @@
-/* The number of a place is the moment at which its bucket is full again. The bucket is
- * `span` large, and a call costs span / (burst x part): so it holds burst x part calls.
+/* A slot's `due_ns` is the time at which its bucket is full again. The bucket's size is
+ * `span`, and a request costs span / (burst x part), so it holds burst x part requests.
  *
- * Who grants changes the number first and the part last where the part grows, and the other
- * way round where it shrinks: a worker that sees half of it lets through less, not more. */
+ * When a part grows, the granting thread changes `due_ns` first and the part last. When it
+ * shrinks, the order is reversed. A worker that sees half of the change admits less, never
+ * more. */
 #include "node/policy/limits/quota_table.h"
 
 #include "base/injected_bug.h"
@@ -40,8 +41,8 @@ bool quota_table_init(struct quota_table *table)
 {
     *table = (struct quota_table){.wakeup = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC),
                                   .times = quota_times_of(&(struct quota_record){0})};
-    /* calloc of this size maps pages of zeros: a cluster without such limits touches none.
-     * A page begins a cache line, but for the allocator's 16 bytes. */
+    /* calloc of this size maps zero pages, which a cluster without such limits never
+     * touches. The memory is cache-aligned except for the allocator's 16-byte header. */
     table->places =
         calloc((size_t)QUOTA_TABLE_SETS * QUOTA_TABLE_WAYS, sizeof *table->places);
     return table->places != NULL && table->wakeup >= 0;
@@ -55,7 +56,7 @@ void quota_table_deinit(struct quota_table *table)
     table->places = NULL;
 }
 
-/* ---- places ---- */
+/* ---- slots ---- */
 
 static uint64_t stored(uint64_t key)
 {
@@ -83,7 +84,7 @@ static bool knows_grant(const struct quota_place *place, uint64_t now_ms)
            atomic_load_explicit(&place->is_lined, memory_order_relaxed);
 }
 
-/* The key's place, or one that can be spared; NULL: none. */
+/* The key's slot, or one that can be evicted; NULL: none. */
 static struct quota_place *claim(struct quota_table *table, uint64_t key, uint64_t now_ns)
 {
     struct quota_place *set = set_of(table, key), *place;
@@ -100,7 +101,7 @@ static struct quota_place *claim(struct quota_table *table, uint64_t key, uint64
         }
         uint64_t before = get(&place->key), due_ns = get(&place->due_ns);
         if (!change(&place->key, before, key))
-            continue; /* another came, perhaps for the same key */
+            continue; /* another thread took it, perhaps for the same key */
         if (due_ns > now_ns) {
             atomic_fetch_add_explicit(&table->evicted, 1, memory_order_relaxed);
             change(&place->due_ns, due_ns, now_ns);
@@ -111,7 +112,7 @@ static struct quota_place *claim(struct quota_table *table, uint64_t key, uint64
     return place;
 }
 
-/* Once in line is enough; it leaves when a grant was asked for. */
+/* Queues the key at most once. It leaves the queue when its grant is requested. */
 static void line_up(struct quota_table *table, struct quota_place *place, uint64_t cost)
 {
     uint32_t number = (uint32_t)(place - table->places) + 1;
@@ -132,14 +133,14 @@ static void line_up(struct quota_table *table, struct quota_place *place, uint64
     }
 }
 
-/* ---- what a place allows ---- */
+/* ---- what a slot allows ---- */
 
 struct view {
     uint64_t parts, due_ns;
-    bool is_granted; /* by an owner, if only nothing */
+    bool is_granted; /* by an owner, even if the grant is empty */
 };
 
-/* Without a place: as one that was never used. */
+/* A key without a slot is treated as never used. */
 static struct view look(const struct quota_table *table, const struct quota_rule *rule,
                         const struct quota_place *place, uint64_t now_ns)
 {
@@ -168,7 +169,8 @@ static struct view look(const struct quota_table *table, const struct quota_rule
     return view;
 }
 
-/* What is missing of the room, and of a price, by rounding, is let go: a part of a call. */
+/* Rounding errors in the capacity and the cost are ignored: they are a fraction of a
+ * request. */
 static uint64_t price_of(const struct quota_rule *rule, uint64_t parts, uint64_t cost)
 {
     return (uint64_t)((unsigned __int128)(cost * rule->rate.interval_ns) * QUOTA_WHOLE /
@@ -257,7 +259,7 @@ uint32_t quota_table_next(struct quota_table *table)
 {
     uint32_t number = atomic_load_explicit(&table->line, memory_order_acquire);
 
-    /* Only this thread takes out, so the first one's `next` stays what it is. */
+    /* Only this thread dequeues, so the first slot's `next` does not change. */
     while (number != 0 && !atomic_compare_exchange_weak_explicit(
                               &table->line, &number, get32(&table->places[number - 1].next),
                               memory_order_acq_rel, memory_order_acquire)) {
@@ -291,7 +293,8 @@ static struct view look_again(const struct quota_table *table,
     return look(table, &rule, place, now_ns);
 }
 
-/* The bucket's content, as a time of the part it has; then as one of the part it gets. */
+/* Converts the bucket's content from a time at its current part to a time at its new
+ * part. */
 static void refill(struct quota_table *table, struct quota_place *place, uint32_t parts,
                    uint64_t old_parts, uint64_t tokens, uint64_t now_ns)
 {
@@ -312,7 +315,7 @@ static void refill(struct quota_table *table, struct quota_place *place, uint32_
     }
 }
 
-/* A floor starts empty, whatever the number says. */
+/* A floor starts empty, whatever `due_ns` holds. */
 static void begin_floor(struct quota_table *table, struct quota_place *place,
                         uint64_t now_ns)
 {
@@ -347,8 +350,8 @@ uint64_t quota_table_end(struct quota_table *table, uint32_t number, uint64_t no
     uint64_t span_ns = get(&place->span_ns), due_ns;
 
     if (parts == 0)
-        return 0;                   /* what a floor's bucket holds stays */
-    atomic_store(&place->grant, 0); /* who books after this sees it, or fails to change */
+        return 0;                   /* a floor's bucket keeps its content */
+    atomic_store(&place->grant, 0); /* a later take sees this, or its swap fails */
     do
         due_ns = get(&place->due_ns);
     while (!change(&place->due_ns, due_ns,

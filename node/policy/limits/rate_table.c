@@ -1,4 +1,4 @@
-/* Four places a set, as many as a cache line has: a look costs one miss. */
+/* A set has four slots and fills one cache line, so a lookup costs one cache miss. */
 #include "node/policy/limits/rate_table.h"
 
 #include <stdlib.h>
@@ -7,7 +7,7 @@
 bool rate_table_init(struct rate_table *table)
 {
     atomic_init(&table->evicted, 0);
-    /* calloc of this size maps pages of zeros: memory comes with use. */
+    /* calloc of this size maps zero pages, which use memory only once touched. */
     table->sets = calloc(RATE_TABLE_SETS, sizeof *table->sets);
     return table->sets != NULL;
 }
@@ -29,7 +29,7 @@ static struct rate_set *set_of(const struct rate_table *table, uint64_t key)
     return &table->sets[key >> 46];
 }
 
-/* Nothing is published by these numbers but themselves. */
+/* Relaxed: these values order no other memory. */
 static uint64_t get(const _Atomic uint64_t *number)
 {
     return atomic_load_explicit(number, memory_order_relaxed);
@@ -50,7 +50,7 @@ static struct rate_place *find(const struct rate_table *table, uint64_t key)
     return NULL;
 }
 
-/* The key's place, or that of who is nearest to its end. */
+/* The key's slot, or else the one that expires first. */
 static struct rate_place *claim(struct rate_table *table, uint64_t key, uint64_t now_ns)
 {
     struct rate_set *set = set_of(table, key);
@@ -63,7 +63,7 @@ static struct rate_place *claim(struct rate_table *table, uint64_t key, uint64_t
                 place = &set->places[i];
         uint64_t before = get(&place->key), due_ns = get(&place->due_ns);
         if (!change(&place->key, before, key))
-            continue; /* another came, perhaps for the same key */
+            continue; /* another thread took it, perhaps for the same key */
         if (due_ns > now_ns) {
             atomic_fetch_add_explicit(&table->evicted, 1, memory_order_relaxed);
             change(&place->due_ns, due_ns, now_ns);
@@ -73,7 +73,7 @@ static struct rate_place *claim(struct rate_table *table, uint64_t key, uint64_t
     return place;
 }
 
-/* Of a caller whose time is `due_ns`: a changed limit may leave more than it has. */
+/* After the limit has changed, `used_ns` may exceed the whole burst. */
 static bool has_room(const struct rate_rule *rule, uint64_t used_ns, uint64_t price_ns)
 {
     uint64_t room_ns = rule->burst * rule->interval_ns;

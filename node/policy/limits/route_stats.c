@@ -1,4 +1,4 @@
-/* A route's place is where its number falls, or one of the next few. */
+/* A route's slot is at its hash, or among the next few. */
 #include "node/policy/limits/route_stats.h"
 
 #include "base/hash.h"
@@ -107,7 +107,7 @@ void route_stats_drop(struct route_stats *route_stats, uint64_t route)
     struct anomaly_sample rest;
     struct route_stat *route_stat;
 
-    /* A route has a second place if an earlier one in its sequence became free. */
+    /* A route has a second slot if an earlier one in its probe sequence became free. */
     for (unsigned i = 0;
          i < TRIES && (route_stat = find(route_stats, route, false)) != NULL; i++) {
         route_stats_take(route_stats, route, &rest);
@@ -117,7 +117,8 @@ void route_stats_drop(struct route_stats *route_stats, uint64_t route)
 
 /* ---- clients ---- */
 
-/* An address in one number: IPv4 stands behind what is multicast in IPv6, and nobody's. */
+/* An address in one word. IPv4 is stored under the IPv6 multicast prefix, which no client
+ * has. */
 union packed_address {
     uint64_t whole;
     uint32_t halves[2];
@@ -130,7 +131,7 @@ static uint64_t key_of(uint64_t route, uint64_t address)
     return hash_keyed(slice_of((const char *)both, sizeof both)) | 1;
 }
 
-/* NULL: he has no place yet. */
+/* NULL: the client has no slot yet. */
 static struct route_stat_client *seat(struct route_stats *route_stats, uint64_t route,
                                       uint64_t address)
 {
@@ -190,12 +191,14 @@ bool route_stats_take_client(struct route_stats *route_stats, uint32_t place,
 
     if (report.key == 0)
         return false;
-    if (report.key != key_of(report.route, address.whole)) { /* two took it at once */
+    if (report.key !=
+        key_of(report.route, address.whole)) { /* two threads took it at once */
         atomic_store(&client->key, 0);
         return false;
     }
     const uint64_t weight = atomic_load(&client->weight);
-    atomic_store(&client->weight, weight - weight / 8); /* who has left grows light */
+    atomic_store(&client->weight,
+                 weight - weight / 8); /* the weight of an idle client decays */
     take_counts(&client->counts, &report.sample);
     const bool is_ip6 = address.halves[0] != UINT32_MAX;
     report.client = (struct cidr){.is_v6 = is_ip6, .bits = is_ip6 ? 64 : 32};

@@ -1,17 +1,17 @@
-/* How routes fare, of those whose Policy watches for anomalies: what came since somebody
- * last looked, counted by all workers together.
+/* Traffic statistics for anomaly detection, of the routes whose Policy enables it. All
+ * workers add to them, and reading resets them.
  *
- * A table of fixed size; a route that finds no place is not watched. The busiest client is
- * found without a list of clients: they are dealt into eight boxes by their hash, and each
- * box keeps who has the majority there (Boyer and Moore), so who makes more than an eighth
- * of the calls is found, and his calls are told within an eighth. Any thread, without
- * locks.
+ * The table has a fixed size; a route that finds no slot is not watched. The busiest client
+ * is found without a list of clients. Clients are hashed into eight buckets, and each
+ * bucket tracks its majority client (Boyer-Moore vote). This finds a client with more than
+ * an eighth of the requests, and estimates its share to within an eighth. Any thread,
+ * without locks.
  *
- * Clients of a route are counted one by one as well, in a second table of fixed size. Each
- * call adds to its client's weight, and that of a stranger takes from the lightest in his
- * line, whose place he gets at nothing (Misra and Gries): a million who come once push out
- * nobody who goes on. Calls that end just as a place changes hands may count for the other.
- */
+ * A second fixed-size table counts a route's clients individually. Each request adds to its
+ * client's weight. A request of an untracked client lowers the smallest weight in its set,
+ * and takes that slot when the weight reaches 0 (Misra-Gries). So a million one-time
+ * clients do not evict a persistent one. A request that ends while a slot is reassigned may
+ * count for the other client. */
 #ifndef GW_NODE_POLICY_LIMITS_ROUTE_STATS_H
 #define GW_NODE_POLICY_LIMITS_ROUTE_STATS_H
 
@@ -32,8 +32,7 @@ struct route_stat_counts {
 struct route_stat {
     _Atomic uint64_t route; /* 0: free */
     struct route_stat_counts counts;
-    _Atomic uint64_t
-        boxes[ROUTE_STAT_BOXES]; /* 40 bits of a client's hash, 24 of his lead */
+    _Atomic uint64_t boxes[ROUTE_STAT_BOXES]; /* 40 bits of client hash, 24 of its lead */
 };
 
 struct route_stat_client {
@@ -48,28 +47,29 @@ struct route_stats {
     struct route_stat_client clients[ROUTE_STAT_CLIENTS];
 };
 
-/* What one client did on a route. */
+/* One client's statistics on a route. */
 struct route_stat_report {
-    uint64_t key; /* another: the place has changed hands */
+    uint64_t key; /* changes when the slot is reassigned */
     uint64_t route;
-    struct cidr client; /* of IPv6 his network of 64 bits */
+    struct cidr client; /* for IPv6, its /64 network */
     struct anomaly_sample sample;
 };
 
-/* A call has ended. `route` is not 0. */
+/* Records a completed request. `route` is not 0. */
 void route_stats_add(struct route_stats *route_stats, uint64_t route, unsigned status,
                      uint64_t latency_us, uint64_t client);
-/* One thread: takes what there is, and begins anew. False: nothing ever came. */
+/* One thread. Returns the statistics and resets them. False: the route has had no
+ * request. */
 bool route_stats_take(struct route_stats *route_stats, uint64_t route,
                       struct anomaly_sample *ret_sample);
-/* The same two, of the client at an address (4 or 16 bytes), and of a place below
- * ROUTE_STAT_CLIENTS. False: nobody is there. */
+/* The same two functions for clients: add by address (4 or 16 bytes), and take by a slot
+ * index below ROUTE_STAT_CLIENTS. False: the slot is empty. */
 void route_stats_add_client(struct route_stats *route_stats, uint64_t route,
                             unsigned status, uint64_t latency_us, const uint8_t *ip,
                             bool is_ip6);
 bool route_stats_take_client(struct route_stats *route_stats, uint32_t place,
                              struct route_stat_report *ret_report);
-/* The route is watched no more. */
+/* Stops watching the route. */
 void route_stats_drop(struct route_stats *route_stats, uint64_t route);
 
 #endif

@@ -1,4 +1,4 @@
-/* All tables have a fixed size and take memory with use. */
+/* All tables have a fixed size, and only touched pages use memory. */
 #include "node/policy/limits/shared_counters.h"
 
 #include <stdlib.h>

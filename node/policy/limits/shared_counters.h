@@ -1,6 +1,6 @@
-/* What the workers of a node count together, so that a limit is the node's whatever
- * connections a caller has: one connection is one worker's, and a share of the limit for
- * each worker would be a fraction of it for most callers. Shared by all; any thread. */
+/* The counters that all workers of a node share, so that limits apply to the node as a
+ * whole. A connection belongs to one worker, so dividing a limit among workers would give
+ * most clients only a fraction of it. Any thread. */
 #ifndef GW_NODE_POLICY_LIMITS_SHARED_COUNTERS_H
 #define GW_NODE_POLICY_LIMITS_SHARED_COUNTERS_H
 
@@ -19,7 +19,7 @@ struct shared_counters {
     struct usage_table usage;       /* of rate limits and calendar quotas */
     struct token_stock tokens;      /* of strict limits */
     struct quota_table quotas;      /* the same before stored format 7 */
-    _Atomic unsigned quota_waiting; /* calls that wait for a grant of those */
+    _Atomic unsigned quota_waiting; /* requests that wait for a grant of those */
     struct in_flight_table crowd;
     struct in_flight_table addresses; /* open connections by client address and Listener */
     struct limit_hits limit_hits;
@@ -27,16 +27,16 @@ struct shared_counters {
     struct failure_table strikes;
     struct route_stats route_stats;
     struct shared_zone shared_zone; /* counters by resource name, and wake-ups */
-    _Atomic uint32_t placeless; /* calls that wait for a connection, see endpoint_limit.h */
-    _Atomic uint64_t sockets;   /* open, see sockets.h */
-    _Atomic uint64_t buffer_bytes; /* in use, see memory_limit.h */
-    _Atomic uint64_t window_bytes; /* promised to HTTP/2 peers, see h2_window.h */
-    _Atomic uint64_t busy_sockets, busy_bytes; /* held by requests, see headroom.h */
+    _Atomic uint32_t placeless;     /* requests without a connection: endpoint_limit.h */
+    _Atomic uint64_t sockets;       /* open sockets */
+    _Atomic uint64_t buffer_bytes;  /* in use, see memory_limit.h */
+    _Atomic uint64_t window_bytes;  /* promised to HTTP/2 peers, see h2_window.h */
+    _Atomic uint64_t busy_sockets, busy_bytes; /* held by requests: worker/headroom.h */
 };
 
 /* NULL: out of memory. */
 struct shared_counters *shared_counters_new(void);
-/* Once all workers have ended. NULL is fine. */
+/* Once all workers have ended. Accepts NULL. */
 void shared_counters_free(struct shared_counters *shared_counters);
 
 #endif

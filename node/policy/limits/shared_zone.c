@@ -1,5 +1,5 @@
-/* One lock for all names: it is taken when a worker meets a name for the first time, and to
- * call others, which happens only where somebody waits. */
+/* One lock guards all names. It is taken when a worker first uses a name, and to wake other
+ * workers, which happens only if one is waiting. */
 #include "node/policy/limits/shared_zone.h"
 
 #include <stdalign.h>

@@ -1,8 +1,8 @@
-/* What the workers of a node share by name: a piece of memory for each name that any of
- * them uses, and a call to the others when something in it has changed that they wait for.
+/* Named shared memory for the workers of a node, like an nginx shared zone, and a way to
+ * wake the other workers when something that they wait for has changed.
  *
- * Any thread. Names are looked up under a lock, once for as long as they are used; what is
- * in the memory is the users' affair, and atomic. */
+ * Any thread. A name is looked up under a lock, once for as long as it is in use. The users
+ * define the contents and access them atomically. */
 #ifndef GW_NODE_POLICY_LIMITS_SHARED_ZONE_H
 #define GW_NODE_POLICY_LIMITS_SHARED_ZONE_H
 
@@ -18,25 +18,25 @@ struct shared_zone {
     _Atomic uint32_t slot_askers; /* requests that wake workers for a preemption */
 };
 
-/* Embedded in who wants to be called. */
+/* Embedded in the object that wants to be woken. */
 struct zone_waiter {
     struct list_link link;
-    void (*called)(struct zone_waiter *ear); /* on any thread, under the lock: be brief */
+    void (*called)(struct zone_waiter *ear); /* any thread, under the lock: keep it short */
 };
 
 void shared_zone_init(struct shared_zone *shared_zone);
 void shared_zone_deinit(struct shared_zone *shared_zone);
-/* Zeros at first, then the same for all who name it; `size` is always the same for a kind.
- * Adds a reference. NULL: out of memory. */
+/* Returns the memory for a name, zeroed at first, and adds a reference. `size` must be the
+ * same for all names of a kind. NULL: out of memory. */
 void *shared_zone_ref(struct shared_zone *shared_zone, char kind, struct slice name,
                       size_t size);
-/* NULL is fine. */
+/* Accepts NULL. */
 void shared_zone_unref(struct shared_zone *shared_zone, void *memory);
 
 void shared_zone_listen(struct shared_zone *shared_zone, struct zone_waiter *ear);
-/* It is called no more once this has returned. */
+/* The waiter is not called after this returns. */
 void shared_zone_ignore(struct shared_zone *shared_zone, struct zone_waiter *ear);
-/* Calls all but `self`. */
+/* Wakes all waiters except `self`. */
 void shared_zone_call(struct shared_zone *shared_zone, const struct zone_waiter *self);
 
 #endif

@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #define WAYS     8u
-#define KEY_BUSY 1u /* while a slot changes hands */
+#define KEY_BUSY 1u /* while a slot is reassigned */
 
-#define POLL_NS    (10 * NS_IN_MS)  /* between requests while an answer is pending */
+#define POLL_NS    (10 * NS_IN_MS)  /* between requests while a response is pending */
 #define TOP_UP_NS  (20 * NS_IN_MS)  /* between requests for spare tokens */
 #define IDLE_NS    (100 * NS_IN_MS) /* without a request: spare tokens are returned */
 #define DEMAND_NS  (200 * NS_IN_MS) /* spare tokens are for about this long */

@@ -27,7 +27,7 @@ struct token_stock {
     _Atomic uint64_t *keys;   /* owned */
     struct token_slot *slots; /* owned */
     unsigned set_bits;
-    int wakeup; /* borrowed eventfd: rings when a request begins to wait */
+    int wakeup; /* borrowed eventfd: signalled when a request begins to wait */
     _Atomic uint8_t mode;
     _Atomic uint32_t
         arrivals;           /* slot + 1 of the first that the health thread has not seen */
@@ -54,8 +54,9 @@ struct token_rule {
 bool token_stock_init(struct token_stock *stock, unsigned set_bits, int wakeup);
 void token_stock_deinit(struct token_stock *stock);
 
-/* What a request that arrived at `arrived_ns` would be told. With `ret_should_wait` it has
- * no answer yet: the owner is asked, and the request should try again when it is woken. */
+/* Checks a request that arrived at `arrived_ns`, without counting it. With
+ * `ret_should_wait` there is no result yet: tokens are requested from the owner, and the
+ * request should try again when it is woken. */
 struct rate_answer token_stock_ask(struct token_stock *stock, const struct token_rule *rule,
                                    uint64_t key, uint64_t arrived_ns, uint64_t now_ns,
                                    bool *ret_should_wait);
@@ -74,15 +75,15 @@ struct token_context {
  * False: there are no more for now. */
 bool token_stock_next(struct token_stock *stock, const struct token_context *context,
                       struct token_ask *ret_ask, uint32_t *ret_slot);
-/* The answer; TOKEN_UNAVAILABLE if there was none. */
+/* Handles the owner's response; TOKEN_UNAVAILABLE if there was none. */
 void token_stock_granted(struct token_stock *stock, uint32_t slot,
                          const struct token_grant *grant, uint64_t now_ns);
 /* TOKENS_PARTS ends at `end_ns`, by the log entry `revision`. That protocol leaves no
  * record of usage, so the buckets of older limits count as empty at that time. */
 void token_stock_end_parts(struct token_stock *stock, uint64_t revision, uint64_t end_ns);
-/* Call this before waking the waiting requests, which then say again what they need. */
+/* Call this before waking the waiting requests, which then register their demand again. */
 void token_stock_wake(struct token_stock *stock);
-/* Ends the requests to owners that are under way, when their answers cannot arrive. */
+/* Ends the outstanding requests to owners, when their responses cannot arrive. */
 void token_stock_abandon(struct token_stock *stock, uint64_t now_ns);
 
 #endif

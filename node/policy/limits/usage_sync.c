@@ -1,5 +1,5 @@
-/* A report: "Qu", then [life, sequence, clock, items]. Its answer: [life, clock]. A node of
- * the previous release answers with nothing, and is then sent no usage. */
+/* A report is "Qu", then [life, sequence, clock, items]. Its response is [life, clock]. A
+ * node of the previous release sends an empty response, and is then sent no usage. */
 #include "node/policy/limits/usage_sync.h"
 
 #include "base/injected_bug.h"
@@ -15,7 +15,7 @@
 #define LAG_MAX_NS   (500 * NS_IN_MS)
 #define LAG_SPAN_NS  (250 * NS_IN_MS)
 #define DRIFT        1000u /* clocks differ by at most 1/1,000 */
-#define PEER_REPORTS 128u  /* unanswered, at most */
+#define PEER_REPORTS 128u  /* the most that may await a response */
 #define PEER_BYTES   (1u << 20)
 /* A checkpoint is dated when the leader proposes it. It is read as this much older, so that
  * its way to the leader and small clock skew add no usage. */
@@ -33,7 +33,7 @@ struct peer {
     uint64_t sent_ns;
     uint32_t reports_out;
     size_t bytes_out;
-    bool is_silent; /* its last report got no answer */
+    bool is_silent; /* its last report got no response */
 };
 
 struct usage_sync {
@@ -174,7 +174,7 @@ static void read_clock(struct peer *peer, uint64_t life, uint64_t remote_ns,
 {
     if (peer->life != life)
         peer->samples = 0;
-    /* Keep the tighter bound, unless the answer disproves it: a virtual machine was
+    /* Keep the tighter bound, unless the response disproves it: a virtual machine was
      * paused. */
     const uint64_t known_ns = peer->samples == 0 ? 0 : earliest_ns(peer, remote_ns);
     if (known_ns <= sent_ns || known_ns > now_ns) {

@@ -3,9 +3,9 @@
  * Usage that workers admitted goes to the other nodes of its scope in reports, and durable
  * usage also to the backlog of checkpoints. A report is sent once: one that is lost makes
  * the receiver admit more, never less. No usage is counted twice, because reports are
- * numbered and a checkpoint says up to which number it covers its node's reports.
+ * numbered and a checkpoint records up to which number it covers its node's reports.
  *
- * Reports do not depend on wall clocks. Each answer carries the peer's clock, which gives
+ * Reports do not depend on wall clocks. Each response carries the peer's clock, which gives
  * the earliest time that a report of that peer can refer to.
  *
  * One thread. It does no I/O, so the simulator runs it too. */
@@ -30,7 +30,7 @@ struct usage_sync_options {
     uint64_t node;
     uint64_t life;     /* random: tells this process from the node's earlier ones */
     uint64_t sequence; /* above all that earlier processes used */
-    /* Sends a report. True: usage_sync_answered follows, with or without an answer. */
+    /* Sends a report. True: usage_sync_answered follows, with or without a response. */
     bool (*send)(void *owner, uint64_t to, struct slice report);
     void *owner;
 };
@@ -52,7 +52,7 @@ uint64_t usage_sync_domain(const struct usage_sync *sync, enum usage_scope scope
 /* Sends what is due. While `is_shared`, an empty report goes to each peer once a second to
  * read its clock. Returns when to call again for deferred usage, or 0 if nothing waits. */
 uint64_t usage_sync_turn(struct usage_sync *sync, bool is_shared, struct usage_time time);
-/* A report has arrived. Writes the answer. */
+/* Handles a peer's report, and writes the response. */
 void usage_sync_heard(struct usage_sync *sync, uint64_t from, struct slice report,
                       struct usage_time time, struct buffer *answer);
 /* The outcome of a report of `size` bytes; `answer` is empty if it failed. */

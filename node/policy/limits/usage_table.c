@@ -12,7 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#define KEY_BUSY 1u /* while a slot changes hands */
+#define KEY_BUSY 1u /* while a slot is reassigned */
 /* Usage is reported at once when, on all nodes together, it takes this long to refill. */
 #define URGENT_NS (5 * NS_IN_MS)
 /* A key counts as used on other nodes for two of these ticks (1.07 s) after a report. */
@@ -298,7 +298,7 @@ struct bucket usage_table_get(const struct usage_table *table,
     return bucket;
 }
 
-/* Another thread may have read the clock later and booked first. */
+/* Another thread may have read the clock later and recorded its request first. */
 static uint64_t latest_ns(const struct bucket *bucket, struct usage_time time)
 {
     return bucket->touched_ns > time.now_ns ? bucket->touched_ns : time.now_ns;
@@ -332,7 +332,7 @@ struct rate_answer usage_table_ask(const struct usage_table *table,
 
 /* A bucket that is full ignores reports of earlier requests. If every local request found
  * it full, a client that spreads its requests over the nodes would never be limited. So
- * while other nodes report a key, local requests are booked as late as their reports
+ * while other nodes report a key, local requests are recorded as late as their reports
  * arrive. */
 static uint64_t booking_time_ns(const struct usage_table *table,
                                 const struct usage_slot *slot, uint64_t now_ns)

@@ -47,7 +47,7 @@ struct usage_table {
     _Atomic uint64_t *keys;   /* owned; a set is a cache line */
     struct usage_slot *slots; /* owned */
     unsigned set_bits;
-    int wakeup; /* eventfd: rings when usage should be reported at once */
+    int wakeup; /* eventfd: signalled when usage should be reported at once */
 
     /* Set by the health thread. */
     _Atomic uint32_t nodes;       /* that serve traffic */
@@ -78,12 +78,12 @@ bool usage_table_apply_share(const struct usage_table *table, struct usage_rule 
 struct bucket usage_table_get(const struct usage_table *table,
                               const struct usage_rule *rule, uint64_t key,
                               struct usage_time time);
-/* What a request would be told; changes nothing. */
+/* Checks a request without counting it. */
 struct rate_answer usage_table_ask(const struct usage_table *table,
                                    const struct usage_rule *rule, uint64_t key,
                                    uint64_t cost, struct usage_time time);
-/* Books a request. False: the limit has no room for it. With `is_granted` it is booked in
- * any case, because another node admitted it. */
+/* Counts a request. False: it exceeds the limit. With `is_granted` it is counted in any
+ * case, because another node admitted it. */
 bool usage_table_take(struct usage_table *table, const struct usage_rule *rule,
                       uint64_t key, uint64_t cost, bool is_granted, struct usage_time time);
 /* After usage_table_take, one of these two: the request was refused after all, or it was
