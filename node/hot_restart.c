@@ -31,7 +31,7 @@ struct message {
 
 /* ---- the old process ---- */
 
-static void become(struct hot_restart *hot_restart, enum hot_restart_state state)
+static void set_state(struct hot_restart *hot_restart, enum hot_restart_state state)
 {
     hot_restart->state = state;
     uv_timer_stop(&hot_restart->timer);
@@ -68,7 +68,7 @@ static void on_ended(uv_process_t *process, int64_t status, int term_signal)
     else if (hot_restart->why[0] == '\0')
         snprintf(hot_restart->why, sizeof hot_restart->why,
                  "the new process exited with %d; see its error above", (int)status);
-    become(hot_restart, HOT_RESTART_FAILED);
+    set_state(hot_restart, HOT_RESTART_FAILED);
 }
 
 static void on_timeout(uv_timer_t *timer)
@@ -91,11 +91,11 @@ static void on_message(uv_poll_t *poll, int status, int events)
         return;
     if (got == sizeof message && message.type == 'H' &&
         hot_restart->state == HOT_RESTART_STARTED) {
-        become(hot_restart, HOT_RESTART_WAITING);
+        set_state(hot_restart, HOT_RESTART_WAITING);
     } else if (got == sizeof message && message.type == 'R' &&
                hot_restart->state == HOT_RESTART_GIVEN) {
         close_fd(hot_restart);
-        become(hot_restart, HOT_RESTART_READY);
+        set_state(hot_restart, HOT_RESTART_READY);
     } else {
         /* The new process has exited or is about to, or it is not a gwd. */
         uv_poll_stop(&hot_restart->poll);

@@ -38,7 +38,7 @@ static void stop_files(struct node *node)
 
 /* ---- hot restart ---- */
 
-static void limit_over(uv_timer_t *timer)
+static void on_time_limit(uv_timer_t *timer)
 {
     struct node *node = timer->data;
 
@@ -46,7 +46,7 @@ static void limit_over(uv_timer_t *timer)
 }
 
 /* Drains the workers after the control plane has stopped. The process then exits. */
-static void leave(struct node *node, uint32_t delay_ms, bool is_handed_over)
+static void drain_workers(struct node *node, uint32_t delay_ms, bool is_handed_over)
 {
     uint32_t wait_ms = (uint32_t)node->settings.document.drain.wait_ms;
 
@@ -56,7 +56,7 @@ static void leave(struct node *node, uint32_t delay_ms, bool is_handed_over)
     ports_close_all(); /* still open if the new process failed before it got them */
     while (node->kept_count > 0)
         close(node->kept[--node->kept_count].fd);
-    uv_timer_start(&node->limit, limit_over, (uint64_t)delay_ms + wait_ms + 1000, 0);
+    uv_timer_start(&node->limit, on_time_limit, (uint64_t)delay_ms + wait_ms + 1000, 0);
     worker_pool_drain(&node->worker_pool, delay_ms, wait_ms, is_handed_over);
     while (!node->is_worker_pool_gone && !node->is_over)
         uv_run(&node->loop, UV_RUN_ONCE);
@@ -70,7 +70,7 @@ static void leave(struct node *node, uint32_t delay_ms, bool is_handed_over)
 /* Runs after the control plane has stopped for a hot restart. True: this process has
  * drained, because the new one is serving or a signal stopped this one. False: the restart
  * failed, and this process must take everything back. */
-static bool give_over(struct node *node)
+static bool finish_hot_restart(struct node *node)
 {
     struct hot_restart *hot_restart = &node->hot_restart;
 
@@ -96,18 +96,18 @@ static bool give_over(struct node *node)
         log_event(LOG_INFO, "main", "handed over",
                   LOG_U64("pid", (uint64_t)hot_restart_pid(hot_restart)),
                   LOG_MESSAGE("the new process is serving; this process is draining"));
-        leave(node, (uint32_t)node->settings.document.drain.delay_ms, true);
+        drain_workers(node, (uint32_t)node->settings.document.drain.delay_ms, true);
         return true;
     }
     hot_restart_close(hot_restart);
     if (!node->is_told_to_end)
         return false;
-    leave(node, node->end_delay_ms, false);
+    drain_workers(node, node->end_delay_ms, false);
     return true;
 }
 
 /* Reopens the control plane with the existing sockets. */
-static enum result take_back(struct node *node, struct error *err)
+static enum result reopen_control(struct node *node, struct error *err)
 {
     struct control *old = node->control;
 
@@ -134,16 +134,16 @@ static enum result take_back(struct node *node, struct error *err)
 }
 
 /* Waits between two attempts. False: a signal stopped the node meanwhile. */
-static bool wait_to_try(struct node *node, uint64_t ms)
+static bool wait_for_retry(struct node *node, uint64_t ms)
 {
     node->is_over = false;
-    uv_timer_start(&node->limit, limit_over, ms, 0);
+    uv_timer_start(&node->limit, on_time_limit, ms, 0);
     while (!node->is_over && !node->is_told_to_end)
         uv_run(&node->loop, UV_RUN_ONCE);
     uv_timer_stop(&node->limit);
     node->is_over = false;
     if (node->is_told_to_end)
-        leave(node, node->end_delay_ms, false);
+        drain_workers(node, node->end_delay_ms, false);
     return !node->is_told_to_end;
 }
 
@@ -158,14 +158,14 @@ static enum result serve(struct node *node, struct error *err)
         bool has_begun = control_has_started(node->control);
         if (control_hands_over(node->control)) {
             *err = ERROR_NONE;
-            if (give_over(node))
+            if (finish_hot_restart(node))
                 return GW_OK;
         } else if (has_begun || node->before_count == 0) {
             return result;
         }
         if (has_begun)
             pause_ms = 1000;
-        bool is_back = has_begun && take_back(node, err) == GW_OK;
+        bool is_back = has_begun && reopen_control(node, err) == GW_OK;
         /* The workers serve from memory, and the cause may be gone at the next attempt, so
          * the node does not exit. */
         while (!is_back) {
@@ -177,10 +177,10 @@ static enum result serve(struct node *node, struct error *err)
                         "health port and Raft voting are unavailable"),
                 LOG_MESSAGE("the control plane could not be restarted yet; retrying"));
             *err = ERROR_NONE;
-            if (!wait_to_try(node, pause_ms))
+            if (!wait_for_retry(node, pause_ms))
                 return GW_OK;
             pause_ms = pause_ms < 30000 ? pause_ms * 2 : 60000;
-            is_back = take_back(node, err) == GW_OK;
+            is_back = reopen_control(node, err) == GW_OK;
         }
     }
 }

@@ -59,7 +59,7 @@ static void on_drained(struct worker_pool *worker_pool, unsigned number)
     check_over(worker_pool);
 }
 
-static void on_said(struct mail *mail, void *owner)
+static void on_worker_message(struct mail *mail, void *owner)
 {
     struct worker_pool *worker_pool = owner;
     struct worker_mail *said = container_of(mail, struct worker_mail, mail);
@@ -107,7 +107,8 @@ enum result worker_pool_grow(struct worker_pool *worker_pool, unsigned count,
 enum result worker_pool_open(struct worker_pool *worker_pool, uv_loop_t *loop,
                              unsigned count, struct error *err)
 {
-    if (mailbox_open(&worker_pool->mailbox, loop, on_said, worker_pool, err) != GW_OK ||
+    if (mailbox_open(&worker_pool->mailbox, loop, on_worker_message, worker_pool, err) !=
+            GW_OK ||
         access_log_open(SETTINGS_WORKERS_MAX, &worker_pool->access_log, err) != GW_OK)
         return err->code;
     worker_pool->shared_counters = shared_counters_new();

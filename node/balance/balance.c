@@ -235,30 +235,30 @@ static double warm_weight_of(const struct balance_call *call,
 }
 
 /* The load of a tier's eligible members, their weight, and their best latency. */
-struct burden {
+struct tier_load {
     uint64_t calls, weight;
     double warm_weight; /* scaled by each member's slow start share */
     double fastest_us;  /* 0: no member has a sample */
 };
 
-static struct burden burden_of(const struct balance_call *call,
-                               const struct balance_tier *tier)
+static struct tier_load tier_load_of(const struct balance_call *call,
+                                     const struct balance_tier *tier)
 {
-    struct burden burden = {0};
+    struct tier_load tier_load = {0};
 
     for (uint32_t i = tier->begin; i < tier->end; i++) {
         const struct balance_member *member = &call->set->members[i];
         if (!is_eligible(call, member))
             continue;
         const struct endpoint_live *live = live_of(call, member);
-        burden.calls += live == NULL ? 0 : live->in_flight;
-        burden.weight += member->weight;
-        burden.warm_weight += warm_weight_of(call, member);
+        tier_load.calls += live == NULL ? 0 : live->in_flight;
+        tier_load.weight += member->weight;
+        tier_load.warm_weight += warm_weight_of(call, member);
         if (live != NULL && live->has_sample && !is_failing(live) &&
-            (burden.fastest_us == 0 || live->ewma_us < burden.fastest_us))
-            burden.fastest_us = live->ewma_us;
+            (tier_load.fastest_us == 0 || live->ewma_us < tier_load.fastest_us))
+            tier_load.fastest_us = live->ewma_us;
     }
-    return burden;
+    return tier_load;
 }
 
 /* Latencies up to this multiple of the best count as equal. Peak averages differ that much
@@ -269,27 +269,27 @@ static struct burden burden_of(const struct balance_call *call,
  * requests. The lower bound keeps a member with a small weight, and so few requests, from
  * looking fast. */
 static double slowness_of(const struct balance_call *call, const struct endpoint_live *live,
-                          const struct burden *burden)
+                          const struct tier_load *tier_load)
 {
     if (call->method == BALANCE_LEAST_REQUEST || live == NULL || !live->has_sample ||
-        is_failing(live) || burden->fastest_us <= 0)
+        is_failing(live) || tier_load->fastest_us <= 0)
         return 1;
     double slower = endpoint_live_latency(live, call->now_us, call->decay_ms) /
-                    (ALIKE * burden->fastest_us);
+                    (ALIKE * tier_load->fastest_us);
     return slower <= 1 ? 1 : slower;
 }
 
 /* Weight divided by cost. Requests in flight count by how far they exceed the member's
  * share of the total. */
 static double merit_of(const struct balance_call *call, const struct balance_member *member,
-                       const struct burden *burden)
+                       const struct tier_load *tier_load)
 {
     const struct endpoint_live *live = live_of(call, member);
     double calls = live == NULL ? 0 : live->in_flight;
     double weight = warm_weight_of(call, member);
-    double due = (double)burden->calls * weight / burden->warm_weight;
+    double due = (double)tier_load->calls * weight / tier_load->warm_weight;
 
-    return weight * (due + 1) / ((calls + 1) * slowness_of(call, live, burden));
+    return weight * (due + 1) / ((calls + 1) * slowness_of(call, live, tier_load));
 }
 
 static double fraction(struct rng *rng)
@@ -300,7 +300,7 @@ static double fraction(struct rng *rng)
 static const struct balance_member *pick_by_merit(const struct balance_call *call,
                                                   const struct balance_tier *tier)
 {
-    const struct burden burden = burden_of(call, tier);
+    const struct tier_load tier_load = tier_load_of(call, tier);
     const struct balance_member *chosen = NULL;
     double all = 0;
 
@@ -308,7 +308,7 @@ static const struct balance_member *pick_by_merit(const struct balance_call *cal
         const struct balance_member *member = &call->set->members[i];
         if (!is_eligible(call, member))
             continue;
-        double own = merit_of(call, member, &burden);
+        double own = merit_of(call, member, &tier_load);
         all += own;
         if (fraction(call->rng) * all < own)
             chosen = member;
@@ -381,8 +381,8 @@ static bool yields_to(const struct balance_call *call, const struct balance_memb
 }
 
 /* The eligible member with the fewest recent failures, of a random stretch of the tier. */
-static const struct balance_member *find_soundest(const struct balance_call *call,
-                                                  const struct balance_tier *tier)
+static const struct balance_member *find_least_failing(const struct balance_call *call,
+                                                       const struct balance_tier *tier)
 {
     const uint32_t count = tier->end - tier->begin;
     const uint32_t from = (uint32_t)rng_below(call->rng, count);
@@ -414,7 +414,7 @@ static const struct balance_member *pick_by_load(const struct balance_call *call
 
     if (live == NULL || live->failures == 0 || balance_is_trial(call, live))
         return member;
-    const struct balance_member *soundest = find_soundest(call, tier);
+    const struct balance_member *soundest = find_least_failing(call, tier);
     uint32_t tried[BALANCE_TRIED_MAX + 2 * PASSED_MAX];
     struct balance_call again = *call;
 
@@ -432,8 +432,8 @@ static const struct balance_member *pick_by_load(const struct balance_call *call
 
 /* Smooth weighted round robin [nginx]: every member gains its weight, the one
  * that has most is taken and pays the sum. Spreads 5:1:1 as a b a a c a a. */
-static const struct balance_member *pick_in_turn(const struct balance_call *call,
-                                                 const struct balance_tier *tier)
+static const struct balance_member *pick_round_robin(const struct balance_call *call,
+                                                     const struct balance_tier *tier)
 {
     const struct balance_member *chosen = NULL;
     int64_t total = 0, most = INT64_MIN;
@@ -461,18 +461,20 @@ static const struct balance_member *pick_in_turn(const struct balance_call *call
 
 /* Whether one more request keeps the member within the bound. A single request always does,
  * so the tier's load is summed only when the first choice is busy. */
-static bool is_bearable(const struct balance_call *call, const struct balance_tier *tier,
-                        const struct balance_member *member, struct burden *burden)
+static bool is_within_bound(const struct balance_call *call,
+                            const struct balance_tier *tier,
+                            const struct balance_member *member,
+                            struct tier_load *tier_load)
 {
     const struct endpoint_live *live = live_of(call, member);
 
     if (call->bound == 0 || live == NULL || live->in_flight == 0)
         return true;
-    if (burden->weight == 0)
-        *burden = burden_of(call, tier);
+    if (tier_load->weight == 0)
+        *tier_load = tier_load_of(call, tier);
     /* in_flight + 1 <= ceil(bound x (calls + 1) x weight / all weights) */
-    double most = (double)call->bound / 10000.0 * (double)(burden->calls + 1) *
-                  (double)member->weight / (double)burden->weight;
+    double most = (double)call->bound / 10000.0 * (double)(tier_load->calls + 1) *
+                  (double)member->weight / (double)tier_load->weight;
     return (double)live->in_flight < most;
 }
 
@@ -480,7 +482,7 @@ static bool is_bearable(const struct balance_call *call, const struct balance_ti
  * however many are down. */
 static const struct balance_member *pick_by_affinity(const struct balance_call *call,
                                                      const struct balance_tier *tier,
-                                                     struct burden *burden)
+                                                     struct tier_load *tier_load)
 {
     const struct balance_member *chosen = NULL, *any = NULL;
     uint64_t most = 0, most_of_any = 0;
@@ -495,7 +497,7 @@ static const struct balance_member *pick_by_affinity(const struct balance_call *
             most_of_any = affinity;
         }
         if ((chosen == NULL || affinity > most) && may_keep(call, member, call->key) &&
-            is_bearable(call, tier, member, burden)) {
+            is_within_bound(call, tier, member, tier_load)) {
             chosen = member;
             most = affinity;
         }
@@ -506,7 +508,7 @@ static const struct balance_member *pick_by_affinity(const struct balance_call *
 static const struct balance_member *pick_by_key(const struct balance_call *call,
                                                 const struct balance_tier *tier)
 {
-    struct burden burden = {0};
+    struct tier_load tier_load = {0};
 
     if (!call->has_key || tier->ring.count == 0)
         return pick_by_load(call, tier);
@@ -518,7 +520,7 @@ static const struct balance_member *pick_by_key(const struct balance_call *call,
         at = at + 1 == tier->ring.count ? 0 : at + 1;
         if (!is_eligible(call, member) || !may_keep(call, member, call->key))
             continue;
-        if (is_bearable(call, tier, member, &burden))
+        if (is_within_bound(call, tier, member, &tier_load))
             return home != NULL && (excess_rejections(call, member, home) > 0 ||
                                     yields_to(call, member, home))
                        ? home
@@ -526,7 +528,7 @@ static const struct balance_member *pick_by_key(const struct balance_call *call,
         if (home == NULL)
             home = member;
     }
-    return pick_by_affinity(call, tier, &burden);
+    return pick_by_affinity(call, tier, &tier_load);
 }
 
 static const struct balance_member *pick_in(const struct balance_call *call,
@@ -537,7 +539,7 @@ static const struct balance_member *pick_in(const struct balance_call *call,
     case BALANCE_LEAST_REQUEST:
         return pick_by_load(call, tier);
     case BALANCE_ROUND_ROBIN:
-        return pick_in_turn(call, tier);
+        return pick_round_robin(call, tier);
     case BALANCE_RANDOM:
         return draw_eligible(call, tier, NULL);
     case BALANCE_HASH:
@@ -546,7 +548,8 @@ static const struct balance_member *pick_in(const struct balance_call *call,
     return NULL;
 }
 
-static bool is_let(const struct balance_call *call, const struct balance_member *member)
+static bool is_admitted(const struct balance_call *call,
+                        const struct balance_member *member)
 {
     uint32_t allowed = allowed_of(call, member);
 
@@ -572,7 +575,7 @@ static const struct balance_member *pick_besides(const struct balance_call *call
         member = pick_in(&again, tier);
         if (member == NULL)
             return first;
-        if (is_let(call, member))
+        if (is_admitted(call, member))
             return member;
     }
     return first;
@@ -618,8 +621,8 @@ static uint32_t pick_by_tier(const struct balance_call *call, bool may_spill)
             continue;
         const struct balance_member *member = pick_in(call, tier);
         if (member != NULL)
-            return is_let(call, member) ? member->index
-                                        : pick_besides(call, tier, member)->index;
+            return is_admitted(call, member) ? member->index
+                                             : pick_besides(call, tier, member)->index;
     }
     return BALANCE_NONE;
 }

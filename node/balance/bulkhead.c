@@ -26,7 +26,7 @@ static bool take(struct bulkhead *bulkhead, const struct bulkhead_limits *limits
     return true;
 }
 
-static void leave_line(struct bulkhead *bulkhead)
+static void leave_queue(struct bulkhead *bulkhead)
 {
     if (bulkhead->queued == 0)
         return;
@@ -51,7 +51,7 @@ enum bulkhead_result bulkhead_enter(struct bulkhead *bulkhead,
     if (bulkhead->queued++ > 0 || atomic_fetch_add(&node->lines, 1) > 0 ||
         !take(bulkhead, limits))
         return BULKHEAD_QUEUED;
-    leave_line(bulkhead);
+    leave_queue(bulkhead);
     return BULKHEAD_ENTERED;
 }
 
@@ -73,13 +73,13 @@ bool bulkhead_advance(struct bulkhead *bulkhead, const struct bulkhead_limits *l
 {
     if (bulkhead->queued == 0 || bulkhead->gives_way || !take(bulkhead, limits))
         return false;
-    leave_line(bulkhead);
+    leave_queue(bulkhead);
     return true;
 }
 
 void bulkhead_give_up(struct bulkhead *bulkhead)
 {
-    leave_line(bulkhead);
+    leave_queue(bulkhead);
 }
 
 void bulkhead_called(struct bulkhead *bulkhead)
@@ -90,7 +90,7 @@ void bulkhead_called(struct bulkhead *bulkhead)
 void bulkhead_deinit(struct bulkhead *bulkhead)
 {
     while (bulkhead->queued > 0)
-        leave_line(bulkhead);
+        leave_queue(bulkhead);
     while (bulkhead->in_flight > 0)
         bulkhead_leave(bulkhead);
 }

@@ -282,7 +282,7 @@ static void fail(struct check *check, const struct error *failure)
 /* ---- the request ---- */
 
 /* NULL: the check does not use TLS. */
-static struct tls_upstream *dial_of(const struct target_service *service)
+static struct tls_upstream *tls_of(const struct target_service *service)
 {
     if (service->watch->type == HEALTH_HTTP || only_connects(service->watch))
         return NULL;
@@ -313,7 +313,7 @@ static bool uses_h2(const struct check *check, bool is_https)
 static enum result send_request(struct check *check, struct error *err)
 {
     const struct target_watch *watch = check->service->watch;
-    const bool is_https = dial_of(check->service) != NULL;
+    const bool is_https = tls_of(check->service) != NULL;
     struct http_request request = {
         .method = watch->method,
         .is_https = is_https,
@@ -394,7 +394,7 @@ static enum result connect_to_endpoint(struct check *check, struct error *err)
     static const struct stream_events events = {
         .on_open = on_open, .on_data = on_data, .on_end = on_end, .on_error = on_error};
     const struct target_service *service = check->service;
-    struct stream_options options = {.dial = dial_of(service),
+    struct stream_options options = {.dial = tls_of(service),
                                      .dial_host = endpoint_name_of_server(check->endpoint),
                                      .dial_needs_h2 = service->watch->type == HEALTH_GRPC,
                                      .open_timeout_ms = service->watch->timeout_ms,

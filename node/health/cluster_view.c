@@ -42,8 +42,8 @@ void cluster_view_close(struct health *health)
 /* ---- verdicts ---- */
 
 /* Workers relay requests only to regions where their Service and route are closed. */
-static void say_remote(struct health *health, struct slice key,
-                       const struct breaker *breaker)
+static void publish_remote(struct health *health, struct slice key,
+                           const struct breaker *breaker)
 {
     struct health_state *health_state = health->options.health_state;
     struct verdict_key parts;
@@ -59,14 +59,14 @@ static void say_remote(struct health *health, struct slice key,
     health_slot_unref(health_state, slot);
 }
 
-static void tell(struct health *health, struct known_record *record,
-                 const struct breaker *breaker)
+static void apply_record(struct health *health, struct known_record *record,
+                         const struct breaker *breaker)
 {
     struct observer_time time = health_time(health);
     struct slice key = record->key;
 
     health_metrics_state(health, key, breaker, &record->figure);
-    say_remote(health, key, breaker);
+    publish_remote(health, key, breaker);
     if (health->observer != NULL)
         observer_record(health->observer, key, breaker, &time);
     if (health->led_term != 0)
@@ -106,7 +106,7 @@ static bool read_record(void *owner, struct slice key, const struct record *reco
         return true;
     if (breaker_unpack(record->value, &breaker)) {
         known_record->changed = record->mod_revision;
-        tell(reading->health, known_record, &breaker);
+        apply_record(reading->health, known_record, &breaker);
     }
     return true;
 }
@@ -122,7 +122,7 @@ static void forget_gone(struct health *health)
             record->is_there = false; /* retried at the next read */
             continue;
         }
-        tell(health, record, NULL);
+        apply_record(health, record, NULL);
         table_remove(&health->records, record->key);
         free(record);
     }

@@ -384,7 +384,7 @@ static void health_free(struct health *health)
     free(health);
 }
 
-static enum result open_rooms(struct health *health, struct error *err)
+static enum result open_modules(struct health *health, struct error *err)
 {
     if (loop_open(&health->loop, &health->uv, err) != GW_OK)
         return err->code;
@@ -427,7 +427,7 @@ enum result health_open(const struct health_options *options, struct health **re
     rng_init_random(&health->rng);
     list_init(&health->probing);
     buffer_init(&health->news_text, 64u << 20);
-    if (open_rooms(health, err) == GW_OK) {
+    if (open_modules(health, err) == GW_OK) {
         uv_timer_start(&health->tick, on_tick, TICK_MS, TICK_MS);
         uv_check_start(&health->turn_end, on_turn_end);
         uv_poll_start(&health->alarm, UV_READABLE, on_alarm);

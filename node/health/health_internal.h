@@ -98,7 +98,7 @@ struct health {
     struct news *news; /* owned */
     size_t news_count, news_capacity;
 
-    struct scheduler *rounds;
+    struct scheduler *scheduler;
     struct quotas *quotas; /* NULL: this node has no workers to count with */
     uint64_t checks, checks_failed, checks_late; /* periodic checks; late: had to queue */
     uint64_t figures_ms;

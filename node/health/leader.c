@@ -100,7 +100,7 @@ void leader_close(struct health *health)
     health->arbiter = NULL;
 }
 
-static void tell_nodes(struct health *health)
+static void update_nodes(struct health *health)
 {
     struct arbiter_node nodes[NODES_LIMIT];
     size_t count = 0;
@@ -158,10 +158,10 @@ static bool follow_term(struct health *health, uint64_t log_ms)
     if (health->led_term != health->term) {
         health->led_term = health->term;
         arbiter_lead(health->arbiter, log_ms);
-        tell_nodes(health);
+        update_nodes(health);
         cluster_view_read(health, true);
     }
-    tell_nodes(health);
+    update_nodes(health);
     return true;
 }
 

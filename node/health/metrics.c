@@ -4,7 +4,7 @@
 
 #include "base/hash.h"
 
-#define CALM_MAX 2000u /* Services and endpoints together */
+#define CLOSED_SERIES_MAX 2000u /* Services and endpoints together */
 
 static struct metric_cell *
 state_cell(struct health *health, const struct verdict_key *parts, enum breaker_state state)
@@ -102,8 +102,8 @@ void health_metrics_state(struct health *health, struct slice key,
 /* ---- keys without a verdict ---- */
 
 /* Endpoints from DNS change constantly, so their series would grow without bound. */
-static bool is_told(const struct runtime_config *runtime,
-                    const struct target_endpoint *endpoint)
+static bool has_series(const struct runtime_config *runtime,
+                       const struct target_endpoint *endpoint)
 {
     return endpoint->dns.size == 0 && runtime_config_settings(runtime)->endpoint_label;
 }
@@ -114,16 +114,16 @@ bool health_metrics_forget(struct health *health)
     uint64_t names = hash_stable(runtime_config_node_region(runtime));
     size_t count = runtime_config_service_count(runtime);
 
-    for (uint32_t i = 0; i < runtime_config_service_count(runtime) && count <= CALM_MAX;
-         i++) {
+    for (uint32_t i = 0;
+         i < runtime_config_service_count(runtime) && count <= CLOSED_SERIES_MAX; i++) {
         const struct target_service *service = runtime_config_service_at(runtime, i);
         names += hash_stable(service->name);
         count += service->endpoint_count;
         for (uint32_t k = 0; k < service->endpoint_count; k++)
-            if (is_told(runtime, &service->endpoints[k]))
+            if (has_series(runtime, &service->endpoints[k]))
                 names += service->endpoints[k].id ^ hash_stable(service->endpoints[k].name);
     }
-    if (count > CALM_MAX)
+    if (count > CLOSED_SERIES_MAX)
         names = 0;
     if (names == health->figures_names)
         return false;
@@ -133,7 +133,8 @@ bool health_metrics_forget(struct health *health)
     return names != 0;
 }
 
-static void tell_calm(struct health *health, struct slice service, struct slice endpoint)
+static void publish_closed(struct health *health, struct slice service,
+                           struct slice endpoint)
 {
     char text[VERDICT_KEY_MAX];
     struct slice key = verdict_key_make(service, endpoint,
@@ -150,11 +151,12 @@ void health_metrics_calm(struct health *health)
 
     for (uint32_t i = 0; i < runtime_config_service_count(runtime); i++) {
         const struct target_service *service = runtime_config_service_at(runtime, i);
-        tell_calm(health, service->name, SLICE(""));
+        publish_closed(health, service->name, SLICE(""));
         for (uint32_t k = 0; k < service->endpoint_count; k++)
-            if (is_told(runtime, &service->endpoints[k]))
-                tell_calm(health, service->name,
-                          slice_from(service->endpoints[k].key, service->name.size + 1));
+            if (has_series(runtime, &service->endpoints[k]))
+                publish_closed(
+                    health, service->name,
+                    slice_from(service->endpoints[k].key, service->name.size + 1));
     }
 }
 

@@ -16,15 +16,15 @@
 #define PATH_PROBERS 3
 #define CHECKS_MAX   16 /* endpoints that one probe of a Service checks */
 
-struct hand;
+struct handle;
 
-struct hand_check {
-    struct hand *hand;
+struct probe_check {
+    struct handle *handle;
     struct check *check; /* NULL: it has ended */
 };
 
 /* The observer's handle for a key. */
-struct hand {
+struct handle {
     struct health *health;
     struct health_slot *slot; /* owned reference */
     /* The slot where its probe is offered: its own or, for the egress path, that of a
@@ -35,8 +35,8 @@ struct hand {
     enum observer_by by;
     bool is_panic;
     struct observer_probe probe;
-    bool is_offered;           /* to requests */
-    struct hand_check *checks; /* owned; of the probe in flight, or NULL */
+    bool is_offered;            /* to requests */
+    struct probe_check *checks; /* owned; of the probe in flight, or NULL */
     unsigned check_count, checks_left;
     enum observer_outcome outcome; /* of those that have ended */
     struct slice name;             /* allocated after this struct */
@@ -54,77 +54,78 @@ static void *hook_open(void *owner, struct slice name)
 {
     struct health *health = owner;
     struct health_slot *slot = health_slot_find(health->options.health_state, name);
-    struct hand *hand = slot == NULL ? NULL : calloc(1, sizeof *hand + name.size);
+    struct handle *handle = slot == NULL ? NULL : calloc(1, sizeof *handle + name.size);
 
-    if (hand == NULL) {
+    if (handle == NULL) {
         health_slot_unref(health->options.health_state, slot);
         return NULL;
     }
-    hand->health = health;
-    hand->slot = slot;
-    hand->share = HEALTH_STATE_ALL;
-    memcpy(hand->text, name.data, name.size);
-    hand->name = slice_of(hand->text, name.size);
-    return hand;
+    handle->health = health;
+    handle->slot = slot;
+    handle->share = HEALTH_STATE_ALL;
+    memcpy(handle->text, name.data, name.size);
+    handle->name = slice_of(handle->text, name.size);
+    return handle;
 }
 
-static void put_down(struct hand *hand)
+static void cancel_probe(struct handle *handle)
 {
-    for (unsigned i = 0; i < hand->check_count; i++)
-        check_cancel(hand->checks[i].check);
-    free(hand->checks);
-    hand->checks = NULL;
-    hand->check_count = hand->checks_left = 0;
-    if (hand->is_offered)
-        health_slot_withdraw(hand->at, hand->probe.number);
-    hand->is_offered = false;
-    health_slot_unref(hand->health->options.health_state, hand->at);
-    hand->at = NULL;
-    list_remove(&hand->link);
+    for (unsigned i = 0; i < handle->check_count; i++)
+        check_cancel(handle->checks[i].check);
+    free(handle->checks);
+    handle->checks = NULL;
+    handle->check_count = handle->checks_left = 0;
+    if (handle->is_offered)
+        health_slot_withdraw(handle->at, handle->probe.number);
+    handle->is_offered = false;
+    health_slot_unref(handle->health->options.health_state, handle->at);
+    handle->at = NULL;
+    list_remove(&handle->link);
 }
 
 static void hook_close(void *owner, void *tag)
 {
     struct health *health = owner;
-    struct hand *hand = tag;
+    struct handle *handle = tag;
 
-    put_down(hand);
-    health_slot_unref(health->options.health_state, hand->slot);
-    free(hand);
+    cancel_probe(handle);
+    health_slot_unref(health->options.health_state, handle->slot);
+    free(handle);
 }
 
 /* Logs only the changes that affect requests. */
-static void log_word(struct hand *hand, const struct observer_word *word)
+static void log_decision(struct handle *handle, const struct observer_word *word)
 {
     static const char *const by[] = {[OBSERVER_BY_CLUSTER] = "cluster",
                                      [OBSERVER_BY_NODE] = "node",
                                      [OBSERVER_BY_OPERATOR] = "operator"};
 
     /* The cluster confirms a node's decision a little later. That is logged too. */
-    if (word->share != hand->share ||
-        (word->share < HEALTH_STATE_ALL && word->by != hand->by))
+    if (word->share != handle->share ||
+        (word->share < HEALTH_STATE_ALL && word->by != handle->by))
         log_event(LOG_INFO, "health",
                   word->share == 0                  ? "upstream gets no requests"
                   : word->share == HEALTH_STATE_ALL ? "upstream gets all requests"
                                                     : "upstream gets some requests",
-                  LOG_SLICE("upstream", hand->name), LOG_U64("percent", word->share / 100),
-                  LOG_STR("by", by[word->by]), LOG_U64("verdict", word->verdict),
+                  LOG_SLICE("upstream", handle->name),
+                  LOG_U64("percent", word->share / 100), LOG_STR("by", by[word->by]),
+                  LOG_U64("verdict", word->verdict),
                   LOG_MESSAGE(word->share == 0 ? "the upstream is out of rotation"
                               : word->share == HEALTH_STATE_ALL
                                   ? "the upstream is fully in rotation"
                                   : "the upstream receives a reduced share of requests"));
-    if (word->is_panic != hand->is_panic)
+    if (word->is_panic != handle->is_panic)
         log_event(LOG_WARN, "health",
                   word->is_panic ? "too few endpoints are left: see Service.panic"
                                  : "enough endpoints are back",
-                  LOG_SLICE("upstream", hand->name),
+                  LOG_SLICE("upstream", handle->name),
                   LOG_MESSAGE(
                       word->is_panic
                           ? "the Service entered panic mode: too few endpoints are healthy"
                           : "the Service left panic mode"));
-    hand->share = word->share;
-    hand->by = word->by;
-    hand->is_panic = word->is_panic;
+    handle->share = word->share;
+    handle->by = word->by;
+    handle->is_panic = word->is_panic;
 }
 
 static void hook_say(void *owner, void *tag, const struct observer_word *word)
@@ -133,21 +134,21 @@ static void hook_say(void *owner, void *tag, const struct observer_word *word)
         [OBSERVER_BY_CLUSTER] = HEALTH_STATE_BY_CLUSTER,
         [OBSERVER_BY_NODE] = HEALTH_STATE_BY_NODE,
         [OBSERVER_BY_OPERATOR] = HEALTH_STATE_BY_OPERATOR};
-    struct hand *hand = tag;
+    struct handle *handle = tag;
 
-    if (hand->share == 0 && word->share > 0 && hand->by == OBSERVER_BY_CLUSTER &&
+    if (handle->share == 0 && word->share > 0 && handle->by == OBSERVER_BY_CLUSTER &&
         word->by == OBSERVER_BY_CLUSTER)
-        symptom_record_recovery(hand->slot, health_time(owner).now_ms);
-    log_word(hand, word);
-    health_slot_say(hand->slot, &(struct health_slot_word){
-                                    .share = word->share,
-                                    .is_draining = word->is_drained,
-                                    .is_panic = word->is_panic,
-                                    .allows_extra_trials = word->allows_extra_trials,
-                                    .by = by[word->by],
-                                    .verdict = word->verdict,
-                                    .next_ms = word->next_ms,
-                                    .said_ms = health_time(owner).now_ms});
+        symptom_record_recovery(handle->slot, health_time(owner).now_ms);
+    log_decision(handle, word);
+    health_slot_say(handle->slot, &(struct health_slot_word){
+                                      .share = word->share,
+                                      .is_draining = word->is_drained,
+                                      .is_panic = word->is_panic,
+                                      .allows_extra_trials = word->allows_extra_trials,
+                                      .by = by[word->by],
+                                      .verdict = word->verdict,
+                                      .next_ms = word->next_ms,
+                                      .said_ms = health_time(owner).now_ms});
 }
 
 /* Chooses a Service that can show whether the egress path is still broken: the most
@@ -176,13 +177,13 @@ static const struct target_service *choose_cut(struct health *health,
 
 static uint64_t hook_asked_ms(void *owner, void *tag)
 {
-    const struct hand *hand = tag;
+    const struct handle *handle = tag;
     uint64_t asked_ms = 0;
 
-    if (egress_breaker_is_key(hand->name))
+    if (egress_breaker_is_key(handle->name))
         choose_cut(owner, &asked_ms);
     else
-        asked_ms = health_slot_asked_ms(hand->slot);
+        asked_ms = health_slot_asked_ms(handle->slot);
     return asked_ms;
 }
 
@@ -227,14 +228,14 @@ static bool hook_path(void *owner, struct observer_service *ret_path)
 
 static bool hook_is_prober(void *owner, void *tag)
 {
-    const struct hand *hand = tag;
+    const struct handle *handle = tag;
 
-    if (egress_breaker_is_key(hand->name))
-        return cluster_view_is_prober(owner, hand->name, PATH_PROBERS);
-    const struct target_service *service = cluster_view_service(owner, hand->name);
+    if (egress_breaker_is_key(handle->name))
+        return cluster_view_is_prober(owner, handle->name, PATH_PROBERS);
+    const struct target_service *service = cluster_view_service(owner, handle->name);
 
     return service != NULL &&
-           cluster_view_is_prober(owner, hand->name, service->watch->probers);
+           cluster_view_is_prober(owner, handle->name, service->watch->probers);
 }
 
 static bool hook_is_live(void *owner, uint64_t node)
@@ -249,38 +250,38 @@ static bool hook_is_live(void *owner, uint64_t node)
 
 /* ---- probes ---- */
 
-static void end_probe(struct hand *hand, enum observer_outcome outcome, uint64_t client)
+static void end_probe(struct handle *handle, enum observer_outcome outcome, uint64_t client)
 {
-    struct health *health = hand->health;
+    struct health *health = handle->health;
     struct observer_time time = health_time(health);
-    uint64_t number = hand->probe.number;
+    uint64_t number = handle->probe.number;
 
-    put_down(hand);
-    observer_probed(health->observer, hand->name, number, outcome, client, &time);
+    cancel_probe(handle);
+    observer_probed(health->observer, handle->name, number, outcome, client, &time);
 }
 
 /* The best result of a probe's checks counts. */
 static void on_checked(void *owner, enum check_result result, const char *why)
 {
-    struct hand_check *ended = owner;
-    struct hand *hand = ended->hand;
+    struct probe_check *ended = owner;
+    struct handle *handle = ended->handle;
 
     ended->check = NULL;
     if (result == CHECK_RESULT_PASSED)
-        hand->outcome = OBSERVER_GOOD;
+        handle->outcome = OBSERVER_GOOD;
     else if (result == CHECK_RESULT_FAILED || result == CHECK_RESULT_SLOW)
-        hand->outcome = OBSERVER_BAD;
-    else if (result == CHECK_RESULT_UNREACHABLE && hand->outcome == OBSERVER_VOID)
-        hand->outcome = OBSERVER_UNREACHABLE;
+        handle->outcome = OBSERVER_BAD;
+    else if (result == CHECK_RESULT_UNREACHABLE && handle->outcome == OBSERVER_VOID)
+        handle->outcome = OBSERVER_UNREACHABLE;
     if (result != CHECK_RESULT_PASSED)
-        log_event(LOG_DEBUG, "health", "probe failed", LOG_SLICE("key", hand->name),
+        log_event(LOG_DEBUG, "health", "probe failed", LOG_SLICE("key", handle->name),
                   LOG_STR("why", why), LOG_MESSAGE("a recovery probe failed"));
-    if (--hand->checks_left > 0 && result != CHECK_RESULT_PASSED)
+    if (--handle->checks_left > 0 && result != CHECK_RESULT_PASSED)
         return;
-    end_probe(hand, hand->outcome, 0);
+    end_probe(handle, handle->outcome, 0);
     /* A failed check can wait for the next tick: there may be thousands a second. */
-    if (result == CHECK_RESULT_PASSED || !hand->probe.checks_all)
-        health_soon(hand->health);
+    if (result == CHECK_RESULT_PASSED || !handle->probe.checks_all)
+        health_soon(handle->health);
 }
 
 static bool is_at(const struct target_endpoint *endpoint, struct slice name)
@@ -319,81 +320,83 @@ choose(struct health *health, const struct target_service *service, struct slice
     return slice_find_byte(name, '/') == SIZE_MAX ? chosen : NULL;
 }
 
-static void add_check(struct hand *hand, const struct target_service *service,
+static void add_check(struct handle *handle, const struct target_service *service,
                       const struct target_endpoint *endpoint)
 {
-    struct hand_check *added = &hand->checks[hand->check_count];
+    struct probe_check *added = &handle->checks[handle->check_count];
 
-    added->hand = hand;
-    added->check = check_start(&hand->health->loop, hand->health->runtime, service,
+    added->handle = handle;
+    added->check = check_start(&handle->health->loop, handle->health->runtime, service,
                                endpoint, on_checked, added);
     if (added->check == NULL)
         return;
-    check_limit_connect(added->check, hand->probe.connect_ms);
-    hand->checks_left = ++hand->check_count;
+    check_limit_connect(added->check, handle->probe.connect_ms);
+    handle->checks_left = ++handle->check_count;
 }
 
 /* A Service is back as soon as any endpoint is, so it is checked at all of them. */
-static void add_other_checks(struct hand *hand, const struct target_service *service,
+static void add_other_checks(struct handle *handle, const struct target_service *service,
                              const struct target_endpoint *first, unsigned limit)
 {
     const uint32_t count = service->endpoint_count;
-    const uint32_t from = (uint32_t)rng_below(&hand->health->rng, count);
+    const uint32_t from = (uint32_t)rng_below(&handle->health->rng, count);
 
-    for (uint32_t i = 0; i < count && hand->check_count < limit; i++) {
+    for (uint32_t i = 0; i < count && handle->check_count < limit; i++) {
         const struct target_endpoint *endpoint = &service->endpoints[(from + i) % count];
         if (endpoint != first && worth_of(endpoint) > 0)
-            add_check(hand, service, endpoint);
+            add_check(handle, service, endpoint);
     }
 }
 
-static void begin_check(struct hand *hand)
+static void begin_check(struct handle *handle)
 {
-    struct health *health = hand->health;
+    struct health *health = handle->health;
     uint64_t asked_ms;
-    const struct target_service *service = egress_breaker_is_key(hand->name)
+    const struct target_service *service = egress_breaker_is_key(handle->name)
                                                ? choose_cut(health, &asked_ms)
-                                               : cluster_view_service(health, hand->name);
+                                               : cluster_view_service(health, handle->name);
     const struct target_endpoint *endpoint =
-        service == NULL ? NULL : choose(health, service, hand->name);
+        service == NULL ? NULL : choose(health, service, handle->name);
     const unsigned limit =
-        hand->probe.checks_all && slice_find_byte(hand->name, '/') == SIZE_MAX ? CHECKS_MAX
-                                                                               : 1;
+        handle->probe.checks_all && slice_find_byte(handle->name, '/') == SIZE_MAX
+            ? CHECKS_MAX
+            : 1;
 
-    if (endpoint == NULL || (hand->checks = calloc(limit, sizeof *hand->checks)) == NULL)
+    if (endpoint == NULL ||
+        (handle->checks = calloc(limit, sizeof *handle->checks)) == NULL)
         return;
-    hand->outcome = OBSERVER_VOID;
-    add_check(hand, service, endpoint);
-    add_other_checks(hand, service, endpoint, limit);
+    handle->outcome = OBSERVER_VOID;
+    add_check(handle, service, endpoint);
+    add_other_checks(handle, service, endpoint, limit);
 }
 
 static void hook_probe(void *owner, void *tag, const struct observer_probe *probe)
 {
     struct health *health = owner;
-    struct hand *hand = tag;
+    struct handle *handle = tag;
 
-    put_down(hand);
-    hand->probe = *probe;
-    list_append(&health->probing, &hand->link);
+    cancel_probe(handle);
+    handle->probe = *probe;
+    list_append(&health->probing, &handle->link);
     if (probe->call_ms == 0) {
-        begin_check(hand);
+        begin_check(handle);
         return;
     }
     uint64_t asked_ms;
     const struct target_service *cut =
-        egress_breaker_is_key(hand->name) ? choose_cut(health, &asked_ms) : NULL;
+        egress_breaker_is_key(handle->name) ? choose_cut(health, &asked_ms) : NULL;
     if (cut != NULL && !observer_lends_calls(health->observer, cut->name)) {
-        begin_check(hand);
+        begin_check(handle);
         return;
     }
-    hand->at = health_slot_find(health->options.health_state,
-                                cut == NULL ? hand->name : cut->name);
-    if (hand->at == NULL)
+    handle->at = health_slot_find(health->options.health_state,
+                                  cut == NULL ? handle->name : cut->name);
+    if (handle->at == NULL)
         return; /* follow_probe handles it */
-    hand->is_offered = true;
-    health_slot_offer(hand->at, &(struct health_state_trial){.number = probe->number,
-                                                             .barred = probe->barred,
-                                                             .until_ms = probe->call_ms});
+    handle->is_offered = true;
+    health_slot_offer(handle->at, &(struct health_state_trial){.number = probe->number,
+                                                               .barred = probe->barred,
+                                                               .until_ms = probe->call_ms});
 }
 
 static enum observer_outcome outcome_of(enum health_state_outcome outcome)
@@ -403,25 +406,25 @@ static enum observer_outcome outcome_of(enum health_state_outcome outcome)
                                          : OBSERVER_VOID;
 }
 
-static void follow_probe(struct hand *hand, uint64_t now_ms)
+static void follow_probe(struct handle *handle, uint64_t now_ms)
 {
     struct health_state_result result;
 
-    if (hand->checks_left > 0)
+    if (handle->checks_left > 0)
         return;
-    if (!hand->is_offered) { /* a check that could not begin */
-        end_probe(hand, OBSERVER_VOID, 0);
-    } else if (health_slot_result(hand->at, hand->probe.number, &result)) {
-        end_probe(hand, outcome_of(result.outcome), result.client);
-    } else if (now_ms >= hand->probe.until_ms) {
-        put_down(hand); /* the observer has given it up, too */
-    } else if (now_ms >= hand->probe.call_ms &&
-               health_slot_withdraw(hand->at, hand->probe.number)) {
-        hand->is_offered = false;
-        if (now_ms < hand->probe.check_ms)
-            begin_check(hand);
+    if (!handle->is_offered) { /* a check that could not begin */
+        end_probe(handle, OBSERVER_VOID, 0);
+    } else if (health_slot_result(handle->at, handle->probe.number, &result)) {
+        end_probe(handle, outcome_of(result.outcome), result.client);
+    } else if (now_ms >= handle->probe.until_ms) {
+        cancel_probe(handle); /* the observer has given it up, too */
+    } else if (now_ms >= handle->probe.call_ms &&
+               health_slot_withdraw(handle->at, handle->probe.number)) {
+        handle->is_offered = false;
+        if (now_ms < handle->probe.check_ms)
+            begin_check(handle);
         else
-            end_probe(hand, OBSERVER_VOID, 0);
+            end_probe(handle, OBSERVER_VOID, 0);
     }
 }
 
@@ -430,7 +433,7 @@ void observer_io_probes(struct health *health)
     uint64_t now_ms = time_monotonic_ms();
 
     list_each (&health->probing, link)
-        follow_probe(container_of(link, struct hand, link), now_ms);
+        follow_probe(container_of(link, struct handle, link), now_ms);
 }
 
 /* ---- request outcomes ---- */

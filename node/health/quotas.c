@@ -19,7 +19,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define DEAL_MS      200 /* between checks for needed reassignments */
+#define ASSIGN_MS    200 /* between checks for needed reassignments */
 #define TIMEOUT_MS   1000
 #define CALLS_MAX    32
 #define FAILURES_MAX 3
@@ -36,9 +36,9 @@ struct quotas {
     uint64_t led_term, part_asks;
     uint64_t standing_ms, dealt_ms, rested_ms;
     unsigned calls_out;
-    unsigned failures;      /* in a row */
-    uint64_t dealt_version; /* proposed; may still commit while this node leads */
-    bool is_wanted, is_dealing;
+    unsigned failures;         /* in a row */
+    uint64_t proposed_version; /* proposed; may still commit while this node leads */
+    bool is_wanted, is_assigning;
     struct uv_poll_s wakeup;
     struct metric_cell *keys, *owned, *turned_away, *asks;
 };
@@ -453,7 +453,7 @@ static void ask_all(struct health *health)
 
 /* ---- assigning ranges, while this node leads ---- */
 
-static void deal(struct health *health)
+static void assign_ranges(struct health *health)
 {
     const struct command_header header = {.wall_ms = time_wall_ms()};
     struct quotas *quotas = health->quotas;
@@ -467,15 +467,15 @@ static void deal(struct health *health)
     }
     if (quotas->led_term != health->term) {
         quotas->led_term = health->term;
-        quotas->is_dealing = false;
+        quotas->is_assigning = false;
         quota_lead_begin(&quotas->lead, now_ms);
     }
     uint32_t count = gather(health, nodes);
-    if (quotas->is_dealing && quotas->record.version >= quotas->dealt_version) {
-        quotas->is_dealing = false;
+    if (quotas->is_assigning && quotas->record.version >= quotas->proposed_version) {
+        quotas->is_assigning = false;
         quota_lead_settled(&quotas->lead);
     }
-    if (quotas->is_dealing || now_ms < quotas->dealt_ms + DEAL_MS ||
+    if (quotas->is_assigning || now_ms < quotas->dealt_ms + ASSIGN_MS ||
         (quotas->record.version == 0 && count < 2))
         return;
     quotas->dealt_ms = now_ms;
@@ -486,8 +486,8 @@ static void deal(struct health *health)
     struct health_call *call = call_new(health, MEMBER_PROPOSE, CALL_DEAL, 0);
     if (call != NULL && quotas_encode(&call->member.payload, &header, &next)) {
         call->term = quotas->led_term;
-        quotas->is_dealing = true;
-        quotas->dealt_version = next.version;
+        quotas->is_assigning = true;
+        quotas->proposed_version = next.version;
         post(health, call);
         return;
     }
@@ -509,14 +509,14 @@ void quotas_turn(struct health *health)
     usage_turn(quotas->usage);
     if (!quotas->is_wanted)
         return;
-    deal(health);
+    assign_ranges(health);
     if (quotas->record.version == 0) {
         struct quota_node nodes[QUOTA_NODES];
         uint32_t count = gather(health, nodes);
         set_parts(health, nodes, count);
         /* A key that is dropped from the queue is added again by its next rejected
          * request. */
-        if (time_monotonic_ms() >= quotas->rested_ms + DEAL_MS) {
+        if (time_monotonic_ms() >= quotas->rested_ms + ASSIGN_MS) {
             quotas->rested_ms = time_monotonic_ms();
             quota_client_rest(quotas->asker);
         }
@@ -600,6 +600,6 @@ void quotas_returned(struct health *health, struct health_call *call)
         /* A proposal that may still commit is waited for, so that no node is told that it
          * owns a range that it may lose. */
         if (call->member.result == GW_CONFLICT || call->member.result == GW_MALFORMED)
-            quotas->dealt_version = 0;
+            quotas->proposed_version = 0;
     }
 }

@@ -106,9 +106,10 @@ static bool note_failure(struct health_state_shard *shard, const struct failure 
     return true;
 }
 
-static void book(struct health_state_shard *shard, const struct health_slot *slot,
-                 const struct health_slot *route, enum health_state_outcome outcome,
-                 uint64_t client, uint64_t now_ms)
+static void record_outcome(struct health_state_shard *shard, const struct health_slot *slot,
+                           const struct health_slot *route,
+                           enum health_state_outcome outcome, uint64_t client,
+                           uint64_t now_ms)
 {
     struct page *page =
         shard == NULL || outcome == HEALTH_STATE_VOID ? NULL : page_of(shard, slot->index);
@@ -145,7 +146,7 @@ void health_state_record(struct health_state_shard *shard,
                          enum health_state_outcome outcome, uint64_t client,
                          uint64_t now_ms)
 {
-    book(shard, endpoint, NULL, outcome, client, now_ms);
+    record_outcome(shard, endpoint, NULL, outcome, client, now_ms);
 }
 
 void health_state_record_with_route(struct health_state_shard *shard,
@@ -155,8 +156,8 @@ void health_state_record_with_route(struct health_state_shard *shard,
                                     uint64_t now_ms)
 {
     if (route != NULL && outcome != HEALTH_STATE_UNREACHABLE)
-        book(shard, route, NULL, outcome, client, now_ms);
-    book(shard, endpoint, route, outcome, client, now_ms);
+        record_outcome(shard, route, NULL, outcome, client, now_ms);
+    record_outcome(shard, endpoint, route, outcome, client, now_ms);
 }
 
 /* --- health ------------------------------------------------------------------- */

@@ -26,15 +26,15 @@
 #include <time.h>
 #include <unistd.h>
 
-#define RING_BYTES    ((uint64_t)1 << 20)
-#define REST_MS       20u
-#define CHECK_MS      1000u /* between checks that the file is still in place */
-#define STALL_MS      100u
-#define LAST_MS       1000u /* at shutdown, for a reader that has stalled */
-#define CLOSE_ROUND_S 2     /* without a completed write; longer than LAST_MS */
-#define CLOSE_ROUNDS  5
-#define COMPLAIN_MS   10000u
-#define PATH_SIZE     4096u
+#define RING_BYTES      ((uint64_t)1 << 20)
+#define BATCH_MS        20u
+#define CHECK_MS        1000u /* between checks that the file is still in place */
+#define STALL_MS        100u
+#define LAST_MS         1000u /* at shutdown, for a reader that has stalled */
+#define CLOSE_ROUND_S   2     /* without a completed write; longer than LAST_MS */
+#define CLOSE_ROUNDS    5
+#define REPORT_EVERY_MS 10000u
+#define PATH_SIZE       4096u
 
 struct ring {
     struct byte_ring byte_ring;
@@ -58,27 +58,27 @@ struct access_log {
     /* Log thread only. */
     char path[PATH_SIZE]; /* empty: standard output */
     unsigned number;
-    int fd;         /* -1: not open */
-    bool takes_all; /* a regular file: no polling, no splitting of writes */
-    bool is_torn;   /* the last line was written only in part */
-    uint64_t checked_ms, complained_ms;
+    int fd;               /* -1: not open */
+    bool is_regular_file; /* a regular file: no polling, no splitting of writes */
+    bool is_torn;         /* the last line was written only in part */
+    uint64_t checked_ms, reported_ms;
 };
 
 /* ---- the destination ---- */
 
-static void complain(struct access_log *log, const char *event, const char *why,
-                     const char *message)
+static void report_failure(struct access_log *log, const char *event, const char *why,
+                           const char *message)
 {
     uint64_t now_ms = time_monotonic_ms();
-    if (log->complained_ms != 0 && now_ms - log->complained_ms < COMPLAIN_MS)
+    if (log->reported_ms != 0 && now_ms - log->reported_ms < REPORT_EVERY_MS)
         return;
-    log->complained_ms = now_ms;
+    log->reported_ms = now_ms;
     log_event(LOG_ERROR, "access_log", event,
               LOG_STR("to", log->path[0] == '\0' ? "stdout" : log->path),
               LOG_STR("why", why), LOG_MESSAGE(message));
 }
 
-static void leave_target(struct access_log *log)
+static void close_target(struct access_log *log)
 {
     if (log->fd > STDOUT_FILENO)
         close(log->fd);
@@ -94,11 +94,11 @@ static void open_target(struct access_log *log)
         log->fd = STDOUT_FILENO;
     } else if (path_denylist_open(log->path, O_WRONLY | O_APPEND | O_CREAT, 0640, &log->fd,
                                   &err) != GW_OK) {
-        complain(log, "access log not opened", err.text,
-                 "the access log could not be opened");
+        report_failure(log, "access log not opened", err.text,
+                       "the access log could not be opened");
         return;
     }
-    log->takes_all = fstat(log->fd, &stat) == 0 && S_ISREG(stat.st_mode);
+    log->is_regular_file = fstat(log->fd, &stat) == 0 && S_ISREG(stat.st_mode);
 }
 
 /* Whether the file was renamed or removed, as by log rotation. */
@@ -118,16 +118,16 @@ static void find_target(struct access_log *log)
     if (is_changed) {
         memcpy(log->path, log->wanted, sizeof log->path);
         log->number = log->wanted_number;
-        log->checked_ms = log->complained_ms = 0;
+        log->checked_ms = log->reported_ms = 0;
     }
     pthread_mutex_unlock(&log->lock);
     if (is_changed)
-        leave_target(log); /* outside the lock: close() may block */
+        close_target(log); /* outside the lock: close() may block */
     if (log->checked_ms != 0 && now_ms - log->checked_ms < CHECK_MS)
         return;
     log->checked_ms = now_ms;
     if (is_moved(log))
-        leave_target(log);
+        close_target(log);
     if (log->fd < 0)
         open_target(log);
 }
@@ -135,9 +135,9 @@ static void find_target(struct access_log *log)
 /* ---- writing ---- */
 
 /* False: the reader has stalled and the deadline has passed. */
-static bool wait_room(struct access_log *log)
+static bool wait_writable(struct access_log *log)
 {
-    while (!log->takes_all) {
+    while (!log->is_regular_file) {
         struct pollfd poll_fd = {.fd = log->fd, .events = POLLOUT};
         if (poll(&poll_fd, 1, STALL_MS) > 0)
             return true;
@@ -155,7 +155,7 @@ static bool wait_room(struct access_log *log)
 /* The size of the next write, in whole lines. */
 static size_t piece_of(const struct access_log *log, struct slice bytes)
 {
-    if (log->takes_all || bytes.size <= ACCESS_LOG_LINE_MAX)
+    if (log->is_regular_file || bytes.size <= ACCESS_LOG_LINE_MAX)
         return bytes.size;
     size_t size = ACCESS_LOG_LINE_MAX;
     while (size > 0 && bytes.data[size - 1] != '\n')
@@ -168,7 +168,7 @@ static uint64_t write_out(struct access_log *log, struct slice bytes)
 {
     bool is_within = false; /* part of a line is written, as on a full disk */
     while (bytes.size > 0) {
-        if (log->fd < 0 || !wait_room(log))
+        if (log->fd < 0 || !wait_writable(log))
             break;
         if (log->is_torn) {
             if (write(log->fd, "\n", 1) != 1)
@@ -179,8 +179,8 @@ static uint64_t write_out(struct access_log *log, struct slice bytes)
         if (written < 0 && (errno == EINTR || errno == EAGAIN))
             continue;
         if (written <= 0) {
-            complain(log, "access log not written", strerror(errno),
-                     "the access log could not be written");
+            report_failure(log, "access log not written", strerror(errno),
+                           "the access log could not be written");
             log->is_torn = is_within;
             break;
         }
@@ -214,7 +214,7 @@ static bool is_empty(struct access_log *log)
 
 static void *run(void *argument)
 {
-    static const struct timespec rest = {.tv_nsec = REST_MS * 1000000l};
+    static const struct timespec rest = {.tv_nsec = BATCH_MS * 1000000l};
     struct access_log *log = argument;
     for (;;) {
         bool is_over = atomic_load(&log->is_over);
@@ -224,7 +224,7 @@ static void *run(void *argument)
                 drain(log, &log->rings[i]);
         }
         if (is_over) {
-            leave_target(log);
+            close_target(log);
             return NULL;
         }
         struct pollfd poll_fd = {.fd = log->wake_fd, .events = POLLIN};

@@ -19,9 +19,9 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-#define LINE          64u
-#define BLOCK_BYTES   (16u * 1024)
-#define SERIES_BREATH 64u /* series rendered each time the lock is held */
+#define LINE            64u
+#define BLOCK_BYTES     (16u * 1024)
+#define SERIES_PER_LOCK 64u /* series rendered each time the lock is held */
 
 /* Marks a hidden gauge. No real sum reaches this value. */
 #define HIDDEN ((uint64_t)1 << 63)
@@ -519,9 +519,9 @@ static void render_series(const struct family *family, const struct series *seri
 
 /* Families and series are only added and never move, so a traversal may release the lock
  * between two of them. */
-static void breathe(struct metrics *metrics, unsigned *breath)
+static void yield_lock(struct metrics *metrics, unsigned *rendered)
 {
-    if (++*breath % SERIES_BREATH != 0)
+    if (++*rendered % SERIES_PER_LOCK != 0)
         return;
     pthread_mutex_unlock(&metrics->lock);
     pthread_mutex_lock(&metrics->lock);
@@ -532,7 +532,7 @@ void metrics_each(struct metrics *metrics, const char *name,
                   void *owner)
 {
     struct metric_reading reading;
-    unsigned breath = 0;
+    unsigned rendered = 0;
 
     pthread_mutex_lock(&metrics->lock);
     struct family *family = table_get(&metrics->by_name, slice_from_string(name));
@@ -540,7 +540,7 @@ void metrics_each(struct metrics *metrics, const char *name,
     for (; series != NULL; series = series->next) {
         read_series(family, series, &reading);
         see(owner, &reading);
-        breathe(metrics, &breath);
+        yield_lock(metrics, &rendered);
     }
     pthread_mutex_unlock(&metrics->lock);
 }
@@ -563,7 +563,7 @@ static void render_head(struct buffer *out, struct slice name, const char *help,
 void metrics_render(struct metrics *metrics, struct buffer *out)
 {
     static const char *const types[] = {"counter", "gauge", "histogram"};
-    unsigned breath = 0;
+    unsigned rendered = 0;
 
     pthread_mutex_lock(&metrics->lock);
     for (struct family *family = metrics->families; family != NULL; family = family->next) {
@@ -572,7 +572,7 @@ void metrics_render(struct metrics *metrics, struct buffer *out)
         render_head(out, family->name, family->help, types[family->type]);
         for (struct series *series = family->first; series != NULL; series = series->next) {
             render_series(family, series, out);
-            breathe(metrics, &breath);
+            yield_lock(metrics, &rendered);
         }
     }
     uint64_t dropped = metrics->dropped;

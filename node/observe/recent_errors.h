@@ -17,12 +17,12 @@ struct recent_errors;
 /* NULL: out of memory. */
 struct recent_errors *recent_errors_new(void);
 /* Accepts NULL. */
-void recent_errors_free(struct recent_errors *recall);
+void recent_errors_free(struct recent_errors *errors);
 /* `about` is a JSON object; copied. */
-void recent_errors_put(struct recent_errors *recall, struct slice request_id,
+void recent_errors_put(struct recent_errors *errors, struct slice request_id,
                        struct slice about);
 /* Appends the newest record with this ID to `out`. False: there is none. */
-bool recent_errors_find(struct recent_errors *recall, struct slice request_id,
+bool recent_errors_find(struct recent_errors *errors, struct slice request_id,
                         struct buffer *out);
 
 #endif

@@ -10,7 +10,7 @@
 struct spans {
     unsigned writers;
     unsigned next; /* the ring to read next, round robin */
-    struct byte_ring spools[];
+    struct byte_ring rings[];
 };
 
 struct spans *spans_new(unsigned writers)
@@ -29,24 +29,24 @@ struct spans *spans_new(unsigned writers)
 void spans_free(struct spans *spans)
 {
     for (unsigned i = 0; spans != NULL && i < spans->writers; i++)
-        byte_ring_close(&spans->spools[i]);
+        byte_ring_close(&spans->rings[i]);
     free(spans);
 }
 
 bool spans_add(struct spans *spans, unsigned writer)
 {
-    return writer < spans->writers && byte_ring_open(&spans->spools[writer], RING_BYTES);
+    return writer < spans->writers && byte_ring_open(&spans->rings[writer], RING_BYTES);
 }
 
 bool spans_put(struct spans *spans, unsigned writer, struct slice span)
 {
-    return byte_ring_put(&spans->spools[writer], span) != BYTE_RING_FULL;
+    return byte_ring_put(&spans->rings[writer], span) != BYTE_RING_FULL;
 }
 
 size_t spans_take(struct spans *spans, struct buffer *out)
 {
     for (unsigned i = 0; i < spans->writers; i++) {
-        struct byte_ring *byte_ring = &spans->spools[spans->next++ % spans->writers];
+        struct byte_ring *byte_ring = &spans->rings[spans->next++ % spans->writers];
         uint64_t end;
         struct slice lines = byte_ring_lines(byte_ring, byte_ring_head(byte_ring), &end);
         if (lines.size == 0)

@@ -22,7 +22,7 @@
 #define DEFAULT_WAIT 10000
 #define PEM_MAX      (256u << 10)
 
-struct answer { /* slices borrow the frame */
+struct response { /* slices borrow the frame */
     bool ok;
     struct slice code, text;
     uint64_t id, epoch;
@@ -67,22 +67,22 @@ static void encode_request(const struct offline_options *options, const struct t
     }
 }
 
-static bool decode_answer(struct slice body, struct answer *answer)
+static bool decode_response(struct slice body, struct response *response)
 {
     const struct {
         struct slice key;
         struct slice *out;
-    } fields[] = {{SLICE("code"), &answer->code},
-                  {SLICE("text"), &answer->text},
-                  {SLICE("certificate"), &answer->certificate},
-                  {SLICE("ca"), &answer->ca},
-                  {SLICE("clusterKey"), &answer->cluster_key},
-                  {SLICE("clusterId"), &answer->cluster_id},
-                  {SLICE("lineage"), &answer->lineage}};
+    } fields[] = {{SLICE("code"), &response->code},
+                  {SLICE("text"), &response->text},
+                  {SLICE("certificate"), &response->certificate},
+                  {SLICE("ca"), &response->ca},
+                  {SLICE("clusterKey"), &response->cluster_key},
+                  {SLICE("clusterId"), &response->cluster_id},
+                  {SLICE("lineage"), &response->lineage}};
     struct wire wire;
     size_t count;
 
-    memset(answer, 0, sizeof *answer);
+    memset(response, 0, sizeof *response);
     wire_init(&wire, body);
     if (!wire_read_map(&wire, &count))
         return false;
@@ -96,11 +96,11 @@ static bool decode_answer(struct slice body, struct answer *answer)
             taken = true;
         }
         if (ok && slice_equal(key, SLICE("ok")))
-            ok = wire_read_bool(&wire, &answer->ok);
+            ok = wire_read_bool(&wire, &response->ok);
         else if (ok && slice_equal(key, SLICE("id")))
-            ok = wire_read_u64(&wire, &answer->id);
+            ok = wire_read_u64(&wire, &response->id);
         else if (ok && slice_equal(key, SLICE("epoch")))
-            ok = wire_read_u64(&wire, &answer->epoch);
+            ok = wire_read_u64(&wire, &response->epoch);
         else if (ok && !taken)
             ok = wire_skip(&wire, NULL);
         if (!ok)
@@ -160,17 +160,18 @@ out:
 }
 
 /* Whether the error is transient. */
-static bool is_passing(enum result result)
+static bool is_transient(enum result result)
 {
     return result == GW_UNREACHABLE || result == GW_TIMEOUT || result == GW_NO_QUORUM ||
            result == GW_NOT_LEADER || result == GW_AGAIN || result == GW_LIMIT ||
            result == GW_UNKNOWN_OUTCOME || result == GW_CLOSED || result == GW_IO;
 }
 
-static enum result ask(const struct offline_options *options, const struct token *token,
-                       struct tls_context *tls, struct slice csr, struct buffer *request,
-                       struct buffer *reply, struct answer *answer, bool *was_sent,
-                       struct error *err)
+static enum result request_join(const struct offline_options *options,
+                                const struct token *token, struct tls_context *tls,
+                                struct slice csr, struct buffer *request,
+                                struct buffer *reply, struct response *response,
+                                bool *was_sent, struct error *err)
 {
     uint64_t deadline_ms =
         time_monotonic_ms() + (options->wait_ms != 0 ? options->wait_ms : DEFAULT_WAIT);
@@ -184,15 +185,15 @@ static enum result ask(const struct offline_options *options, const struct token
             enum result result = exchange(slice_from_string(token->peers[i]), tls,
                                           buffer_slice(request), reply, was_sent, err);
             if (result == GW_OK) {
-                if (!decode_answer(buffer_slice(reply), answer))
+                if (!decode_response(buffer_slice(reply), response))
                     return error_set(err, GW_MALFORMED, "invalid join response from '%s'",
                                      token->peers[i]);
-                if (answer->ok)
+                if (response->ok)
                     return GW_OK;
-                result = result_from_word(answer->code);
-                error_set(err, result, "%.*s", SLICE_ARG(answer->text));
+                result = result_from_word(response->code);
+                error_set(err, result, "%.*s", SLICE_ARG(response->text));
             }
-            if (!is_passing(result))
+            if (!is_transient(result))
                 return result;
         }
         if (token->peer_count == 0)
@@ -240,28 +241,28 @@ static bool has_settings(const struct offline_options *options)
 }
 
 static enum result write_all(const struct offline_options *options,
-                             const struct token *token, const struct answer *answer,
+                             const struct token *token, const struct response *response,
                              EVP_PKEY *key, const struct replaced *replaced,
                              struct offline_made *made, struct error *err)
 {
-    struct meta_epoch epoch = {.number = answer->epoch != 0 ? answer->epoch : 1};
+    struct meta_epoch epoch = {.number = response->epoch != 0 ? response->epoch : 1};
     X509 *ca = NULL, *certificate = NULL;
     uint8_t hash[CERTIFICATE_SHA256_SIZE];
     struct seal_key cluster_key;
     char path[DIRECTORY_PATH];
 
-    made->node_id = answer->id;
+    made->node_id = response->id;
     snprintf(made->cluster_id, sizeof made->cluster_id, "%.*s",
-             SLICE_ARG(answer->cluster_id));
+             SLICE_ARG(response->cluster_id));
     snprintf(made->name, sizeof made->name, "%.63s", options->name);
-    if (!identity_is_cluster_id(answer->cluster_id) || answer->id == 0 ||
-        answer->cluster_key.size != sizeof cluster_key.bytes ||
-        answer->lineage.size >= sizeof epoch.lineage)
+    if (!identity_is_cluster_id(response->cluster_id) || response->id == 0 ||
+        response->cluster_key.size != sizeof cluster_key.bytes ||
+        response->lineage.size >= sizeof epoch.lineage)
         return error_set(err, GW_MALFORMED, "the cluster's join response is incomplete");
-    snprintf(epoch.lineage, sizeof epoch.lineage, "%.*s", SLICE_ARG(answer->lineage));
-    memcpy(cluster_key.bytes, answer->cluster_key.data, sizeof cluster_key.bytes);
-    if (certificate_from_pem(answer->ca, &ca, err) != GW_OK ||
-        certificate_from_pem(answer->certificate, &certificate, err) != GW_OK)
+    snprintf(epoch.lineage, sizeof epoch.lineage, "%.*s", SLICE_ARG(response->lineage));
+    memcpy(cluster_key.bytes, response->cluster_key.data, sizeof cluster_key.bytes);
+    if (certificate_from_pem(response->ca, &ca, err) != GW_OK ||
+        certificate_from_pem(response->certificate, &certificate, err) != GW_OK)
         goto out;
     certificate_sha256(ca, hash);
     if (memcmp(hash, token->ca_sha256, sizeof hash) != 0 ||
@@ -280,8 +281,8 @@ static enum result write_all(const struct offline_options *options,
     if (make_store(options, made, &epoch, err) == GW_OK &&
         seal_key_write(directory_path(options, "cluster.key", path), &cluster_key, err) ==
             GW_OK &&
-        directory_write_ca(options, answer->ca, err) == GW_OK &&
-        directory_write(options, "node.pem", answer->certificate, 0644, err) == GW_OK &&
+        directory_write_ca(options, response->ca, err) == GW_OK &&
+        directory_write(options, "node.pem", response->certificate, 0644, err) == GW_OK &&
         directory_write_key(options, "node.key", key, err) == GW_OK &&
         (has_settings(options) || directory_write_settings(options, err) == GW_OK))
         directory_write_identity(options, made, err);
@@ -333,7 +334,7 @@ enum result offline_join(const struct offline_options *given, struct offline_mad
     struct token token;
     struct tls_context *tls = NULL;
     struct buffer csr, request, reply;
-    struct answer answer;
+    struct response response;
     EVP_PKEY *key = NULL;
     bool was_there, was_sent = false;
 
@@ -357,12 +358,12 @@ enum result offline_join(const struct offline_options *given, struct offline_mad
     if (token_parse(options->token, &token, err) == GW_OK &&
         join_request_prepare(options, &key, &csr, &was_sent, err) == GW_OK &&
         tls_context_join_client(token.ca_sha256, &tls, err) == GW_OK) {
-        if (ask(options, &token, tls, buffer_slice(&csr), &request, &reply, &answer,
-                &was_sent, err) == GW_OK &&
-            write_all(options, &token, &answer, key, &replaced, &made, err) == GW_OK)
+        if (request_join(options, &token, tls, buffer_slice(&csr), &request, &reply,
+                         &response, &was_sent, err) == GW_OK &&
+            write_all(options, &token, &response, key, &replaced, &made, err) == GW_OK)
             *ret_made = made;
     }
-    if (err->code != GW_OK && (!was_sent || !is_passing(err->code)))
+    if (err->code != GW_OK && (!was_sent || !is_transient(err->code)))
         join_request_discard(options);
     tls_context_unref(tls);
     key_free(key);

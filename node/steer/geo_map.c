@@ -34,9 +34,9 @@ static bool holds(const struct geo_map_prefix *prefix, const uint8_t *address)
 }
 
 bool geo_map_build(struct arena *arena, struct geo_map_item *items, size_t count,
-                   struct geo_map *ret_nearest)
+                   struct geo_map *ret_map)
 {
-    struct geo_map nearest = {.counts = {0}};
+    struct geo_map map = {.counts = {0}};
     struct geo_map_prefix *out = arena_alloc(arena, (count + 1) * sizeof *out);
 
     if (out == NULL || count >= UINT32_MAX)
@@ -45,9 +45,9 @@ bool geo_map_build(struct arena *arena, struct geo_map_item *items, size_t count
         qsort(items, count, sizeof *items, compare);
     for (size_t i = 0; i < count; i++) {
         const struct cidr *cidr = &items[i].prefix;
-        uint32_t *used = &nearest.counts[cidr->is_v6 != 0];
-        if (nearest.families[cidr->is_v6 != 0] == NULL)
-            nearest.families[cidr->is_v6 != 0] = out;
+        uint32_t *used = &map.counts[cidr->is_v6 != 0];
+        if (map.families[cidr->is_v6 != 0] == NULL)
+            map.families[cidr->is_v6 != 0] = out;
         if (*used > 0 && out[-1].bits == cidr->bits &&
             memcmp(out[-1].low, cidr->address, 16) == 0)
             continue;
@@ -55,22 +55,22 @@ bool geo_map_build(struct arena *arena, struct geo_map_item *items, size_t count
             .region = items[i].region, .bits = cidr->bits, .parent = UINT32_MAX};
         memcpy(out->low, cidr->address, 16);
         uint32_t above = *used > 0 ? *used - 1 : UINT32_MAX;
-        const struct geo_map_prefix *first = nearest.families[cidr->is_v6 != 0];
+        const struct geo_map_prefix *first = map.families[cidr->is_v6 != 0];
         while (above != UINT32_MAX && !holds(&first[above], out->low))
             above = first[above].parent;
         out->parent = above;
         out++;
         ++*used;
     }
-    *ret_nearest = nearest;
+    *ret_map = map;
     return true;
 }
 
-uint32_t geo_map_find(const struct geo_map *nearest, const uint8_t *address, bool is_v6,
+uint32_t geo_map_find(const struct geo_map *map, const uint8_t *address, bool is_v6,
                       unsigned bits, uint8_t *ret_scope)
 {
-    const struct geo_map_prefix *prefixes = nearest->families[is_v6];
-    uint32_t low = 0, high = nearest->counts[is_v6];
+    const struct geo_map_prefix *prefixes = map->families[is_v6];
+    uint32_t low = 0, high = map->counts[is_v6];
     uint8_t key[16] = {0};
     unsigned scope = 0;
 
@@ -84,7 +84,7 @@ uint32_t geo_map_find(const struct geo_map *nearest, const uint8_t *address, boo
     }
     /* A neighbouring prefix that does not contain the address gives another result, so the
      * scope must exclude it. */
-    if (low < nearest->counts[is_v6])
+    if (low < map->counts[is_v6])
         scope = common(prefixes[low].low, key) + 1;
     uint32_t at = low > 0 ? low - 1 : UINT32_MAX;
     if (at != UINT32_MAX && !holds(&prefixes[at], key)) {

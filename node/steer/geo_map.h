@@ -27,13 +27,13 @@ struct geo_map {
 
 /* Among equal prefixes the first item wins. Sorts `items`. False: out of memory. */
 bool geo_map_build(struct arena *arena, struct geo_map_item *items, size_t count,
-                   struct geo_map *ret_nearest);
+                   struct geo_map *ret_map);
 
 #define GEO_MAP_NONE UINT32_MAX
 /* Returns the region, or GEO_MAP_NONE. Only the first `bits` of `address` are known; the
  * rest must be 0. All addresses that share the first *ret_scope bits get the same result.
  * It exceeds `bits` if more bits could change the result. */
-uint32_t geo_map_find(const struct geo_map *nearest, const uint8_t *address, bool is_v6,
+uint32_t geo_map_find(const struct geo_map *map, const uint8_t *address, bool is_v6,
                       unsigned bits, uint8_t *ret_scope);
 
 #endif

@@ -20,7 +20,7 @@ struct candidate {
     bool is_done;
 };
 
-struct field_of_choice {
+struct selection {
     struct place places[CHART_NODES];
     struct candidate items[CHART_NODES];
     unsigned place_count, count;
@@ -60,9 +60,8 @@ static uint32_t rank_of(const struct steer_config *steer_config, uint32_t home,
     return RANK_OTHERS;
 }
 
-static unsigned place_of(struct field_of_choice *field,
-                         const struct steer_config *steer_config, uint32_t home,
-                         struct slice region)
+static unsigned place_of(struct selection *field, const struct steer_config *steer_config,
+                         uint32_t home, struct slice region)
 {
     unsigned i = 0;
 
@@ -83,7 +82,7 @@ static unsigned place_of(struct field_of_choice *field,
 /* Collects the nodes of the best available health class, whatever their address family. If
  * only a broken node has IPv6, a client is better off with no IPv6 address. A NULL `rng`
  * makes all regions take part. */
-static void gather(struct field_of_choice *field, const struct steer_config *steer_config,
+static void gather(struct selection *field, const struct steer_config *steer_config,
                    const struct chart *chart, uint32_t home, enum pick_for what,
                    struct slice listener, struct rng *rng)
 {
@@ -125,7 +124,7 @@ static void gather(struct field_of_choice *field, const struct steer_config *ste
 }
 
 /* The nearest remaining region. Ties are broken by a weighted draw. */
-static struct place *next_place(struct field_of_choice *field, struct rng *rng)
+static struct place *next_place(struct selection *field, struct rng *rng)
 {
     uint64_t total = 0;
     uint32_t rank = UINT32_MAX;
@@ -150,8 +149,7 @@ static struct place *next_place(struct field_of_choice *field, struct rng *rng)
     return NULL;
 }
 
-static struct candidate *next_node(struct field_of_choice *field, unsigned place,
-                                   struct rng *rng)
+static struct candidate *next_node(struct selection *field, unsigned place, struct rng *rng)
 {
     uint64_t total = 0;
 
@@ -226,7 +224,7 @@ size_t pick_nodes(const struct steer_config *steer_config, const struct chart *c
                   uint32_t home, enum pick_for what, struct slice listener,
                   unsigned answers, struct rng *rng, struct pick *ret_picks)
 {
-    struct field_of_choice field;
+    struct selection field;
     struct candidate *spare = NULL; /* the first that was left out */
     uint16_t priority = 0, spare_priority = 0;
     uint32_t rank = 0;

@@ -13,7 +13,7 @@
  * responses a second. */
 #define NICENESS 6
 
-struct letter_in {
+struct responder_mail {
     struct mail mail;
     enum { MAIL_STEER_CONFIG, MAIL_CHART, MAIL_STOP } type;
     struct steer_config *steer_config; /* owned */
@@ -54,22 +54,22 @@ static void stop(struct responder *responder)
 static void deliver(struct mail *mail, void *owner)
 {
     struct responder *responder = owner;
-    struct letter_in *letter = container_of(mail, struct letter_in, mail);
+    struct responder_mail *datagram = container_of(mail, struct responder_mail, mail);
 
-    switch (letter->type) {
+    switch (datagram->type) {
     case MAIL_STEER_CONFIG:
         steer_config_free(responder->steer_config);
-        responder->steer_config = letter->steer_config;
+        responder->steer_config = datagram->steer_config;
         break;
     case MAIL_CHART:
-        responder->chart = letter->chart;
-        memcpy(responder->line, letter->line, sizeof responder->line);
+        responder->chart = datagram->chart;
+        memcpy(responder->line, datagram->line, sizeof responder->line);
         break;
     case MAIL_STOP:
         stop(responder);
         break;
     }
-    free(letter);
+    free(datagram);
 }
 
 static void run(void *argument)
@@ -173,12 +173,12 @@ enum result responder_open(const struct responder_options *options,
     return err->code;
 }
 
-static bool post(struct responder *responder, struct letter_in *letter)
+static bool post(struct responder *responder, struct responder_mail *datagram)
 {
-    if (mailbox_post(&responder->inbox, &letter->mail))
+    if (mailbox_post(&responder->inbox, &datagram->mail))
         return true;
-    steer_config_free(letter->steer_config);
-    free(letter);
+    steer_config_free(datagram->steer_config);
+    free(datagram);
     return false;
 }
 
@@ -186,13 +186,13 @@ void responder_close(struct responder *responder)
 {
     if (responder == NULL)
         return;
-    struct letter_in *letter = calloc(1, sizeof *letter);
-    while (letter == NULL) { /* it must stop before its memory is freed */
+    struct responder_mail *datagram = calloc(1, sizeof *datagram);
+    while (datagram == NULL) { /* it must stop before its memory is freed */
         usleep(1000);
-        letter = calloc(1, sizeof *letter);
+        datagram = calloc(1, sizeof *datagram);
     }
-    letter->type = MAIL_STOP;
-    post(responder, letter);
+    datagram->type = MAIL_STOP;
+    post(responder, datagram);
     uv_thread_join(&responder->thread);
     responder_free(responder);
 }
@@ -200,28 +200,28 @@ void responder_close(struct responder *responder)
 bool responder_set_steer_config(struct responder *responder,
                                 struct steer_config *steer_config)
 {
-    struct letter_in *letter = calloc(1, sizeof *letter);
+    struct responder_mail *datagram = calloc(1, sizeof *datagram);
 
-    if (letter == NULL) {
+    if (datagram == NULL) {
         steer_config_free(steer_config);
         return false;
     }
-    letter->type = MAIL_STEER_CONFIG;
-    letter->steer_config = steer_config;
-    return post(responder, letter);
+    datagram->type = MAIL_STEER_CONFIG;
+    datagram->steer_config = steer_config;
+    return post(responder, datagram);
 }
 
 bool responder_set_chart(struct responder *responder, const struct chart *chart,
                          const char *line)
 {
-    struct letter_in *letter = calloc(1, sizeof *letter);
+    struct responder_mail *datagram = calloc(1, sizeof *datagram);
 
-    if (letter == NULL)
+    if (datagram == NULL)
         return false;
-    letter->type = MAIL_CHART;
-    letter->chart = *chart;
-    snprintf(letter->line, sizeof letter->line, "%.*s\n", RESPONDER_LINE - 1, line);
-    return post(responder, letter);
+    datagram->type = MAIL_CHART;
+    datagram->chart = *chart;
+    snprintf(datagram->line, sizeof datagram->line, "%.*s\n", RESPONDER_LINE - 1, line);
+    return post(responder, datagram);
 }
 
 const struct responder_counts *responder_counts(const struct responder *responder)

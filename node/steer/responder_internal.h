@@ -21,21 +21,21 @@ struct tcp_server { /* of one port */
     struct listener listener;
     struct list_link all; /* its connections, the longest waiting first */
     unsigned count;
-    uint64_t patience_ms;
+    uint64_t timeout_ms;
     bool is_agent;
 };
 
 /* Datagrams read at once. */
-#define LETTERS 32
-struct letter {
+#define DATAGRAMS 32
+struct datagram {
     _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct in6_pktinfo))];
     struct sockaddr_storage from;
     char data[DNS_QUERY_BYTES_MAX + 1]; /* the extra byte detects an oversized datagram */
 };
-struct letters {
-    struct letter items[LETTERS];
-    struct iovec parts[LETTERS];
-    struct mmsghdr heads[LETTERS];
+struct datagrams {
+    struct datagram items[DATAGRAMS];
+    struct iovec parts[DATAGRAMS];
+    struct mmsghdr heads[DATAGRAMS];
 };
 
 struct responder {
@@ -52,7 +52,7 @@ struct responder {
     struct chart chart;
     char line[RESPONDER_LINE + 1];
     uint8_t reply[2 + ZONE_REPLY_BYTES]; /* the first two bytes are the TCP length prefix */
-    struct letters letters;
+    struct datagrams datagrams;
     struct responder_counts counts;
 };
 

@@ -8,11 +8,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define DNS_PATIENCE_MS   10000
-#define AGENT_PATIENCE_MS 2000
-#define UNREAD_BYTES      ((size_t)64 << 10) /* of unread responses */
+#define DNS_TIMEOUT_MS   10000
+#define AGENT_TIMEOUT_MS 2000
+#define UNREAD_BYTES     ((size_t)64 << 10) /* of unread responses */
 
-struct visitor {
+struct connection {
     struct list_link link;
     struct tcp_server *tcp_server;
     struct stream *stream;
@@ -27,32 +27,32 @@ static void on_closed(void *owner)
     free(owner);
 }
 
-static void leave(struct visitor *visitor)
+static void close_connection(struct connection *connection)
 {
-    list_remove(&visitor->link);
-    visitor->tcp_server->count--;
-    stream_close(visitor->stream, on_closed);
+    list_remove(&connection->link);
+    connection->tcp_server->count--;
+    stream_close(connection->stream, on_closed);
 }
 
 static void on_end(struct stream *stream, void *owner)
 {
     (void)stream;
-    leave(owner);
+    close_connection(owner);
 }
 
 static void on_error(struct stream *stream, const struct error *err, void *owner)
 {
     (void)stream;
     (void)err;
-    leave(owner);
+    close_connection(owner);
 }
 
 /* ---- DNS ---- */
 
-static bool answer(struct visitor *visitor, struct slice message)
+static bool answer(struct connection *connection, struct slice message)
 {
-    struct responder *responder = visitor->tcp_server->responder;
-    const struct address *from = &visitor->address;
+    struct responder *responder = connection->tcp_server->responder;
+    const struct address *from = &connection->address;
     bool is_v6 = from->any.sa_family == AF_INET6;
     bool is_mapped = is_v6 && IN6_IS_ADDR_V4MAPPED(&from->ip6.sin6_addr);
     const struct zone_call call = {.message = message,
@@ -67,41 +67,41 @@ static bool answer(struct visitor *visitor, struct slice message)
         return false;
     responder->reply[0] = (uint8_t)(size >> 8);
     responder->reply[1] = (uint8_t)size;
-    visitor->since_ms = uv_now(&responder->loop);
-    list_remove(&visitor->link);
-    list_append(&visitor->tcp_server->all, &visitor->link);
-    return stream_write(visitor->stream, slice_of(responder->reply, size + 2)) == GW_OK;
+    connection->since_ms = uv_now(&responder->loop);
+    list_remove(&connection->link);
+    list_append(&connection->tcp_server->all, &connection->link);
+    return stream_write(connection->stream, slice_of(responder->reply, size + 2)) == GW_OK;
 }
 
 /* The size of the current query, including its two-byte length prefix. */
-static size_t size_of(const struct visitor *visitor)
+static size_t size_of(const struct connection *connection)
 {
-    return 2 + ((size_t)(uint8_t)visitor->bytes[0] << 8 | (uint8_t)visitor->bytes[1]);
+    return 2 + ((size_t)(uint8_t)connection->bytes[0] << 8 | (uint8_t)connection->bytes[1]);
 }
 
-static void on_question(struct stream *stream, struct slice data, void *owner)
+static void on_query_data(struct stream *stream, struct slice data, void *owner)
 {
-    struct visitor *visitor = owner;
+    struct connection *connection = owner;
 
     (void)stream;
     while (data.size > 0) {
-        size_t wanted = visitor->size < 2 ? 2 : size_of(visitor);
-        struct slice part = slice_sub(data, 0, wanted - visitor->size);
-        memcpy(visitor->bytes + visitor->size, part.data, part.size);
-        visitor->size += part.size;
+        size_t wanted = connection->size < 2 ? 2 : size_of(connection);
+        struct slice part = slice_sub(data, 0, wanted - connection->size);
+        memcpy(connection->bytes + connection->size, part.data, part.size);
+        connection->size += part.size;
         data = slice_from(data, part.size);
-        if (visitor->size < wanted)
+        if (connection->size < wanted)
             return;
         bool is_fine;
         if (wanted == 2) {
-            is_fine = size_of(visitor) >= 2 + DNS_QUERY_HEADER_BYTES &&
-                      size_of(visitor) <= sizeof visitor->bytes;
+            is_fine = size_of(connection) >= 2 + DNS_QUERY_HEADER_BYTES &&
+                      size_of(connection) <= sizeof connection->bytes;
         } else {
-            visitor->size = 0;
-            is_fine = answer(visitor, slice_of(visitor->bytes + 2, wanted - 2));
+            connection->size = 0;
+            is_fine = answer(connection, slice_of(connection->bytes + 2, wanted - 2));
         }
         if (!is_fine) {
-            leave(visitor);
+            close_connection(connection);
             return;
         }
     }
@@ -111,8 +111,8 @@ static void on_question(struct stream *stream, struct slice data, void *owner)
 
 static void on_open_agent(struct stream *stream, void *owner)
 {
-    struct visitor *visitor = owner;
-    struct responder *responder = visitor->tcp_server->responder;
+    struct connection *connection = owner;
+    struct responder *responder = connection->tcp_server->responder;
 
     responder_count(&responder->counts.agent_checks);
     stream_write(stream, slice_from_string(responder->line));
@@ -121,7 +121,7 @@ static void on_open_agent(struct stream *stream, void *owner)
     stream_end(stream);
 }
 
-static void on_agent_says(struct stream *stream, struct slice data, void *owner)
+static void on_agent_data(struct stream *stream, struct slice data, void *owner)
 {
     (void)stream; /* agent-send is ignored: all backends get the node's weight */
     (void)data;
@@ -133,9 +133,9 @@ static void on_agent_says(struct stream *stream, struct slice data, void *owner)
 static void on_accepted(struct listener *listener, int fd, void *owner)
 {
     static const struct stream_events dns_events = {
-        .on_data = on_question, .on_end = on_end, .on_error = on_error};
+        .on_data = on_query_data, .on_end = on_end, .on_error = on_error};
     static const struct stream_events agent_events = {.on_open = on_open_agent,
-                                                      .on_data = on_agent_says,
+                                                      .on_data = on_agent_data,
                                                       .on_end = on_end,
                                                       .on_error = on_error};
     static const struct stream_options options = {.write_limit = UNREAD_BYTES};
@@ -147,24 +147,24 @@ static void on_accepted(struct listener *listener, int fd, void *owner)
     responder_count(&responder->counts.connections);
     if (tcp_server->count == TCP_SERVER_MAX) {
         responder_count(&responder->counts.evicted);
-        leave(container_of(tcp_server->all.next, struct visitor, link));
+        close_connection(container_of(tcp_server->all.next, struct connection, link));
     }
-    struct visitor *visitor = malloc(sizeof *visitor);
-    if (visitor == NULL || !address_of_peer(fd, &visitor->address)) {
-        free(visitor);
+    struct connection *connection = malloc(sizeof *connection);
+    if (connection == NULL || !address_of_peer(fd, &connection->address)) {
+        free(connection);
         close(fd);
         return;
     }
-    visitor->tcp_server = tcp_server;
-    visitor->since_ms = uv_now(&responder->loop);
-    visitor->size = 0;
+    connection->tcp_server = tcp_server;
+    connection->since_ms = uv_now(&responder->loop);
+    connection->size = 0;
     if (stream_accept(&responder->loop, fd, &options,
-                      tcp_server->is_agent ? &agent_events : &dns_events, visitor,
-                      &visitor->stream, &err) != GW_OK) {
-        free(visitor);
+                      tcp_server->is_agent ? &agent_events : &dns_events, connection,
+                      &connection->stream, &err) != GW_OK) {
+        free(connection);
         return;
     }
-    list_append(&tcp_server->all, &visitor->link);
+    list_append(&tcp_server->all, &connection->link);
     tcp_server->count++;
 }
 
@@ -172,7 +172,7 @@ enum result tcp_server_open(struct tcp_server *tcp_server, struct responder *res
                             int fd, struct error *err)
 {
     tcp_server->responder = responder;
-    tcp_server->patience_ms = tcp_server->is_agent ? AGENT_PATIENCE_MS : DNS_PATIENCE_MS;
+    tcp_server->timeout_ms = tcp_server->is_agent ? AGENT_TIMEOUT_MS : DNS_TIMEOUT_MS;
     return listener_open(&tcp_server->listener, &responder->loop, fd, on_accepted,
                          tcp_server, err);
 }
@@ -180,17 +180,18 @@ enum result tcp_server_open(struct tcp_server *tcp_server, struct responder *res
 void tcp_server_tick(struct tcp_server *tcp_server, uint64_t now_ms)
 {
     while (!list_is_empty(&tcp_server->all)) {
-        struct visitor *oldest = container_of(tcp_server->all.next, struct visitor, link);
-        if (now_ms < oldest->since_ms + tcp_server->patience_ms)
+        struct connection *oldest =
+            container_of(tcp_server->all.next, struct connection, link);
+        if (now_ms < oldest->since_ms + tcp_server->timeout_ms)
             return;
-        leave(oldest);
+        close_connection(oldest);
     }
 }
 
 void tcp_server_close(struct tcp_server *tcp_server)
 {
     while (!list_is_empty(&tcp_server->all))
-        leave(container_of(tcp_server->all.next, struct visitor, link));
+        close_connection(container_of(tcp_server->all.next, struct connection, link));
     if (tcp_server->listener.is_open)
         listener_close(&tcp_server->listener, NULL);
 }

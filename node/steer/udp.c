@@ -75,28 +75,28 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 {
     struct responder *responder = poll->data;
     uint64_t now_us = time_monotonic_us();
-    int count = LETTERS;
-    struct letters *letters = &responder->letters;
+    int count = DATAGRAMS;
+    struct datagrams *datagrams = &responder->datagrams;
 
     (void)status; /* reading clears an error too */
     (void)events;
-    for (int batch = 0; batch < TURN_BATCHES && count == LETTERS; batch++) {
-        for (int i = 0; i < LETTERS; i++) {
-            struct letter *letter = &letters->items[i];
-            letters->parts[i] =
-                (struct iovec){.iov_base = letter->data, .iov_len = sizeof letter->data};
-            letters->heads[i].msg_hdr =
-                (struct msghdr){.msg_name = &letter->from,
-                                .msg_namelen = sizeof letter->from,
-                                .msg_iov = &letters->parts[i],
+    for (int batch = 0; batch < TURN_BATCHES && count == DATAGRAMS; batch++) {
+        for (int i = 0; i < DATAGRAMS; i++) {
+            struct datagram *datagram = &datagrams->items[i];
+            datagrams->parts[i] = (struct iovec){.iov_base = datagram->data,
+                                                 .iov_len = sizeof datagram->data};
+            datagrams->heads[i].msg_hdr =
+                (struct msghdr){.msg_name = &datagram->from,
+                                .msg_namelen = sizeof datagram->from,
+                                .msg_iov = &datagrams->parts[i],
                                 .msg_iovlen = 1,
-                                .msg_control = letter->control,
-                                .msg_controllen = sizeof letter->control};
+                                .msg_control = datagram->control,
+                                .msg_controllen = sizeof datagram->control};
         }
-        count =
-            recvmmsg(responder->udp_server_fd, letters->heads, LETTERS, MSG_DONTWAIT, NULL);
+        count = recvmmsg(responder->udp_server_fd, datagrams->heads, DATAGRAMS,
+                         MSG_DONTWAIT, NULL);
         for (int i = 0; i < count; i++)
-            answer(responder, &letters->heads[i].msg_hdr, letters->heads[i].msg_len,
+            answer(responder, &datagrams->heads[i].msg_hdr, datagrams->heads[i].msg_len,
                    now_us);
     }
 }

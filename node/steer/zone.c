@@ -1,15 +1,15 @@
 /* Names are compared with the zone's label by label. Records are generated, not stored. */
 #include "node/steer/zone.h"
 
-#define STEADY_TTL_S 3600 /* of SOA and NS, which seldom change */
-#define TYPE_META    128  /* types from here on are meta-types and query types */
-#define SERVERS_TOLD 8    /* addresses of a nameserver's name */
+#define STEADY_TTL_S         3600 /* of SOA and NS, which seldom change */
+#define TYPE_META            128  /* types from here on are meta-types and query types */
+#define SERVER_ADDRESSES_MAX 8    /* addresses of a nameserver's name */
 
 const char *const zone_result_names[ZONE_RESULTS] = {"answer",   "nodata",    "nxdomain",
                                                      "refused",  "formerr",   "notimp",
                                                      "servfail", "truncated", "ignored"};
 
-struct asking {
+struct lookup {
     const struct steer_config *steer_config;
     const struct chart *chart;
     const struct zone_call *call;
@@ -20,9 +20,9 @@ struct asking {
 
 /* ---- records ---- */
 
-static struct dns_response_authority authority_of(const struct asking *asking)
+static struct dns_response_authority authority_of(const struct lookup *lookup)
 {
-    const struct steer_config *steer_config = asking->steer_config;
+    const struct steer_config *steer_config = lookup->steer_config;
     struct dns_response_authority authority = {.contact = steer_config->contact,
                                                .serial = steer_config->serial,
                                                .refresh_s = 3600,
@@ -33,106 +33,106 @@ static struct dns_response_authority authority_of(const struct asking *asking)
     authority.server = steer_config->zone;
     if (steer_config->nameserver_count > 0)
         authority.server = steer_config->nameservers[0];
-    for (size_t i = 0; steer_config->nameserver_count == 0 && i < asking->chart->count; i++)
-        if (asking->chart->nodes[i].has_dns &&
+    for (size_t i = 0; steer_config->nameserver_count == 0 && i < lookup->chart->count; i++)
+        if (lookup->chart->nodes[i].has_dns &&
             domain_prepend(&authority.server,
-                           slice_from_string(asking->chart->nodes[i].name)))
+                           slice_from_string(lookup->chart->nodes[i].name)))
             break;
     return authority;
 }
 
-static void node_addresses(const struct asking *asking, const struct chart_node *node)
+static void node_addresses(const struct lookup *lookup, const struct chart_node *node)
 {
-    bool is_v6 = asking->dns_query->type == TYPE_AAAA;
+    bool is_v6 = lookup->dns_query->type == TYPE_AAAA;
 
     for (unsigned i = 0; i < (is_v6 ? node->ip6_count : node->ip4_count); i++)
-        dns_response_address(asking->reply, &asking->dns_query->name,
-                             asking->steer_config->ttl_s,
+        dns_response_address(lookup->reply, &lookup->dns_query->name,
+                             lookup->steer_config->ttl_s,
                              is_v6 ? node->ip6[i] : node->ip4[i], is_v6);
 }
 
 /* Uses the client subnet if the query has one, else the source address. */
-static uint32_t home_of(const struct asking *asking)
+static uint32_t home_of(const struct lookup *lookup)
 {
-    const struct dns_query *dns_query = asking->dns_query;
+    const struct dns_query *dns_query = lookup->dns_query;
     const struct subnet *subnet = &dns_query->subnet;
-    const struct zone_call *call = asking->call;
+    const struct zone_call *call = lookup->call;
     uint8_t scope;
 
     if (!dns_query->has_subnet || subnet->bits == 0)
-        return geo_map_find(&asking->steer_config->nearest, call->address, call->is_v6, 128,
+        return geo_map_find(&lookup->steer_config->nearest, call->address, call->is_v6, 128,
                             &scope);
-    return geo_map_find(&asking->steer_config->nearest, subnet->address,
-                        subnet->family == 2, subnet->bits, &asking->reply->scope);
+    return geo_map_find(&lookup->steer_config->nearest, subnet->address,
+                        subnet->family == 2, subnet->bits, &lookup->reply->scope);
 }
 
-static void gateways(const struct asking *asking)
+static void gateways(const struct lookup *lookup)
 {
-    const struct chart *chart = asking->chart;
-    bool is_v6 = asking->dns_query->type == TYPE_AAAA;
+    const struct chart *chart = lookup->chart;
+    bool is_v6 = lookup->dns_query->type == TYPE_AAAA;
     struct pick picks[STEER_CONFIG_ANSWERS];
 
-    size_t count = pick_nodes(asking->steer_config, chart, home_of(asking),
+    size_t count = pick_nodes(lookup->steer_config, chart, home_of(lookup),
                               is_v6 ? PICK_IP6 : PICK_IP4, (struct slice){NULL, 0},
-                              asking->steer_config->answers, asking->rng, picks);
+                              lookup->steer_config->answers, lookup->rng, picks);
     for (size_t i = 0; i < count; i++) {
         const struct chart_node *node = &chart->nodes[picks[i].node];
         dns_response_address(
-            asking->reply, &asking->dns_query->name, asking->steer_config->ttl_s,
+            lookup->reply, &lookup->dns_query->name, lookup->steer_config->ttl_s,
             is_v6 ? node->ip6[picks[i].address] : node->ip4[picks[i].address], is_v6);
     }
 }
 
 /* Omits the targets' addresses, which a client can query separately. A response much larger
  * than its query would be useful for amplification attacks. */
-static void services(const struct asking *asking, struct slice listener)
+static void services(const struct lookup *lookup, struct slice listener)
 {
-    const struct chart *chart = asking->chart;
+    const struct chart *chart = lookup->chart;
     struct pick picks[STEER_CONFIG_ANSWERS];
 
-    size_t count = pick_nodes(asking->steer_config, chart, home_of(asking), PICK_PORT,
-                              listener, asking->steer_config->answers, asking->rng, picks);
+    size_t count = pick_nodes(lookup->steer_config, chart, home_of(lookup), PICK_PORT,
+                              listener, lookup->steer_config->answers, lookup->rng, picks);
     for (size_t i = 0; i < count; i++) {
         const struct chart_node *node = &chart->nodes[picks[i].node];
         struct dns_response_service service = {.priority = picks[i].priority,
                                                .weight = picks[i].weight,
                                                .port = chart_port(node, listener)->port,
-                                               .target = asking->steer_config->zone};
+                                               .target = lookup->steer_config->zone};
         if (domain_prepend(&service.target, slice_from_string(node->name)))
-            dns_response_service(asking->reply, &asking->dns_query->name,
-                                 asking->steer_config->ttl_s, &service);
+            dns_response_service(lookup->reply, &lookup->dns_query->name,
+                                 lookup->steer_config->ttl_s, &service);
     }
 }
 
-static void nameservers(const struct asking *asking)
+static void nameservers(const struct lookup *lookup)
 {
-    const struct steer_config *steer_config = asking->steer_config;
+    const struct steer_config *steer_config = lookup->steer_config;
     unsigned told = 0;
 
     for (size_t i = 0; i < steer_config->nameserver_count; i++)
-        dns_response_nameserver(asking->reply, &steer_config->zone, STEADY_TTL_S,
+        dns_response_nameserver(lookup->reply, &steer_config->zone, STEADY_TTL_S,
                                 &steer_config->nameservers[i]);
-    for (size_t i = 0; steer_config->nameserver_count == 0 && i < asking->chart->count;
+    for (size_t i = 0; steer_config->nameserver_count == 0 && i < lookup->chart->count;
          i++) {
         struct domain server = steer_config->zone;
-        if (asking->chart->nodes[i].has_dns && told < STEER_CONFIG_NAMESERVERS &&
-            domain_prepend(&server, slice_from_string(asking->chart->nodes[i].name)))
-            told += dns_response_nameserver(asking->reply, &steer_config->zone,
+        if (lookup->chart->nodes[i].has_dns && told < STEER_CONFIG_NAMESERVERS &&
+            domain_prepend(&server, slice_from_string(lookup->chart->nodes[i].name)))
+            told += dns_response_nameserver(lookup->reply, &steer_config->zone,
                                             STEADY_TTL_S, &server);
     }
 }
 
 /* All nodes serve the same zone, so any of them can stand for any of these names. */
-static void answering_nodes(const struct asking *asking)
+static void answering_nodes(const struct lookup *lookup)
 {
     unsigned told = 0;
 
     for (int heard = 1; heard >= 0 && told == 0; heard--) {
-        for (size_t i = 0; i < asking->chart->count && told < SERVERS_TOLD; i++) {
-            const struct chart_node *node = &asking->chart->nodes[i];
+        for (size_t i = 0; i < lookup->chart->count && told < SERVER_ADDRESSES_MAX; i++) {
+            const struct chart_node *node = &lookup->chart->nodes[i];
             if (!node->has_dns || node->is_heard < heard)
                 continue;
-            node_addresses(asking, node);
+            node_addresses(lookup, node);
             told++;
         }
     }
@@ -140,75 +140,75 @@ static void answering_nodes(const struct asking *asking)
 
 /* ---- names ---- */
 
-static bool wants_address(const struct asking *asking)
+static bool wants_address(const struct lookup *lookup)
 {
-    return asking->dns_query->type == TYPE_A || asking->dns_query->type == TYPE_AAAA;
+    return lookup->dns_query->type == TYPE_A || lookup->dns_query->type == TYPE_AAAA;
 }
 
-static void apex(const struct asking *asking)
+static void apex(const struct lookup *lookup)
 {
-    const struct dns_response_authority authority = authority_of(asking);
+    const struct dns_response_authority authority = authority_of(lookup);
 
-    if (wants_address(asking))
-        gateways(asking);
-    else if (asking->dns_query->type == TYPE_NS)
-        nameservers(asking);
-    else if (asking->dns_query->type == TYPE_SOA)
-        dns_response_authority(asking->reply, SECTION_ANSWER, &asking->steer_config->zone,
+    if (wants_address(lookup))
+        gateways(lookup);
+    else if (lookup->dns_query->type == TYPE_NS)
+        nameservers(lookup);
+    else if (lookup->dns_query->type == TYPE_SOA)
+        dns_response_authority(lookup->reply, SECTION_ANSWER, &lookup->steer_config->zone,
                                STEADY_TTL_S, &authority);
 }
 
 /* A label such as "_https" that is followed by "_tcp". */
-static bool service_name(const struct asking *asking, struct slice label)
+static bool service_name(const struct lookup *lookup, struct slice label)
 {
     struct slice listener = slice_from(label, 1);
 
     if (label.size < 2 || label.data[0] != '_')
         return false;
-    for (size_t i = 0; i < asking->chart->count; i++) {
-        if (chart_port(&asking->chart->nodes[i], listener) != NULL) {
-            if (asking->dns_query->type == TYPE_SRV)
-                services(asking, listener);
+    for (size_t i = 0; i < lookup->chart->count; i++) {
+        if (chart_port(&lookup->chart->nodes[i], listener) != NULL) {
+            if (lookup->dns_query->type == TYPE_SRV)
+                services(lookup, listener);
             return true;
         }
     }
     return false;
 }
 
-static bool is_nameserver(const struct asking *asking)
+static bool is_nameserver(const struct lookup *lookup)
 {
-    for (size_t i = 0; i < asking->steer_config->nameserver_count; i++)
-        if (domain_equal(&asking->steer_config->nameservers[i], &asking->dns_query->name))
+    for (size_t i = 0; i < lookup->steer_config->nameserver_count; i++)
+        if (domain_equal(&lookup->steer_config->nameservers[i], &lookup->dns_query->name))
             return true;
     return false;
 }
 
 /* False: there is no such name. */
-static bool below(const struct asking *asking)
+static bool below(const struct lookup *lookup)
 {
-    const struct chart *chart = asking->chart;
+    const struct chart *chart = lookup->chart;
     struct domain rest, zone;
     struct slice label, next;
 
-    domain_split(&asking->dns_query->name, &label, &rest);
-    if (domain_equal(&rest, &asking->steer_config->zone)) {
+    domain_split(&lookup->dns_query->name, &label, &rest);
+    if (domain_equal(&rest, &lookup->steer_config->zone)) {
         for (size_t i = 0; i < chart->count; i++) {
             if (slice_equal(slice_from_string(chart->nodes[i].name), label)) {
-                if (wants_address(asking))
-                    node_addresses(asking, &chart->nodes[i]);
+                if (wants_address(lookup))
+                    node_addresses(lookup, &chart->nodes[i]);
                 return true;
             }
         }
         if (slice_equal(label, SLICE("_tcp")))
             return true; /* an empty non-terminal (RFC 8020) */
     } else if (domain_split(&rest, &next, &zone) && slice_equal(next, SLICE("_tcp")) &&
-               domain_equal(&zone, &asking->steer_config->zone)) {
-        return service_name(asking, label);
+               domain_equal(&zone, &lookup->steer_config->zone)) {
+        return service_name(lookup, label);
     }
-    if (!is_nameserver(asking))
+    if (!is_nameserver(lookup))
         return false;
-    if (wants_address(asking))
-        answering_nodes(asking);
+    if (wants_address(lookup))
+        answering_nodes(lookup);
     return true;
 }
 
@@ -221,22 +221,22 @@ static size_t refuse(const struct dns_query *dns_query, enum dns_response_code c
     return dns_response_error(dns_query, code, out);
 }
 
-static size_t answer(const struct asking *asking, enum zone_result *ret_result)
+static size_t answer(const struct lookup *lookup, enum zone_result *ret_result)
 {
-    const struct dns_query *dns_query = asking->dns_query;
-    const struct dns_response_authority authority = authority_of(asking);
-    struct dns_response *reply = asking->reply;
+    const struct dns_query *dns_query = lookup->dns_query;
+    const struct dns_response_authority authority = authority_of(lookup);
+    struct dns_response *reply = lookup->reply;
     bool exists = true;
 
-    if (asking->call->is_short) {
+    if (lookup->call->is_short) {
         *ret_result = ZONE_CUT;
         return dns_response_cut(reply, true);
     }
-    bool is_apex = domain_equal(&dns_query->name, &asking->steer_config->zone);
+    bool is_apex = domain_equal(&dns_query->name, &lookup->steer_config->zone);
     if (is_apex)
-        apex(asking);
+        apex(lookup);
     else
-        exists = below(asking);
+        exists = below(lookup);
     if (exists && dns_query->type == TYPE_ANY)
         dns_response_not_all(reply, &dns_query->name, STEADY_TTL_S);
     if (reply->is_full) {
@@ -248,8 +248,8 @@ static size_t answer(const struct asking *asking, enum zone_result *ret_result)
                                                        : ZONE_ANSWERED;
     /* RFC 2308 §3: the SOA gives the negative caching TTL. */
     if (*ret_result != ZONE_ANSWERED)
-        dns_response_authority(reply, SECTION_AUTHORITY, &asking->steer_config->zone,
-                               asking->steer_config->ttl_s, &authority);
+        dns_response_authority(reply, SECTION_AUTHORITY, &lookup->steer_config->zone,
+                               lookup->steer_config->ttl_s, &authority);
     return dns_response_end(reply, exists ? DNS_RESPONSE_FINE : DNS_RESPONSE_NO_NAME, true);
 }
 
@@ -259,7 +259,7 @@ size_t zone_answer(const struct steer_config *steer_config, const struct chart *
 {
     struct dns_query dns_query;
     struct dns_response reply;
-    const struct asking asking = {.steer_config = steer_config,
+    const struct lookup lookup = {.steer_config = steer_config,
                                   .chart = chart,
                                   .call = call,
                                   .dns_query = &dns_query,
@@ -297,5 +297,5 @@ size_t zone_answer(const struct steer_config *steer_config, const struct chart *
         *ret_result = ZONE_REFUSED;
         return dns_response_end(&reply, DNS_RESPONSE_REFUSED, false);
     }
-    return answer(&asking, ret_result);
+    return answer(&lookup, ret_result);
 }

@@ -28,21 +28,21 @@ struct failure_table_slot {
     struct strike strike;
 };
 
-bool failure_table_init(struct failure_table *strikes)
+bool failure_table_init(struct failure_table *table)
 {
-    memset(strikes, 0, sizeof *strikes);
+    memset(table, 0, sizeof *table);
     /* calloc of this size maps zero pages, which use memory only once touched. */
-    strikes->sets = calloc(FAILURE_TABLE_SETS, sizeof *strikes->sets);
-    strikes->tray = calloc(FAILURE_TABLE_TRAY, sizeof *strikes->tray);
-    return strikes->sets != NULL && strikes->tray != NULL;
+    table->sets = calloc(FAILURE_TABLE_SETS, sizeof *table->sets);
+    table->tray = calloc(FAILURE_TABLE_TRAY, sizeof *table->tray);
+    return table->sets != NULL && table->tray != NULL;
 }
 
-void failure_table_deinit(struct failure_table *strikes)
+void failure_table_deinit(struct failure_table *table)
 {
-    free(strikes->sets);
-    free(strikes->tray);
-    strikes->sets = NULL;
-    strikes->tray = NULL;
+    free(table->sets);
+    free(table->tray);
+    table->sets = NULL;
+    table->tray = NULL;
 }
 
 static uint64_t get(const _Atomic uint64_t *number)
@@ -76,10 +76,10 @@ static uint64_t worth_of(const struct failure_table_place *place, uint64_t tick)
     return get(&place->key) == 0 || minutes > 15 ? 0 : sum_of(seen) >> minutes;
 }
 
-static struct failure_table_place *claim(struct failure_table *strikes, uint64_t key,
+static struct failure_table_place *claim(struct failure_table *table, uint64_t key,
                                          uint64_t tick)
 {
-    struct failure_table_set *set = &strikes->sets[key >> 49];
+    struct failure_table_set *set = &table->sets[key >> 49];
     struct failure_table_place *least;
 
     for (;;) {
@@ -94,7 +94,7 @@ static struct failure_table_place *claim(struct failure_table *strikes, uint64_t
         if (!change(&least->key, before, key))
             continue; /* another thread took it, perhaps for the same client */
         if (worth > 0)
-            atomic_fetch_add_explicit(&strikes->forgotten, 1, memory_order_relaxed);
+            atomic_fetch_add_explicit(&table->forgotten, 1, memory_order_relaxed);
         atomic_store_explicit(&least->seen, tick << THIRDS * COUNT_BITS,
                               memory_order_relaxed);
         return least;
@@ -113,17 +113,17 @@ static uint64_t moved(uint64_t seen, uint64_t tick, uint64_t window_ms)
     return (tick & TIME_MASK) << THIRDS * COUNT_BITS | counts;
 }
 
-static void hand_over(struct failure_table *strikes, const struct ban_plan *plan,
-                      const struct cidr *client, uint64_t count)
+static void enqueue_report(struct failure_table *table, const struct ban_plan *plan,
+                           const struct cidr *client, uint64_t count)
 {
-    uint32_t at = atomic_fetch_add_explicit(&strikes->next, 1, memory_order_relaxed);
-    struct failure_table_slot *slot = &strikes->tray[at % FAILURE_TABLE_TRAY];
+    uint32_t at = atomic_fetch_add_explicit(&table->next, 1, memory_order_relaxed);
+    struct failure_table_slot *slot = &table->tray[at % FAILURE_TABLE_TRAY];
     int is_free = SLOT_FREE;
 
     if (!atomic_compare_exchange_strong_explicit(&slot->state, &is_free, SLOT_BUSY,
                                                  memory_order_acquire,
                                                  memory_order_relaxed)) {
-        atomic_fetch_add_explicit(&strikes->lost, 1, memory_order_relaxed);
+        atomic_fetch_add_explicit(&table->lost, 1, memory_order_relaxed);
         return;
     }
     size_t size = plan->name.size < BAN_WHY_SIZE ? plan->name.size : BAN_WHY_SIZE - 1;
@@ -133,7 +133,7 @@ static void hand_over(struct failure_table *strikes, const struct ban_plan *plan
     memcpy(slot->strike.why, plan->name.data, size);
     slot->strike.why[size] = '\0';
     atomic_store_explicit(&slot->state, SLOT_FULL, memory_order_release);
-    atomic_fetch_add_explicit(&strikes->waiting, 1, memory_order_release);
+    atomic_fetch_add_explicit(&table->waiting, 1, memory_order_release);
 }
 
 void failure_table_client_of(const uint8_t *ip, bool is_ip6, unsigned ipv6_prefix,
@@ -152,7 +152,7 @@ void failure_table_client_of(const uint8_t *ip, bool is_ip6, unsigned ipv6_prefi
         ret_client->address[bit / 8] &= (uint8_t) ~(0x80u >> bit % 8);
 }
 
-void failure_table_add(struct failure_table *strikes, const struct ban_plan *plan,
+void failure_table_add(struct failure_table *table, const struct ban_plan *plan,
                        const uint8_t *ip, bool is_ip6, uint64_t now_ms)
 {
     struct {
@@ -166,7 +166,7 @@ void failure_table_add(struct failure_table *strikes, const struct ban_plan *pla
     failure_table_client_of(ip, is_ip6, plan->ipv6_prefix, &who.client);
     who.id = plan->id;
     const uint64_t key = hash_keyed(slice_of((const char *)&who, sizeof who)) | 1;
-    struct failure_table_place *place = claim(strikes, key, tick);
+    struct failure_table_place *place = claim(table, key, tick);
     bool is_enough;
     do {
         seen = get(&place->seen);
@@ -175,20 +175,20 @@ void failure_table_add(struct failure_table *strikes, const struct ban_plan *pla
     } while (!change(&place->seen, seen,
                      is_enough ? (tick & TIME_MASK) << THIRDS * COUNT_BITS : next));
     if (is_enough)
-        hand_over(strikes, plan, &who.client, sum_of(next));
+        enqueue_report(table, plan, &who.client, sum_of(next));
 }
 
-bool failure_table_take(struct failure_table *strikes, struct strike *ret_strike)
+bool failure_table_take(struct failure_table *table, struct strike *ret_strike)
 {
-    if (atomic_load_explicit(&strikes->waiting, memory_order_acquire) == 0)
+    if (atomic_load_explicit(&table->waiting, memory_order_acquire) == 0)
         return false;
     for (uint32_t i = 0; i < FAILURE_TABLE_TRAY; i++) {
-        struct failure_table_slot *slot = &strikes->tray[i];
+        struct failure_table_slot *slot = &table->tray[i];
         if (atomic_load_explicit(&slot->state, memory_order_acquire) != SLOT_FULL)
             continue;
         *ret_strike = slot->strike;
         atomic_store_explicit(&slot->state, SLOT_FREE, memory_order_release);
-        atomic_fetch_sub_explicit(&strikes->waiting, 1, memory_order_relaxed);
+        atomic_fetch_sub_explicit(&table->waiting, 1, memory_order_relaxed);
         return true;
     }
     return false;

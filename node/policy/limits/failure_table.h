@@ -57,17 +57,17 @@ struct failure_table {
 };
 
 /* False: out of memory. */
-bool failure_table_init(struct failure_table *strikes);
-void failure_table_deinit(struct failure_table *strikes);
+bool failure_table_init(struct failure_table *table);
+void failure_table_deinit(struct failure_table *table);
 /* The network that counts as one client: an IPv4 address, also if it is IPv4-mapped, or an
  * IPv6 prefix. */
 void failure_table_client_of(const uint8_t *ip, bool is_ip6, unsigned ipv6_prefix,
                              struct cidr *ret_client);
 /* A failure of the client at this address (4 or 16 bytes in network order). */
-void failure_table_add(struct failure_table *strikes, const struct ban_plan *plan,
+void failure_table_add(struct failure_table *table, const struct ban_plan *plan,
                        const uint8_t *ip, bool is_ip6, uint64_t now_ms);
 /* One thread. Takes the next client that reached its threshold. False: there are no
  * more. */
-bool failure_table_take(struct failure_table *strikes, struct strike *ret_strike);
+bool failure_table_take(struct failure_table *table, struct strike *ret_strike);
 
 #endif

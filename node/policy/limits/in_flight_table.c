@@ -7,18 +7,18 @@
 
 #define COUNT_BITS 24u
 
-bool in_flight_table_init(struct in_flight_table *crowd)
+bool in_flight_table_init(struct in_flight_table *table)
 {
     /* calloc of this size maps zero pages, which use memory only once touched. */
-    crowd->places = calloc((size_t)IN_FLIGHT_TABLE_SETS * IN_FLIGHT_TABLE_WAYS,
+    table->places = calloc((size_t)IN_FLIGHT_TABLE_SETS * IN_FLIGHT_TABLE_WAYS,
                            sizeof(in_flight_table_place));
-    return crowd->places != NULL;
+    return table->places != NULL;
 }
 
-void in_flight_table_deinit(struct in_flight_table *crowd)
+void in_flight_table_deinit(struct in_flight_table *table)
 {
-    free(crowd->places);
-    crowd->places = NULL;
+    free(table->places);
+    table->places = NULL;
 }
 
 static uint32_t count_of(uint64_t place)
@@ -26,10 +26,10 @@ static uint32_t count_of(uint64_t place)
     return (uint32_t)place & IN_FLIGHT_TABLE_MOST;
 }
 
-bool in_flight_table_enter(struct in_flight_table *crowd, uint64_t key, uint32_t most,
+bool in_flight_table_enter(struct in_flight_table *table, uint64_t key, uint32_t most,
                            in_flight_table_place **ret_place)
 {
-    in_flight_table_place *line = &crowd->places[(key >> 48) * IN_FLIGHT_TABLE_WAYS];
+    in_flight_table_place *line = &table->places[(key >> 48) * IN_FLIGHT_TABLE_WAYS];
     uint64_t name = key << COUNT_BITS;
     in_flight_table_place *place;
     uint64_t before, after;
@@ -60,9 +60,9 @@ bool in_flight_table_enter(struct in_flight_table *crowd, uint64_t key, uint32_t
     return true;
 }
 
-uint32_t in_flight_table_count(const struct in_flight_table *crowd, uint64_t key)
+uint32_t in_flight_table_count(const struct in_flight_table *table, uint64_t key)
 {
-    const in_flight_table_place *line = &crowd->places[(key >> 48) * IN_FLIGHT_TABLE_WAYS];
+    const in_flight_table_place *line = &table->places[(key >> 48) * IN_FLIGHT_TABLE_WAYS];
     uint32_t count = 0;
 
     for (unsigned i = 0; i < IN_FLIGHT_TABLE_WAYS; i++) {

@@ -23,14 +23,14 @@ struct in_flight_table {
 };
 
 /* False: out of memory. */
-bool in_flight_table_init(struct in_flight_table *crowd);
-void in_flight_table_deinit(struct in_flight_table *crowd);
+bool in_flight_table_init(struct in_flight_table *table);
+void in_flight_table_deinit(struct in_flight_table *table);
 /* False: `most` are already in flight. Pass *ret_place to in_flight_table_leave; it is NULL
  * if the request is not counted. */
-bool in_flight_table_enter(struct in_flight_table *crowd, uint64_t key, uint32_t most,
+bool in_flight_table_enter(struct in_flight_table *table, uint64_t key, uint32_t most,
                            in_flight_table_place **ret_place);
 /* How many requests of this key are in flight. */
-uint32_t in_flight_table_count(const struct in_flight_table *crowd, uint64_t key);
+uint32_t in_flight_table_count(const struct in_flight_table *table, uint64_t key);
 /* The same for a slot that the caller holds; 0 for NULL. */
 uint32_t in_flight_table_place_count(const in_flight_table_place *place);
 /* Accepts NULL. */

@@ -29,14 +29,14 @@ struct quota_client {
 
 struct quota_client *quota_client_new(struct quota_table *table, uint64_t node)
 {
-    struct quota_client *asker = calloc(1, sizeof *asker);
+    struct quota_client *client = calloc(1, sizeof *client);
 
-    if (asker == NULL)
+    if (client == NULL)
         return NULL;
-    asker->quotas = table;
-    asker->node = node;
-    table_init(&asker->keys);
-    return asker;
+    client->quotas = table;
+    client->node = node;
+    table_init(&client->keys);
+    return client;
 }
 
 static struct slice name_of(const uint64_t *key)
@@ -44,56 +44,56 @@ static struct slice name_of(const uint64_t *key)
     return slice_of((const char *)key, sizeof *key);
 }
 
-void quota_client_free(struct quota_client *asker)
+void quota_client_free(struct quota_client *client)
 {
     size_t position = 0;
     struct table_slot *slot;
 
-    if (asker == NULL)
+    if (client == NULL)
         return;
-    while ((slot = table_next(&asker->keys, &position)) != NULL)
+    while ((slot = table_next(&client->keys, &position)) != NULL)
         free(slot->value);
-    table_deinit(&asker->keys);
-    free(asker);
+    table_deinit(&client->keys);
+    free(client);
 }
 
-void quota_client_region(struct quota_client *asker, uint64_t region)
+void quota_client_region(struct quota_client *client, uint64_t region)
 {
-    asker->region = region;
+    client->region = region;
 }
 
-static void let_go(struct quota_client *asker, uint32_t place)
+static void remove_key(struct quota_client *client, uint32_t place)
 {
-    atomic_store_explicit(&asker->quotas->places[place].is_lined, false,
+    atomic_store_explicit(&client->quotas->places[place].is_lined, false,
                           memory_order_release);
 }
 
-static struct want *want_of(struct quota_client *asker, uint32_t place)
+static struct want *want_of(struct quota_client *client, uint32_t place)
 {
     uint64_t key =
-        atomic_load_explicit(&asker->quotas->places[place].key, memory_order_relaxed);
-    struct want *want = table_get(&asker->keys, name_of(&key));
+        atomic_load_explicit(&client->quotas->places[place].key, memory_order_relaxed);
+    struct want *want = table_get(&client->keys, name_of(&key));
 
     if (want != NULL)
         return want;
-    want = asker->keys.count >= QUOTA_ASKED_KEYS ? NULL : calloc(1, sizeof *want);
+    want = client->keys.count >= QUOTA_ASKED_KEYS ? NULL : calloc(1, sizeof *want);
     if (want != NULL) {
         want->key = key;
         want->place = place;
-        if (table_put(&asker->keys, name_of(&want->key), want))
+        if (table_put(&client->keys, name_of(&want->key), want))
             return want;
         free(want);
     }
-    let_go(asker, place);
+    remove_key(client, place);
     return NULL;
 }
 
-static void take_line(struct quota_client *asker, uint64_t now_ms)
+static void take_queue(struct quota_client *client, uint64_t now_ms)
 {
     uint32_t place;
 
-    while ((place = quota_table_next(asker->quotas)) != UINT32_MAX) {
-        struct want *want = want_of(asker, place);
+    while ((place = quota_table_next(client->quotas)) != UINT32_MAX) {
+        struct want *want = want_of(client, place);
         if (want != NULL)
             want->called_ms = now_ms;
     }
@@ -126,32 +126,32 @@ static void measure(struct want *want, const struct quota_place *place, uint64_t
         want->called_ms = now_ms;
 }
 
-static bool is_due(const struct quota_client *asker, const struct want *want,
+static bool is_due(const struct quota_client *client, const struct want *want,
                    uint64_t now_ms)
 {
-    const struct quota_place *place = &asker->quotas->places[want->place];
+    const struct quota_place *place = &client->quotas->places[want->place];
     uint64_t past_ms = now_ms - want->asked_ms;
 
     if (want->asked_ms == 0)
         return true;
     if (want->is_waiting)
-        return past_ms >= asker->quotas->times.renew_ms * 5 / 2; /* overdue */
-    if (past_ms >= asker->quotas->times.renew_ms)
+        return past_ms >= client->quotas->times.renew_ms * 5 / 2; /* overdue */
+    if (past_ms >= client->quotas->times.renew_ms)
         return true;
     /* Requests arrive, and the grant does not admit even one. */
     uint64_t burst = atomic_load_explicit(&place->burst, memory_order_relaxed);
     return past_ms >= EAGER_MS &&
            atomic_load_explicit(&place->wanted, memory_order_relaxed) != want->wanted &&
-           quota_table_parts(asker->quotas, want->place, now_ms) * burst < QUOTA_WHOLE;
+           quota_table_parts(client->quotas, want->place, now_ms) * burst < QUOTA_WHOLE;
 }
 
 /* The key has no requests, and no owner needs an update. */
-static bool is_quiet(const struct quota_client *asker, const struct want *want,
+static bool is_quiet(const struct quota_client *client, const struct want *want,
                      uint64_t now_ms)
 {
-    const struct quota_place *place = &asker->quotas->places[want->place];
+    const struct quota_place *place = &client->quotas->places[want->place];
     uint64_t burst = atomic_load_explicit(&place->burst, memory_order_relaxed);
-    uint32_t floor = atomic_load_explicit(&asker->quotas->floor, memory_order_relaxed);
+    uint32_t floor = atomic_load_explicit(&client->quotas->floor, memory_order_relaxed);
     bool has_floor = quota_floor_for(floor, burst, false) > 0;
 
     return !want->is_waiting &&
@@ -160,16 +160,16 @@ static bool is_quiet(const struct quota_client *asker, const struct want *want,
             now_ms >= want->lease_request_ms + LEASE_REQUEST_MS);
 }
 
-static void fill(const struct quota_client *asker, struct want *want, uint64_t now_ms,
+static void fill(const struct quota_client *client, struct want *want, uint64_t now_ms,
                  struct quota_ask *ask)
 {
-    const struct quota_place *place = &asker->quotas->places[want->place];
+    const struct quota_place *place = &client->quotas->places[want->place];
     uint32_t kind = atomic_load_explicit(&place->kind, memory_order_relaxed);
 
     *ask = (struct quota_ask){
-        .node = asker->node,
+        .node = client->node,
         .key = want->key,
-        .region = (kind & QUOTA_REGIONAL) != 0 ? asker->region : 0,
+        .region = (kind & QUOTA_REGIONAL) != 0 ? client->region : 0,
         .burst = atomic_load_explicit(&place->burst, memory_order_relaxed),
         .span_us = atomic_load_explicit(&place->span_ns, memory_order_relaxed) / 1000u,
         .demand = want->demand,
@@ -180,62 +180,62 @@ static void fill(const struct quota_client *asker, struct want *want, uint64_t n
     want->asked_ms = now_ms;
 }
 
-uint32_t quota_client_take(struct quota_client *asker, uint64_t now_ms,
+uint32_t quota_client_take(struct quota_client *client, uint64_t now_ms,
                            struct quota_ask *asks, uint32_t most)
 {
     struct table_slot *slot;
     uint32_t count = 0;
 
-    take_line(asker, now_ms);
-    while (count < most && (slot = table_next(&asker->keys, &asker->position)) != NULL) {
+    take_queue(client, now_ms);
+    while (count < most && (slot = table_next(&client->keys, &client->position)) != NULL) {
         struct want *want = slot->value;
-        const struct quota_place *place = &asker->quotas->places[want->place];
+        const struct quota_place *place = &client->quotas->places[want->place];
         if (atomic_load_explicit(&place->wanted, memory_order_relaxed) != want->wanted)
             want->called_ms = now_ms;
-        if (is_quiet(asker, want, now_ms)) {
-            uint64_t back = quota_table_end(asker->quotas, want->place, now_ms * 1000000u);
+        if (is_quiet(client, want, now_ms)) {
+            uint64_t back = quota_table_end(client->quotas, want->place, now_ms * 1000000u);
             want->demand = 0;
-            fill(asker, want, now_ms, &asks[count]);
+            fill(client, want, now_ms, &asks[count]);
             asks[count].is_over = true;
             asks[count++].back = back;
-            let_go(asker, want->place);
-            table_remove(&asker->keys, name_of(&want->key));
+            remove_key(client, want->place);
+            table_remove(&client->keys, name_of(&want->key));
             free(want);
-        } else if (is_due(asker, want, now_ms)) {
+        } else if (is_due(client, want, now_ms)) {
             measure(want, place, now_ms);
-            fill(asker, want, now_ms, &asks[count++]);
+            fill(client, want, now_ms, &asks[count++]);
             want->is_waiting = true;
         }
     }
     if (count < most)
-        asker->position = 0;
+        client->position = 0;
     return count;
 }
 
-void quota_client_granted(struct quota_client *asker, const struct quota_grant *grant,
+void quota_client_granted(struct quota_client *client, const struct quota_grant *grant,
                           uint64_t asked_ms, uint64_t now_ms)
 {
-    struct want *want = table_get(&asker->keys, name_of(&grant->key));
+    struct want *want = table_get(&client->keys, name_of(&grant->key));
 
     if (want == NULL || asked_ms != want->asked_ms)
         return; /* returned or requested again since then */
     want->is_waiting = false;
-    if (now_ms >= asked_ms + asker->quotas->times.grant_ms)
+    if (now_ms >= asked_ms + client->quotas->times.grant_ms)
         return;
     want->nonce = grant->nonce;
     want->granted_ms = grant->at_ms;
-    quota_table_grant(asker->quotas, want->place, grant->parts, grant->tokens,
-                      asked_ms + asker->quotas->times.grant_ms, now_ms * 1000000u);
+    quota_table_grant(client->quotas, want->place, grant->parts, grant->tokens,
+                      asked_ms + client->quotas->times.grant_ms, now_ms * 1000000u);
 }
 
-void quota_client_pleaded(struct quota_client *asker, const struct quota_ask *ask,
+void quota_client_pleaded(struct quota_client *client, const struct quota_ask *ask,
                           uint64_t now_ms)
 {
-    uint32_t number = quota_table_place(asker->quotas, ask->key, now_ms * 1000000u);
+    uint32_t number = quota_table_place(client->quotas, ask->key, now_ms * 1000000u);
 
     if (number == UINT32_MAX)
         return;
-    struct quota_place *place = &asker->quotas->places[number];
+    struct quota_place *place = &client->quotas->places[number];
     if (atomic_load_explicit(&place->span_ns, memory_order_relaxed) == 0) {
         atomic_store_explicit(&place->burst, (uint32_t)ask->burst, memory_order_relaxed);
         atomic_store_explicit(&place->span_ns, ask->span_us * 1000u, memory_order_relaxed);
@@ -246,20 +246,20 @@ void quota_client_pleaded(struct quota_client *asker, const struct quota_ask *as
     }
     if (!atomic_exchange_explicit(&place->is_lined, true, memory_order_relaxed))
         atomic_store_explicit(&place->wanted, 0, memory_order_relaxed);
-    struct want *want = want_of(asker, number);
+    struct want *want = want_of(client, number);
     if (want != NULL)
         want->lease_request_ms = now_ms;
 }
 
-void quota_client_rest(struct quota_client *asker)
+void quota_client_rest(struct quota_client *client)
 {
     uint32_t place;
 
-    while ((place = quota_table_next(asker->quotas)) != UINT32_MAX)
-        let_go(asker, place);
+    while ((place = quota_table_next(client->quotas)) != UINT32_MAX)
+        remove_key(client, place);
 }
 
-uint32_t quota_client_count(const struct quota_client *asker)
+uint32_t quota_client_count(const struct quota_client *client)
 {
-    return (uint32_t)asker->keys.count;
+    return (uint32_t)client->keys.count;
 }

@@ -16,22 +16,22 @@ struct quota_client;
 
 /* NULL: out of memory. `region` is the hash of this node's region. */
 struct quota_client *quota_client_new(struct quota_table *table, uint64_t node);
-void quota_client_free(struct quota_client *asker);
-void quota_client_region(struct quota_client *asker, uint64_t region);
+void quota_client_free(struct quota_client *client);
+void quota_client_region(struct quota_client *client, uint64_t region);
 /* Returns the grant requests that are due. A key is due again only after its response has
  * arrived or timed out. */
-uint32_t quota_client_take(struct quota_client *asker, uint64_t now_ms,
+uint32_t quota_client_take(struct quota_client *client, uint64_t now_ms,
                            struct quota_ask *asks, uint32_t most);
 /* Handles the response to the grant request sent at `asked_ms`. */
-void quota_client_granted(struct quota_client *asker, const struct quota_grant *grant,
+void quota_client_granted(struct quota_client *client, const struct quota_grant *grant,
                           uint64_t asked_ms, uint64_t now_ms);
 /* An owner needs this node's floor. The node then requests nothing and reports no
  * demand. */
-void quota_client_pleaded(struct quota_client *asker, const struct quota_ask *ask,
+void quota_client_pleaded(struct quota_client *client, const struct quota_ask *ask,
                           uint64_t now_ms);
 /* There is no owner to ask: empties the queue of keys. */
-void quota_client_rest(struct quota_client *asker);
+void quota_client_rest(struct quota_client *client);
 /* The number of keys for which it requests grants. */
-uint32_t quota_client_count(const struct quota_client *asker);
+uint32_t quota_client_count(const struct quota_client *client);
 
 #endif

@@ -113,7 +113,7 @@ static struct quota_place *claim(struct quota_table *table, uint64_t key, uint64
 }
 
 /* Queues the key at most once. It leaves the queue when its grant is requested. */
-static void line_up(struct quota_table *table, struct quota_place *place, uint64_t cost)
+static void enqueue(struct quota_table *table, struct quota_place *place, uint64_t cost)
 {
     uint32_t number = (uint32_t)(place - table->places) + 1;
     uint32_t first = get32(&table->line);
@@ -210,7 +210,7 @@ struct rate_answer quota_table_ask(struct quota_table *table, const struct quota
         *ret_is_hopeful = true;
     }
     if (!answer.is_admitted || (!view.is_granted && used_ns > room_ns / 2))
-        line_up(table, place, cost);
+        enqueue(table, place, cost);
     *ret_is_hopeful &= atomic_load_explicit(&table->has_owner, memory_order_relaxed);
     return answer;
 }

@@ -132,8 +132,8 @@ static uint64_t key_of(uint64_t route, uint64_t address)
 }
 
 /* NULL: the client has no slot yet. */
-static struct route_stat_client *seat(struct route_stats *route_stats, uint64_t route,
-                                      uint64_t address)
+static struct route_stat_client *claim_client_slot(struct route_stats *route_stats,
+                                                   uint64_t route, uint64_t address)
 {
     const uint64_t key = key_of(route, address);
     struct route_stat_client *line =
@@ -173,7 +173,7 @@ void route_stats_add_client(struct route_stats *route_stats, uint64_t route,
         memcpy(&address.whole, who.address, 8);
     else
         memcpy(&address.halves[1], who.address, 4);
-    struct route_stat_client *client = seat(route_stats, route, address.whole);
+    struct route_stat_client *client = claim_client_slot(route_stats, route, address.whole);
     if (client == NULL)
         return;
     if (atomic_load(&client->weight) < WEIGHT_MAX)

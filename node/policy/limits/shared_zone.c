@@ -16,7 +16,7 @@ void shared_zone_init(struct shared_zone *shared_zone)
 {
     pthread_mutex_init(&shared_zone->lock, NULL);
     table_init(&shared_zone->entries);
-    list_init(&shared_zone->ears);
+    list_init(&shared_zone->waiters);
 }
 
 static void entry_free(struct entry *entry)
@@ -86,27 +86,27 @@ void shared_zone_unref(struct shared_zone *shared_zone, void *memory)
     pthread_mutex_unlock(&shared_zone->lock);
 }
 
-void shared_zone_listen(struct shared_zone *shared_zone, struct zone_waiter *ear)
+void shared_zone_listen(struct shared_zone *shared_zone, struct zone_waiter *waiter)
 {
     pthread_mutex_lock(&shared_zone->lock);
-    list_append(&shared_zone->ears, &ear->link);
+    list_append(&shared_zone->waiters, &waiter->link);
     pthread_mutex_unlock(&shared_zone->lock);
 }
 
-void shared_zone_ignore(struct shared_zone *shared_zone, struct zone_waiter *ear)
+void shared_zone_ignore(struct shared_zone *shared_zone, struct zone_waiter *waiter)
 {
     pthread_mutex_lock(&shared_zone->lock);
-    list_remove(&ear->link);
+    list_remove(&waiter->link);
     pthread_mutex_unlock(&shared_zone->lock);
 }
 
 void shared_zone_call(struct shared_zone *shared_zone, const struct zone_waiter *self)
 {
     pthread_mutex_lock(&shared_zone->lock);
-    list_each (&shared_zone->ears, link) {
-        struct zone_waiter *ear = container_of(link, struct zone_waiter, link);
-        if (ear != self)
-            ear->called(ear);
+    list_each (&shared_zone->waiters, link) {
+        struct zone_waiter *waiter = container_of(link, struct zone_waiter, link);
+        if (waiter != self)
+            waiter->called(waiter);
     }
     pthread_mutex_unlock(&shared_zone->lock);
 }

@@ -14,14 +14,15 @@
 struct shared_zone {
     pthread_mutex_t lock;
     struct table entries;         /* kind and name -> struct entry */
-    struct list_link ears;        /* struct zone_waiter */
+    struct list_link waiters;     /* struct zone_waiter */
     _Atomic uint32_t slot_askers; /* requests that wake workers for a preemption */
 };
 
 /* Embedded in the object that wants to be woken. */
 struct zone_waiter {
     struct list_link link;
-    void (*called)(struct zone_waiter *ear); /* any thread, under the lock: keep it short */
+    void (*called)(
+        struct zone_waiter *waiter); /* any thread, under the lock: keep it short */
 };
 
 void shared_zone_init(struct shared_zone *shared_zone);
@@ -33,9 +34,9 @@ void *shared_zone_ref(struct shared_zone *shared_zone, char kind, struct slice n
 /* Accepts NULL. */
 void shared_zone_unref(struct shared_zone *shared_zone, void *memory);
 
-void shared_zone_listen(struct shared_zone *shared_zone, struct zone_waiter *ear);
+void shared_zone_listen(struct shared_zone *shared_zone, struct zone_waiter *waiter);
 /* The waiter is not called after this returns. */
-void shared_zone_ignore(struct shared_zone *shared_zone, struct zone_waiter *ear);
+void shared_zone_ignore(struct shared_zone *shared_zone, struct zone_waiter *waiter);
 /* Wakes all waiters except `self`. */
 void shared_zone_call(struct shared_zone *shared_zone, const struct zone_waiter *self);
 
