@@ -4,8 +4,8 @@
  * an environment variable names. The messages, by sender:
  *
  *   new  H  it has started and read its settings, and waits
- *   old  P  a control plane socket (node/control/ports.h); older releases close it
- *   old  T  a file with the state of node/control/restart.h; likewise
+ *   old  P  a control plane socket (see ports.h); older releases close it
+ *   old  T  a file with the control plane state of restart.h; likewise
  *   old  S  a listening socket, with its Listener's name and bind (SCM_RIGHTS)
  *   old  G  all sockets are sent, and the data directory is free
  *   new  R  it is serving, and all its ports are open
