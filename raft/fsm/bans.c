@@ -12,6 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* Refusal and event texts in this file are replicated state: see raft/fsm/refusal.h. */
+
 #define KEY_SIZE   (UNIT_TEXT_SIZE + 8)
 #define ACTOR_SIZE 255
 #define ACT_FIELDS 10

@@ -20,6 +20,8 @@
 
 #include <stdio.h>
 
+/* Refusal and event texts in this file are replicated state: see raft/fsm/refusal.h. */
+
 /* --- nodes --- */
 
 /* `name` and `region` are copies, or stand in the command. */

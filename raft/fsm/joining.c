@@ -2,6 +2,8 @@
 
 #include "store/records.h"
 
+/* Refusal and event texts in this file are replicated state: see raft/fsm/refusal.h. */
+
 #define TEXT(n)       #n
 #define TEXT_OF(n)    TEXT(n)
 #define NODES_AT_MOST TEXT_OF(NODES_LIMIT)

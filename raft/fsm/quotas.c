@@ -3,6 +3,8 @@
 
 #include "raft/fsm/refusal.h"
 
+/* Refusal and event texts in this file are replicated state: see raft/fsm/refusal.h. */
+
 bool quotas_encode(struct buffer *out, const struct command_header *header,
                    const struct quota_record *record)
 {

@@ -4,6 +4,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+/* Refusal and event texts in this file are replicated state: see raft/fsm/refusal.h. */
+
 enum result command_refuse_keys(struct command_call *call, enum result why,
                                 const char *text, struct command_detail *detail)
 {

@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+/* Refusal and event texts in this file are replicated state: see raft/fsm/refusal.h. */
+
 /* Nodes of two versions must make the same of an entry. */
 #define FORMAT_WELL_RECEIVERS 5
 #define FORMAT_REGION_INDEX   5

@@ -6,6 +6,8 @@
 
 #include <stdio.h>
 
+/* Refusal and event texts in this file are replicated state: see raft/fsm/refusal.h. */
+
 #define VALUE_LIMIT (1u << 20)
 #define NAME_LIMIT  64
 

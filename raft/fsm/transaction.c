@@ -17,6 +17,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+/* Refusal and event texts in this file are replicated state: see raft/fsm/refusal.h. */
+
 #define FORMAT_KEEPING 5
 
 static void list_key(struct command_detail *detail, struct slice key)

@@ -15,6 +15,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+/* Refusal and event texts in this file are replicated state: see raft/fsm/refusal.h. */
+
 bool verdicts_encode(struct buffer *out, const struct command_header *header,
                      const struct breaker_act *acts, size_t count)
 {

@@ -64,7 +64,8 @@ static void made(struct dump_work *dump)
 
     dump->is_made = true;
     log_event(LOG_INFO, "member", "dump begins", LOG_U64("peer", dump->to),
-              LOG_U64("bytes", about.bytes), LOG_U64("pieces", about.count));
+              LOG_U64("bytes", about.bytes), LOG_U64("pieces", about.count),
+              LOG_MESSAGE("sending a snapshot to a peer that is too far behind"));
     replica_dump_ready(dump->member->replica, dump->to, &about);
 }
 
@@ -81,7 +82,8 @@ static void done(uv_work_t *work, int status)
     }
     if (status != 0 || dump->err.code != GW_OK) {
         log_event(LOG_WARN, "member", "dump failed", LOG_U64("peer", to),
-                  LOG_STR("why", dump->err.text));
+                  LOG_STR("why", dump->err.text),
+                  LOG_MESSAGE("could not create or read the snapshot for a peer"));
         replica_dump_ready(member->replica, to, NULL); /* whichever it waits for; */
         replica_dump_piece(member->replica, to, NULL); /* the work is gone then */
     } else if (!dump->is_made) {
@@ -150,8 +152,10 @@ void member_dump_tell(struct member *member)
 
     if (counters->dumps_damaged != member->dumps_damaged_told) {
         member->dumps_damaged_told = counters->dumps_damaged;
-        log_event(LOG_WARN, "member",
-                  "a dump from the leader was damaged, and is asked for again");
+        log_event(
+            LOG_WARN, "member",
+            "a dump from the leader was damaged, and is asked for again",
+            LOG_MESSAGE("a snapshot from the leader was corrupt and is requested again"));
     }
     if (counters->dumps_refused == member->dumps_refused_told)
         return;
@@ -161,5 +165,8 @@ void member_dump_tell(struct member *member)
     member->dump_told_ms = now_ms;
     log_event(LOG_ERROR, "member",
               "no room for the state that the leader sends: this node serves what it has; "
-              "free space on its disk, or raise store.mapSize, and it goes on by itself");
+              "free space on its disk, or raise store.mapSize, and it goes on by itself",
+              LOG_MESSAGE("not enough space for the leader's snapshot; this node keeps "
+                          "serving its current configuration and resumes once you free "
+                          "disk space or raise store.mapSize"));
 }

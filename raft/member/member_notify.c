@@ -72,7 +72,8 @@ static void post_visible(struct member *member)
         free(visible);
 }
 
-static const char *halt_text(enum result cause)
+/* The log's `event` value. Tools match it, so it must not change. */
+static const char *halt_event(enum result cause)
 {
     if (cause == GW_DISK_LOW)
         return "halted for want of room on the disk; traffic is served from memory";
@@ -80,6 +81,17 @@ static const char *halt_text(enum result cause)
         return "halted because the database has reached store.mapSize; traffic is served "
                "from memory";
     return "halted after an I/O error; traffic is served from memory";
+}
+
+static const char *halt_message(enum result cause)
+{
+    if (cause == GW_DISK_LOW)
+        return "the Raft member halted because the disk is full; traffic is served from "
+               "memory";
+    if (cause == GW_MAP_FULL)
+        return "the Raft member halted because the database reached store.mapSize; traffic "
+               "is served from memory";
+    return "the Raft member halted after an I/O error; traffic is served from memory";
 }
 
 void member_settle(struct member *member)
@@ -95,6 +107,7 @@ void member_settle(struct member *member)
         replica_halt(member->replica);
         peers_close(&member->peers);
         member->view_wanted = true;
-        log_event(LOG_ERROR, "member", halt_text(store_halt_cause(member->store)));
+        log_event(LOG_ERROR, "member", halt_event(store_halt_cause(member->store)),
+                  LOG_MESSAGE(halt_message(store_halt_cause(member->store))));
     }
 }

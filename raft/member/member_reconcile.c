@@ -72,10 +72,12 @@ static void keep_membership_plan(struct member *member, const struct replica_vie
     enum result result = make(member, &change);
     if (result == GW_OK)
         log_event(LOG_INFO, "member", "membership change", LOG_U64("id", change.id),
-                  LOG_STR("to", step_name(&change)));
+                  LOG_STR("to", step_name(&change)),
+                  LOG_MESSAGE("started a Raft membership change"));
     else if (result != GW_AGAIN)
         log_event(LOG_WARN, "member", "membership change refused", LOG_U64("id", change.id),
-                  LOG_STR("to", step_name(&change)), LOG_STR("why", result_text(result)));
+                  LOG_STR("to", step_name(&change)), LOG_STR("why", result_text(result)),
+                  LOG_MESSAGE("could not start a Raft membership change"));
 }
 
 /* To the voters, or while this node knows none, to nobody. */
@@ -114,7 +116,11 @@ static void keep_pace(struct member *member, const struct replica_view *view)
                   : "time of agreement",
               LOG_U64("heartbeat_ms", wanted.heartbeat_ms),
               LOG_U64("election_ms", wanted.election_ms),
-              LOG_U64("round_trip_ms", member->round_trip_ms));
+              LOG_U64("round_trip_ms", member->round_trip_ms),
+              LOG_MESSAGE(wanted.is_stretched
+                              ? "the election timeout was raised to fit the round-trip "
+                                "time; set raft.profile: wan in the Cluster resource"
+                              : "the Raft timeouts changed"));
     member->raft_timeouts = wanted;
 }
 
@@ -150,14 +156,16 @@ static void keep_fit(struct member *member, const struct replica_view *view,
     enum result result =
         replica_transfer(member->replica, member->is_disk_low ? member->successor : 0);
     /* Where nobody else votes there is nothing to warn of. */
-    log_event(result == GW_OK          ? LOG_INFO
-              : result == GW_NOT_FOUND ? LOG_DEBUG
-                                       : LOG_WARN,
-              "member",
-              result == GW_OK ? "leadership is handed over"
-                              : "leadership cannot be handed over",
-              LOG_STR("since", advice.why), LOG_STR("result", result_text(result)),
-              LOG_U64("disk_wait_ms", view->disk_wait_ms));
+    log_event(
+        result == GW_OK          ? LOG_INFO
+        : result == GW_NOT_FOUND ? LOG_DEBUG
+                                 : LOG_WARN,
+        "member",
+        result == GW_OK ? "leadership is handed over" : "leadership cannot be handed over",
+        LOG_STR("since", advice.why), LOG_STR("result", result_text(result)),
+        LOG_U64("disk_wait_ms", view->disk_wait_ms),
+        LOG_MESSAGE(result == GW_OK ? "transferring leadership to another voter"
+                                    : "could not transfer leadership to another voter"));
 }
 
 void member_shape_tick(struct member *member, uint64_t now_ms)

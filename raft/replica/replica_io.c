@@ -119,11 +119,11 @@ static int io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
         struct slice bytes = boot.entries[i].bytes;
 
         if (boot.entries[i].type == STORE_CHANGE && !conf_is_sound(bytes)) {
-            error_set(
-                &replica->boot_error, GW_DAMAGED,
-                "log entry %llu is no Raft configuration; remove this data directory and "
-                "join again",
-                (unsigned long long)boot.first + i);
+            error_set(&replica->boot_error, GW_DAMAGED,
+                      "log entry %llu is not a valid Raft configuration; remove this data "
+                      "directory and "
+                      "join again",
+                      (unsigned long long)boot.first + i);
             return RAFT_CORRUPT; /* the process ends: nothing to give back */
         }
         entry->term = boot.entries[i].term;

@@ -45,11 +45,11 @@ struct step_down_advice step_down_next(struct step_down *step_down,
         (step_down->handed_ms == 0 || now_ms - step_down->handed_ms >= patience_ms)) {
         step_down->handed_ms = now_ms;
         advice.hand_over = true;
-        advice.why = news->is_stopping      ? "it stops"
-                     : news->is_quarantined ? "its state is wrong"
-                     : is_stalled           ? "its disk stalls"
+        advice.why = news->is_stopping      ? "it is shutting down"
+                     : news->is_quarantined ? "its state has diverged"
+                     : is_stalled           ? "its disk is stalled"
                      : is_low               ? "its disk is low"
-                                            : "it was not fit lately";
+                                            : "it was unstable recently";
     }
     return advice;
 }

@@ -133,24 +133,26 @@ static enum result refuse_epoch(const struct hello *ours, const struct hello *th
     const unsigned long long id = theirs->id, epoch = theirs->epoch, here = ours->epoch;
 
     if (theirs->epoch < ours->epoch)
-        return error_set(
-            err, GW_FOREIGN,
-            "peer '%s' (node %llu) lives in epoch %llu of the cluster, this node in %llu: "
-            "the cluster was recovered without it; next: stop it, and there gwctl cluster "
-            "join --replace TOKEN --data-dir D",
-            theirs->name, id, epoch, here);
+        return error_set(err, GW_FOREIGN,
+                         "peer '%s' (node %llu) is in recovery epoch %llu and this node is "
+                         "in epoch %llu: "
+                         "the cluster was recovered without it; next: stop that node and "
+                         "on it run gwctl cluster "
+                         "join --replace TOKEN --data-dir D",
+                         theirs->name, id, epoch, here);
     if (theirs->epoch > ours->epoch)
-        return error_set(
-            err, GW_FOREIGN,
-            "peer '%s' (node %llu) lives in epoch %llu of the cluster, this node in %llu: "
-            "the cluster was recovered without this node; next: stop this one, and gwctl "
-            "cluster join --replace TOKEN --data-dir D",
-            theirs->name, id, epoch, here);
+        return error_set(err, GW_FOREIGN,
+                         "peer '%s' (node %llu) is in recovery epoch %llu and this node is "
+                         "in epoch %llu: "
+                         "the cluster was recovered without this node; next: stop this "
+                         "node and run gwctl "
+                         "cluster join --replace TOKEN --data-dir D",
+                         theirs->name, id, epoch, here);
     return error_set(
         err, GW_FOREIGN,
-        "peer '%s' (node %llu) and this node were recovered apart from each other, both "
-        "as epoch %llu: these are two clusters of one id; next: keep one of them, and on "
-        "the nodes of the other gwctl cluster join --replace TOKEN --data-dir D",
+        "peer '%s' (node %llu) and this node were recovered separately, both as epoch "
+        "%llu: they are two clusters with the same id; next: keep one cluster, and on each "
+        "node of the other run gwctl cluster join --replace TOKEN --data-dir D",
         theirs->name, id, epoch);
 }
 
@@ -162,14 +164,14 @@ enum result hello_check(const struct hello *ours, const struct hello *theirs,
                          theirs->cluster_id, ours->cluster_id);
     if (proved->kind != IDENTITY_NODE || proved->node_id != theirs->id)
         return error_set(err, GW_FORBIDDEN,
-                         "peer says it is node %llu, its certificate says %s",
+                         "peer claims to be node %llu, but its certificate names %s",
                          (unsigned long long)theirs->id, identity_describe(proved));
     if (theirs->id == ours->id && ours->instance != 0 && theirs->instance == ours->instance)
         return error_set(err, GW_CLOSED, "this node dialled its own address");
     if (theirs->id == ours->id)
         return error_set(
             err, GW_FORBIDDEN,
-            "peer says it is node %llu, which is this node; is a copy of this data "
+            "peer claims to be node %llu, which is this node; is a copy of this data "
             "directory running elsewhere?",
             (unsigned long long)theirs->id);
     if (theirs->epoch != ours->epoch || strcmp(theirs->lineage, ours->lineage) != 0)

@@ -56,12 +56,12 @@ static enum result take_hello(struct link *link, struct slice body)
             GW_OK)
         goto refuse;
     if (link->is_dialled && link->peer_id != 0 && link->theirs.id != link->peer_id) {
-        error_set(&err, GW_FORBIDDEN, "node %llu answered where node %llu was expected",
+        error_set(&err, GW_FORBIDDEN, "connected to node %llu, but expected node %llu",
                   (unsigned long long)link->theirs.id, (unsigned long long)link->peer_id);
         goto refuse;
     }
     if (link->is_dialled && link->theirs.class != link->ours.class) {
-        error_set(&err, GW_MALFORMED, "hello answered for another class");
+        error_set(&err, GW_MALFORMED, "the peer's hello names another connection class");
         goto refuse;
     }
     link->peer_id = link->theirs.id;
@@ -173,7 +173,9 @@ static void on_silence(struct wheel_timer *timer, uint64_t now_ms)
     struct link *link = container_of(timer, struct link, silence);
 
     if (has_run_out(link, now_ms)) {
-        link_close(link, GW_TIMEOUT, link->is_ready ? "nothing heard" : "no hello in time");
+        link_close(link, GW_TIMEOUT,
+                   link->is_ready ? "timed out waiting for data from the peer"
+                                  : "timed out waiting for the peer's hello");
         return;
     }
     if (link->is_ready && now_ms - link->said_ms >= LINK_PING_MS)

@@ -124,7 +124,8 @@ static enum result admit_instance(struct peers *peers, struct peer *peer, struct
 
     for (int class = 0; decision == CLONES_REPLACE && class < 2; class ++)
         if (peer->links[class] != NULL)
-            link_close(peer->links[class], GW_CLOSED, "another process has the identity");
+            link_close(peer->links[class], GW_CLOSED,
+                       "another process took over the peer's identity");
     if (decision == CLONES_SAME || decision == CLONES_REPLACE)
         return GW_OK;
     if (!peer->clones.is_at_recorded_address)
@@ -178,9 +179,9 @@ static enum result on_hello(struct link *link, const struct hello *hello, void *
     struct link *standing = peer->links[class];
     if (standing != NULL && !standing->is_closing &&
         prefers_standing(standing, link, loop_now_ms(peers->loop)))
-        return error_set(err, GW_CONFLICT, "a link stands already");
+        return error_set(err, GW_CONFLICT, "a connection to this peer already exists");
     if (standing != NULL)
-        link_close(standing, GW_CLOSED, "replaced by a newer link");
+        link_close(standing, GW_CLOSED, "replaced by a newer connection");
 
     if (peer->dialling[class] == link)
         peer->dialling[class] = NULL;
@@ -194,7 +195,7 @@ static enum result on_hello(struct link *link, const struct hello *hello, void *
         memcpy(peer->address, hello->address, sizeof peer->address);
     peers->counters.links_opened++;
     log_event(LOG_DEBUG, "peers", "link open", LOG_U64("peer", peer->id),
-              LOG_U64("class", class));
+              LOG_U64("class", class), LOG_MESSAGE("a peer connection was established"));
     if (class == PEER_BULK)
         sends_status(peers, link);
     peers->events->on_link(peers->owner, peer->id, class, true);
@@ -363,7 +364,7 @@ static void on_closed(struct link *link, const struct error *why, void *owner)
         peers->counters.links_refused++;
     if (is_loud(why) && is_news(peers, why))
         log_event(LOG_WARN, "peers", "link refused", LOG_U64("peer", link->peer_id),
-                  LOG_STR("why", why->text));
+                  LOG_STR("why", why->text), LOG_MESSAGE("a peer connection was rejected"));
     if (peer == NULL)
         return;
     if (peer->dialling[class] == link) {
@@ -381,7 +382,8 @@ static void on_closed(struct link *link, const struct error *why, void *owner)
             peer->seen_ms = link->heard_ms;
         schedule_redial(peers, peer, class);
         log_event(LOG_INFO, "peers", "link closed", LOG_U64("peer", peer->id),
-                  LOG_U64("class", class), LOG_STR("why", why->text));
+                  LOG_U64("class", class), LOG_STR("why", why->text),
+                  LOG_MESSAGE("a peer connection was closed"));
         if (!peers->is_closing)
             peers->events->on_link(peers->owner, peer->id, (enum peer_class) class, false);
     }
@@ -476,13 +478,15 @@ void peers_close(struct peers *peers)
     alpn_mux_close(&peers->alpn_mux);
     list_each (&peers->strangers, link)
         link_close(container_of(link, struct link, member_link), GW_CLOSED,
-                   "this node stops");
+                   "this node is shutting down");
     for (size_t i = 0; i < MEMBER_PEERS; i++) {
         for (int class = 0; class < 2; class ++) {
             if (peers->items[i].links[class] != NULL)
-                link_close(peers->items[i].links[class], GW_CLOSED, "this node stops");
+                link_close(peers->items[i].links[class], GW_CLOSED,
+                           "this node is shutting down");
             if (peers->items[i].dialling[class] != NULL)
-                link_close(peers->items[i].dialling[class], GW_CLOSED, "this node stops");
+                link_close(peers->items[i].dialling[class], GW_CLOSED,
+                           "this node is shutting down");
         }
     }
 }

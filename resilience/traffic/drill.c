@@ -125,6 +125,8 @@ enum drill_end drill_judge(const struct drill_input *input)
     return DRILL_GOES_ON;
 }
 
+/* Stored text: the result goes into a replicated event. Do not reword it
+ * (raft/fsm/refusal.h). */
 const char *drill_missed(enum drill_kind kind, enum drill_end end, uint64_t lasted_ms,
                          const struct drill_report *report)
 {

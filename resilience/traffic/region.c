@@ -8,6 +8,8 @@
 
 #include <string.h>
 
+/* The error texts in this file are replicated state: see raft/fsm/refusal.h. */
+
 #define PASSES 3
 
 const char *region_phase_name(enum region_phase phase)

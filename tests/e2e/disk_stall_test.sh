@@ -18,7 +18,7 @@ check "a leader whose disk stalls hands over" wait_until 15 another_leads
 expect 0 "writes go on" gw "$other" apply -f <(route stall /stall) --timeout 20s
 check "they are served by the others" wait_until 5 serves "$other" /stall
 check "the sick one serves what it had" serves "$sick" /hello
-check "and says why it handed over" wait_until 10 grep -q 'its disk stalls' "${data[$sick]}.log"
+check "and says why it handed over" wait_until 10 grep -q 'its disk is stalled' "${data[$sick]}.log"
 trace_stop
 check "with its disk back it catches up" wait_until 30 in_sync 1 2 3
 check "and all is well" wait_until 20 healthy "$other"

@@ -75,7 +75,7 @@ gw "$good" cluster transfer "${name[$bad]}" >/dev/null 2>&1
 leads_else() { local now; now=$(leader) && [ "$now" != "$bad" ]; }
 check "leadership does not stay with it" wait_until 20 leads_else
 route c /ccc | gw "$good" apply -f - --timeout 20s >/dev/null || not_ok "writes go on"
-check "it gave it away itself" wait_until 10 grep -q "its state is wrong" "${data[$bad]}.log"
+check "it gave it away itself" wait_until 10 grep -q "its state has diverged" "${data[$bad]}.log"
 check "it is still quarantined" quarantined "$bad"
 
 # A new copy of the state mends it.

@@ -68,8 +68,8 @@ node_kill "$behind"
 # A second recovery of the same epoch.
 expect 0 "it is recovered, too" recover "${data[$behind]}" --yes
 node_start "$behind"
-check "they refuse each other" wait_until 25 log_says "$behind" 'were recovered apart'
-check "both of them" wait_until 25 log_says "$ahead" 'were recovered apart'
+check "they refuse each other" wait_until 25 log_says "$behind" 'were recovered separately'
+check "both of them" wait_until 25 log_says "$ahead" 'were recovered separately'
 check "neither joined the other" [ "$(gw "$behind" cluster members -o json | jq '.members | length')" = 1 ]
 check "the first goes on" healthy "$ahead"
 node_kill "$behind"

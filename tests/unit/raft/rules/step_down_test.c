@@ -155,7 +155,7 @@ static void who_is_quarantined_gives_leadership_on_until_it_is_not(void **state)
     (void)state;
     struct step_down_advice advice = step_down_next(&step_down, &news, 1000);
     assert_true(advice.hand_over);
-    assert_string_equal(advice.why, "its state is wrong");
+    assert_string_equal(advice.why, "its state has diverged");
     assert_false(step_down_next(&step_down, &news, 1100).hand_over); /* under way */
     assert_true(step_down_next(&step_down, &news, 1500).hand_over);
     news.transfers = 1;

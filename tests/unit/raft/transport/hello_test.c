@@ -126,7 +126,7 @@ static void another_cluster_epoch_or_copy_of_this_node_is_refused(void **state)
     strcpy(ours.lineage, "0011223344556677");
     strcpy(theirs.lineage, "0011223344556678");
     assert_int_equal(hello_check(&ours, &theirs, &proved, &err), GW_FOREIGN);
-    assert_non_null(strstr(err.text, "recovered apart"));
+    assert_non_null(strstr(err.text, "recovered separately"));
     strcpy(theirs.lineage, ours.lineage);
     assert_int_equal(hello_check(&ours, &theirs, &proved, &err), GW_OK);
     ours = hello_of(1);
