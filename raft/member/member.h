@@ -14,10 +14,8 @@
 #include "raft/replica/replica.h"
 #include "raft/rules/membership_plan.h"
 #include "raft/rules/timeouts.h"
+#include "raft/transport/peer_types.h"
 
-#define MEMBER_PEERS   32
-#define MEMBER_ADDRESS 272
-#define MEMBER_SEEDS   32
 #define MEMBER_WAIT_MS 3000
 #define MEMBER_PAYLOAD                                                \
     (20u << 20) /* bytes of a forwarded request or its reply, at most \
@@ -70,8 +68,6 @@ void member_call_init(struct member_call *call, enum member_call_type type,
                       struct mailbox *reply_to);
 void member_call_deinit(struct member_call *call);
 
-#define MEMBER_FAILURE 200
-
 struct member_peer {
     uint64_t id;
     bool connected;   /* its consensus link is open */
@@ -80,11 +76,6 @@ struct member_peer {
     char clone_address[MEMBER_ADDRESS];     /* as that process advertises it */
     char handshake_failure[MEMBER_FAILURE]; /* a recent one of a dialled link, or empty */
     struct slice status; /* its last status, owned by the view; empty: none yet */
-};
-
-struct member_counters { /* all only ever rise */
-    uint64_t frames_in, frames_out, bytes_in, bytes_out, malformed, links_opened,
-        links_refused, dropped_over_limit, forwards_in, forwards_out, joins;
 };
 
 struct member_view { /* heap; the receiver frees it */
@@ -201,12 +192,6 @@ void member_shape_set(struct member *member, const struct member_shape *shape);
 /* Thread-safe: the node records and the stored format, as of `visible`; copied. Links are
  * dialled and the roster is kept by them; a peer that is not among them although `visible`
  * has reached its id was removed, and is refused. */
-struct member_node {
-    uint64_t id;
-    char address[MEMBER_ADDRESS]; /* "host:port" */
-    enum membership_plan_request wish;
-    uint64_t region; /* hash of its name */
-};
 void member_nodes_set(struct member *member, const struct member_node *nodes, size_t count,
                       uint64_t visible, uint64_t format);
 /* Thread-safe, relaxed: for /livez: instant_monotonic_ms of the loop's last turn. */

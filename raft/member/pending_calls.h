@@ -3,6 +3,7 @@
 #ifndef GW_RAFT_MEMBER_PENDING_CALLS_H
 #define GW_RAFT_MEMBER_PENDING_CALLS_H
 
+#include "raft/member/member.h"
 #include "raft/transport/peers.h"
 
 struct pending_calls {

@@ -11,9 +11,9 @@
 #include "net/socket/listener.h"
 #include "net/stream/alpn_mux.h"
 #include "raft/fsm/fault_point.h"
-#include "raft/member/member.h"
 #include "raft/rules/clones.h"
 #include "raft/transport/link.h"
+#include "raft/transport/peer_types.h"
 
 #define PEERS_TOLD 8
 
