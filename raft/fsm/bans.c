@@ -279,7 +279,7 @@ static enum result begin(struct input *input, const struct ban_act *act, struct 
                       text);
     }
     if (act->type == BAN_ON_EVIDENCE &&
-        !ban_is_borne_out(&act->about, input->nodes, input->node_count, now_ms))
+        !ban_has_evidence(&act->about, input->nodes, input->node_count, now_ms))
         return REFUSE(input, is_alone, GW_CONFLICT, "%s",
                       "too few nodes have seen enough for a ban");
     enum result result = record_get(call->txn, key, &old);

@@ -45,7 +45,7 @@ struct twin_search {
     uint64_t named, addressed; /* ids; 0: nobody */
 };
 
-static bool match_twin(void *owner, struct slice key, const struct record *record)
+static bool match_duplicate(void *owner, struct slice key, const struct record *record)
 {
     struct twin_search *search = owner;
     struct node_record other;
@@ -61,11 +61,11 @@ static bool match_twin(void *owner, struct slice key, const struct record *recor
 }
 
 /* GW_OK when nobody has; else the refusal is written. *ret_has_twin says which. */
-static enum result refuse_twin(struct command_call *call, const struct node_record *node,
-                               bool *ret_has_twin)
+static enum result refuse_duplicate(struct command_call *call,
+                                    const struct node_record *node, bool *ret_has_twin)
 {
     struct twin_search search = {.node = node};
-    enum result result = record_walk(call->txn, NODE_PREFIX, match_twin, &search);
+    enum result result = record_walk(call->txn, NODE_PREFIX, match_duplicate, &search);
 
     *ret_has_twin = search.named != 0 || search.addressed != 0;
     if (result != GW_OK || !*ret_has_twin)
@@ -136,13 +136,13 @@ static enum result put_token(struct command_call *call, const struct token_recor
     return result;
 }
 
-static bool token_is_sound(const struct token_record *token)
+static bool token_is_valid(const struct token_record *token)
 {
     return token->id.size > 0 && token->id.size <= TOKEN_ID_LIMIT &&
            node_role_is_known(token->role);
 }
 
-static bool node_is_sound(const struct node_record *node)
+static bool node_is_valid(const struct node_record *node)
 {
     return node->name.size > 0 && node->region.size > 0 &&
            (node->role.size == 0 || node_role_is_known(node->role));
@@ -168,9 +168,9 @@ static enum result apply_cluster_create(struct command_call *call)
         token_bytes = unpack_bytes(&in, 65536);
     if (!unpack_done(&in) || !cluster_record_unpack(cluster_bytes, &cluster) ||
         !ca_record_unpack(ca_bytes, &ca) || !node_record_unpack(node_bytes, &node) ||
-        !node_is_sound(&node) || node.id == 0 ||
+        !node_is_valid(&node) || node.id == 0 ||
         (has_token &&
-         (!token_record_unpack(token_bytes, &token) || !token_is_sound(&token))))
+         (!token_record_unpack(token_bytes, &token) || !token_is_valid(&token))))
         return command_malformed(call);
     result = record_get(call->txn, CLUSTER_KEY, &record);
     if (result == GW_OK)
@@ -293,7 +293,7 @@ static enum result apply_node_join(struct command_call *call)
     hash = unpack_bytes(&in, TOKEN_HASH_SIZE);
     node_bytes = unpack_bytes(&in, 65536);
     if (!unpack_done(&in) || !node_record_unpack(node_bytes, &node) ||
-        !node_is_sound(&node))
+        !node_is_valid(&node))
         return command_malformed(call);
     const uint64_t replaced = node.id;
     const struct joining_request wish = {token_id, hash, call->header->wall_ms,
@@ -308,7 +308,7 @@ static enum result apply_node_join(struct command_call *call)
         if (result != GW_OK || has_twin)
             return result;
     }
-    result = refuse_twin(call, &node, &has_twin);
+    result = refuse_duplicate(call, &node, &has_twin);
     if (result != GW_OK || has_twin)
         return result;
     result = region_is_known(call->txn, node.region, &is_known);
@@ -390,11 +390,11 @@ static enum result apply_node_update(struct command_call *call)
         node.role = old.role;
     if (node.region.size == 0)
         node.region = old.region;
-    if (!node_is_sound(&node)) {
+    if (!node_is_valid(&node)) {
         buffer_deinit(&copy);
         return command_malformed(call);
     }
-    result = refuse_twin(call, &node, &has_twin);
+    result = refuse_duplicate(call, &node, &has_twin);
     if (result != GW_OK || has_twin) {
         buffer_deinit(&copy);
         return result;
@@ -461,7 +461,7 @@ static enum result apply_token_put(struct command_call *call)
 
     unpack_array(&in, 1);
     bytes = unpack_bytes(&in, 65536);
-    if (!unpack_done(&in) || !token_record_unpack(bytes, &token) || !token_is_sound(&token))
+    if (!unpack_done(&in) || !token_record_unpack(bytes, &token) || !token_is_valid(&token))
         return command_malformed(call);
     result = record_get(call->txn, token_record_key(token.id, key), &record);
     if (result == GW_OK)

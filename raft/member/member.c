@@ -66,7 +66,7 @@ static void on_tick(uv_timer_t *timer)
         member_formers_tick(member, now_ms);
         pending_calls_retry(&member->calls);
     }
-    member_shape_tick(member, now_ms);
+    member_reconcile_tick(member, now_ms);
     if (time_monotonic_ms() - member->view_at_ms >= VIEW_MS)
         member->view_wanted = true;
     member_settle(member);
@@ -169,7 +169,7 @@ static void on_mail(struct mail *mail, void *owner)
         break;
     case ORDER_ANSWER:
         if (order->to == 0)
-            peers_join_answer(&member->peers, order->id, buffer_slice(&order->bytes));
+            peers_join_reply(&member->peers, order->id, buffer_slice(&order->bytes));
         else
             peers_reply(&member->peers, order->to, order->id, buffer_slice(&order->bytes));
         break;
@@ -429,13 +429,13 @@ enum result member_open(const struct member_options *options, struct member **re
     member->control = options->control;
     member->shape = options->shape;
     member->raft_timeouts = raft_timeouts_of(&options->shape.raft_timeouts, 0);
-    member->told_heartbeat_ms = member->raft_timeouts.heartbeat_ms;
-    member->told_election_ms = member->raft_timeouts.election_ms;
-    member->told_handicap = 1;
+    member->applied_heartbeat_ms = member->raft_timeouts.heartbeat_ms;
+    member->applied_election_ms = member->raft_timeouts.election_ms;
+    member->applied_handicap = 1;
     member->is_disk_low = options->is_disk_low;
     member->life = options->life;
     member->applying = options->applying;
-    member_formers_take(member, options);
+    member_stale_peers_set(member, options);
     err->code = GW_OK;
     member->data_dir = strdup(options->data_dir);
     if (member->data_dir == NULL) {

@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-#define TELL_AGAIN_MS 60000
+#define LOG_REPEAT_MS 60000
 
 struct dump_work {
     struct list_link link;
@@ -145,7 +145,7 @@ void member_dump_options(struct replica_options *options)
     options->dump_over = dump_over;
 }
 
-void member_dump_tell(struct member *member)
+void member_dump_log_problems(struct member *member)
 {
     const struct replica_counters *counters = replica_counters(member->replica);
     uint64_t now_ms = time_monotonic_ms();
@@ -157,10 +157,10 @@ void member_dump_tell(struct member *member)
             "a dump from the leader was damaged, and is asked for again",
             LOG_MESSAGE("a snapshot from the leader was corrupt and is requested again"));
     }
-    if (counters->dumps_refused == member->dumps_refused_told)
+    if (counters->dumps_refused == member->dumps_refused_logged)
         return;
-    member->dumps_refused_told = counters->dumps_refused;
-    if (member->dump_told_ms != 0 && now_ms - member->dump_told_ms < TELL_AGAIN_MS)
+    member->dumps_refused_logged = counters->dumps_refused;
+    if (member->dump_told_ms != 0 && now_ms - member->dump_told_ms < LOG_REPEAT_MS)
         return;
     member->dump_told_ms = now_ms;
     log_event(LOG_ERROR, "member",

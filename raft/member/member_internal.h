@@ -30,7 +30,8 @@ struct member {
     struct raft_timeouts raft_timeouts;
     uint64_t round_trip_ms; /* the last that was known; 0: none */
     struct step_down step_down;
-    unsigned told_heartbeat_ms, told_election_ms, told_handicap; /* to the replica */
+    unsigned applied_heartbeat_ms, applied_election_ms,
+        applied_handicap; /* to the replica */
     struct member_node nodes[MEMBER_PEERS];
     struct member_former formers[MEMBER_PEERS];
     size_t former_count;
@@ -44,7 +45,7 @@ struct member {
     uint64_t successor;     /* of a low disk; 0: none */
     char *data_dir;         /* owned */
     struct list_link dumps; /* dump_work */
-    uint64_t dumps_refused_told, dumps_damaged_told, dump_told_ms;
+    uint64_t dumps_refused_logged, dumps_damaged_told, dump_told_ms;
     bool view_wanted, is_stopping, is_quarantined, has_thread, has_peers, is_closing,
         is_halted;
     _Atomic uint64_t turned_ms;
@@ -54,16 +55,16 @@ struct member {
 void member_settle(struct member *member);
 
 /* member_reconcile.c: the leader keeps the shape, everybody the pace. */
-void member_shape_tick(struct member *member, uint64_t now_ms);
+void member_reconcile_tick(struct member *member, uint64_t now_ms);
 
 /* stale_peers.c: greets those a recovery left behind, every ten seconds. */
-void member_formers_take(struct member *member, const struct member_options *options);
+void member_stale_peers_set(struct member *member, const struct member_options *options);
 void member_formers_tick(struct member *member, uint64_t now_ms);
 
 /* member_dump.c: dumps for peers, made and read on libuv's pool. */
 void member_dump_options(struct replica_options *options);
 /* What an operator should know of a dump that comes to this node. */
-void member_dump_tell(struct member *member);
+void member_dump_log_problems(struct member *member);
 
 /* member_receive.c: what the replica asks for, and what the links bring. `owner` is the
  * member. */

@@ -97,7 +97,7 @@ static const char *halt_message(enum result cause)
 void member_settle(struct member *member)
 {
     post_visible(member);
-    member_dump_tell(member);
+    member_dump_log_problems(member);
     if (member->view_wanted)
         post_view(member, time_monotonic_ms());
     if (store_is_halted(member->store) && !member->is_halted) {

@@ -7,14 +7,14 @@
 
 /* ---- what the replica asks for ---- */
 
-static void replica_sends(void *owner, uint64_t to, struct slice message, bool bulk)
+static void on_replica_send(void *owner, uint64_t to, struct slice message, bool bulk)
 {
     struct member *member = owner;
 
     peers_send(&member->peers, to, message, bulk);
 }
 
-static void replica_replies(void *owner, void *tag, const struct replica_reply *reply)
+static void on_replica_reply(void *owner, void *tag, const struct replica_reply *reply)
 {
     struct member *member = owner;
 
@@ -136,8 +136,8 @@ const struct peers_events member_peers_events = {
 void member_replica_options(struct member *member, struct replica_options *options)
 {
     options->owner = member;
-    options->send = replica_sends;
-    options->reply = replica_replies;
+    options->send = on_replica_send;
+    options->reply = on_replica_reply;
     options->changed = replica_changed;
     member_dump_options(options);
 }

@@ -49,7 +49,7 @@ static const char *step_name(const struct membership_plan_change *change)
                                                       : roles[change->role];
 }
 
-static void keep_membership_plan(struct member *member, const struct replica_view *view,
+static void reconcile_membership(struct member *member, const struct replica_view *view,
                                  uint64_t now_ms)
 {
     struct membership_plan_node nodes[MEMBER_PEERS];
@@ -98,7 +98,7 @@ static uint64_t longest_round_trip_ms(struct member *member,
     return (longest_us + 999) / 1000;
 }
 
-static void keep_pace(struct member *member, const struct replica_view *view)
+static void update_timeouts(struct member *member, const struct replica_view *view)
 {
     uint64_t round_trip_ms = longest_round_trip_ms(member, view);
 
@@ -125,29 +125,29 @@ static void keep_pace(struct member *member, const struct replica_view *view)
 }
 
 /* Who is not fit waits longer before it calls an election, and does not lead for long. */
-static void keep_fit(struct member *member, const struct replica_view *view,
-                     uint64_t now_ms)
+static void step_down_if_unfit(struct member *member, const struct replica_view *view,
+                               uint64_t now_ms)
 {
     bool is_leader = view->state == REPLICA_LEADER;
-    const struct step_down_news news = {.is_leader = is_leader,
-                                        .is_stopping = member->is_stopping,
-                                        .is_quarantined = member->is_quarantined,
-                                        .is_disk_low = member->is_disk_low,
-                                        .has_successor = member->successor != 0,
-                                        .disk_wait_ms = view->disk_wait_ms,
-                                        .election_ms = member->raft_timeouts.election_ms,
-                                        .transfers =
-                                            replica_counters(member->replica)->transfers};
+    const struct step_down_input news = {.is_leader = is_leader,
+                                         .is_stopping = member->is_stopping,
+                                         .is_quarantined = member->is_quarantined,
+                                         .is_disk_low = member->is_disk_low,
+                                         .has_successor = member->successor != 0,
+                                         .disk_wait_ms = view->disk_wait_ms,
+                                         .election_ms = member->raft_timeouts.election_ms,
+                                         .transfers =
+                                             replica_counters(member->replica)->transfers};
     struct step_down_advice advice = step_down_next(&member->step_down, &news, now_ms);
 
     /* A leader steps down by the same timeout: it has no handicap. */
     const unsigned handicap = is_leader ? 1 : advice.handicap;
-    if (handicap != member->told_handicap ||
-        member->raft_timeouts.election_ms != member->told_election_ms ||
-        member->raft_timeouts.heartbeat_ms != member->told_heartbeat_ms) {
-        member->told_heartbeat_ms = member->raft_timeouts.heartbeat_ms;
-        member->told_election_ms = member->raft_timeouts.election_ms;
-        member->told_handicap = handicap;
+    if (handicap != member->applied_handicap ||
+        member->raft_timeouts.election_ms != member->applied_election_ms ||
+        member->raft_timeouts.heartbeat_ms != member->applied_heartbeat_ms) {
+        member->applied_heartbeat_ms = member->raft_timeouts.heartbeat_ms;
+        member->applied_election_ms = member->raft_timeouts.election_ms;
+        member->applied_handicap = handicap;
         replica_times(member->replica, member->raft_timeouts.heartbeat_ms,
                       member->raft_timeouts.election_ms, handicap);
     }
@@ -168,7 +168,7 @@ static void keep_fit(struct member *member, const struct replica_view *view,
                                     : "could not transfer leadership to another voter"));
 }
 
-void member_shape_tick(struct member *member, uint64_t now_ms)
+void member_reconcile_tick(struct member *member, uint64_t now_ms)
 {
     struct replica_view view;
     bool is_membership_plan_due =
@@ -181,11 +181,11 @@ void member_shape_tick(struct member *member, uint64_t now_ms)
     replica_view(member->replica, &view);
     if (is_pace_due) {
         member->raft_timeouts_at_ms = now_ms;
-        keep_pace(member, &view);
+        update_timeouts(member, &view);
     }
     if (is_membership_plan_due) {
         member->membership_plan_at_ms = now_ms;
-        keep_membership_plan(member, &view, now_ms);
-        keep_fit(member, &view, now_ms);
+        reconcile_membership(member, &view, now_ms);
+        step_down_if_unfit(member, &view, now_ms);
     }
 }

@@ -6,7 +6,7 @@
 
 #define GREET_MS 10000
 
-void member_formers_take(struct member *member, const struct member_options *options)
+void member_stale_peers_set(struct member *member, const struct member_options *options)
 {
     for (size_t i = 0; i < options->former_count && member->former_count < MEMBER_PEERS;
          i++)

@@ -66,12 +66,12 @@ static struct raft_heap heap = {
 
 /* --- helpers --- */
 
-bool workaround_is_on(const struct replica *replica, enum replica_guard guard)
+bool workaround_is_on(const struct replica *replica, enum replica_workaround guard)
 {
-    return (replica->options.guards_off & (unsigned)guard) == 0;
+    return (replica->options.workarounds_off & (unsigned)guard) == 0;
 }
 
-void workaround_hit(struct replica *replica, enum replica_guard guard)
+void workaround_hit(struct replica *replica, enum replica_workaround guard)
 {
     replica->counters.guard_hits[__builtin_ctz((unsigned)guard)]++;
 }
@@ -155,7 +155,7 @@ static void begin_leading(struct replica *replica)
         struct peer *peer = replica->peers[i];
         dump_end(replica, peer, false);
         peer->acked_round = 0;
-        peer->told_commit = 0;
+        peer->sent_commit = 0;
         peer->acked = (struct store_position){0};
         peer->is_restored = false;
         /* They have just voted for us, or some of them have. */
@@ -208,11 +208,11 @@ static void tell_changes(struct replica *replica)
     int state = replica->is_halted ? -1 : raft->state;
     uint64_t leader = leader_of(replica), conf = conf_index_of(raft);
 
-    if (state == replica->told_state && replica->told_term == raft_current_term(raft) &&
+    if (state == replica->reported_state && replica->told_term == raft_current_term(raft) &&
         leader == replica->told_leader && conf == replica->told_conf &&
         replica->is_ready == replica->told_ready)
         return;
-    replica->told_state = state;
+    replica->reported_state = state;
     replica->told_term = raft_current_term(raft);
     replica->told_leader = leader;
     replica->told_conf = conf;
@@ -240,7 +240,7 @@ void replica_after(struct replica *replica)
             LegacyFireCompletedRequests(raft);
             read_progress(replica);
             if (workaround_is_on(replica, WORKAROUND_HEARTBEAT))
-                send_news(replica);
+                send_commit_index(replica);
         }
     }
     proposals_answer(replica);
@@ -254,7 +254,7 @@ void replica_after(struct replica *replica)
  * unread behind this turn. So the stall does not count as its silence, once; silent
  * after that, it is gone. Without this a node that was stopped, or starved by a busy
  * machine, forgets its leader at every stall. */
-static void forgive_stall(struct replica *replica)
+static void discount_stall(struct replica *replica)
 {
     struct raft *raft = &replica->raft;
     uint64_t stall_ms = replica->now_ms - replica->last_turn_ms;
@@ -276,7 +276,7 @@ void replica_tick(struct replica *replica, uint64_t now_ms)
     if (replica->is_halted)
         return;
     replica_set_now(replica, now_ms);
-    forgive_stall(replica);
+    discount_stall(replica);
     dump_tick(replica);
     /* A leader sends with it; who follows only looks at its timer, and the finer the
      * sooner a dead leader is noticed. */
@@ -495,7 +495,7 @@ enum result replica_open(const struct replica_options *options,
         return err->code;
     }
     replica->is_open = true;
-    replica->told_state = replica->raft.state;
+    replica->reported_state = replica->raft.state;
     replica->told_term = raft_current_term(&replica->raft);
     replica->told_conf = conf_index_of(&replica->raft);
     follow_leadership(replica);

@@ -19,8 +19,8 @@ struct replica;
 enum replica_role { REPLICA_STANDBY, REPLICA_VOTER, REPLICA_SPARE };
 enum replica_state { REPLICA_FOLLOWER, REPLICA_CANDIDATE, REPLICA_LEADER, REPLICA_HALTED };
 
-/* Bits of replica_options.guards_off: for tests that show what a guard is for. */
-enum replica_guard {
+/* Bits of replica_options.workarounds_off: for tests that show what a guard is for. */
+enum replica_workaround {
     WORKAROUND_COMMIT = 1 << 0,        /* A */
     WORKAROUND_REJECT = 1 << 1,        /* B */
     WORKAROUND_HOLD = 1 << 2,          /* C */
@@ -71,7 +71,7 @@ struct replica_options {
     unsigned
         transfer_ms; /* a dump that does not get on so long is given up; 0: 30 elections */
     struct rng rng;
-    unsigned guards_off;
+    unsigned workarounds_off;
     /* The owner calls replica_flush after whatever it does, before it waits: so what is
      * said to a peer meanwhile goes together. Else everything goes at once. */
     bool gathers;

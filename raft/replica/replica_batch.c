@@ -34,8 +34,8 @@ static void flush_append(struct replica *replica, struct peer *peer)
         if (commit > append->leader_commit)
             append->leader_commit = commit;
         if (raft_match_index(raft, peer->id, &match) == 0 &&
-            (commit < match ? commit : match) > peer->told_commit)
-            peer->told_commit = commit < match ? commit : match;
+            (commit < match ? commit : match) > peer->sent_commit)
+            peer->sent_commit = commit < match ? commit : match;
     }
     buffer_init(&bytes, 0);
     if (!gathered->entries.failed && wire_encode_append(&bytes, append, replica->round,
@@ -60,7 +60,7 @@ static void flush_result(struct replica *replica, struct peer *peer)
     buffer_deinit(&bytes);
 }
 
-void gather_flush(struct replica *replica, struct peer *peer)
+void batch_flush(struct replica *replica, struct peer *peer)
 {
     if (peer->gathered.has_append)
         flush_append(replica, peer);
@@ -71,7 +71,7 @@ void gather_flush(struct replica *replica, struct peer *peer)
 void replica_flush(struct replica *replica)
 {
     for (unsigned i = 0; i < replica->peer_count; i++)
-        gather_flush(replica, replica->peers[i]);
+        batch_flush(replica, replica->peers[i]);
     store_kick(replica->options.store);
 }
 
@@ -87,8 +87,8 @@ static bool continues(const struct gathered *gathered,
            gathered->entries.size + size <= GATHER_BYTES;
 }
 
-bool gather_append(struct replica *replica, struct peer *peer,
-                   const struct raft_append_entries *args)
+bool batch_append(struct replica *replica, struct peer *peer,
+                  const struct raft_append_entries *args)
 {
     struct gathered *gathered = &peer->gathered;
     size_t size = 0;
@@ -101,7 +101,7 @@ bool gather_append(struct replica *replica, struct peer *peer,
     if (size > GATHER_BYTES)
         return false;
     if (gathered->has_result || (gathered->has_append && !continues(gathered, args, size)))
-        gather_flush(replica, peer);
+        batch_flush(replica, peer);
     if (gathered->has_append) {
         replica->counters.gathered++;
     } else {
@@ -118,8 +118,8 @@ bool gather_append(struct replica *replica, struct peer *peer,
     return true;
 }
 
-bool gather_result(struct replica *replica, struct peer *peer,
-                   const struct raft_append_entries_result *result, uint64_t round)
+bool batch_result(struct replica *replica, struct peer *peer,
+                  const struct raft_append_entries_result *result, uint64_t round)
 {
     struct gathered *gathered = &peer->gathered;
 
@@ -129,7 +129,7 @@ bool gather_result(struct replica *replica, struct peer *peer,
         (gathered->has_result &&
          (gathered->result.term != result->term ||
           gathered->result.last_log_index > result->last_log_index)))
-        gather_flush(replica, peer);
+        batch_flush(replica, peer);
     if (gathered->has_result)
         replica->counters.gathered++;
     if (!gathered->has_result || round > gathered->result_round)

@@ -20,7 +20,7 @@ static bool is_long(const struct replica *replica, uint64_t applied)
            replica->options.snapshot_bytes;
 }
 
-void compact_mind(struct replica *replica, uint64_t applied)
+void compact_update_thresholds(struct replica *replica, uint64_t applied)
 {
     uint64_t threshold = replica->options.snapshot_threshold;
 

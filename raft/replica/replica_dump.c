@@ -58,7 +58,7 @@ void dump_ask(struct replica *replica, struct peer *peer,
     peer->install_term = args->term;
     peer->install_last_term = args->last_term;
     peer->install_conf_index = args->conf_index;
-    peer->dump.got_on_ms = peer->dump.said_ms = replica->now_ms;
+    peer->dump.progress_ms = peer->dump.said_ms = replica->now_ms;
     if (!replica->is_open)
         return;
     peer->dump.is_asked = true;
@@ -148,7 +148,7 @@ void replica_dump_ready(struct replica *replica, uint64_t to,
     }
     peer->dump.about = *about;
     peer->dump.is_ready = true;
-    peer->dump.got_on_ms = peer->dump.said_ms = replica->now_ms;
+    peer->dump.progress_ms = peer->dump.said_ms = replica->now_ms;
     push_on(replica, peer);
 }
 
@@ -204,11 +204,11 @@ void dump_acked(struct replica *replica, struct peer *peer, const struct wire_du
             dump->next = ack->number;
         }
         dump->acked = ack->number;
-        dump->got_on_ms = replica->now_ms;
+        dump->progress_ms = replica->now_ms;
     }
     if (ack->is_full) {
         /* It says so itself; until there is room, it is asked now and then. */
-        dump->got_on_ms = replica->now_ms;
+        dump->progress_ms = replica->now_ms;
         dump->wait_ms = replica->now_ms + retry_ms(replica);
         dump->acked = dump->next = ack->number;
         return;
@@ -239,7 +239,7 @@ void dump_tick(struct replica *replica)
 
         if (peer->transfer == 0)
             continue;
-        if (replica->now_ms - dump->got_on_ms > replica->options.transfer_ms) {
+        if (replica->now_ms - dump->progress_ms > replica->options.transfer_ms) {
             dump_end(replica, peer, false);
             continue;
         }

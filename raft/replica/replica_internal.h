@@ -90,7 +90,7 @@ struct dump_out {
     struct dump_about about;
     uint64_t acked, next;      /* pieces [acked, next) are on their way */
     size_t sizes[DUMP_WINDOW]; /* of those, by number */
-    uint64_t got_on_ms;        /* the receiver got further */
+    uint64_t progress_ms;      /* the receiver got further */
     uint64_t said_ms;          /* either side said something */
     uint64_t back_ms;          /* last gone back */
     uint64_t wait_ms;          /* the receiver has no room: not before then */
@@ -107,7 +107,7 @@ struct peer {
     uint64_t install_term, install_last_term, install_conf_index;
     struct slice install_conf; /* owned */
     uint64_t acked_round, heard_ms;
-    uint64_t told_commit; /* highest commit index that our own heartbeats carried to it */
+    uint64_t sent_commit; /* highest commit index that our own heartbeats carried to it */
     struct gathered gathered;
     struct store_position acked; /* the highest entry that it acknowledged in this term */
     bool is_restored;            /* it lost that entry and does not have it again yet */
@@ -210,14 +210,14 @@ struct replica {
     bool has_handicap; /* libraft's election timeout is a multiple of the option */
 
     /* What `changed` was last told. */
-    int told_state;
+    int reported_state;
     uint64_t told_term, told_leader, told_conf;
     uint64_t leader_heard_ms;
     struct replica_counters counters;
 };
 
-bool workaround_is_on(const struct replica *replica, enum replica_guard guard);
-void workaround_hit(struct replica *replica, enum replica_guard guard);
+bool workaround_is_on(const struct replica *replica, enum replica_workaround guard);
+void workaround_hit(struct replica *replica, enum replica_workaround guard);
 struct peer *peer_of(struct replica *replica, uint64_t id);
 bool is_leading(const struct replica *replica);
 /* After anything that may have moved the core. */
@@ -240,7 +240,7 @@ void proposals_reply(struct replica *replica);
 
 /* replica_compact.c: before libraft looks whether to take a snapshot, and before it takes
  * one. */
-void compact_mind(struct replica *replica, uint64_t applied);
+void compact_update_thresholds(struct replica *replica, uint64_t applied);
 void compact_begin(struct replica *replica);
 /* After an append: how much of the log's end may be on its way to a peer. */
 void compact_window(struct replica *replica);
@@ -258,10 +258,10 @@ void io_vote(struct replica *replica, uint64_t term, uint64_t vote);
 void change_before_removal(struct replica *replica);
 
 /* replica_single.c: guard M. Once term and vote are loaded, before libraft starts. */
-void alone_at_start(struct replica *replica, const struct store_boot *boot);
+void single_voter_start(struct replica *replica, const struct store_boot *boot);
 void alone_before_tick(struct replica *replica);
 /* On a TimeoutNow: false, it must not reach libraft. The own timer does the same, soon. */
-bool alone_may_stand(struct replica *replica);
+bool single_voter_may_campaign(struct replica *replica);
 
 /* replica_restored.c */
 /* Leader: a rejection contradicts the peer's match index. */
@@ -278,11 +278,11 @@ bool restored_may_vote(const struct replica *replica,
                        const struct raft_request_vote *request);
 
 /* replica_batch.c: what need not go at once, where the owner flushes. False: send it. */
-bool gather_append(struct replica *replica, struct peer *peer,
-                   const struct raft_append_entries *args);
-bool gather_result(struct replica *replica, struct peer *peer,
-                   const struct raft_append_entries_result *result, uint64_t round);
-void gather_flush(struct replica *replica, struct peer *peer);
+bool batch_append(struct replica *replica, struct peer *peer,
+                  const struct raft_append_entries *args);
+bool batch_result(struct replica *replica, struct peer *peer,
+                  const struct raft_append_entries_result *result, uint64_t round);
+void batch_flush(struct replica *replica, struct peer *peer);
 void gather_drop(struct peer *peer);
 
 /* replica_send.c */
@@ -294,7 +294,7 @@ void send_message(struct replica *replica, uint64_t to, const struct wire_messag
 void send_open_gate(struct replica *replica);
 void send_heartbeats(struct replica *replica);
 /* Tells followers of a commit at once. */
-void send_news(struct replica *replica);
+void send_commit_index(struct replica *replica);
 void send_close(struct replica *replica);
 
 /* replica_dump.c */
@@ -315,7 +315,7 @@ void stage_complete(struct replica *replica, struct io_job *job);
 /* Whether libraft would install a snapshot of this label. */
 bool stage_is_wanted(const struct replica *replica, uint64_t index, uint64_t term);
 /* If not, the sender is told how far it is. */
-bool stage_is_whole(struct replica *replica, struct peer *peer, uint64_t id);
+bool stage_is_complete(struct replica *replica, struct peer *peer, uint64_t id);
 void stage_boot(struct replica *replica, const struct staging *staging);
 /* Of a state that we have reached without it. */
 void stage_drop_stale(struct replica *replica);

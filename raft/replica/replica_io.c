@@ -140,7 +140,7 @@ static int io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
     replica->lost = boot.lost;
     if (restored_abstains(replica)) /* the wait for a leader counts from the start */
         replica->leader_heard_ms = replica->now_ms;
-    alone_at_start(replica, &boot);
+    single_voter_start(replica, &boot);
     *term = replica->term;
     *voted_for = replica->vote;
     *start_index = boot.first;
@@ -343,7 +343,7 @@ static int fsm_push(struct raft_fsm *fsm, const struct raft_buffer *buffer, void
     job->job.bytes = slice_of(copy, buffer->len);
     job->job.index = raft_last_applied(&replica->raft) + 1;
     replica->applied_asked = job->job.index;
-    compact_mind(replica, job->job.index);
+    compact_update_thresholds(replica, job->job.index);
     store_push(replica->options.store, &job->job);
     return 0;
 }

@@ -108,7 +108,7 @@ static void hear_leader(struct replica *replica)
 }
 
 /* Guard L: who is not the leader any more learns the term and nothing else. */
-static bool answer_stale(struct replica *replica, struct peer *peer, uint64_t term)
+static bool reply_to_stale_term(struct replica *replica, struct peer *peer, uint64_t term)
 {
     uint64_t ours = raft_current_term(&replica->raft);
     struct wire_message message = {.raft.type = RAFT_APPEND_ENTRIES_RESULT};
@@ -152,7 +152,7 @@ static void receive_append(struct replica *replica, struct peer *peer,
     struct raft_append_entries *args = &message->raft.append_entries;
     unsigned first_segment;
 
-    if (answer_stale(replica, peer, args->term)) {
+    if (reply_to_stale_term(replica, peer, args->term)) {
         wire_free(message);
         return;
     }
@@ -223,13 +223,13 @@ static enum result receive_install(struct replica *replica, struct peer *peer,
 {
     struct raft_install_snapshot *args = &message->raft.install_snapshot;
 
-    if (answer_stale(replica, peer, args->term)) {
+    if (reply_to_stale_term(replica, peer, args->term)) {
         wire_free(message);
         return GW_OK;
     }
     if (args->data.base == NULL) {
         if (stage_is_wanted(replica, args->last_index, args->last_term)) {
-            if (!stage_is_whole(replica, peer, message->dump)) {
+            if (!stage_is_complete(replica, peer, message->dump)) {
                 wire_free(message);
                 return GW_OK;
             }
@@ -405,7 +405,7 @@ enum result replica_receive(struct replica *replica, uint64_t from, struct slice
             result = GW_OK;
         break;
     case RAFT_TIMEOUT_NOW:
-        if (!restored_abstains(replica) && alone_may_stand(replica))
+        if (!restored_abstains(replica) && single_voter_may_campaign(replica))
             deliver(replica, peer, &message.raft);
         break;
     case RAFT_REQUEST_VOTE:

@@ -104,7 +104,7 @@ static void reset_progress(struct replica *replica, struct peer *peer)
         progress->snapshot.index = 0;
     }
     peer->is_restored = true;
-    peer->acked_round = peer->told_commit = 0;
+    peer->acked_round = peer->sent_commit = 0;
 }
 
 /* A second restore during the catch-up also loses the stored position. */

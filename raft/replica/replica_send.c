@@ -86,7 +86,7 @@ void send_message(struct replica *replica, uint64_t to, const struct wire_messag
     struct buffer bytes;
 
     if (peer != NULL)
-        gather_flush(replica, peer); /* in the order in which libraft said it */
+        batch_flush(replica, peer); /* in the order in which libraft said it */
     buffer_init(&bytes, 0);
     if (wire_encode(&bytes, message))
         send_bytes(replica, to, buffer_slice(&bytes), bytes.size > BULK_BYTES);
@@ -172,7 +172,7 @@ int send_from_core(struct raft_io *io, struct raft_io_send *request,
         break;
     case RAFT_APPEND_ENTRIES:
         if (may_append(replica, peer, &message.raft.append_entries) &&
-            !gather_append(replica, peer, &message.raft.append_entries))
+            !batch_append(replica, peer, &message.raft.append_entries))
             send_append(replica, peer->id, &message.raft.append_entries);
         break;
     case RAFT_APPEND_ENTRIES_RESULT:
@@ -183,8 +183,8 @@ int send_from_core(struct raft_io *io, struct raft_io_send *request,
             workaround_result(&message.raft.append_entries_result,
                               raft_last_index(&replica->raft)))
             workaround_hit(replica, WORKAROUND_RESULT);
-        if (!gather_result(replica, peer, &message.raft.append_entries_result,
-                           message.round))
+        if (!batch_result(replica, peer, &message.raft.append_entries_result,
+                          message.round))
             send_message(replica, peer->id, &message);
         break;
     case RAFT_REQUEST_VOTE_RESULT:
@@ -212,13 +212,13 @@ static void send_heartbeat(struct replica *replica, struct peer *peer, uint64_t 
     if (!workaround_heartbeat(&message.raft.append_entries, raft_current_term(raft), match,
                               term_at(raft, match), commit))
         return;
-    peer->told_commit = message.raft.append_entries.leader_commit;
+    peer->sent_commit = message.raft.append_entries.leader_commit;
     workaround_hit(replica, WORKAROUND_HEARTBEAT);
     send_message(replica, peer->id, &message);
 }
 
-/* With `only_news`, to those alone that can take in a commit they were not told. */
-static void heartbeat_peers(struct replica *replica, bool only_news)
+/* With `only_new_commit`, to those alone that can take in a commit they were not told. */
+static void heartbeat_peers(struct replica *replica, bool only_new_commit)
 {
     struct raft *raft = &replica->raft;
     uint64_t commit = raft_commit_index(raft);
@@ -232,7 +232,7 @@ static void heartbeat_peers(struct replica *replica, bool only_news)
 
         if (server->id == raft->id || peer == NULL || peer->transfer != 0 ||
             raft_match_index(raft, server->id, &match) != 0 ||
-            (only_news && (commit < match ? commit : match) <= peer->told_commit))
+            (only_new_commit && (commit < match ? commit : match) <= peer->sent_commit))
             continue;
         send_heartbeat(replica, peer, match);
     }
@@ -244,7 +244,7 @@ void send_heartbeats(struct replica *replica)
     heartbeat_peers(replica, false);
 }
 
-void send_news(struct replica *replica)
+void send_commit_index(struct replica *replica)
 {
     struct raft *raft = &replica->raft;
 

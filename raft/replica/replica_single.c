@@ -22,7 +22,7 @@ static struct slice last_conf(const struct store_boot *boot)
     return boot->label.conf;
 }
 
-void alone_at_start(struct replica *replica, const struct store_boot *boot)
+void single_voter_start(struct replica *replica, const struct store_boot *boot)
 {
     struct raft_configuration conf;
 
@@ -54,7 +54,7 @@ void alone_before_tick(struct replica *replica)
     io_vote(replica, raft->current_term, raft->id);
 }
 
-bool alone_may_stand(struct replica *replica)
+bool single_voter_may_campaign(struct replica *replica)
 {
     if (!workaround_alone(&replica->raft.configuration, replica->raft.id) ||
         !workaround_is_on(replica, WORKAROUND_ALONE))

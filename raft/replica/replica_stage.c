@@ -196,7 +196,7 @@ void stage_complete(struct replica *replica, struct io_job *job)
     push_in_turn(replica, job->from);
 }
 
-bool stage_is_whole(struct replica *replica, struct peer *peer, uint64_t id)
+bool stage_is_complete(struct replica *replica, struct peer *peer, uint64_t id)
 {
     if (replica->staging_pending == 0 && replica->staged.id == id &&
         replica->staged.is_whole)

@@ -123,11 +123,11 @@ static void look_at(struct membership_plan *membership_plan, struct stock *stock
                     now_ms - membership_plan->nodes[at].seen_ms >= options->replace_ms;
 }
 
-static void take_stock(struct membership_plan *membership_plan,
-                       const struct membership_plan_options *options,
-                       const struct replica_view *view,
-                       const struct membership_plan_node *nodes, size_t node_count,
-                       uint64_t now_ms, struct stock *stock)
+static void collect_servers(struct membership_plan *membership_plan,
+                            const struct membership_plan_options *options,
+                            const struct replica_view *view,
+                            const struct membership_plan_node *nodes, size_t node_count,
+                            uint64_t now_ms, struct stock *stock)
 {
     unsigned willing = 0;
 
@@ -370,7 +370,7 @@ struct membership_plan_change membership_plan_next(
 
     if (view->state != REPLICA_LEADER || node_count == 0)
         return nothing;
-    take_stock(membership_plan, options, view, nodes, node_count, now_ms, &stock);
+    collect_servers(membership_plan, options, view, nodes, node_count, now_ms, &stock);
     struct membership_plan_change change = settle_others(&stock, view, nodes, node_count);
     if (change.step == MEMBERSHIP_PLAN_NOTHING)
         change = promote(&stock);

@@ -10,11 +10,11 @@ static void note_loss(struct step_down *step_down, uint64_t now_ms)
     step_down->lost_ms[0] = now_ms;
     uint64_t oldest_ms = step_down->lost_ms[STEP_DOWN_LOSSES - 1];
     if (oldest_ms != 0 && now_ms - oldest_ms <= STEP_DOWN_WINDOW_MS)
-        step_down->shy_until_ms = now_ms + STEP_DOWN_SHY_MS;
+        step_down->backoff_until_ms = now_ms + STEP_DOWN_BACKOFF_MS;
 }
 
 struct step_down_advice step_down_next(struct step_down *step_down,
-                                       const struct step_down_news *news, uint64_t now_ms)
+                                       const struct step_down_input *news, uint64_t now_ms)
 {
     struct step_down_advice advice = {false, 1, NULL};
     uint64_t stall_ms = 4ull * news->election_ms;
@@ -22,7 +22,7 @@ struct step_down_advice step_down_next(struct step_down *step_down,
     bool is_low = news->is_disk_low && news->has_successor;
     uint64_t patience_ms = must_not ? STEP_DOWN_MUST_MS
                            : is_low ? STEP_DOWN_LOW_MS
-                                    : STEP_DOWN_PATIENCE_MS;
+                                    : STEP_DOWN_RETRY_MS;
 
     if (stall_ms < STEP_DOWN_STALL_MS)
         stall_ms = STEP_DOWN_STALL_MS;
@@ -37,11 +37,11 @@ struct step_down_advice step_down_next(struct step_down *step_down,
 
     bool is_stalled = news->disk_wait_ms >= stall_ms;
     if (is_stalled)
-        step_down->shy_until_ms = now_ms + STEP_DOWN_SHY_MS;
-    bool is_shy = now_ms < step_down->shy_until_ms;
-    if (is_shy || must_not || news->is_disk_low)
+        step_down->backoff_until_ms = now_ms + STEP_DOWN_BACKOFF_MS;
+    bool is_backing_off = now_ms < step_down->backoff_until_ms;
+    if (is_backing_off || must_not || news->is_disk_low)
         advice.handicap = STEP_DOWN_HANDICAP;
-    if (news->is_leader && (is_shy || must_not || is_low) &&
+    if (news->is_leader && (is_backing_off || must_not || is_low) &&
         (step_down->handed_ms == 0 || now_ms - step_down->handed_ms >= patience_ms)) {
         step_down->handed_ms = now_ms;
         advice.hand_over = true;

@@ -13,24 +13,24 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define STEP_DOWN_LOSSES      3
-#define STEP_DOWN_WINDOW_MS   60000
-#define STEP_DOWN_SHY_MS      60000
-#define STEP_DOWN_STALL_MS    2000 /* or four elections, where that is longer */
-#define STEP_DOWN_PATIENCE_MS 5000 /* between two attempts to hand over */
-#define STEP_DOWN_LOW_MS      2000 /* the same with a low disk */
-#define STEP_DOWN_MUST_MS     500  /* the same if it must */
-#define STEP_DOWN_HANDICAP    3    /* elections that a shy one waits */
+#define STEP_DOWN_LOSSES     3
+#define STEP_DOWN_WINDOW_MS  60000
+#define STEP_DOWN_BACKOFF_MS 60000
+#define STEP_DOWN_STALL_MS   2000 /* or four elections, where that is longer */
+#define STEP_DOWN_RETRY_MS   5000 /* between two attempts to hand over */
+#define STEP_DOWN_LOW_MS     2000 /* the same with a low disk */
+#define STEP_DOWN_MUST_MS    500  /* the same if it must */
+#define STEP_DOWN_HANDICAP   3    /* elections that a shy one waits */
 
 struct step_down {
     uint64_t lost_ms[STEP_DOWN_LOSSES]; /* the last times; 0: never */
-    uint64_t shy_until_ms;
+    uint64_t backoff_until_ms;
     uint64_t handed_ms; /* the last attempt; 0: never */
     uint64_t transfers;
     bool was_leader, is_giving_up;
 };
 
-struct step_down_news {
+struct step_down_input {
     bool is_leader;
     bool is_stopping;      /* asked to end */
     bool is_quarantined;   /* its state is not that of the others */
@@ -49,6 +49,6 @@ struct step_down_advice {
 
 /* Every 100 ms or so. `now_ms` is above 0 and never goes back. */
 struct step_down_advice step_down_next(struct step_down *step_down,
-                                       const struct step_down_news *news, uint64_t now_ms);
+                                       const struct step_down_input *news, uint64_t now_ms);
 
 #endif

@@ -36,7 +36,7 @@ void link_close(struct link *link, enum result code, const char *why)
     stream_close(link->stream, on_stream_closed);
 }
 
-static void say_hello(struct link *link)
+static void send_hello(struct link *link)
 {
     struct buffer body;
 
@@ -69,7 +69,7 @@ static enum result take_hello(struct link *link, struct slice body)
     link->reader.limits =
         link->ours.class == PEER_CONSENSUS ? &peer_limits_consensus : &peer_limits_bulk;
     if (!link->is_dialled)
-        say_hello(link);
+        send_hello(link);
     if (link->is_closing)
         return GW_CLOSED;
     link->is_ready = true;
@@ -81,7 +81,7 @@ refuse:
     if (!link->is_dialled && !link->is_closing &&
         (err.code == GW_FOREIGN || err.code == GW_NEWER)) {
         link->ours.class = link->theirs.class;
-        say_hello(link);
+        send_hello(link);
     }
     link->why = err;
     return err.code;
@@ -115,7 +115,7 @@ static void on_open(struct stream *stream, void *owner)
         link->is_join = true;
         link->reader.limits = &peer_limits_join;
     } else if (link->is_dialled) {
-        say_hello(link);
+        send_hello(link);
     }
 }
 
@@ -157,7 +157,7 @@ static const struct stream_events stream_events = {
 
 /* Before the hello time counts from the start, not from the last byte: who drips bytes
  * holds no place for longer than who sends none. A joiner gets time for its answer. */
-static bool has_run_out(const struct link *link, uint64_t now_ms)
+static bool has_timed_out(const struct link *link, uint64_t now_ms)
 {
     uint64_t since_ms = link->is_ready ? link->heard_ms : link->opened_ms;
     uint64_t patience_ms = link->is_ready  ? LINK_SILENCE_MS
@@ -172,7 +172,7 @@ static void on_silence(struct wheel_timer *timer, uint64_t now_ms)
 {
     struct link *link = container_of(timer, struct link, silence);
 
-    if (has_run_out(link, now_ms)) {
+    if (has_timed_out(link, now_ms)) {
         link_close(link, GW_TIMEOUT,
                    link->is_ready ? "timed out waiting for data from the peer"
                                   : "timed out waiting for the peer's hello");

@@ -12,13 +12,13 @@
 
 #include <unistd.h>
 
-#define STRANGERS_MAX    128
+#define UNIDENTIFIED_MAX 128
 #define BACKOFF_FIRST_MS 50
 #define FAILURE_SHOWN_MS 10000 /* covers several redials */
 #define HIGHER_WAITS_MS  300
 #define STATUS_EVERY_MS  1000
 #define FRESH_MS         1000
-#define TELL_AGAIN_MS    60000
+#define LOG_REPEAT_MS    60000
 
 struct peer *peers_find(struct peers *peers, uint64_t id)
 {
@@ -69,7 +69,7 @@ uint64_t peer_seen_ms(const struct peer *peer)
     return seen_ms;
 }
 
-static bool sends_status(struct peers *peers, struct link *link)
+static bool send_status(struct peers *peers, struct link *link)
 {
     return peers->status.size > 0 && link_send(link, PEER_STATUS, slice_of("", 0),
                                                buffer_slice(&peers->status)) == GW_OK;
@@ -82,7 +82,7 @@ static uint64_t dialler(const struct link *link)
 
 /* Whether `standing` is kept when `link` arrives. A silent one is not: its peer
  * has most likely restarted and knows nothing of it. */
-static bool prefers_standing(const struct link *standing, const struct link *link,
+static bool prefers_existing(const struct link *standing, const struct link *link,
                              uint64_t now_ms)
 {
     return dialler(standing) < dialler(link) && now_ms - standing->heard_ms < FRESH_MS;
@@ -91,7 +91,7 @@ static bool prefers_standing(const struct link *standing, const struct link *lin
 /* Before the link is closed. Who was removed may have been away, or cut off before it heard
  * that the entry which says so is committed: the log does not reach it any more. A program
  * that does not know the frame closes the link, which is what follows anyway. */
-static void tell_removed(struct link *link)
+static void send_removed(struct link *link)
 {
     link_send(link, PEER_REMOVED, slice_of("", 0), slice_of("", 0));
 }
@@ -158,7 +158,7 @@ static enum result on_hello(struct link *link, const struct hello *hello, void *
     if (peers->has_nodes && (peer == NULL || !peer->is_known) &&
         hello->id <= peers->nodes_visible) {
         peers->counters.links_refused++;
-        tell_removed(link);
+        send_removed(link);
         return error_set(err, GW_FORBIDDEN, "node %llu was removed from the cluster",
                          (unsigned long long)hello->id);
     }
@@ -176,7 +176,7 @@ static enum result on_hello(struct link *link, const struct hello *hello, void *
 
     struct link *standing = peer->links[class];
     if (standing != NULL && !standing->is_closing &&
-        prefers_standing(standing, link, loop_now_ms(peers->loop)))
+        prefers_existing(standing, link, loop_now_ms(peers->loop)))
         return error_set(err, GW_CONFLICT, "a connection to this peer already exists");
     if (standing != NULL)
         link_close(standing, GW_CLOSED, "replaced by a newer connection");
@@ -185,7 +185,7 @@ static enum result on_hello(struct link *link, const struct hello *hello, void *
         peer->dialling[class] = NULL;
     list_remove(&link->member_link);
     if (!link->is_dialled)
-        peers->stranger_count--;
+        peers->unidentified_count--;
     peer->links[class] = link;
     peer->handshake_failure_until_ms = 0;
     peer->backoff_ms[class] = BACKOFF_FIRST_MS;
@@ -195,7 +195,7 @@ static enum result on_hello(struct link *link, const struct hello *hello, void *
     log_event(LOG_DEBUG, "peers", "link open", LOG_U64("peer", peer->id),
               LOG_U64("class", class), LOG_MESSAGE("a peer connection was established"));
     if (class == PEER_BULK)
-        sends_status(peers, link);
+        send_status(peers, link);
     peers->events->on_link(peers->owner, peer->id, class, true);
     return GW_OK;
 }
@@ -218,8 +218,8 @@ static bool is_news(struct peers *peers, const struct error *why)
     uint64_t now_ms = loop_now_ms(peers->loop);
     size_t oldest = 0;
 
-    for (size_t i = 0; i < PEERS_TOLD; i++) {
-        if (peers->told[i].hash == hash && now_ms - peers->told[i].at_ms < TELL_AGAIN_MS &&
+    for (size_t i = 0; i < PEERS_LOGGED_MAX; i++) {
+        if (peers->told[i].hash == hash && now_ms - peers->told[i].at_ms < LOG_REPEAT_MS &&
             peers->told[i].at_ms != 0)
             return false;
         if (peers->told[i].at_ms < peers->told[oldest].at_ms)
@@ -231,7 +231,7 @@ static bool is_news(struct peers *peers, const struct error *why)
 }
 
 /* A peer worth telling a person about once, not at every retry. */
-static bool is_loud(const struct error *why)
+static bool is_worth_logging(const struct error *why)
 {
     return why->code == GW_FORBIDDEN || why->code == GW_FOREIGN || why->code == GW_NEWER ||
            why->code == GW_MALFORMED || why->code == GW_UNAUTHORISED;
@@ -247,15 +247,15 @@ static void on_closed(struct link *link, const struct error *why, void *owner)
     if (list_is_linked(&link->member_link)) {
         list_remove(&link->member_link);
         if (!link->is_dialled)
-            peers->stranger_count--;
+            peers->unidentified_count--;
     }
     /* Who came by and said nothing that holds: no TLS of ours, or silence. */
-    bool is_stranger = !link->is_dialled && link->theirs.id == 0;
+    bool is_unidentified = !link->is_dialled && link->theirs.id == 0;
     if (why->code == GW_MALFORMED)
         peers->counters.malformed++;
-    else if (is_loud(why) || (is_stranger && why->code != GW_CLOSED))
+    else if (is_worth_logging(why) || (is_unidentified && why->code != GW_CLOSED))
         peers->counters.links_refused++;
-    if (is_loud(why) && is_news(peers, why))
+    if (is_worth_logging(why) && is_news(peers, why))
         log_event(LOG_WARN, "peers", "link refused", LOG_U64("peer", link->peer_id),
                   LOG_STR("why", why->text), LOG_MESSAGE("a peer connection was rejected"));
     if (peer == NULL)
@@ -290,7 +290,7 @@ static const struct link_events link_events = {
 
 /* Closing takes a turn of the loop or two, so there may be some on their way out already.
  */
-static void evict_stranger(struct peers *peers)
+static void evict_unidentified(struct peers *peers)
 {
     list_each (&peers->strangers, item) {
         struct link *link = container_of(item, struct link, member_link);
@@ -302,16 +302,16 @@ static void evict_stranger(struct peers *peers)
     }
 }
 
-static void greet_stranger(struct peers *peers, int fd)
+static void accept_unidentified(struct peers *peers, int fd)
 {
     struct link *link;
     struct error err = ERROR_NONE;
 
     /* The one that has waited longest gives way: a peer that comes now says hello at once.
      */
-    if (peers->stranger_count >= STRANGERS_MAX)
-        evict_stranger(peers);
-    if (peers->stranger_count >= 2 * STRANGERS_MAX) {
+    if (peers->unidentified_count >= UNIDENTIFIED_MAX)
+        evict_unidentified(peers);
+    if (peers->unidentified_count >= 2 * UNIDENTIFIED_MAX) {
         peers->counters.links_refused++;
         close(fd);
         return;
@@ -320,7 +320,7 @@ static void greet_stranger(struct peers *peers, int fd)
                     &link, &err) != GW_OK)
         return;
     peers->link_count++;
-    peers->stranger_count++;
+    peers->unidentified_count++;
     list_append(&peers->strangers, &link->member_link);
 }
 
@@ -331,7 +331,7 @@ static void on_known(void *owner, int fd, bool is_relay)
     if (is_relay)
         peers->events->on_relay(peers->owner, fd);
     else
-        greet_stranger(peers, fd);
+        accept_unidentified(peers, fd);
 }
 
 static void on_accepted(struct listener *listener, int fd, void *owner)
@@ -340,7 +340,7 @@ static void on_accepted(struct listener *listener, int fd, void *owner)
 
     (void)listener;
     if (peers->events->on_relay == NULL)
-        greet_stranger(peers, fd);
+        accept_unidentified(peers, fd);
     else
         alpn_mux_take(&peers->alpn_mux, fd);
 }
@@ -479,7 +479,7 @@ void peers_tick(struct peers *peers, uint64_t now_ms)
                 dial(peers, peer, class);
         }
         if (is_status_due && peer->links[PEER_BULK] != NULL)
-            sends_status(peers, peer->links[PEER_BULK]);
+            send_status(peers, peer->links[PEER_BULK]);
     }
     if (is_status_due)
         peers->status_sent_ms = now_ms;
@@ -518,7 +518,7 @@ static void forget(struct peers *peers, struct peer *peer)
 {
     for (int class = 0; class < 2; class ++) {
         if (peer->links[class] != NULL) {
-            tell_removed(peer->links[class]);
+            send_removed(peer->links[class]);
             link_close(peer->links[class], GW_FORBIDDEN, "the node was removed");
         }
         if (peer->dialling[class] != NULL)

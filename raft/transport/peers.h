@@ -15,7 +15,7 @@
 #include "raft/transport/link.h"
 #include "raft/transport/peer_types.h"
 
-#define PEERS_TOLD 8
+#define PEERS_LOGGED_MAX 8
 
 struct peer {
     uint64_t id; /* 0: a free place */
@@ -41,7 +41,7 @@ struct peers_events {
     void (*on_reply)(void *owner, uint64_t from, uint64_t id, struct slice payload);
     void (*on_status)(void *owner, uint64_t from); /* it changed */
     void (*on_join)(void *owner, uint64_t id,
-                    struct slice request); /* answer: peers_join_answer */
+                    struct slice request); /* answer: peers_join_reply */
     void (*on_link)(void *owner, uint64_t peer, enum peer_class, bool up);
     /* Takes the descriptor: a gateway wants to relay calls through this one. NULL: none
      * may.
@@ -60,7 +60,7 @@ struct peers {
     void *owner;
     struct peer items[MEMBER_PEERS];
     struct list_link strangers; /* accepted, no hello yet; joiners; and who is greeted */
-    size_t stranger_count;
+    size_t unidentified_count;
     struct buffer status; /* ours */
     uint64_t nodes_visible, status_sent_ms;
     uint64_t join_next, join_tokens, join_refilled_ms;
@@ -69,7 +69,7 @@ struct peers {
     bool is_removed; /* so a peer says, and none has spoken of Raft since */
     struct {         /* the newest refusals that were logged */
         uint64_t hash, at_ms;
-    } told[PEERS_TOLD];
+    } told[PEERS_LOGGED_MAX];
     size_t link_count;       /* alive, closing ones too */
     uint64_t clone_until_ms; /* until then this process is known to be a clone */
     char seeds[MEMBER_SEEDS][MEMBER_ADDRESS];
@@ -115,7 +115,7 @@ void peers_send(struct peers *peers, uint64_t to, struct slice message, bool bul
 enum result peers_forward(struct peers *peers, uint64_t to, uint64_t id,
                           struct slice payload);
 void peers_reply(struct peers *peers, uint64_t to, uint64_t id, struct slice payload);
-void peers_join_answer(struct peers *peers, uint64_t id, struct slice answer);
+void peers_join_reply(struct peers *peers, uint64_t id, struct slice answer);
 /* NULL when there is none. */
 struct peer *peers_find(struct peers *peers, uint64_t id);
 bool peer_is_connected(const struct peer *peer);

@@ -162,7 +162,7 @@ void peers_reply(struct peers *peers, uint64_t to, uint64_t id, struct slice pay
                 payload);
 }
 
-void peers_join_answer(struct peers *peers, uint64_t id, struct slice answer)
+void peers_join_reply(struct peers *peers, uint64_t id, struct slice answer)
 {
     list_each (&peers->strangers, item) {
         struct link *link = container_of(item, struct link, member_link);

@@ -110,7 +110,7 @@ const struct voter *arbiter_voter(const struct arbiter *arbiter, uint64_t node,
     return NULL;
 }
 
-static int compare_jurors(const void *a, const void *b)
+static int compare_voters(const void *a, const void *b)
 {
     const struct voter *left = a, *right = b;
 
@@ -143,7 +143,7 @@ void arbiter_nodes(struct arbiter *arbiter, const struct arbiter_node *nodes, si
         jurors[kept].is_live = nodes[i].is_live;
         memcpy(jurors[kept++].region, nodes[i].region.data, nodes[i].region.size);
     }
-    qsort(jurors, kept, sizeof jurors[0], compare_jurors);
+    qsort(jurors, kept, sizeof jurors[0], compare_voters);
     if (are_same(arbiter, jurors, kept))
         return;
     memcpy(arbiter->jurors, jurors, sizeof jurors);

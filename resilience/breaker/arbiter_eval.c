@@ -160,7 +160,7 @@ static bool is_odd(struct look *look, uint64_t dissenter, const struct node_vote
 
 /* Others have opened just now: this one waits a moment, in which it may turn out to be the
  * path. Who has seen it fail keeps its calls away meanwhile. */
-static bool may_become_the_path(struct look *look, const struct breaker_rules *rules)
+static bool may_be_egress_failure(struct look *look, const struct breaker_rules *rules)
 {
     struct subject *subject = look->subject;
     unsigned count = 0;
@@ -191,7 +191,7 @@ static bool may_become_the_path(struct look *look, const struct breaker_rules *r
 
 /* Where the way out of the region is broken, or about to be found so, that is the verdict:
  * what it cuts off gets none of its own. */
-static bool is_of_the_path(struct look *look)
+static bool is_egress_failure(struct look *look)
 {
     const struct arbiter *arbiter = look->arbiter;
     char key[VERDICT_KEY_MAX];
@@ -208,7 +208,7 @@ static bool is_of_the_path(struct look *look)
     if (!arbiter->options.rules(arbiter->options.owner, path->key, &rules) ||
         !rules.is_enabled)
         return false;
-    if (may_become_the_path(look, &rules))
+    if (may_be_egress_failure(look, &rules))
         return true;
     const struct breaker_act act = {.rules = &rules,
                                     .votes = votes,
@@ -218,7 +218,7 @@ static bool is_of_the_path(struct look *look)
         .now_ms = look->now_ms,
         .after_ms = path->record != NULL ? path->record->since_ms : 0};
     return tally_votes(votes, act.vote_count, &rules, &region).is_open &&
-           egress_breaker_bears_out(&act);
+           egress_breaker_has_evidence(&act);
 }
 
 static bool weigh_votes(struct look *look)
@@ -239,7 +239,7 @@ static bool weigh_votes(struct look *look)
 
     if (!tally.is_open)
         subject->doubted_ms = 0;
-    else if (is_of_the_path(look))
+    else if (is_egress_failure(look))
         return false;
     if (tally.is_open) {
         if (subject->parts.endpoint.size > 0)

@@ -193,7 +193,7 @@ static enum breaker_outcome trip(struct breaker *breaker, const struct breaker_a
     struct tally tally = count_votes(breaker, act, input);
     if (!tally.is_open && !GW_PLANTED("verdict-unproven"))
         return BREAKER_SAME;
-    if (egress_breaker_is_key(input->key) && !egress_breaker_bears_out(act))
+    if (egress_breaker_is_key(input->key) && !egress_breaker_has_evidence(act))
         return BREAKER_SAME;
     /* What checks find down is down; what only requests speak against may be the requests,
      * so of that only a part may go. */

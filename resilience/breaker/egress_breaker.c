@@ -47,7 +47,7 @@ bool egress_breaker_is_key(struct slice key)
     return slice_equal(at == SIZE_MAX ? key : slice_sub(key, 0, at), EGRESS_BREAKER_NAME);
 }
 
-bool egress_breaker_bears_out(const struct breaker_act *act)
+bool egress_breaker_has_evidence(const struct breaker_act *act)
 {
     for (size_t i = 0; i < act->vote_count; i++) {
         const struct node_vote *vote = &act->votes[i];

@@ -26,6 +26,6 @@ bool egress_breaker_is_bad(const struct breaker_rules *rules, uint32_t bad,
 /* Of a key, with or without its region. */
 bool egress_breaker_is_key(struct slice key);
 /* Whether each vote against it says why. */
-bool egress_breaker_bears_out(const struct breaker_act *act);
+bool egress_breaker_has_evidence(const struct breaker_act *act);
 
 #endif

@@ -34,7 +34,7 @@ struct observer *observer_new(const struct observer_hooks *hooks, uint64_t node,
 }
 
 /* Snapshots of before may still go by the last word. */
-static void say_all(struct observer *observer, struct observed *observed)
+static void publish_all(struct observer *observer, struct observed *observed)
 {
     const struct observer_word all = {.share = GW_SHARE_ALL};
 
@@ -53,7 +53,7 @@ void observed_drop(struct observer *observer, struct observed *observed)
         observed->service->route_count--;
         observer->route_count--;
     }
-    say_all(observer, observed);
+    publish_all(observer, observed);
     if (observed == observer->path)
         observer->path = NULL;
     observer->hooks.close(observer->hooks.owner, observed->tag);
@@ -173,7 +173,7 @@ void observer_configured(struct observer *observer)
 
 /* ---- what the cluster says ---- */
 
-void observed_begin_again(struct observed *observed)
+void observed_reset_outcomes(struct observed *observed)
 {
     /* A Service's evidence is that of its endpoints and routes. */
     list_each (&observed->endpoints, sibling)
@@ -245,7 +245,7 @@ void observer_record(struct observer *observer, struct slice key,
     if (is_new) {
         const struct series series = observed->series;
         /* What was seen in another state is no evidence against this one. */
-        observed_begin_again(observed);
+        observed_reset_outcomes(observed);
         observed_series_resume(observer, observed, &series, time->now_ms);
         if (state == BREAKER_CLOSED)
             observed->closed_ms = time->now_ms;
@@ -272,7 +272,7 @@ bool observer_may_check(const struct observer *observer, struct slice name)
 
     return (endpoint == NULL || !observed_is_out(endpoint)) &&
            (service == NULL ||
-            (!observed_is_out(service) && !(service->is_cut && path_is_out(observer))));
+            (!observed_is_out(service) && !(service->is_cut && egress_is_open(observer))));
 }
 
 void observer_check_failed(struct observer *observer, struct slice name,

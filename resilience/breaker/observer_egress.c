@@ -51,7 +51,7 @@ static bool has_no_endpoint(const struct observed *service, uint64_t now_ms)
 }
 
 /* Only connection failures count. An upstream that returns errors was reached. */
-bool path_cuts_off(const struct observed *service, uint64_t now_ms)
+bool egress_cuts_off(const struct observed *service, uint64_t now_ms)
 {
     return (service->is_unreachable && service->good_ms <= service->failed_ms &&
             (service->vote.vote == VOTE_BAD ||
@@ -63,7 +63,7 @@ bool path_cuts_off(const struct observed *service, uint64_t now_ms)
 static bool is_bad_lately(const struct observed *service, uint32_t evidence_ms,
                           uint64_t now_ms)
 {
-    return service->is_cut || path_cuts_off(service, now_ms) ||
+    return service->is_cut || egress_cuts_off(service, now_ms) ||
            (observed_state(service) == BREAKER_OPEN && service->is_unreachable &&
             service->record->reason != BREAKER_BY_OPERATOR &&
             now_ms < service->step_ms + evidence_ms);
@@ -83,10 +83,10 @@ static enum vote vote_of(struct observer *observer, struct observed *path, uint6
         lost += service->is_cut || observed_is_out(service);
     }
     bool is_bad = egress_breaker_is_bad(rules, bad, rules->endpoints);
-    observer->way_by = is_bad && cut > 0         ? WAY_BY_CUT
-                       : lost < rules->endpoints ? WAY_BY_REACHED
-                       : cut > 0                 ? WAY_BY_CUT
-                                                 : WAY_BY_ALL;
+    observer->egress_probe_set = is_bad && cut > 0         ? EGRESS_PROBE_CUT
+                                 : lost < rules->endpoints ? EGRESS_PROBE_REACHABLE
+                                 : cut > 0                 ? EGRESS_PROBE_CUT
+                                                           : EGRESS_PROBE_ALL;
     path->sum = (struct window_sum){.requests = rules->endpoints, .failures = bad};
     path->good = is_bad ? 0 : observer->served;
     if (observed_state(path) != BREAKER_CLOSED)
@@ -94,7 +94,7 @@ static enum vote vote_of(struct observer *observer, struct observed *path, uint6
     return is_bad ? VOTE_BAD : is_called ? VOTE_WELL : VOTE_IDLE;
 }
 
-bool path_is_out(const struct observer *observer)
+bool egress_is_open(const struct observer *observer)
 {
     const struct observed *path = observer->path;
 
@@ -102,19 +102,19 @@ bool path_is_out(const struct observer *observer)
            breaker_is_out(path->record);
 }
 
-void path_free(struct observer *observer, struct observed *service,
-               const struct observer_time *time)
+void egress_release_service(struct observer *observer, struct observed *service,
+                            const struct observer_time *time)
 {
     uint64_t came_ms = service->came_ms;
 
-    observed_begin_again(service);
+    observed_reset_outcomes(service);
     service->came_ms = came_ms;
     service->is_cut = false;
     service->freed_ms = time->now_ms;
     vote_turn(observer, service, time); /* the vote of before would cut it off again */
 }
 
-void path_turn(struct observer *observer, const struct observer_time *time)
+void egress_turn(struct observer *observer, const struct observer_time *time)
 {
     struct observed *path = observer->path;
 
@@ -145,7 +145,7 @@ bool observer_is_cut(const struct observer *observer, struct slice name)
 {
     const struct observed *service = observed_find(observer, name);
 
-    return service != NULL && service->is_cut && path_is_out(observer);
+    return service != NULL && service->is_cut && egress_is_open(observer);
 }
 
 /* Where too few are left to blame the way, those that are reached speak for it: one that is
@@ -155,15 +155,15 @@ bool observer_is_on_way(const struct observer *observer, struct slice name)
 {
     const struct observed *service = observed_find(observer, name);
 
-    if (!path_is_out(observer))
+    if (!egress_is_open(observer))
         return false;
     if (GW_PLANTED("way-by-cut"))
         return service != NULL && service->is_cut;
     if (service == NULL) /* there is nothing to say against it */
-        return observer->way_by != WAY_BY_CUT;
+        return observer->egress_probe_set != EGRESS_PROBE_CUT;
     return (service->probe.kind == PROBE_NONE || service->config.has_series) &&
-           (observer->way_by == WAY_BY_CUT ? service->is_cut
-            : observer->way_by == WAY_BY_REACHED
+           (observer->egress_probe_set == EGRESS_PROBE_CUT ? service->is_cut
+            : observer->egress_probe_set == EGRESS_PROBE_REACHABLE
                 ? !service->is_cut && !observed_is_out(service)
                 : true);
 }

@@ -112,7 +112,7 @@ static void turn_alone(struct observer *observer, struct observed *observed, boo
         return;
     if (is_bad && observed_is_endpoint(observed) && !observed->is_unreachable)
         trip_blame_endpoint(observed);
-    observed_begin_again(observed);
+    observed_reset_outcomes(observed);
 }
 
 /* With a quorum in sight or without: which of the two goes for this key. */
@@ -136,7 +136,7 @@ static void choose_side(struct observer *observer, struct observed *observed, bo
         observed->is_shut = false;
     } else {
         /* What was seen without contact is no evidence against the key. */
-        observed_begin_again(observed);
+        observed_reset_outcomes(observed);
         if (local_breaker_share(&observed->alone, rules) > 0)
             observed_series_pass(observer, observed, time->now_ms);
     }
@@ -207,7 +207,7 @@ static struct observer_word word_of(const struct observer *observer,
 }
 
 /* The time that is left is guessed anew in each turn: a second more or less is no news. */
-static bool is_same_word(const struct observer_word *a, const struct observer_word *b)
+static bool is_same_decision(const struct observer_word *a, const struct observer_word *b)
 {
     uint64_t apart_ms =
         a->next_ms > b->next_ms ? a->next_ms - b->next_ms : b->next_ms - a->next_ms;
@@ -223,7 +223,7 @@ static void say(struct observer *observer, struct observed *observed,
 {
     struct observer_word word = word_of(observer, observed, time);
 
-    if (observed->has_said && is_same_word(&word, &observed->word))
+    if (observed->has_said && is_same_decision(&word, &observed->word))
         return;
     observed->word = word;
     observed->has_said = true;
@@ -318,9 +318,10 @@ static void turn_key(struct observer *observer, struct observed *observed,
     else
         turn_local_eject(observed, trip, time->now_ms);
     if (observed_is_service(observed)) {
-        bool is_out = path_is_out(observer) && !observed->is_alone && !is_let_in(observed);
+        bool is_out =
+            egress_is_open(observer) && !observed->is_alone && !is_let_in(observed);
         observed->is_cut =
-            is_out && (observed->is_cut || path_cuts_off(observed, time->now_ms));
+            is_out && (observed->is_cut || egress_cuts_off(observed, time->now_ms));
     }
     observed->step_requests += observed->good + observed->bad;
     observed->step_failures += observed->bad;
@@ -349,7 +350,7 @@ void observer_turn(struct observer *observer, const struct observer_time *time)
         turn_key(observer, container_of(endpoint, struct observed, link), time);
     list_each (&observer->services, service)
         turn_key(observer, container_of(service, struct observed, link), time);
-    path_turn(observer, time);
+    egress_turn(observer, time);
     list_each (&observer->endpoints, endpoint) {
         struct observed *observed = container_of(endpoint, struct observed, link);
         if (is_at_rest(observer, observed, time->now_ms))

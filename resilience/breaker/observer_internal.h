@@ -151,10 +151,10 @@ struct observed {
 };
 
 /* Which Services tell whether the way out of the region is well again. */
-enum way_by {
-    WAY_BY_CUT,
-    WAY_BY_REACHED, /* too few are cut off to blame it */
-    WAY_BY_ALL      /* none is reached, and none is cut off by it */
+enum egress_probe_set {
+    EGRESS_PROBE_CUT,
+    EGRESS_PROBE_REACHABLE, /* too few are cut off to blame it */
+    EGRESS_PROBE_ALL        /* none is reached, and none is cut off by it */
 };
 
 struct observer {
@@ -164,9 +164,9 @@ struct observer {
     struct rng rng;
     struct table keys; /* by name */
     struct list_link services, endpoints, telling;
-    struct list_link paths;        /* the one below, or nothing */
-    struct observed *path;         /* observer_egress.c; NULL: nothing to say of it */
-    enum way_by way_by;            /* while it is out */
+    struct list_link paths; /* the one below, or nothing */
+    struct observed *path;  /* observer_egress.c; NULL: nothing to say of it */
+    enum egress_probe_set egress_probe_set; /* while it is out */
     uint32_t served;               /* calls of this turn that went well, for any Service */
     const struct window **scratch; /* owned */
     size_t scratch_count;
@@ -202,7 +202,7 @@ struct observed *observed_get(struct observer *observer, struct slice name);
 struct observed *observed_find(const struct observer *observer, struct slice name);
 void observed_drop(struct observer *observer, struct observed *observed);
 /* Forgets what came of calls: the next failures are the first. */
-void observed_begin_again(struct observed *observed);
+void observed_reset_outcomes(struct observed *observed);
 /* Keeps calls away, or lets few through. */
 bool observed_is_out(const struct observed *observed);
 /* Out, or avoided by this node on its own account. */
@@ -250,15 +250,15 @@ uint32_t observed_series_share(const struct observed *observed, uint64_t now_ms)
 bool observed_allows_extra_trials(const struct observed *observed, uint32_t share);
 
 /* observer_egress.c: after all Services had their turn. */
-void path_turn(struct observer *observer, const struct observer_time *time);
+void egress_turn(struct observer *observer, const struct observer_time *time);
 /* This node does not reach the Service, so it is one of those that the way out takes along.
  */
-bool path_cuts_off(const struct observed *service, uint64_t now_ms);
+bool egress_cuts_off(const struct observed *service, uint64_t now_ms);
 /* A trial has reached a Service that was cut off. */
-void path_free(struct observer *observer, struct observed *service,
-               const struct observer_time *time);
+void egress_release_service(struct observer *observer, struct observed *service,
+                            const struct observer_time *time);
 /* The cluster has agreed that the way out is broken. */
-bool path_is_out(const struct observer *observer);
+bool egress_is_open(const struct observer *observer);
 
 /* observer_eval.c: successes count against the doublings of the last outage, a period at a
  * time. */

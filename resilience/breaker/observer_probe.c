@@ -239,7 +239,7 @@ static void trial_ended(struct observer *observer, struct observed *observed,
     if (observed->is_cut && outcome == OBSERVER_VOID)
         observed->barred = 0; /* nobody else came, and it may be cut off for long */
     if (observed->is_cut && outcome == OBSERVER_GOOD) {
-        path_free(observer, observed, time);
+        egress_release_service(observer, observed, time);
         return;
     }
     if (outcome == OBSERVER_VOID || !local_eject_is_on(&observed->local_eject, now_ms))
@@ -250,7 +250,7 @@ static void trial_ended(struct observer *observer, struct observed *observed,
                       outcome == OBSERVER_GOOD, now_ms);
     if (!local_eject_is_on(&observed->local_eject, now_ms)) {
         uint64_t came_ms = observed->came_ms;
-        observed_begin_again(observed);
+        observed_reset_outcomes(observed);
         observed->came_ms = came_ms;
     }
 }
@@ -289,7 +289,7 @@ static void end(struct observer *observer, struct observed *observed,
         local_breaker_probed(&observed->alone, observed->config.rules,
                              outcome == OBSERVER_GOOD, &observer->rng, time->now_ms);
         if (observed->alone.state == LOCAL_BREAKER_RECOVERING)
-            observed_begin_again(observed);
+            observed_reset_outcomes(observed);
         return;
     case PROBE_LOOK:
         look_ended(observer, observed, outcome, time);

@@ -479,7 +479,7 @@ static void turn_alone(struct observer *observer, struct observed *observed,
     if (observed->series.has_passed) {
         local_breaker_recover(&observed->alone, observed->series.cause != CAUSE_REQUESTS,
                               context->now_ms);
-        observed_begin_again(observed);
+        observed_reset_outcomes(observed);
     } else if (!observed->config.rules->is_open_set ||
                local_breaker_wants_probe(&observed->alone, context->now_ms)) {
         run_series(observer, observed, PROBE_ALONE, context);
@@ -494,16 +494,16 @@ static void end_local_eject(struct observer *observer, struct observed *observed
     const uint64_t came_ms = observed->came_ms;
 
     if (observed->is_cut) {
-        path_free(observer, observed, time);
+        egress_release_service(observer, observed, time);
         return;
     }
-    observed_begin_again(observed);
+    observed_reset_outcomes(observed);
     observed->came_ms = came_ms;
 }
 
 /* Probes keep the overlay and its vote up to date. */
-static void tell_local_eject(struct observer *observer, struct observed *observed,
-                             bool is_good, const struct observer_time *time)
+static void update_local_eject(struct observer *observer, struct observed *observed,
+                               bool is_good, const struct observer_time *time)
 {
     if (observed->is_by_check || !local_eject_is_on(&observed->local_eject, time->now_ms))
         return;
@@ -543,7 +543,7 @@ void observed_series_ended(struct observer *observer, struct observed *observed,
     if (!probe->is_call) {
         series_checked(&observed->series, outcome, &context);
         if (source == SOURCE_LOCAL_EJECT && outcome == OBSERVER_UNREACHABLE)
-            tell_local_eject(observer, observed, false, time);
+            update_local_eject(observer, observed, false, time);
         return;
     }
     series_tried(&observed->series, outcome, &context);
@@ -556,7 +556,7 @@ void observed_series_ended(struct observer *observer, struct observed *observed,
     if (probe->kind == PROBE_LEASE && has_failed)
         observed->lease.has_failed_trial = true;
     if (source == SOURCE_LOCAL_EJECT && outcome != OBSERVER_VOID)
-        tell_local_eject(observer, observed, !has_failed, time);
+        update_local_eject(observer, observed, !has_failed, time);
     if (source == SOURCE_ALONE && has_failed && observed->series.cause == CAUSE_REQUESTS &&
         observed->config.rules->is_open_set)
         local_breaker_probed(&observed->alone, observed->config.rules, false,
@@ -579,7 +579,7 @@ static void end_overdue(struct observer *observer, struct observed *observed,
     }
     series_abandon(&observed->series, context);
     if (source_of(observed, time->now_ms) == SOURCE_LOCAL_EJECT)
-        tell_local_eject(observer, observed, false, time);
+        update_local_eject(observer, observed, false, time);
 }
 
 /* Regular checks pause while a Service is out, so their last results are about the outage.

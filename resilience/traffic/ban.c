@@ -19,7 +19,7 @@ static bool is_among(const uint64_t *nodes, size_t count, uint64_t node)
     return false;
 }
 
-bool ban_is_borne_out(const struct ban_case *about, const uint64_t *nodes, size_t count,
+bool ban_has_evidence(const struct ban_case *about, const uint64_t *nodes, size_t count,
                       uint64_t now_ms)
 {
     const struct ban_evidence *evidence = about->evidence;
@@ -111,7 +111,7 @@ size_t ban_take(struct ban_bench *bench, const uint64_t *nodes, size_t node_coun
 
     for (uint32_t i = 0; i < bench->count;) {
         struct ban_pending *pending = &bench->items[i];
-        bool is_ready = ban_is_borne_out(&pending->about, nodes, node_count, now_ms);
+        bool is_ready = ban_has_evidence(&pending->about, nodes, node_count, now_ms);
         if (is_ready ? taken == max
                      : is_fresh(&pending->about.rules, pending->heard_ms, now_ms)) {
             i++;

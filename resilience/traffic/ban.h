@@ -40,7 +40,7 @@ struct ban_case {
 };
 
 /* `nodes`: ids of those that serve. */
-bool ban_is_borne_out(const struct ban_case *about, const uint64_t *nodes, size_t count,
+bool ban_has_evidence(const struct ban_case *about, const uint64_t *nodes, size_t count,
                       uint64_t now_ms);
 /* One contains the other. */
 bool ban_meets(const struct cidr *a, const struct cidr *b);

@@ -130,7 +130,7 @@ static bool drop_unseen(struct regions *regions, const struct region_observation
     return has_dropped;
 }
 
-static bool are_sound(const struct region_observation *sights, uint32_t count)
+static bool are_valid(const struct region_observation *sights, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
         if (sights[i].name.size == 0 || sights[i].name.size >= REGION_NAME_SIZE ||
@@ -380,7 +380,7 @@ bool regions_decide(struct regions *regions, const struct region_rules *rules,
                     const struct region_observation *sights, uint32_t count,
                     uint64_t now_ms)
 {
-    if (!are_sound(sights, count))
+    if (!are_valid(sights, count))
         return false;
     bool has_changed = drop_unseen(regions, sights, count);
     for (unsigned pass = 0; pass < PASSES; pass++) {
@@ -454,7 +454,7 @@ static enum result apply_order(struct regions *regions, const struct region_orde
     enum region_cause cause = order->is_drill ? REGION_BY_DRILL : REGION_BY_OPERATOR;
     enum region_phase phase = regions_phase(regions, order->name);
 
-    if (!are_sound(sights, count) || observation == NULL)
+    if (!are_valid(sights, count) || observation == NULL)
         return error_set(err, GW_NOT_FOUND, "there is no region '%.*s'",
                          SLICE_ARG(order->name));
     drop_unseen(regions, sights, count);

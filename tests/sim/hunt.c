@@ -244,7 +244,7 @@ void hunt_seeds(struct hunt *hunt)
             slot++;
         struct schedule schedule;
         hunt_draw(hunt, hunt->first + started++, &schedule);
-        schedule.guards_off = hunt->guards_off;
+        schedule.workarounds_off = hunt->workarounds_off;
         schedule.plant = hunt->plant;
         schedule.is_lying = hunt->is_lying;
         start(&jobs[slot], slot, &schedule, false);

@@ -6,7 +6,7 @@
 
 struct hunt {
     uint64_t first, count, seconds, deadline_ms; /* of time_monotonic_ms; 0: none */
-    unsigned jobs, guards_off;
+    unsigned jobs, workarounds_off;
     const char *plant;
     bool is_lying, has_upstreams;
     bool stops_at_failure, is_loud; /* loud: failures are printed, shrunk and saved */

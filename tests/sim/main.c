@@ -69,7 +69,7 @@ static bool parse_value(struct wishes *wishes, const char *option, const char *v
     else if (strcmp(option, "--jobs") == 0)
         wishes->hunt.jobs = (unsigned)number(value);
     else if (strcmp(option, "--guards-off") == 0)
-        wishes->hunt.guards_off = (unsigned)number(value);
+        wishes->hunt.workarounds_off = (unsigned)number(value);
     else if (strcmp(option, "--plant-seeds") == 0)
         wishes->plant_seeds = number(value);
     else if (strcmp(option, "--upstream-seeds") == 0)
@@ -105,7 +105,7 @@ static int run_one(const struct wishes *wishes)
         fprintf(stderr, "sim: %s\n", err.text);
         return 2;
     }
-    schedule.guards_off = wishes->hunt.guards_off;
+    schedule.workarounds_off = wishes->hunt.workarounds_off;
     if (wishes->plant != NULL && !plant_apply(wishes->plant, &schedule)) {
         fprintf(stderr, "sim: there is no planted bug '%s'\n", wishes->plant);
         return 2;

@@ -240,7 +240,7 @@ static bool open_member(struct sim_node *node, struct error *err)
         .snapshot_threshold = 40,
         .snapshot_trailing = 12,
         .transfer_ms = 3000,
-        .guards_off = schedule->guards_off,
+        .workarounds_off = schedule->workarounds_off,
         .gathers = schedule->gathers,
         .owner = node,
         .send = on_send,
@@ -259,7 +259,7 @@ static bool open_member(struct sim_node *node, struct error *err)
         store_close(node->store);
         return false;
     }
-    if ((schedule->guards_off & (WORKAROUND_RESULT | WORKAROUND_STALE)) != 0) {
+    if ((schedule->workarounds_off & (WORKAROUND_RESULT | WORKAROUND_STALE)) != 0) {
         libraft_recv = node->replica->recv;
         node->replica->recv = recv_on_soiled_stack;
     }

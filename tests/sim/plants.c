@@ -15,7 +15,7 @@ enum shown { BY_SEEDS, BY_SCHEDULE, BY_UNIT_TEST };
 
 static const struct {
     const char *name;
-    unsigned guards_off;
+    unsigned workarounds_off;
     enum shown shown;
     bool is_planted; /* by this name in the product's source */
     bool is_lying;
@@ -82,7 +82,7 @@ unsigned plants_unshown(void)
     unsigned missed = 0, guards = 0;
 
     for (size_t i = 0; i < PLANT_COUNT; i++) {
-        guards |= plants[i].guards_off;
+        guards |= plants[i].workarounds_off;
         if (plants[i].shown != BY_SCHEDULE || is_shown[i])
             continue;
         printf("not ok planted bug %s: no schedule finds it\n", plants[i].name);
@@ -102,7 +102,7 @@ bool plant_apply(const char *name, struct schedule *schedule)
     for (size_t i = 0; i < PLANT_COUNT; i++) {
         if (strcmp(plants[i].name, name) != 0)
             continue;
-        schedule->guards_off |= plants[i].guards_off;
+        schedule->workarounds_off |= plants[i].workarounds_off;
         if (plants[i].is_planted)
             schedule->plant = plants[i].name;
         schedule->is_lying = schedule->is_lying || plants[i].is_lying;
@@ -133,7 +133,7 @@ unsigned hunt_plants(uint64_t seeds, uint64_t seconds, unsigned jobs, const char
                             .count = seeds,
                             .seconds = seconds,
                             .jobs = jobs,
-                            .guards_off = plants[i].guards_off,
+                            .workarounds_off = plants[i].workarounds_off,
                             .plant = plants[i].is_planted ? plants[i].name : NULL,
                             .is_lying = plants[i].is_lying,
                             .has_upstreams = plants[i].has_upstreams,

@@ -87,7 +87,7 @@ struct schedule {
     unsigned founders, regions, region_delay_ms, voters;
     unsigned services; /* 0: nobody has upstreams */
     bool is_fifo, gathers;
-    unsigned guards_off;
+    unsigned workarounds_off;
     const char *plant;    /* base/injected_bug.h; borrowed, or NULL */
     bool is_lying;        /* every disk: it says synced and is not */
     struct fault *faults; /* owned, by time */

@@ -46,7 +46,7 @@ struct cluster_node {
     struct dump_source *dumps[NODES + 1]; /* by peer */
     size_t chunk_bytes, piece_bytes;      /* of dumps; 0: the product's */
     uint64_t spare_bytes;                 /* of the disk, that a dump leaves; 0: a little */
-    unsigned guards_off;
+    unsigned workarounds_off;
     uint64_t map_size; /* 0: plenty */
     uint64_t snapshot_threshold;
     unsigned snapshot_trailing;
@@ -152,7 +152,7 @@ static inline void node_open(struct cluster *cluster, uint64_t id)
                                       .snapshot_bytes = node->snapshot_bytes,
                                       .trailing_bytes = node->trailing_bytes,
                                       .transfer_ms = 3000,
-                                      .guards_off = node->guards_off,
+                                      .workarounds_off = node->workarounds_off,
                                       .gathers = cluster->gathers,
                                       .owner = node,
                                       .send = cluster_send,

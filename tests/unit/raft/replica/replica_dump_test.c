@@ -82,7 +82,7 @@ static uint64_t begin(struct cluster *c)
         c->nodes[i].snapshot_threshold = 20;
         c->nodes[i].snapshot_trailing = 5;
         c->nodes[i].trailing_bytes = trailing_bytes;
-        c->nodes[i].guards_off = all_guards_off;
+        c->nodes[i].workarounds_off = all_guards_off;
         c->nodes[i].chunk_bytes = 500;
         c->nodes[i].piece_bytes = 400;
     }
@@ -419,7 +419,7 @@ static void a_stranger_cannot_stage_anything(void **state)
  * queue of the store; so here it is made to: the dump is all there, its message is late,
  * and entries bring the receiver to take a snapshot meanwhile. */
 
-static void open_for_guard_c(struct cluster *c, unsigned guards_off)
+static void open_for_guard_c(struct cluster *c, unsigned workarounds_off)
 {
     struct cluster_node *late;
     uint64_t leader = begin(c);
@@ -433,7 +433,7 @@ static void open_for_guard_c(struct cluster *c, unsigned guards_off)
     }
     node_close(c, seen.late); /* what is staged stays */
     late->snapshot_threshold = 1;
-    late->guards_off = guards_off;
+    late->workarounds_off = workarounds_off;
     node_open(c, seen.late);
     cluster_run(c, 100);
     assert_int_equal(view_of(late).leader, leader);

@@ -41,7 +41,7 @@ static __attribute__((noinline)) void leave_ones_on_the_stack(void)
 
 /* What node 2, in term 5 with a log of one entry, tells node 3 that still leads term 4. */
 static struct raft_append_entries_result answer_of_term_5(const struct wire_message *late,
-                                                          unsigned guards_off)
+                                                          unsigned workarounds_off)
 {
     struct cluster c;
     struct buffer bytes;
@@ -50,7 +50,7 @@ static struct raft_append_entries_result answer_of_term_5(const struct wire_mess
 
     cluster_init(&c, 3);
     node_bootstrap(&c, 2, 3);
-    c.nodes[2].guards_off = guards_off;
+    c.nodes[2].workarounds_off = workarounds_off;
     node_open(&c, 2);
     inject(&c, 1, 2, &heartbeat);
     for (unsigned i = 0; i < 6; i++)
@@ -229,7 +229,7 @@ static void without_the_guard_they_end_the_process(void **state)
     (void)state;
     open_trimmed(&c);
     node_close(&c, 2);
-    c.nodes[2].guards_off = WORKAROUND_COVERED;
+    c.nodes[2].workarounds_off = WORKAROUND_COVERED;
     node_open(&c, 2);
     pid_t pid = fork();
     if (pid == 0) {

@@ -15,7 +15,7 @@ static struct slice conf_of_two(void)
 }
 
 /* Node 1, leading two voters in term 5, makes node 2 the only one. */
-static void be_left_alone(struct cluster *c, unsigned guards_off)
+static void be_left_alone(struct cluster *c, unsigned workarounds_off)
 {
     struct slice change = conf_of_two();
     struct raft_entry entry = {
@@ -32,7 +32,7 @@ static void be_left_alone(struct cluster *c, unsigned guards_off)
 
     cluster_init(c, 2);
     node_bootstrap(c, 2, 2);
-    c->nodes[2].guards_off = guards_off;
+    c->nodes[2].workarounds_off = workarounds_off;
     node_open(c, 2);
     inject(c, 1, 2, &append);
     for (unsigned i = 0; i < 4; i++)
@@ -41,11 +41,11 @@ static void be_left_alone(struct cluster *c, unsigned guards_off)
     free((void *)(uintptr_t)change.data);
 }
 
-static uint64_t term_led_at_run_time(unsigned guards_off)
+static uint64_t term_led_at_run_time(unsigned workarounds_off)
 {
     struct cluster c;
 
-    be_left_alone(&c, guards_off);
+    be_left_alone(&c, workarounds_off);
     assert_int_equal(view_of(&c.nodes[2]).term, 5); /* its answers are the leader's still */
     assert_int_equal(cluster_leader(&c), 2);
     uint64_t term = view_of(&c.nodes[2]).term;
@@ -61,14 +61,14 @@ static void a_follower_left_alone_leads_no_term_of_another(void **state)
     assert_int_equal(term_led_at_run_time(WORKAROUND_ALONE), 5); /* which is node 1's */
 }
 
-static uint64_t term_led_when_told_to(unsigned guards_off)
+static uint64_t term_led_when_told_to(unsigned workarounds_off)
 {
     struct cluster c;
     const struct wire_message now = {
         .raft = {.type = RAFT_TIMEOUT_NOW,
                  .timeout_now = {.term = 5, .last_log_index = 2, .last_log_term = 5}}};
 
-    be_left_alone(&c, guards_off);
+    be_left_alone(&c, workarounds_off);
     inject(&c, 1, 2, &now);
     for (unsigned i = 0; i < 4; i++)
         cluster_step_stores(&c);
@@ -90,12 +90,12 @@ static void nor_when_that_one_hands_over(void **state)
 }
 
 /* How much the term rises by a restart of a cluster of one. */
-static uint64_t rise_by_restart(unsigned guards_off)
+static uint64_t rise_by_restart(unsigned workarounds_off)
 {
     struct cluster c;
 
     cluster_init(&c, 1);
-    c.nodes[1].guards_off = guards_off;
+    c.nodes[1].workarounds_off = workarounds_off;
     cluster_open(&c);
     assert_int_equal(cluster_put(&c, "route/a", "1"), GW_OK);
     uint64_t first = view_of(&c.nodes[1]).term;
@@ -105,7 +105,7 @@ static uint64_t rise_by_restart(unsigned guards_off)
     uint64_t second = view_of(&c.nodes[1]).term;
     /* And it is on the disk with the first entry that it wrote. */
     node_close(&c, 1);
-    c.nodes[1].guards_off = WORKAROUND_ALONE;
+    c.nodes[1].workarounds_off = WORKAROUND_ALONE;
     node_open(&c, 1);
     assert_int_equal(view_of(&c.nodes[1]).term, second);
     cluster_deinit(&c);

@@ -2,7 +2,7 @@
 #include "tests/unit/raft/cluster.h"
 
 /* Node 2 knows itself as a stand-by of node 1, and has heard it. */
-static void open_standby(struct cluster *c, unsigned guards_off)
+static void open_standby(struct cluster *c, unsigned workarounds_off)
 {
     struct raft_configuration conf;
     struct error err;
@@ -25,7 +25,7 @@ static void open_standby(struct cluster *c, unsigned guards_off)
     assert_int_equal(store_bootstrap(env, bytes, NULL, 0, &err), GW_OK);
     env_close(env);
     free((void *)(uintptr_t)bytes.data);
-    c->nodes[2].guards_off = guards_off;
+    c->nodes[2].workarounds_off = workarounds_off;
     node_open(c, 2);
     inject(c, 1, 2, &heartbeat);
 }
@@ -80,10 +80,10 @@ static void without_the_guard_it_never_votes(void **state)
 
 /* Of two voters, the one that does not lead is to lose its vote; the leader's disk does
  * not take the change in. How far the other's log is then, against the leader's. */
-static uint64_t behind_when_demoted(struct cluster *c, unsigned guards_off)
+static uint64_t behind_when_demoted(struct cluster *c, unsigned workarounds_off)
 {
     cluster_init(c, 2);
-    c->nodes[1].guards_off = c->nodes[2].guards_off = guards_off;
+    c->nodes[1].workarounds_off = c->nodes[2].workarounds_off = workarounds_off;
     cluster_open(c);
     assert_int_equal(cluster_put(c, "route/a", "1"), GW_OK);
     cluster_run(c, 100);
@@ -209,13 +209,13 @@ static void a_node_with_a_handicap_keeps_a_leader_that_it_hears(void **state)
     cluster_deinit(&c);
 }
 
-static uint64_t terms_gained_by_late_pre_vote(unsigned guards_off)
+static uint64_t terms_gained_by_late_pre_vote(unsigned workarounds_off)
 {
     struct cluster c;
 
     cluster_init(&c, 3);
     node_bootstrap(&c, 2, 3);
-    c.nodes[2].guards_off = guards_off;
+    c.nodes[2].workarounds_off = workarounds_off;
     node_open(&c, 2);
     const uint64_t before = view_of(&c.nodes[2]).term;
     const struct wire_message late = {

@@ -93,7 +93,7 @@ static void a_heartbeat_never_promises_more_than_matched(void **state)
 }
 
 /* Whether all nodes show a write 10 ms after it was proposed to a leader that was idle. */
-static bool is_seen_soon(unsigned guards_off)
+static bool is_seen_soon(unsigned workarounds_off)
 {
     struct cluster c;
     uint64_t leader;
@@ -101,7 +101,7 @@ static bool is_seen_soon(unsigned guards_off)
 
     cluster_init(&c, 3);
     for (unsigned i = 1; i <= 3; i++)
-        c.nodes[i].guards_off = guards_off;
+        c.nodes[i].workarounds_off = workarounds_off;
     cluster_open(&c);
     assert_int_equal(cluster_put(&c, "route/a", "1"), GW_OK);
     leader = cluster_leader(&c);
@@ -293,14 +293,14 @@ static void a_vote_is_not_given_twice_not_even_after_a_restart(void **state)
 /* libraft sets the term again when it repeats a vote, and then the vote again: two jobs,
  * of which the store may have taken only the first when the power goes. The votes that
  * node 2 has given in term 5 after that. */
-static unsigned votes_of_a_term_set_again(unsigned guards_off)
+static unsigned votes_of_a_term_set_again(unsigned workarounds_off)
 {
     struct cluster c;
     struct wire_message request = vote_request(1, 5);
 
     cluster_init(&c, 3);
     node_bootstrap(&c, 2, 3);
-    c.nodes[2].guards_off = guards_off;
+    c.nodes[2].workarounds_off = workarounds_off;
     node_open(&c, 2);
     inject(&c, 1, 2, &request);
     cluster_step_stores(&c);
@@ -360,7 +360,7 @@ static void a_vote_leaves_only_once_it_is_durable(void **state)
     replica_completed(c.nodes[2].replica, c.now_ms);
     assert_int_equal(mail_count(&c), 1);
     node_close(&c, 2);
-    c.nodes[2].guards_off = WORKAROUND_OUTBOX;
+    c.nodes[2].workarounds_off = WORKAROUND_OUTBOX;
     node_open(&c, 2);
     request = vote_request(1, 6);
     inject(&c, 1, 2, &request);
@@ -432,7 +432,7 @@ static void a_dump_goes_out_under_the_cores_own_label(void **state)
 
 /* --- J --- */
 
-static uint64_t conf_index_after(unsigned guards_off)
+static uint64_t conf_index_after(unsigned workarounds_off)
 {
     struct cluster c;
     struct raft_configuration conf;
@@ -449,7 +449,7 @@ static uint64_t conf_index_after(unsigned guards_off)
 
     cluster_init(&c, 3);
     node_bootstrap(&c, 2, 3);
-    c.nodes[2].guards_off = guards_off;
+    c.nodes[2].workarounds_off = workarounds_off;
     node_open(&c, 2);
     raft_configuration_init(&conf);
     for (unsigned i = 1; i <= 4; i++) {
@@ -505,7 +505,7 @@ static __attribute__((noinline)) void poison_the_stack(void)
 }
 
 /* What node 2, in term 5 with a log of one entry, says of its log to a leader of term 4. */
-static uint64_t last_index_told(unsigned guards_off)
+static uint64_t last_index_told(unsigned workarounds_off)
 {
     struct cluster c;
     struct wire_message heartbeat = {
@@ -515,8 +515,8 @@ static uint64_t last_index_told(unsigned guards_off)
 
     cluster_init(&c, 3);
     node_bootstrap(&c, 2, 3);
-    c.nodes[2].guards_off =
-        guards_off | WORKAROUND_STALE; /* which answers before libraft can */
+    c.nodes[2].workarounds_off =
+        workarounds_off | WORKAROUND_STALE; /* which answers before libraft can */
     node_open(&c, 2);
     inject(&c, 1, 2, &heartbeat);
     for (unsigned i = 0; i < 6; i++)

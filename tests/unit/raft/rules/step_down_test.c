@@ -11,9 +11,9 @@ static struct step_down_advice ask(struct step_down *step_down, bool is_leader,
                                    uint64_t wait_ms, uint64_t now_ms)
 {
     return step_down_next(step_down,
-                          &(struct step_down_news){.is_leader = is_leader,
-                                                   .disk_wait_ms = wait_ms,
-                                                   .election_ms = 300},
+                          &(struct step_down_input){.is_leader = is_leader,
+                                                    .disk_wait_ms = wait_ms,
+                                                    .election_ms = 300},
                           now_ms);
 }
 
@@ -39,13 +39,13 @@ static void a_stalled_disk_ends_leadership_and_makes_shy(void **state)
     assert_false(ask(&step_down, true, 2100, 1200).hand_over); /* under way */
     assert_int_equal(ask(&step_down, false, 2200, 1300).handicap, STEP_DOWN_HANDICAP);
     assert_int_equal(ask(&step_down, false, 0, 1400).handicap, STEP_DOWN_HANDICAP);
-    assert_int_equal(ask(&step_down, false, 0, 1300 + STEP_DOWN_SHY_MS).handicap, 1);
+    assert_int_equal(ask(&step_down, false, 0, 1300 + STEP_DOWN_BACKOFF_MS).handicap, 1);
 }
 
 static void a_slow_profile_stalls_later(void **state)
 {
     struct step_down step_down = {0};
-    struct step_down_news news = {
+    struct step_down_input news = {
         .is_leader = true, .disk_wait_ms = 2500, .election_ms = 1500};
 
     (void)state;
@@ -70,8 +70,8 @@ static void who_keeps_losing_leadership_is_shy(void **state)
     /* Elected all the same, it gives it to another, if there is one. */
     assert_true(ask(&step_down, true, 0, now).hand_over);
     assert_false(ask(&step_down, true, 0, now + 100).hand_over);
-    assert_true(ask(&step_down, true, 0, now + STEP_DOWN_PATIENCE_MS).hand_over);
-    assert_false(ask(&step_down, true, 0, now + 2 * STEP_DOWN_SHY_MS).hand_over);
+    assert_true(ask(&step_down, true, 0, now + STEP_DOWN_RETRY_MS).hand_over);
+    assert_false(ask(&step_down, true, 0, now + 2 * STEP_DOWN_BACKOFF_MS).hand_over);
 }
 
 static void losses_far_apart_are_nothing(void **state)
@@ -91,7 +91,7 @@ static void what_is_given_away_is_no_loss(void **state)
 
     (void)state;
     for (uint64_t now = 1000; now < 30000; now += 6000) {
-        struct step_down_news news = {
+        struct step_down_input news = {
             .is_leader = true, .election_ms = 300, .transfers = now / 6000};
         assert_false(step_down_next(&step_down, &news, now).hand_over);
         news.transfers++;
@@ -103,7 +103,7 @@ static void what_is_given_away_is_no_loss(void **state)
 static void a_node_that_stops_hands_over_until_it_is_done(void **state)
 {
     struct step_down step_down = {0};
-    struct step_down_news news = {
+    struct step_down_input news = {
         .is_leader = true, .is_stopping = true, .election_ms = 300};
 
     (void)state;
@@ -117,7 +117,7 @@ static void a_node_that_stops_hands_over_until_it_is_done(void **state)
 static void a_low_disk_makes_slow_and_no_more_where_nobody_has_room(void **state)
 {
     struct step_down step_down = {0};
-    struct step_down_news news = {.is_disk_low = true, .election_ms = 300};
+    struct step_down_input news = {.is_disk_low = true, .election_ms = 300};
 
     (void)state;
     assert_int_equal(step_down_next(&step_down, &news, 1000).handicap, STEP_DOWN_HANDICAP);
@@ -130,7 +130,7 @@ static void a_low_disk_makes_slow_and_no_more_where_nobody_has_room(void **state
 static void a_low_disk_hands_over_to_whoever_has_room(void **state)
 {
     struct step_down step_down = {0};
-    struct step_down_news news = {
+    struct step_down_input news = {
         .is_leader = true, .is_disk_low = true, .has_successor = true, .election_ms = 300};
 
     (void)state;
@@ -149,7 +149,7 @@ static void a_low_disk_hands_over_to_whoever_has_room(void **state)
 static void who_is_quarantined_gives_leadership_on_until_it_is_not(void **state)
 {
     struct step_down step_down = {0};
-    struct step_down_news news = {
+    struct step_down_input news = {
         .is_leader = true, .is_quarantined = true, .election_ms = 300};
 
     (void)state;

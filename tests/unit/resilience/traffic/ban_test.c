@@ -69,9 +69,9 @@ static void alone_its_word_counts(void **state)
                           few = seen("192.0.2.1", 1, 4, 1000);
 
     (void)state;
-    assert_true(ban_is_borne_out(&about, three, 1, 1000));
-    assert_false(ban_is_borne_out(&about, three, 2, 1000));
-    assert_false(ban_is_borne_out(&few, three, 1, 1000));
+    assert_true(ban_has_evidence(&about, three, 1, 1000));
+    assert_false(ban_has_evidence(&about, three, 2, 1000));
+    assert_false(ban_has_evidence(&few, three, 1, 1000));
 }
 
 static void what_was_seen_grows_old(void **state)
