@@ -1,5 +1,5 @@
-/* Each ban is a record of its own. The mark beside them says when the first is due, so that
- * a tick that is about something else costs one look. */
+/* Each ban is a separate record. The mark record holds the earliest expiry, so an unrelated
+ * tick costs one lookup. */
 #include "raft/fsm/bans.h"
 
 #include "model/catalog/resource.h"

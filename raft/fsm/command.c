@@ -1,8 +1,8 @@
-/* The envelope and its parts.
+/* Encodes and decodes commands.
  *
- * An envelope is an array of seven, then the body: format, number, log time and
- * wall time (always nine bytes each, so that the leader can write them where
- * they stand), client, sequence, actor. */
+ * An envelope is an array of seven fields, followed by the body: format, number, log time,
+ * wall time, client, sequence and actor. The two times always take nine bytes each, so the
+ * leader can overwrite them in place. */
 #include "raft/fsm/command.h"
 
 #include "raft/fsm/node_record.h"

@@ -1,10 +1,10 @@
-/* What a log entry says: an envelope and one command of a table.
+/* The format of a log entry: an envelope followed by one command.
  *
- * Envelope: format version, command number, log-time stamp, the leader's wall
- * time (for display and validity only), client id and sequence (exactly once),
- * actor (for the audit), then the command's body, all msgpack. Applying uses no
- * clock and no chance. Bodies are checked when decoded: a command that does not
- * decode answers GW_MALFORMED on every node alike. */
+ * The envelope holds the format version, the command number, the log time, the leader's
+ * wall time (only for display and validity periods), the client id and sequence (for
+ * exactly-once application) and the actor (for the audit trail). Envelope and body are
+ * msgpack. Applying a command uses no clock and no randomness. A body that does not decode
+ * yields GW_MALFORMED on every node. The codec functions may be called from any thread. */
 #ifndef GW_RAFT_FSM_COMMAND_H
 #define GW_RAFT_FSM_COMMAND_H
 
@@ -30,8 +30,8 @@ enum command_number {
     COMMAND_REGIONS = 19,     /* raft/fsm/regions.h */
     COMMAND_EVENT = 20,       /* raft/fsm/events.h */
     COMMAND_DRILL = 21,       /* raft/fsm/drills.h */
-    COMMAND_QUOTA = 22,       /* who counts which cluster-wide rate */
-    COMMAND_BAN = 23,         /* addresses shut out for a while */
+    COMMAND_QUOTA = 22,       /* owners of shared rate limits: raft/fsm/quotas.h */
+    COMMAND_BAN = 23,         /* raft/fsm/bans.h */
     COMMAND_USAGE = 24,       /* raft/fsm/usage.h */
     COMMAND_HISTORY_TRIM = 30 /* raft/fsm/history_trim.h */
 };
@@ -45,14 +45,15 @@ struct command_header {
     struct slice actor;
 };
 
-/* An actor says who, and where a person asked, from where and for what, with a space
- * between: "admin:ann 192.0.2.1 POST /v1/cluster/tokens". What is not said is empty. */
+/* An actor is a name. For a user's request, the source address and the request follow,
+ * separated by spaces: "admin:ann 192.0.2.1 POST /v1/cluster/tokens". Missing parts are
+ * empty. */
 struct command_actor {
     struct slice who, source, what;
 };
 struct command_actor command_actor(struct slice actor);
 
-/* One row of the const table that node/main passes in. */
+/* The context in which one command is applied. */
 struct command_call {
     struct txn *txn;
     uint64_t index;
@@ -60,16 +61,16 @@ struct command_call {
     struct slice body;
     struct record_state *state;  /* to be changed by the command: revision, conf_sequence */
     struct store_answer *answer; /* out */
-    struct buffer *detail;       /* out: goes into the answer */
+    struct buffer *detail;       /* out: becomes the detail of `answer` */
     uint64_t format;             /* stored: store/format.h */
-    bool is_told;                /* by an event: raft/fsm/events.h */
+    bool is_told;                /* an event was recorded: raft/fsm/events.h */
 };
 struct command_type {
     uint32_t number;
     const char *name;
     bool configuration; /* moves the revision when it changed something */
     enum result (*apply)(struct command_call *call); /* GW_OK, or GW_IO/GW_DAMAGED: halts */
-    uint64_t since; /* stored format from which on it may be written; 0: always */
+    uint64_t since; /* the first stored format that allows it; 0: all */
 };
 
 /* Transaction: expected sequence, optional if_revision, then items. */
@@ -82,10 +83,10 @@ struct transaction_item {
 };
 struct transaction {
     uint64_t
-        conf_sequence; /* that it extends; mismatch: GW_AGAIN, the leader validates again */
+        conf_sequence; /* expected; on a mismatch GW_AGAIN, and the leader revalidates */
     bool has_if_revision;
-    uint64_t if_revision; /* any touched key changed after it: GW_CONFLICT + changed keys;
-                             0: none of them may ever have been there */
+    uint64_t if_revision; /* GW_CONFLICT with the keys that changed after this revision; 0:
+                             none of the keys may ever have existed */
     const struct transaction_item *items;
     size_t item_count;
     struct slice message; /* why, for the history; at most HISTORY_MESSAGE bytes, from
@@ -103,7 +104,8 @@ bool transaction_decode(struct slice body, struct transaction *ret_transaction,
 void command_begin(struct buffer *out, const struct command_header *header);
 bool command_decode(struct slice command, struct command_header *ret_header,
                     struct slice *ret_body);
-/* Writes log time and wall time into an encoded command. False if it is none. */
+/* Writes log time and wall time into an encoded command. Returns false if the bytes are not
+ * a command. */
 bool command_stamp(char *command, size_t size, uint64_t stamp_ms, uint64_t wall_ms);
 
 /* The other commands' bodies (raft/fsm/node_record.h has the records). */
@@ -132,8 +134,8 @@ bool token_delete_encode(struct buffer *out, const struct command_header *header
                          struct slice id);
 bool tick_encode(struct buffer *out, const struct command_header *header);
 
-/* What an answer's detail says: a sentence for people, a number (the id of the
- * node that joined), the keys it is about (changed keys of a conflict). */
+/* The detail of a command's result: a message, a number (the id of the node that joined)
+ * and the keys concerned (the changed keys of a conflict). */
 #define COMMAND_DETAIL_KEYS 100 /* more are counted, not listed */
 struct command_detail {
     struct slice text;

@@ -1,9 +1,8 @@
-/* The commands every cluster has.
+/* The table of commands, and the commands on the cluster, nodes and tokens.
  *
- * Each looks at everything first and writes only once nothing can refuse any
- * more, so a refused command has changed nothing. Values read from the
- * transaction are valid until it writes: what is needed later is packed before
- * the first write. */
+ * Each command validates everything before it writes, so a rejected command changes
+ * nothing. Values read from the transaction are valid only until it writes, so anything
+ * needed later is packed before the first write. */
 #include "raft/fsm/bans.h"
 #include "raft/fsm/drills.h"
 #include "raft/fsm/events.h"
@@ -42,7 +41,7 @@ static enum result note_member(struct command_call *call, struct slice name,
  * take each other's links for ever. */
 struct twin_search {
     const struct node_record *node;
-    uint64_t named, addressed; /* ids; 0: nobody */
+    uint64_t named, addressed; /* node ids; 0: none */
 };
 
 static bool match_duplicate(void *owner, struct slice key, const struct record *record)
@@ -60,7 +59,8 @@ static bool match_duplicate(void *owner, struct slice key, const struct record *
     return search->named == 0 && search->addressed == 0;
 }
 
-/* GW_OK when nobody has; else the refusal is written. *ret_has_twin says which. */
+/* Writes a rejection if another node has the same name or address, and reports that in
+ * *ret_has_twin. */
 static enum result refuse_duplicate(struct command_call *call,
                                     const struct node_record *node, bool *ret_has_twin)
 {
@@ -187,7 +187,7 @@ static enum result apply_cluster_create(struct command_call *call)
     return result;
 }
 
-/* The node that `node` says it replaces must be there, under the same name. */
+/* The node that `node` replaces must exist under the same name. */
 static enum result refuse_replacing(struct command_call *call,
                                     const struct node_record *node, bool *ret_refused)
 {
@@ -225,7 +225,7 @@ static bool match_former(void *owner, struct slice key, const struct record *rec
     return search->count < sizeof search->ids / sizeof search->ids[0];
 }
 
-/* Whoever was left behind under this name is back, as another. */
+/* Drops the record of an excluded node with this name, which has rejoined with a new id. */
 static enum result forget_former(struct command_call *call, struct slice name)
 {
     struct former_search search = {.name = name};

@@ -1,5 +1,5 @@
-/* The record is written anew with each mark: some hundred bytes, five times a second, for
- * as long as a drill lasts. */
+/* The drill record is rewritten with each mark: a few hundred bytes, five times a second,
+ * while a drill runs. */
 #include "raft/fsm/drills.h"
 
 #include "raft/fsm/events.h"
@@ -314,8 +314,7 @@ static enum result begin(struct command_call *call, struct drill_act *act)
     if (act->evacuation.size > 0) {
         struct command_call order = *call;
         order.body = act->evacuation;
-        result =
-            regions_apply(&order); /* a refusal stands in the answer, which is shared */
+        result = regions_apply(&order); /* a rejection goes into the shared result */
         if (result != GW_OK || call->answer->result != GW_OK)
             return result;
     }

@@ -1,13 +1,13 @@
-/* Drills in the state machine: one at a time, and what the last ones have shown.
+/* Failure drills in the state machine: the running drill, at most one, and the results of
+ * recent ones.
  *
  *   "_drill/ID"  struct drill_record
  *
- * The entry that begins one also writes what it breaks: its faults ("_fault/ID-N",
- * raft/fsm/fault_point.h) and the order to evacuate a region; the entry that ends it takes
- * them back. So there is no moment in which something is broken that no drill answers for.
- * While it runs the node that runs it writes marks, numbered: each renews its lease, and
- * those that were acknowledged must be found afterwards. Written from stored format 3 on.
- */
+ * The entry that begins a drill also writes its faults ("_fault/ID-N",
+ * raft/fsm/fault_point.h) and its order to evacuate a region. The entry that ends it
+ * removes them, so no fault outlives its drill. The node that runs the drill writes
+ * numbered marks. Each mark renews its lease, and every acknowledged mark must be present
+ * afterwards. Written from stored format 3 on. Applied on the store thread. */
 #ifndef GW_RAFT_FSM_DRILLS_H
 #define GW_RAFT_FSM_DRILLS_H
 
@@ -23,16 +23,16 @@
 #define DRILL_MARKS_MAX  (8u * DRILL_MARK_BYTES)
 
 #define DRILL_FAULTS_MAX  256 /* the links between two halves of the largest cluster */
-#define DRILL_FAULTS_FEW  16  /* a program of before DRILL_MANY_FORMAT decodes no more */
+#define DRILL_FAULTS_FEW  16  /* the most that versions before DRILL_MANY_FORMAT decode */
 #define DRILL_MANY_FORMAT 6
 /* How many faults a drill may have under this stored format. */
 size_t drill_faults_limit(uint64_t format);
 
 struct drill_record {
     enum drill_kind kind;
-    enum drill_end end;  /* GOES_ON: it runs */
+    enum drill_end end;  /* DRILL_GOES_ON while it runs */
     struct slice region; /* may be empty */
-    struct slice target; /* what is broken, for people */
+    struct slice target; /* a description of what the drill breaks */
     struct slice actor;
     uint64_t runner;                         /* node id */
     uint64_t for_ms, begun_wall_ms;          /* wall: of the leader */
@@ -64,8 +64,8 @@ bool drill_act_unpack(struct slice bytes, struct drill_act *ret_act);
 
 bool drill_encode(struct buffer *out, const struct command_header *header,
                   const struct drill_act *act);
-/* COMMAND_DRILL of the state machine's table. GW_CONFLICT: another one runs, or this one is
- * over; GW_NOT_FOUND. */
+/* Applies COMMAND_DRILL. The result is GW_CONFLICT if another drill is running or this one
+ * has ended, and GW_NOT_FOUND if it does not exist. */
 enum result drill_apply(struct command_call *call);
 
 #endif

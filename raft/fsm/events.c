@@ -1,6 +1,6 @@
-/* Each is a record of its own, so that one more costs what it is long and not what there
- * are; the oldest go as new ones come. Where fewer are to be kept than there are, some go
- * with each new one: no entry pays for all. */
+/* Each event is a separate record, so adding one costs only its own size. New events evict
+ * the oldest. After the limit is lowered, each new event evicts a few more, so no single
+ * entry pays for all of them. */
 #include "raft/fsm/events.h"
 
 #include "raft/fsm/refusal.h"

@@ -1,11 +1,11 @@
-/* Events: what happened in the cluster, for people and whoever watches over them.
+/* The cluster's event log, for operators and monitoring tools.
  *
- *   "_event/ID"  struct event, ID as 16 hex digits, rising by one
- *   "_events"    which there are, and how many are kept
+ *   "_event/ID"  struct event; ID is 16 hex digits and increases by one
+ *   "_events"    the range of stored events and the number to keep
  *
- * Noted by the commands that change something, within their entry, so that an event costs
- * no entry of its own and a cluster in which nothing happens writes nothing. What only the
- * leader knows of comes as COMMAND_EVENT. Written from stored format 3 on. */
+ * A command records its events within its own entry, on the store thread. An event
+ * therefore costs no extra entry, and an idle cluster writes nothing. Events that only the
+ * leader knows of arrive as COMMAND_EVENT. Written from stored format 3 on. */
 #ifndef GW_RAFT_FSM_EVENTS_H
 #define GW_RAFT_FSM_EVENTS_H
 
@@ -13,7 +13,7 @@
 
 #define EVENT_PREFIX     SLICE("_event/")
 #define EVENTS_KEY       SLICE("_events")
-#define EVENT_TEXT_LIMIT 512 /* bytes of each text; what is longer is cut */
+#define EVENT_TEXT_LIMIT 512 /* bytes per text; longer ones are truncated */
 #define FORMAT_AUDIT     5
 
 /* Numbers are stored: never reused. Names are those of Webhook.events. */
@@ -43,19 +43,19 @@ struct event {
     struct slice object;  /* "region/us", "node/us-1"; may be empty, as may all texts */
     struct slice region;  /* that it concerns */
     struct slice value;   /* the new state or number: "evacuated", "5" */
-    struct slice message; /* why, for people */
-    struct slice actor;   /* who; empty: the cluster itself */
-    /* Of the entry; not looked at where an event is noted. */
+    struct slice message; /* a readable explanation */
+    struct slice actor;   /* empty: the cluster itself */
+    /* These come from the entry; events_note ignores them. */
     uint64_t id, index, now_ms, wall_ms;
 };
 
-/* For commands, as they are applied: notes it. Its texts must not stand on pages that the
+/* Records an event while a command is applied. Its texts must not point into pages that the
  * command has written since it read them. */
 enum result events_note(struct command_call *call, const struct event *event);
-/* What somebody had done that is told by no other event: who, from where, and what he asked
- * for. Within the same entry. */
+/* Records an audit event (actor, source address and request) for a user's command that
+ * produced no other event. */
 enum result events_audit(struct command_call *call);
-/* The configuration of the Cluster may have changed: so many are kept from now on. */
+/* Updates the number of events to keep, after the Cluster resource may have changed. */
 enum result events_configured(struct command_call *call);
 
 /* COMMAND_EVENT of the state machine's table. */
@@ -66,7 +66,7 @@ enum result event_apply(struct command_call *call);
 /* "breaker-open". */
 const char *event_type_name(enum event_type type);
 
-/* Reading, in any transaction. The first and the last there are; 0, 0: none. */
+/* Returns the ids of the first and the last event, or 0 and 0. Works in any transaction. */
 enum result events_range(struct txn *txn, uint64_t *ret_first, uint64_t *ret_last);
 /* Slices borrow from the transaction. */
 enum result event_get(struct txn *txn, uint64_t id, struct event *ret_event);

@@ -1,5 +1,5 @@
-/* An array with a format number in front, as raft/fsm/node_record.c has them. What is armed
- * is an array too: there are a handful, for minutes. */
+/* A fault record is an array that starts with a format number, as in
+ * raft/fsm/node_record.c. Armed faults are kept in a plain array, because there are few. */
 #include "raft/fsm/fault_point.h"
 
 #include "store/unpack.h"

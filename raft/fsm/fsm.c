@@ -1,9 +1,9 @@
-/* Applies one entry: envelope, log time, session, command, session again, state.
+/* Applies one entry: decodes the envelope, advances log time, checks the session, runs the
+ * command, and records the result and the state.
  *
- * Log time only ever rises: an entry stamped lower (a leader that lost some
- * time) leaves it where it is. A command that is refused still is an entry: it
- * moves `applied`, and its refusal is what its session remembers, but for
- * GW_AGAIN, which is no answer: the leader will propose the same again. */
+ * Log time never decreases: an entry with a lower stamp leaves it unchanged. A rejected
+ * command still advances `applied`, and its session stores the rejection. GW_AGAIN is not
+ * stored, because the leader will propose the command again. */
 #include "raft/fsm/fsm.h"
 
 #include "base/injected_bug.h"
@@ -38,8 +38,8 @@ static enum result run(const struct fsm *fsm, struct txn *txn, uint64_t index,
 
     if (result != GW_OK)
         return result;
-    /* What the version before does not know it calls malformed. All members must say the
-     * same, so until the stored format allows it, who knows it says so too. */
+    /* An older version treats an unknown command as malformed. All members must agree, so
+     * this version does the same until the stored format allows the command. */
     if (type == NULL || type->since > format_spoken ||
         (type->since > call.format && type->number != COMMAND_FORMAT)) {
         answer->result = GW_MALFORMED;

@@ -1,9 +1,9 @@
-/* The state machine: a committed entry → the state, inside the store's write
+/* The replicated state machine: applies a committed entry inside the store's write
  * transaction.
  *
- * Pure in the sense that matters: the result depends on the entry and on the
- * state before it, never on a clock, on chance or on the node. Called on the
- * store thread only, by way of fsm_apply, which is a store_apply_fn.
+ * It is deterministic: the result depends only on the entry and the previous state, never
+ * on a clock, on randomness or on the node. Store thread only, through fsm_apply, which is
+ * a store_apply_fn.
  *
  *   struct fsm fsm = {.types = cluster_commands, .type_count = cluster_command_count};
  *   store_open(&(struct store_options){.apply = fsm_apply, .owner = …}) */

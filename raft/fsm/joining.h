@@ -1,8 +1,8 @@
-/* Who may join, as far as the state says: the token, and whether there is room.
+/* Admission check for a joining node: its token, and the limit on the cluster's size.
  *
- * The state machine asks before it adds a node. The leader asks before it proposes: whoever
- * can reach the peer port may knock, and a refusal must not cost a log entry and a session
- * that somebody else's would give way to. */
+ * The state machine checks before it adds a node. The leader also checks before it
+ * proposes, because any host that reaches the peer port can send a join request. A rejected
+ * request must not cost a log entry or evict another client's session. */
 #ifndef GW_RAFT_FSM_JOINING_H
 #define GW_RAFT_FSM_JOINING_H
 
@@ -12,12 +12,12 @@
 struct joining_request {
     struct slice token, hash; /* TOKEN_HASH_SIZE */
     uint64_t wall_ms;
-    bool replaces; /* takes the place of a node that is counted */
+    bool replaces; /* it replaces an existing node */
 };
 
-/* Any thread, within a transaction. GW_OK: *ret_code is GW_OK and the token was read, or it
- * says what is refused and *ret_why, a constant, why. `token` borrows from the transaction.
- */
+/* Any thread, within a transaction. If it returns GW_OK, *ret_code is either GW_OK and
+ * `token` is filled, or the reason for the rejection with a constant message in *ret_why.
+ * `token` borrows from the transaction. */
 enum result joining_check(struct txn *txn, const struct joining_request *wish,
                           struct token_record *ret_token, enum result *ret_code,
                           const char **ret_why);

@@ -1,4 +1,5 @@
-/* Arrays with a format number in front, as raft/fsm/node_record.c has them. */
+/* Each record is an array that starts with a format number, as in
+ * raft/fsm/node_record.c. */
 #include "raft/fsm/key_inventory.h"
 
 #include "store/unpack.h"

@@ -1,10 +1,10 @@
-/* What each node has of keys and certificates, by its own word, and which of them
- * are to go: records of the cluster's own, written by COMMAND_SYSTEM.
+/* The keys and certificates that each node reports holding, and those to be retired.
+ * COMMAND_SYSTEM writes these records.
  *
- *   "_holding/ID" struct key_inventory_record, told by the node after it is so on its disk
+ *   "_holding/ID" struct key_inventory_record, reported once it is on the node's disk
  *   "_retired"    struct retired_record: what an administrator wants renewed
  *
- * So the leader knows when a change has arrived everywhere, also of a node that is
+ * They let the leader see whether a change has reached every node, including nodes that are
  * down. Packing writes msgpack; unpacking borrows. Pure; any thread. */
 #ifndef GW_RAFT_FSM_KEY_INVENTORY_H
 #define GW_RAFT_FSM_KEY_INVENTORY_H
@@ -21,8 +21,8 @@ struct key_inventory_record {
     uint64_t id;
     struct slice certificate; /* PEM */
     struct slice trust;       /* SHA-256 of its ca.pem, KEY_INVENTORY_TRUST_SIZE bytes */
-    struct slice key;         /* seal_key_name() of the cluster key it seals by */
-    struct slice other_key;   /* of one more that it can open by; empty: none */
+    struct slice key;         /* seal_key_name() of the cluster key that it encrypts with */
+    struct slice other_key;   /* a second key that it can decrypt with; may be empty */
 };
 
 struct retired_record {
@@ -41,7 +41,7 @@ bool retired_record_has(const struct retired_record *record, struct slice serial
 
 /* "_holding/ID" into `out` of NODE_KEY_SIZE; the slice borrows it. */
 struct slice key_inventory_record_key(uint64_t id, char *out);
-/* The id of such a key; 0: it is none. */
+/* Returns the node id in such a key, or 0 for any other key. */
 uint64_t key_inventory_record_id(struct slice key);
 
 #endif

@@ -1,16 +1,15 @@
-/* The cluster's own records, as the state keeps them: who it is, its members,
- * its tokens, its authority.
+/* The cluster's internal records: its identity, members, join tokens and CA.
  *
  *   "_cluster"   struct cluster_record
- *   "_ca"        struct ca_record, of the authority that signs
- *   "_ca/next"   likewise, while everybody learns to believe one that will sign
- *   "_ca/old"    likewise, without the key, while certificates of it are replaced
+ *   "_ca"        struct ca_record of the signing CA
+ *   "_ca/next"   the next CA, while the nodes add it to their trust stores
+ *   "_ca/old"    the previous CA without its key, while its certificates are replaced
  *   "_node/ID"   struct node_record, ID in decimal
- *   "_former/ID" struct node_record of who was left behind by a recovery
+ *   "_former/ID" struct node_record of a node that a recovery excluded
  *   "_token/ID"  struct token_record, ID as in the token
  *
- * Packing writes msgpack; unpacking borrows from the bytes, so slices are valid
- * as long as those. Both are pure; any thread. */
+ * Packing writes msgpack. Unpacking borrows, so slices are valid as long as the bytes are.
+ * Pure; any thread. */
 #ifndef GW_RAFT_FSM_NODE_RECORD_H
 #define GW_RAFT_FSM_NODE_RECORD_H
 
@@ -47,7 +46,7 @@ struct node_record {
     struct slice name, region, zone;
     struct slice peer, admin; /* advertised "host:port"; may be empty */
     struct slice role;        /* wanted: "auto", "voter", "standby", "witness" */
-    struct slice version;     /* of the program, as last told */
+    struct slice version;     /* of gwd, as last reported */
     uint64_t joined_ms;       /* wall */
 };
 
@@ -75,7 +74,7 @@ struct slice node_record_key(uint64_t id, char *out);
 struct slice former_record_key(uint64_t id, char *out);
 /* "_token/ID" into `out` of TOKEN_ID_LIMIT + 8; empty when the id is too long or empty. */
 struct slice token_record_key(struct slice id, char *out);
-/* A wanted role that exists. */
+/* Whether `role` is a valid value for node_record.role. */
 bool node_role_is_known(struct slice role);
 
 #endif

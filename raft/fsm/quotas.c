@@ -1,4 +1,5 @@
-/* The leader decides; here is only seen that nobody decided meanwhile. */
+/* The leader computes the record. The state machine only checks that it has not changed in
+ * the meantime. */
 #include "raft/fsm/quotas.h"
 
 #include "raft/fsm/refusal.h"

@@ -1,4 +1,4 @@
-/* A refusal is an answer like any other: every node gives the same one. */
+/* A rejection is a normal, deterministic result: every node produces the same one. */
 #include "raft/fsm/refusal.h"
 
 #include <stdarg.h>

@@ -1,5 +1,9 @@
-/* How a command says no. The result is that of the command's function: GW_OK, as it was
- * carried out; what went wrong is in the answer. */
+/* Rejecting a command. These functions return GW_OK, because the entry was applied, and put
+ * the error into `call->answer`. Store thread only.
+ *
+ * The text is stored in the client's session, and event texts are stored in records. Both
+ * are replicated state, and nodes of different versions must write the same bytes. Do not
+ * reword such a text without a new stored format. */
 #ifndef GW_RAFT_FSM_REFUSAL_H
 #define GW_RAFT_FSM_REFUSAL_H
 

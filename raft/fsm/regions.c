@@ -1,5 +1,5 @@
-/* An order is carried out first and what was seen is then looked at, so that what follows
- * from the order (a rescue) stands in the same entry. */
+/* The operator's order is applied before the observations are evaluated, so its
+ * consequences (a rescue) take effect in the same entry. */
 #include "raft/fsm/regions.h"
 
 #include "raft/fsm/events.h"

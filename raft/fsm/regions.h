@@ -1,10 +1,10 @@
-/* Regions in the state machine: "_regions" holds struct regions
+/* Region failover in the state machine: "_regions" holds struct regions
  * (resilience/traffic/region.h).
  *
- * An entry says what the leader saw of each region, and perhaps what an operator wants;
- * what follows is decided here, on every node alike. Where nothing follows, nothing is
- * written: the answer is GW_OK all the same. Does not move the revision. Written from
- * stored format 3 on. */
+ * An entry carries the leader's observation of each region and, optionally, an operator's
+ * order. Every node derives the same decision from it. If nothing changes, nothing is
+ * written and the result is still GW_OK. It does not advance the revision. Written from
+ * stored format 3 on. Applied on the store thread. */
 #ifndef GW_RAFT_FSM_REGIONS_H
 #define GW_RAFT_FSM_REGIONS_H
 
@@ -20,9 +20,9 @@ bool region_act_encode(struct buffer *out, const struct command_header *header,
                        const struct region_act *act);
 /* COMMAND_REGIONS of the state machine's table. */
 enum result regions_apply(struct command_call *call);
-/* GW_OK, with none where there is no record. */
+/* Returns an empty list if no record is stored. */
 enum result regions_get(struct txn *txn, struct regions *ret_regions);
-/* For other commands, in their entry. Those that changed get its index. */
+/* Stores the regions within another command's entry. Changed regions get its index. */
 enum result regions_put(struct command_call *call, struct regions *regions);
 
 #endif

@@ -1,4 +1,4 @@
-/* How much of the past the Cluster resource wants kept. */
+/* The retention settings of the Cluster resource: how many events and revisions to keep. */
 #ifndef GW_RAFT_FSM_RETENTION_H
 #define GW_RAFT_FSM_RETENTION_H
 
@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-#define RETENTION_EVENTS  10000u /* where nothing is said */
+#define RETENTION_EVENTS  10000u /* the default */
 #define RETENTION_HISTORY 1000u
 
 struct retention {
@@ -14,7 +14,7 @@ struct retention {
     uint64_t history; /* store/history.h */
 };
 
-/* As the transaction has it. The store's thread. */
+/* Reads the settings from the transaction. Store thread only. */
 enum result retention_get(struct txn *txn, struct retention *ret_retention);
 
 #endif

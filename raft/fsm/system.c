@@ -1,4 +1,4 @@
-/* All items are looked at before any is written, as every command does. */
+/* As in every command, all items are validated before any is written. */
 #include "raft/fsm/system.h"
 
 #include "raft/fsm/refusal.h"
@@ -117,7 +117,8 @@ enum result format_apply(struct command_call *call)
     uint64_t format = unpack_u64(&in);
     if (!unpack_done(&in))
         return command_malformed(call);
-    /* The leader has asked everybody. Whoever cannot follow halts rather than diverges. */
+    /* The leader has checked all members. A node that cannot read the format halts rather
+     * than diverges. */
     if (format > format_spoken)
         return GW_DAMAGED;
     return format > call->format ? format_put(call->txn, call->index, format) : GW_OK;

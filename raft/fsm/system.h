@@ -1,9 +1,9 @@
-/* The cluster's own records, changed as one: keys, authority, format. Not for nodes
- * and tokens, whose commands know their rules. Does not move the revision.
+/* Atomic updates of the cluster's internal records: keys, CA and stored format. Nodes and
+ * tokens have their own commands. These updates do not advance the revision.
  *
- * Each item names the modRevision it was thought out against, 0: absent. The
- * leader decides what to write; the state machine only sees to it that nothing
- * came between. */
+ * Each item names the modRevision that it expects, or 0 for an absent record. The leader
+ * decides what to write; the state machine only checks that the records have not changed
+ * since. Applied on the store thread. */
 #ifndef GW_RAFT_FSM_SYSTEM_H
 #define GW_RAFT_FSM_SYSTEM_H
 
@@ -18,7 +18,7 @@ struct system_item {
     struct slice value;
 };
 
-/* Pure, any thread. False: too many items, or a key that is not for it. */
+/* Pure, any thread. Returns false for too many items or a key that is not allowed. */
 bool system_encode(struct buffer *out, const struct command_header *header,
                    const struct system_item *items, size_t count);
 /* COMMAND_SYSTEM of the state machine's table. */
@@ -30,17 +30,17 @@ bool format_encode(struct buffer *out, const struct command_header *header,
 /* COMMAND_FORMAT, the only one that may be written before its own format is stored. */
 enum result format_apply(struct command_call *call);
 
-/* "_keys": what is known of the cluster key, never the key itself. Names of keys are
+/* "_keys": metadata of the cluster key, never the key itself. Keys are named by
  * seal_key_name(). */
 #define KEYS_KEY SLICE("_keys")
 struct keys_record {
-    struct slice current;  /* the one in force; empty: that of the beginning */
+    struct slice current;  /* the active key; empty: the initial one */
     uint64_t rotated_ms;   /* wall */
     struct slice exported; /* the newest that was exported; empty: none yet */
     uint64_t exported_ms;
 };
-/* "_keys/next": a key that is to be in force, sealed by the one that is, while every member
- * takes it; "_keys/old": the name alone of the one before, while every member changes. */
+/* "_keys/next": the next key, encrypted with the active one, while the members fetch it.
+ * "_keys/old": only the name of the previous key, while the members switch. */
 #define KEYS_NEXT_KEY SLICE("_keys/next")
 #define KEYS_OLD_KEY  SLICE("_keys/old")
 #define KEYS_NEXT_AAD SLICE("_keys/next/1")

@@ -1,4 +1,4 @@
-/* A few dozen records at most, so whoever asks walks them all. */
+/* There are a few dozen tombstones at most, so a lookup scans them all. */
 #include "raft/fsm/tombstones.h"
 
 #include "base/buffer.h"

@@ -1,7 +1,6 @@
-/* Nodes that were removed, as the state remembers them: so that removing one twice
- * is told from a slip of the pen. "_gone/ID" holds the name; at most TOMBSTONE_LIMIT,
- * then the oldest id is forgotten. An id never comes back, whatever is forgotten:
- * ids are log indices. */
+/* Tombstones of removed nodes, which distinguish a repeated removal from a mistyped name.
+ * "_gone/ID" holds the name. Beyond TOMBSTONE_LIMIT the oldest id is dropped. Ids are log
+ * indices, so they are never reused even then. */
 #ifndef GW_RAFT_FSM_TOMBSTONES_H
 #define GW_RAFT_FSM_TOMBSTONES_H
 

@@ -86,8 +86,8 @@ struct plan {
     struct command_detail stale, failed;
 };
 
-/* What an item comes to. EDITS: a Service is another than it was, or gone, and not only the
- * record of who wrote it when: verdicts on it are told. */
+/* The effect of an item. EDITS: a Service was changed or deleted, beyond its author and
+ * time, so its verdicts must be updated. */
 enum txn_effect { TXN_EFFECT_NONE, TXN_EFFECT_CHANGES, TXN_EFFECT_EDITS };
 
 static enum txn_effect txn_effect_of(const struct transaction_item *item,
@@ -217,7 +217,7 @@ enum result transaction_apply(struct command_call *call)
     if (!transaction_decode(call->body, &plan.transaction, &plan.items))
         return command_malformed(call);
     if (call->format < 2 && plan.transaction.message.size > 0) {
-        result = command_malformed(call); /* as a program that knows no messages says */
+        result = command_malformed(call); /* as a version without messages does */
         goto done;
     }
     if (plan.transaction.conf_sequence != call->state->conf_sequence) {

@@ -1,4 +1,5 @@
-/* COMMAND_TRANSACTION (raft/fsm/command.h), applied. */
+/* Applies COMMAND_TRANSACTION (raft/fsm/command.h), a configuration change. Store thread
+ * only. */
 #ifndef GW_RAFT_FSM_TRANSACTION_H
 #define GW_RAFT_FSM_TRANSACTION_H
 

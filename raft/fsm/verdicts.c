@@ -1,9 +1,9 @@
-/* The rules are resilience/breaker's; here is what they need to know of the state: who
- * serves the region, how many endpoints are out, what the log time is.
+/* Supplies the rules in resilience/breaker with their inputs from the state: the region's
+ * nodes, the number of ejected endpoints and the log time.
  *
- * Who may vote is looked up and not believed, so a leader whose picture is old cannot open
- * anything by nodes that are gone or elsewhere. That costs a walk over the nodes for each
- * entry, 32 at most. */
+ * The eligible voters are looked up rather than taken from the entry, so a leader with a
+ * stale view cannot open a breaker with votes of removed nodes or of another region. This
+ * costs a scan of at most 32 nodes per entry. */
 #include "raft/fsm/verdicts.h"
 
 #include "base/injected_bug.h"
@@ -153,7 +153,7 @@ static bool note_voter(void *owner, struct slice key, const struct record *recor
     if (voters->count == NODES_LIMIT)
         return false;
     if (!node_record_unpack(record->value, &node) || node.region.size > NODE_NAME_LIMIT ||
-        slice_equal(node.role, SLICE("witness"))) /* it serves nobody, so it sees nothing */
+        slice_equal(node.role, SLICE("witness"))) /* a witness serves no traffic */
         return true;
     voters->nodes[voters->count].id = node.id;
     memcpy(voters->nodes[voters->count].region, node.region.data, node.region.size);
@@ -169,7 +169,7 @@ static bool may_vote(const struct voters *voters, uint64_t node, struct slice re
     return false;
 }
 
-/* Everybody whom the act names as a witness of something is one of its region. */
+/* Whether every node that the action names belongs to its region. */
 static bool is_of_region(const struct voters *voters, const struct breaker_act *act,
                          struct slice region)
 {

@@ -1,7 +1,7 @@
-/* The member's loop: a 10 ms timer ticks the replica, the links and the roster;
- * everything else is an event. The store thread rings a bell when jobs are
- * done; dumps are built on libuv's pool. The price of the timer is a hundred
- * wake-ups a second on an idle node, well under a thousandth of a core. */
+/* The member's event loop. A 10 ms timer drives the replica, the links and membership
+ * reconciliation; everything else is event-driven. The store thread wakes the loop when
+ * jobs complete, and dumps are built on libuv's thread pool. The timer costs an idle node
+ * 100 wake-ups a second, well under 0.1 % of a core. */
 #include "raft/member/member_internal.h"
 
 #include "base/log.h"
@@ -16,7 +16,7 @@
 #define STATUS_MAX      (30u << 10)
 #define SMALL_MAP_BYTES (256u << 20)
 
-/* Mail to the member thread; calls come as themselves. */
+/* Commands to the member thread. A struct member_call is posted directly. */
 enum order_type {
     ORDER_STATUS = 100,
     ORDER_NODES,
@@ -113,9 +113,9 @@ static void wake(void *owner)
     wakeup_ring(&member->store_wake);
 }
 
-/* The store thread ends first: after that nobody rings the bell any more. What
- * it still completed is answered; then everything on the loop is closed, and the
- * loop ends by itself once the last link has let go. */
+/* The store thread stops first, so that nothing wakes the loop afterwards. Its completed
+ * jobs are processed, and then all handles are closed. The loop ends once the last link is
+ * released. */
 static void close_all(struct member *member)
 {
     member->is_closing = true;

@@ -1,9 +1,10 @@
-/* The member thread: a replica, its store thread, its peer links, its clock.
+/* The Raft member thread. It owns a replica, the store thread, the peer connections and the
+ * timers.
  *
- * One libuv loop of its own, so heartbeats queue behind nothing: not a disk,
- * not a compile, not an admin listing. Everybody else talks to it by the
- * thread-safe calls below; answers and news come as mail. Each such mail begins
- * with struct member_mail, whose type says what it is. */
+ * It runs its own libuv loop, so heartbeats never wait for the disk, a configuration
+ * compile or an admin request. Other threads use the thread-safe functions below, and
+ * receive results and notifications as mailbox messages. Each such message begins with
+ * struct member_mail, which gives its type. */
 #ifndef GW_RAFT_MEMBER_MEMBER_H
 #define GW_RAFT_MEMBER_MEMBER_H
 
@@ -25,9 +26,9 @@ struct member;
 struct tls_context;
 
 enum member_mail_type {
-    MEMBER_MAIL_CALL,      /* struct member_call, come back */
+    MEMBER_MAIL_CALL,      /* struct member_call, completed */
     MEMBER_MAIL_VIEW,      /* struct member_view: on change and once a second */
-    MEMBER_MAIL_FORWARDED, /* struct member_forwarded: answer it once */
+    MEMBER_MAIL_FORWARDED, /* struct member_forwarded: reply exactly once */
     MEMBER_MAIL_VISIBLE,   /* struct member_visible: more is committed to the env */
     MEMBER_MAIL_RELAY      /* struct member_relay: another gateway's connection */
 };
@@ -37,20 +38,24 @@ struct member_mail {
 };
 
 enum member_call_type {
-    MEMBER_PROPOSE, /* payload: encoded command → result, index, revision, reply = answer's
-                       detail */
+    MEMBER_PROPOSE, /* payload: encoded command → result, index, revision, reply (the
+                       detail) */
     MEMBER_BARRIER, /* → index that a linearizable reader must have visible (leader only) */
     MEMBER_FORWARD,  /* payload to the leader (`to` 0), or to node `to` → reply */
-    MEMBER_TRANSFER, /* leadership to `to`, 0: whoever is best */
+    MEMBER_TRANSFER, /* leadership to `to`; 0: the best voter */
     MEMBER_HALT      /* stop taking part for the life of the process */
 };
 
-/* Results:
- *  PROPOSE  GW_OK or what the command answered (then index, revision, reply are set);
- * GW_NOT_LEADER: surely not done; GW_NO_QUORUM; GW_UNKNOWN_OUTCOME: may still happen.
- *  FORWARD  GW_OK: reply holds the other side's answer; GW_NO_QUORUM: no leader or no way
- * to it for timeout_ms, surely not done; GW_AGAIN: this node leads, do it here;
- * GW_UNKNOWN_OUTCOME: the link broke or time ran out with the request on its way. */
+/* A request to the member thread, and its result.
+ *
+ * MEMBER_PROPOSE: GW_OK or the command's own result (index, revision and reply are then
+ * set); GW_NOT_LEADER: definitely not applied; GW_NO_QUORUM; GW_UNKNOWN_OUTCOME: it may
+ * still be applied.
+ *
+ * MEMBER_FORWARD: GW_OK: `reply` holds the response; GW_NO_QUORUM: no leader was reachable
+ * for timeout_ms, definitely not executed; GW_AGAIN: this node is the leader and must
+ * handle it; GW_UNKNOWN_OUTCOME: the link broke or the timeout expired after the request
+ * was sent. */
 struct member_call {
     struct member_mail head;
     enum member_call_type type;
@@ -81,9 +86,9 @@ struct member_peer {
 struct member_view { /* heap; the receiver frees it */
     struct member_mail head;
     uint64_t at_ms;         /* instant_monotonic_ms */
-    uint64_t life;          /* as the options say */
-    enum result halt_cause; /* GW_OK: it is not; GW_DISK_LOW: for want of room */
-    bool is_removed;        /* the others say that this is no node of theirs any more */
+    uint64_t life;          /* member_options.life */
+    enum result halt_cause; /* GW_OK: not halted; GW_DISK_LOW: out of disk space */
+    bool is_removed;        /* a peer reports that this node was removed from the cluster */
     bool is_clone;          /* the others refuse this process as a clone */
     struct replica_view replica;
     struct replica_counters replica_counters;
@@ -93,11 +98,11 @@ struct member_view { /* heap; the receiver frees it */
 };
 void member_view_free(struct member_view *view);
 
-struct member_forwarded { /* heap; goes back by member_answer, once, always */
+struct member_forwarded { /* heap; always return it with member_answer, exactly once */
     struct member_mail head;
-    uint64_t from; /* node id; 0: a joiner, who has none yet */
+    uint64_t from; /* node id; 0: a joining node */
     uint64_t id;
-    uint64_t life;         /* as the options say: no other member can answer it */
+    uint64_t life;         /* member_options.life; only that member can reply */
     struct buffer payload; /* owned */
 };
 /* Thread-safe. Takes `forwarded`; the reply is copied. */
@@ -120,14 +125,15 @@ struct member_shape {
     struct membership_plan_options membership_plan;
 };
 
-/* A member that a recovery left behind: spoken to now and then, so that both sides say
- * whose epoch is which. */
+/* A member that `cluster recover` excluded. It is contacted periodically, so that both
+ * sides log the epoch mismatch. */
 struct member_former {
     uint64_t id;
     char address[MEMBER_ADDRESS];
 };
 
-/* Is told how long each entry took to apply, on the store's thread. `took` may be NULL. */
+/* Receives the time that each entry took to apply, on the store thread. `took` may be
+ * NULL. */
 struct member_stopwatch {
     void (*took)(void *owner, uint64_t us);
     void *owner;
@@ -137,11 +143,11 @@ struct member_options {
     uint64_t id;
     const char *cluster_id, *name;            /* copied */
     uint64_t epoch;                           /* of `cluster recover` */
-    uint64_t format;                          /* that is stored */
+    uint64_t format;                          /* the stored format */
     const char *lineage;                      /* copied */
     const char *peer_listen, *peer_advertise; /* "127.0.0.1:7000"; copied */
     struct tls_context *server, *client;      /* of the peer port; shared */
-    const char *data_dir; /* where dumps for peers stand while they are sent; copied */
+    const char *data_dir; /* holds dumps for peers while they are sent; copied */
     struct env *env;      /* borrowed; the member opens the store over it */
     const struct member_former *formers; /* copied, MEMBER_PEERS at most */
     size_t former_count;
@@ -151,50 +157,50 @@ struct member_options {
     size_t command_count; /* the FSM's table; ends with number 0 */
     struct member_shape shape;
     bool is_disk_low;
-    uint64_t life;           /* the owner's: views and forwarded requests carry it */
-    struct mailbox *control; /* news, and forwarded requests */
+    uint64_t life; /* the owner's generation; copied into views and forwarded requests */
+    struct mailbox *control; /* receives notifications and forwarded requests */
     struct member_stopwatch applying;
 };
 
-/* Opens the store, loads the replica, binds the peer port: errors name what to do. */
+/* Opens the store, loads the replica and binds the peer port. Errors include a remedy. */
 enum result member_open(const struct member_options *options, struct member **ret_member,
                         struct error *err);
 /* Starts the member's and the store's threads. */
 enum result member_start(struct member *member, struct error *err);
-/* Ends both threads; calls under way come back with GW_CLOSED. Frees. NULL is fine. */
+/* Stops both threads and frees the member. Pending requests complete with GW_CLOSED.
+ * Accepts NULL. */
 void member_close(struct member *member);
 
-/* Thread-safe. Takes the call until it comes back as mail to its mailbox. */
+/* Thread-safe. Takes `call` until it is posted back to its `reply_to` mailbox. */
 void member_post(struct member *member, struct member_call *call);
-/* Thread-safe: what this node's status frames say from now on (copied, ≤ 16 KiB); sent to
- * every peer at once when it changed, and every second. */
+/* Thread-safe. Sets this node's status payload (copied, at most 16 KiB). It is sent to
+ * every peer on change and once a second. */
 void member_status_set(struct member *member, struct slice status);
 
-/* Thread-safe: links that are opened from now on use these (shared); those that stand
- * stay as they are. */
+/* Thread-safe. Sets the TLS contexts (shared) for new links. Open links are unaffected. */
 void member_credentials_set(struct member *member, struct tls_context *server,
                             struct tls_context *client);
-/* Thread-safe: this node is about to end. It hands leadership over, again and again until
- * it leads no more, and stands back in elections. */
+/* Thread-safe. Announces a shutdown: the member keeps transferring leadership until it is
+ * no longer the leader, and delays its own elections. */
 void member_stopping(struct member *member);
-/* Thread-safe: the disk has little room: this node is slow to stand for election, and
- * hands leadership over to `heir`, a voter that has more; 0: there is none. */
+/* Thread-safe. While its disk is low, this node delays its elections and transfers
+ * leadership to `successor`, a voter with more free space (0: there is none). */
 void member_disk_low_set(struct member *member, bool is_low, uint64_t successor);
-/* Thread-safe: this node's state is wrong, or right again. While it is wrong the member
- * votes and keeps the log, and does not lead. */
+/* Thread-safe. Sets whether this node's state has diverged. A quarantined member votes and
+ * replicates the log, but does not lead. */
 void member_quarantine_set(struct member *member, bool is_quarantined);
 /* Thread-safe: store_digest_at. */
 bool member_digest_at(struct member *member, uint64_t index, uint64_t *ret_digest);
-/* Thread-safe: what is broken from now on, instead of what was; copied. */
+/* Thread-safe. Replaces the injected faults; copied. */
 void member_faults_set(struct member *member, const struct fault_orders *orders);
-/* Thread-safe: from now on these times and this shape. */
+/* Thread-safe. Replaces the timeouts and the membership options. */
 void member_shape_set(struct member *member, const struct member_shape *shape);
-/* Thread-safe: the node records and the stored format, as of `visible`; copied. Links are
- * dialled and the roster is kept by them; a peer that is not among them although `visible`
- * has reached its id was removed, and is refused. */
+/* Thread-safe. Sets the node records and the stored format as of index `visible`; copied.
+ * They determine the peers to dial and the membership changes. A peer without a record
+ * whose id is at most `visible` was removed, and is rejected. */
 void member_nodes_set(struct member *member, const struct member_node *nodes, size_t count,
                       uint64_t visible, uint64_t format);
-/* Thread-safe, relaxed: for /livez: instant_monotonic_ms of the loop's last turn. */
+/* Thread-safe (relaxed). The monotonic time of the loop's last iteration, for /livez. */
 uint64_t member_turned_ms(const struct member *member);
 
 #endif

@@ -1,7 +1,8 @@
-/* Dumps for peers that lag too far: made and read on libuv's pool, sent by the replica.
+/* Builds and reads dumps (Raft snapshots) for lagging peers on libuv's thread pool. The
+ * replica sends them.
  *
- * Each stands in an unlinked file of the data directory while it is sent. The price: as
- * much disk as the state takes, for each of the peers that need one at a time. */
+ * Each dump is an unlinked file in the data directory while it is sent. It takes as much
+ * disk space as the state, for each peer that needs one. */
 #include "raft/member/member_internal.h"
 
 #include "base/log.h"

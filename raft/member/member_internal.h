@@ -1,4 +1,4 @@
-/* What the member's own rooms share: the thread's state. Not for others. */
+/* The state of the member thread, private to raft/member. */
 #ifndef GW_RAFT_MEMBER_MEMBER_INTERNAL_H
 #define GW_RAFT_MEMBER_MEMBER_INTERNAL_H
 
@@ -14,7 +14,7 @@ struct member {
     uv_thread_t thread;
     uv_timer_t tick;
     struct wakeup store_wake;
-    uv_check_t turn_end; /* messages of one turn go together */
+    uv_check_t turn_end; /* flushes the messages of one loop iteration together */
     struct loop loop;
     struct mailbox inbox;
     struct mailbox *control; /* borrowed */
@@ -31,7 +31,7 @@ struct member {
     uint64_t round_trip_ms; /* the last that was known; 0: none */
     struct step_down step_down;
     unsigned applied_heartbeat_ms, applied_election_ms,
-        applied_handicap; /* to the replica */
+        applied_handicap; /* last passed to the replica */
     struct member_node nodes[MEMBER_PEERS];
     struct member_former formers[MEMBER_PEERS];
     size_t former_count;
@@ -42,7 +42,7 @@ struct member {
     uint64_t visible_told;
     uint64_t life;
     bool is_disk_low;
-    uint64_t successor;     /* of a low disk; 0: none */
+    uint64_t successor;     /* the transfer target while the disk is low; 0: none */
     char *data_dir;         /* owned */
     struct list_link dumps; /* dump_work */
     uint64_t dumps_refused_logged, dumps_damaged_told, dump_told_ms;
@@ -51,23 +51,22 @@ struct member {
     _Atomic uint64_t turned_ms;
 };
 
-/* member_notify.c: after whatever happened, what others need to know. */
+/* member_notify.c: posts pending notifications. Call it after every event. */
 void member_settle(struct member *member);
 
-/* member_reconcile.c: the leader keeps the shape, everybody the pace. */
+/* member_reconcile.c: the leader reconciles the membership, and every node its timeouts. */
 void member_reconcile_tick(struct member *member, uint64_t now_ms);
 
-/* stale_peers.c: greets those a recovery left behind, every ten seconds. */
+/* stale_peers.c: contacts the nodes that a recovery excluded, every ten seconds. */
 void member_stale_peers_set(struct member *member, const struct member_options *options);
 void member_formers_tick(struct member *member, uint64_t now_ms);
 
 /* member_dump.c: dumps for peers, made and read on libuv's pool. */
 void member_dump_options(struct replica_options *options);
-/* What an operator should know of a dump that comes to this node. */
+/* Logs problems with a dump that this node is receiving. */
 void member_dump_log_problems(struct member *member);
 
-/* member_receive.c: what the replica asks for, and what the links bring. `owner` is the
- * member. */
+/* member_receive.c: callbacks of the replica and the peer links. `owner` is the member. */
 extern const struct peers_events member_peers_events;
 void member_replica_options(struct member *member, struct replica_options *options);
 

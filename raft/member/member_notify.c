@@ -1,7 +1,7 @@
-/* What the member tells control: views of the cluster, and that more is visible.
+/* Notifies the control thread of cluster views and of newly visible entries.
  *
- * A view is a copy, a few kilobytes, made when something changed and once a
- * second; control may keep it as long as it likes. */
+ * A view is a copy of a few kilobytes, made on change and once a second. The control thread
+ * may keep it indefinitely. */
 #include "raft/member/member_internal.h"
 
 #include "base/log.h"

@@ -1,5 +1,5 @@
-/* What comes to the member: the replica's wishes (send this, answer that) and the
- * links' frames (messages, forwarded requests, joiners, status). */
+/* The member's callbacks: from the replica (send a message, complete a request) and from
+ * the links (Raft messages, forwarded requests, join requests, status). */
 #include "raft/member/member_internal.h"
 
 #include <stdlib.h>
@@ -69,7 +69,7 @@ static void link_join(void *owner, uint64_t id, struct slice request)
     struct member *member = owner;
     struct buffer payload;
 
-    /* The first byte says what a forwarded request is: 'J' for a joiner's. */
+    /* The first byte gives the type of a forwarded request: 'J' for a join request. */
     buffer_init(&payload, MEMBER_PAYLOAD);
     buffer_append_byte(&payload, 'J');
     buffer_append_slice(&payload, request);

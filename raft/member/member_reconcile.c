@@ -1,9 +1,8 @@
-/* The doing of what the pure rooms decide: the roster's changes, the pace, and whether
- * this node should lead.
+/* Carries out the decisions of raft/rules: membership changes, timeouts and stepping down.
  *
- * The roster is asked ten times a second while this node leads; a change that
- * cannot be made now is simply decided again. The pace is looked at once a second:
- * by the longest round trip to a voter, as the kernel knows it of our links. */
+ * The leader evaluates the membership plan ten times a second, so a change that fails is
+ * simply planned again. The timeouts are recomputed once a second from the longest round
+ * trip to a voter, as the kernel measures it on the links. */
 #include "raft/member/member_internal.h"
 
 #include "base/log.h"
@@ -80,7 +79,7 @@ static void reconcile_membership(struct member *member, const struct replica_vie
                   LOG_MESSAGE("could not start a Raft membership change"));
 }
 
-/* To the voters, or while this node knows none, to nobody. */
+/* The longest round trip to a voter; none while this node knows no voters. */
 static uint64_t longest_round_trip_ms(struct member *member,
                                       const struct replica_view *view)
 {
@@ -124,7 +123,7 @@ static void update_timeouts(struct member *member, const struct replica_view *vi
     member->raft_timeouts = wanted;
 }
 
-/* Who is not fit waits longer before it calls an election, and does not lead for long. */
+/* An unfit node delays its elections and gives up leadership. */
 static void step_down_if_unfit(struct member *member, const struct replica_view *view,
                                uint64_t now_ms)
 {
@@ -155,7 +154,7 @@ static void step_down_if_unfit(struct member *member, const struct replica_view 
         return;
     enum result result =
         replica_transfer(member->replica, member->is_disk_low ? member->successor : 0);
-    /* Where nobody else votes there is nothing to warn of. */
+    /* Having no other voter is not worth a warning. */
     log_event(
         result == GW_OK          ? LOG_INFO
         : result == GW_NOT_FOUND ? LOG_DEBUG

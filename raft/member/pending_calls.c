@@ -1,5 +1,5 @@
-/* A proposal cannot be called back: when its time runs out the asker is told
- * "unknown", and the small struct here stays until the replica answers. */
+/* A proposal cannot be cancelled. When it times out, the sender gets GW_UNKNOWN_OUTCOME,
+ * and the tracking struct stays until the replica replies. */
 #include "raft/member/pending_calls.h"
 
 #include "base/time.h"
@@ -11,7 +11,7 @@ struct pending {
     struct list_link link;
     struct wheel_timer timer;
     struct pending_calls *calls;
-    struct member_call *call; /* NULL: answered, the replica still holds us */
+    struct member_call *call; /* NULL: completed, but the replica has not replied yet */
     uint64_t forward_id;
     uint64_t sent_to; /* FORWARD: 0: waits for a leader */
 };
@@ -53,7 +53,7 @@ static void answer(struct pending *pending, enum result result)
     loop_stop_timer(pending->calls->loop, &pending->timer);
     pending->call = NULL;
     call->result = result;
-    /* A closed mailbox has nobody left to own the call. */
+    /* A closed mailbox has no receiver to take ownership. */
     if (!mailbox_post(call->reply_to, &call->head.mail)) {
         member_call_deinit(call);
         free(call);
@@ -213,8 +213,8 @@ void pending_calls_retry(struct pending_calls *calls)
     }
 }
 
-/* What was proposed, or went to the leader, may be done though nobody here hears of it any
- * more: a member that halts comes back while its clients still wait. */
+/* A request that was proposed or forwarded may still be executed without this node learning
+ * of it. A halted member can resume while its clients still wait. */
 static enum result end_of(const struct pending *pending)
 {
     bool may_be_done = pending->call->type == MEMBER_PROPOSE || pending->sent_to != 0;
@@ -229,7 +229,7 @@ void pending_calls_close(struct pending_calls *calls)
         if (pending->call == NULL || is_held_by_replica(pending)) {
             if (pending->call != NULL)
                 answer(pending, end_of(pending));
-            continue; /* freed by the replica's last answer, as it closes */
+            continue; /* freed by the replica's final reply when it closes */
         }
         finish(pending, end_of(pending));
     }

@@ -1,7 +1,7 @@
-/* Who was left behind by `cluster recover` does not know it. He is greeted on his old
- * address: the hellos do not fit, each side refuses the other and logs the sentence
- * that says what to do. Without this two recoveries of one epoch would never meet,
- * since neither has the other among its nodes. */
+/* Nodes excluded by `cluster recover` are not notified, so this node contacts their old
+ * addresses. The hellos mismatch, and each side rejects the other and logs what to do.
+ * Otherwise two recoveries with the same epoch would never meet, because neither has the
+ * other among its nodes. */
 #include "raft/member/member_internal.h"
 
 #define GREET_MS 10000

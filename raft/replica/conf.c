@@ -1,5 +1,5 @@
-/* libraft's configurationDecode reads counts and ids without looking where the
- * bytes end; so all that it assumes is checked here first. */
+/* libraft's configurationDecode reads counts and ids without bounds checks, so all its
+ * assumptions are checked here first. */
 #include "raft/replica/conf.h"
 
 #include <stdio.h>

@@ -11,8 +11,8 @@
 
 #define CONF_SERVERS_LIMIT 32
 
-/* Whether libraft may decode it: exactly a configuration of 1 to
- * CONF_SERVERS_LIMIT servers, at least one of them a voter, none twice. */
+/* Whether libraft can safely decode the bytes: exactly one configuration of 1 to
+ * CONF_SERVERS_LIMIT distinct servers, with at least one voter. */
 bool conf_is_sound(struct slice bytes);
 /* Checks and decodes; `conf` must not be open. */
 bool conf_decode(struct slice bytes, struct raft_configuration *conf);

@@ -1,11 +1,11 @@
-/* The public face: opening, time, completions, leadership, views.
+/* The replica's public interface: opening, time, completions, leadership and views.
  *
- * Every call does its part, then replica_after: completed requests are fired,
- * a new leader gets ready, readers get on, followers hear of a commit, replies
- * go out. Replies are sent from there only, never from inside libraft.
+ * Every entry point ends with replica_after, which fires completed requests, makes a new
+ * leader ready, advances reads, sends the commit index to followers and delivers replies.
+ * Replies are delivered only from there, never from inside libraft.
  *
- * A new leader is *ready* once everything logged before it led is applied here;
- * only then does it know log time and give stamps (VERDICTS: log time). */
+ * A new leader is "ready" once all entries from before its term are applied here. Only then
+ * does it know the log time and stamp entries. */
 #include "raft/replica/replica_internal.h"
 
 #include <stdio.h>
@@ -94,7 +94,7 @@ struct peer *peer_of(struct replica *replica, uint64_t id)
     if (peer == NULL)
         return NULL;
     peer->id = id;
-    peer->is_up = true; /* until a link says otherwise */
+    peer->is_up = true; /* until a link reports otherwise */
     snprintf(peer->address, sizeof peer->address, "%llu", (unsigned long long)id);
     replica->peers[replica->peer_count++] = peer;
     return peer;
@@ -250,10 +250,9 @@ void replica_after(struct replica *replica)
 
 /* --- time and the store --- */
 
-/* A turn that comes late says nothing about the leader: what it sent meanwhile waits
- * unread behind this turn. So the stall does not count as its silence, once; silent
- * after that, it is gone. Without this a node that was stopped, or starved by a busy
- * machine, forgets its leader at every stall. */
+/* A late loop iteration is no evidence that the leader is silent, because its messages are
+ * waiting unread. So a local stall is discounted, once. Otherwise a paused or starved node
+ * would forget its leader after every stall. */
 static void discount_stall(struct replica *replica)
 {
     struct raft *raft = &replica->raft;
@@ -278,8 +277,8 @@ void replica_tick(struct replica *replica, uint64_t now_ms)
     replica_set_now(replica, now_ms);
     discount_stall(replica);
     dump_tick(replica);
-    /* A leader sends with it; who follows only looks at its timer, and the finer the
-     * sooner a dead leader is noticed. */
+    /* A leader sends heartbeats on this tick. A follower only checks its timer, and a finer
+     * tick detects a dead leader sooner. */
     unsigned every = is_leading(replica) ? replica->options.heartbeat_ms : 0;
     if (replica->now_ms - replica->last_tick_ms >= every) {
         replica->last_tick_ms = replica->now_ms;

@@ -1,12 +1,15 @@
-/* A Raft member without threads, sockets or clocks: libraft behind a small
- * interface {propose, message in, tick, completed, outbox}.
+/* A Raft server without threads, sockets or clocks: libraft behind a small interface
+ * (propose, receive, tick, store completion, send).
  *
- * All use of libraft stays in this folder. The replica implements struct
- * raft_io over the store's queue, keeps the outbox gate (nothing is sent before
- * what it promises is durable), sends its own heartbeats, labels snapshots, and
- * passes every message through the filter that masks libraft 0.22.1's known
- * bugs (raft/replica/workarounds.h). One thread (the member's) or the simulator calls it;
- * callbacks run inside those calls. */
+ * A "dump" in this code is the Raft paper's snapshot: the full state, sent to a follower
+ * that is too far behind. What libraft holds as its snapshot is only a "label", a log
+ * position without data, because the state is already in the store.
+ *
+ * All use of libraft stays in this folder. The replica implements struct raft_io over the
+ * store's queue, holds outgoing messages until the state they depend on is durable (the
+ * outbox gate), sends its own heartbeats, and applies the workarounds for libraft 0.22.1's
+ * known bugs (raft/replica/workarounds.h). It is called from one thread, the member's or
+ * the simulator's, and callbacks run inside those calls. */
 #ifndef GW_RAFT_REPLICA_REPLICA_H
 #define GW_RAFT_REPLICA_REPLICA_H
 
@@ -33,27 +36,26 @@ enum replica_workaround {
     WORKAROUND_LABEL = 1 << 9,         /* snapshot labels */
     WORKAROUND_OUTBOX = 1 << 10,       /* the outbox gate */
     WORKAROUND_CHANGE_FIRST = 1 << 11, /* J: a change comes first in its message */
-    WORKAROUND_RESULT = 1 << 12,       /* K: a result says what our log holds */
-    WORKAROUND_STALE = 1 << 13,        /* L: an older term is answered without libraft */
+    WORKAROUND_RESULT = 1 << 12,       /* K: a result reports no more than our log holds */
+    WORKAROUND_STALE = 1 << 13,        /* L: reply to an older term without libraft */
     WORKAROUND_ALONE = 1 << 14,        /* M: the only voter leads in a term of its own */
-    WORKAROUND_COVERED = 1 << 15,      /* N: entries that were trimmed are passed over */
-    WORKAROUND_ANY_ROLE = 1 << 16, /* O: who is asked for a vote gives it, voter or not */
-    WORKAROUND_DEMOTION = 1 << 17, /* P: who loses its vote hears so once it is committed */
+    WORKAROUND_COVERED = 1 << 15,      /* N: skip entries that were compacted */
+    WORKAROUND_ANY_ROLE = 1 << 16,     /* O: a standby also grants votes */
+    WORKAROUND_DEMOTION = 1 << 17, /* P: a demoted voter gets the change after its commit */
 };
 #define WORKAROUND_COUNT 18
 
-/* When a proposal that was carried out is answered. One that was refused is answered once
- * what it was refused by is visible. */
+/* When a successful proposal completes. A rejected one completes once the state that caused
+ * the rejection is visible. */
 enum replica_when {
-    REPLICA_WHEN_VISIBLE, /* whoever reads the store next sees it */
-    REPLICA_WHEN_APPLIED  /* as soon as the answer is known: a barrier comes before reading
-                           */
+    REPLICA_WHEN_VISIBLE, /* the next read of the store sees it */
+    REPLICA_WHEN_APPLIED  /* once the result is known; use a barrier before reading */
 };
 
-/* A proposal's end, or a read barrier's. */
+/* The outcome of a proposal or a read barrier. */
 struct replica_reply {
-    enum result result; /* GW_OK; the command's own refusal; GW_NOT_LEADER: surely not done;
-                           GW_UNKNOWN_OUTCOME: may still happen */
+    enum result result; /* GW_OK; the command's own error; GW_NOT_LEADER: definitely not
+                           applied; GW_UNKNOWN_OUTCOME: may still be applied */
     uint64_t index;
     struct store_answer answer; /* borrowed during the call */
 };
@@ -68,12 +70,12 @@ struct replica_options {
     unsigned snapshot_trailing;  /* entries kept behind one; 1,024 */
     uint64_t snapshot_bytes;     /* of log between snapshots; 16 MiB */
     uint64_t trailing_bytes;     /* of log kept behind one, one entry at least; 8 MiB */
-    unsigned
-        transfer_ms; /* a dump that does not get on so long is given up; 0: 30 elections */
+    unsigned transfer_ms; /* a dump without progress is aborted after this; 0: 30 election
+                             timeouts */
     struct rng rng;
     unsigned workarounds_off;
-    /* The owner calls replica_flush after whatever it does, before it waits: so what is
-     * said to a peer meanwhile goes together. Else everything goes at once. */
+    /* If true, messages to a peer are batched, and the owner must call replica_flush before
+     * it waits. Otherwise each message is sent at once. */
     bool gathers;
     void *owner;
     /* Hands a message to the link; `message` is borrowed. `bulk`: not on the consensus
@@ -88,7 +90,7 @@ struct replica_options {
     void (*dump_wanted)(void *owner, uint64_t to);
     /* A piece of it: read it off-thread, then call replica_dump_piece. One at a time. */
     void (*dump_read)(void *owner, uint64_t to, uint64_t number);
-    /* It is not needed any more; nothing shall come of what is under way for it. */
+    /* The dump is no longer needed. Work in progress for it must not report back. */
     void (*dump_over)(void *owner, uint64_t to);
 };
 
@@ -98,8 +100,8 @@ struct replica_options {
  * `reply` and `changed` may call anything but replica_close. */
 enum result replica_open(const struct replica_options *options,
                          struct replica **ret_replica, struct error *err);
-/* Ends what is pending: GW_UNKNOWN_OUTCOME or GW_CLOSED. The store's thread must
- * have been stopped: jobs it holds are taken back. */
+/* Completes pending requests with GW_UNKNOWN_OUTCOME or GW_CLOSED. The store thread must be
+ * stopped first, because its jobs are reclaimed. */
 void replica_close(struct replica *replica);
 
 /* Every heartbeat interval or more often. */
@@ -108,46 +110,50 @@ void replica_tick(struct replica *replica, uint64_t now_ms);
  * before it starts an election, but votes for others after `election_ms`. */
 void replica_times(struct replica *replica, unsigned heartbeat_ms, unsigned election_ms,
                    unsigned handicap);
-/* From a peer whose identity the link has proved. GW_MALFORMED: close the link, count it.
- */
+/* Handles a message from an authenticated peer. On GW_MALFORMED the caller closes the link
+ * and counts the error. */
 enum result replica_receive(struct replica *replica, uint64_t from, struct slice message,
                             uint64_t now_ms);
-/* The store finished jobs (its wake): takes them, answers, opens the gate. */
+/* Call when the store signals completed jobs. Collects them, completes proposals and
+ * releases the messages that waited for them. */
 void replica_completed(struct replica *replica, uint64_t now_ms);
-/* What was gathered goes, to the peers and then to our disk: at the end of each turn of the
- * owner's loop. */
+/* Sends the batched messages to the peers, and then the writes to the local disk. Call it
+ * at the end of each loop iteration. */
 void replica_flush(struct replica *replica);
 /* The link to a peer went down or came up. */
 void replica_link(struct replica *replica, uint64_t peer, bool up);
-/* NULL: there will be none. */
+/* Reports that the dump for a peer is ready; NULL if it could not be made. */
 void replica_dump_ready(struct replica *replica, uint64_t to,
                         const struct dump_about *about);
 void replica_dump_piece(struct replica *replica, uint64_t to,
                         const struct dump_piece *piece);
 
-/* Leader only, else GW_NOT_LEADER at once and no reply; GW_NO_QUORUM when nobody answered
- * for two election timeouts. `command` is an encoded command, envelope and body
- * (raft/fsm/command.h), copied; the replica stamps log time. Whenever the reply comes, a
- * majority has the entry on its disks. */
+/* Proposes an encoded command (envelope and body, raft/fsm/command.h). It is copied, and
+ * the replica stamps the log time. Returns GW_NOT_LEADER without a reply on any other node
+ * than the leader, and GW_NO_QUORUM if no quorum has responded for two election timeouts.
+ * The command's result is reported only once the entry is durable on a majority. */
 enum result replica_propose(struct replica *replica, struct slice command,
                             enum replica_when when, uint64_t now_ms, uint64_t wall_ms,
                             void *tag);
-/* Linearizable read: the reply's index is what a reader must have visible; comes after a
- * quorum confirmed leadership and that index is visible here. Writes nothing: heartbeats
- * carry a round number that answers echo (Raft thesis §6.4). */
+/* Linearizable read barrier. The reply carries the index that a reader must see, and comes
+ * once a quorum has confirmed the leadership and that index is visible here. It writes
+ * nothing: heartbeats carry a round number that responses echo (Raft thesis §6.4). */
 enum result replica_barrier(struct replica *replica, uint64_t now_ms, void *tag);
 
-/* Membership, leader only, one at a time: GW_AGAIN while a change is under way, a voter
- * that was heard lately lacks the last one (guard G), or nothing of this term is committed
- * yet (then a barrier is written, so that trying again soon works). GW_OK: begun; `changed`
- * tells the end. GW_NOT_FOUND, GW_CONFLICT (it is so already), GW_LIMIT
- * (CONF_SERVERS_LIMIT), GW_INVALID (the last voter). A proposal that removes a node record
- * cancels a promotion that is still catching up; until that removal is visible, a promotion
- * gets GW_AGAIN. */
+/* Membership changes: leader only, one at a time. GW_OK means that the change has begun;
+ * `changed` reports its end.
+ *
+ * Returns GW_AGAIN while another change is in progress, while a recently heard voter lacks
+ * the last change (workaround G), or until an entry of this term is committed (a barrier is
+ * then written, so that a retry soon succeeds). Other errors are GW_NOT_FOUND, GW_CONFLICT
+ * (already in that state), GW_LIMIT (CONF_SERVERS_LIMIT) and GW_INVALID (the last voter).
+ *
+ * A proposal that removes a node record cancels a promotion that is still catching up.
+ * Until that removal is visible, a promotion gets GW_AGAIN. */
 enum result replica_add(struct replica *replica, uint64_t id);
 enum result replica_assign(struct replica *replica, uint64_t id, enum replica_role role);
 enum result replica_remove(struct replica *replica, uint64_t id);
-enum result replica_transfer(struct replica *replica, uint64_t id); /* 0: whoever is best */
+enum result replica_transfer(struct replica *replica, uint64_t id); /* 0: the best voter */
 /* Stops taking part for the life of the process (an I/O error, or asked). */
 void replica_halt(struct replica *replica);
 
@@ -166,12 +172,12 @@ struct replica_view {
     uint64_t
         lost_index; /* not 0: a restored copy, which abstains until it has this entry */
     uint64_t log_entries, log_bytes; /* in memory, and on the disk */
-    bool
-        is_ready; /* leader: knows all its predecessors committed; writes and reads go on */
+    bool is_ready; /* leader: all earlier terms are applied; it serves writes and reads */
     uint64_t leader_heard_ms; /* when this node last heard the leader (its own clock) */
-    uint64_t quorum_heard_ms; /* leader: when a quorum last answered */
+    uint64_t quorum_heard_ms; /* leader: when a quorum last responded */
     uint64_t disk_wait_ms;    /* how long the oldest write to the disk has waited */
-    /* Log time now: a ready leader's is what it stamps; others guess, and never ahead. */
+    /* The current log time. A ready leader stamps this value; other nodes estimate it and
+     * are never ahead. */
     uint64_t log_ms;
     unsigned server_count;
     struct replica_server servers[32];
@@ -179,11 +185,11 @@ struct replica_view {
 };
 void replica_view(const struct replica *replica, struct replica_view *ret_view);
 
-struct replica_counters { /* all only ever rise */
-    uint64_t gathered;    /* messages that went with another */
-    uint64_t dropped;     /* messages beyond what may wait for a peer or the disk */
+struct replica_counters { /* all monotonic */
+    uint64_t gathered;    /* messages merged into another */
+    uint64_t dropped;     /* messages over the queue limit for a peer or the disk */
     uint64_t restores;    /* times that this node found acknowledged entries missing */
-    uint64_t compacted_by_bytes; /* snapshots that the log's bytes asked for */
+    uint64_t compacted_by_bytes; /* snapshots triggered by the log's size in bytes */
     uint64_t messages_in, messages_out, malformed, gated, transfers, dumps_sent,
         dumps_installed, dump_pieces_sent, dump_pieces_received, dump_bytes_sent,
         dump_bytes_received, dump_resumes, dump_aborts, dumps_damaged, dumps_refused,

@@ -1,12 +1,10 @@
-/* Small messages that go together.
+/* Batching of small Raft messages.
  *
- * libraft sends an AppendEntries per follower for every proposal, and a follower a
- * result for every one of them. Where the owner says when (replica_flush, once a turn
- * of its loop), what follows on each other becomes one message: entries that
- * continue those gathered, and of results, which say how far the log reaches, the
- * last. To the other side it looks as if all proposals had come at once, or as if
- * earlier results had been lost. The commit index and the round of reads are those
- * of the moment it goes. */
+ * libraft sends one AppendEntries per follower and proposal, and a follower sends a result
+ * for each. If the owner calls replica_flush once per loop iteration, consecutive entries
+ * are merged into one message, and only the last of several results is sent. To the peer it
+ * looks as if the proposals had arrived together or earlier results had been lost. The
+ * commit index and the read round are those at the time of sending. */
 #include "raft/replica/replica_internal.h"
 
 /* All of it stays on the consensus link. */

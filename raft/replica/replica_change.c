@@ -1,12 +1,11 @@
-/* Membership and the transfer of leadership: one change at a time, and only when
- * that is safe.
+/* Membership changes and leadership transfer, one at a time.
  *
- * Three rules beyond libraft's own: every voter holds the last change (guard G:
- * a voter that lacks it may refuse a vote it should give), but for those that have
- * said nothing for ABSENT_ELECTIONS, or a dead one could never be replaced; something of
- * this term is committed (else two leaders can each commit a change the other does not know
- * [Ongaro, "bug in single-server membership changes", 2015]); and libraft's raft_add and
- * raft_remove assert what they should check, so it is checked here. */
+ * Three rules are added to libraft's. First, every voter must hold the previous change, or
+ * it may refuse a vote that it should grant (workaround G). Voters silent for
+ * ABSENT_ELECTIONS are exempt, so that a dead one can be replaced. Second, an entry of this
+ * term must be committed, or two leaders can each commit a change that the other does not
+ * know (Ongaro, "bug in single-server membership changes", 2015). Third, the preconditions
+ * that raft_add and raft_remove only assert are checked here. */
 #include "raft/replica/replica_internal.h"
 
 #include <stdio.h>
@@ -17,7 +16,7 @@ static void change_done(struct raft_change *request, int status)
 {
     struct replica *replica = request->data;
 
-    (void)status; /* who asked looks at the configuration */
+    (void)status; /* the requester checks the configuration */
     replica->is_changing = false;
 }
 
@@ -203,7 +202,7 @@ enum result replica_remove(struct replica *replica, uint64_t id)
     return begun(replica, raft_remove(&replica->raft, &replica->change, id, change_done));
 }
 
-/* The voter that has most of the log and answered last. */
+/* The voter with the longest log and the most recent response. */
 static uint64_t best_successor(struct replica *replica)
 {
     const struct raft *raft = &replica->raft;

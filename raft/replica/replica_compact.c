@@ -1,13 +1,13 @@
-/* The log and what is in flight, bounded by bytes.
+/* Byte limits on the log and on entries in flight.
  *
- * libraft knows thresholds in entries: a snapshot every 8,192, 1,024 kept behind it,
- * 4,096 on their way to a follower. At 8 MiB an entry that is no bound at all. So the
- * thresholds it looks at move with the bytes: one entry when the log has grown by
- * `snapshot_bytes` since the last snapshot, as many kept as fit `trailing_bytes`, a window
- * of as many as fit INFLIGHT_BYTES.
+ * libraft's thresholds count entries: a snapshot every 8,192, with 1,024 trailing and 4,096
+ * in flight to a follower. With entries of up to 8 MiB these bound nothing, so they are
+ * adjusted by size. The snapshot threshold drops to one entry once the log has grown by
+ * `snapshot_bytes`, the trailing entries must fit `trailing_bytes`, and the window must fit
+ * INFLIGHT_BYTES.
  *
- * The price: a follower that falls behind by more bytes than are kept gets a dump where
- * it might have got entries. */
+ * As a result, a follower that lags by more bytes than are kept gets a dump instead of
+ * entries. */
 #include "raft/replica/replica_internal.h"
 
 #define TRAILING_STRETCH 3

@@ -1,17 +1,14 @@
-/* Dumps out: piece by piece, no more on the way than a window, from where the other side
- * is.
+/* Sends a dump (Raft snapshot) in pieces, with a sliding window and resumption.
  *
- * libraft asks for an InstallSnapshot; what goes out at first is the dump, by messages of
- * our own on the bulk link (raft/replica/wire_dump.h). The owner makes it and reads it off
- * this thread, one piece at a time. The receiver says how far it is; what it did not get,
- * after a while or when it says so, is sent again from there, whether a message or a link
- * was lost or the receiver restarted. Once it has all, libraft's message follows with the
- * dump's name, on the consensus link, and libraft takes over.
+ * When libraft wants to send InstallSnapshot, the dump goes first, in our own messages on
+ * the bulk link (raft/replica/wire_dump.h). The owner builds it and reads one piece at a
+ * time off this thread. The receiver acknowledges its position. After a timeout or a
+ * reported loss, sending resumes from there, which covers lost messages, lost links and
+ * restarts of the receiver; up to one window is sent twice. Once the receiver has all
+ * pieces, libraft's message follows on the consensus link with the dump's id.
  *
- * Meanwhile libraft's impatience is kept from both (guard F). A transfer that does not get
- * on for `transfer_ms` is given up; libraft asks anew when it hears of the peer.
- *
- * The price of going back to the first loss: up to a window is sent twice. */
+ * Workaround F suppresses libraft's retries meanwhile. A transfer without progress for
+ * `transfer_ms` is aborted, and libraft starts another when it hears from the peer. */
 #include "raft/replica/replica_internal.h"
 
 #include "raft/replica/wire_dump.h"
@@ -207,14 +204,14 @@ void dump_acked(struct replica *replica, struct peer *peer, const struct wire_du
         dump->progress_ms = replica->now_ms;
     }
     if (ack->is_full) {
-        /* It says so itself; until there is room, it is asked now and then. */
+        /* The receiver is out of space, and is polled until it has some. */
         dump->progress_ms = replica->now_ms;
         dump->wait_ms = replica->now_ms + retry_ms(replica);
         dump->acked = dump->next = ack->number;
         return;
     }
-    /* Each piece behind a loss tells of it: once is enough. Less than it had is what a
-     * receiver says that lost power. */
+    /* Every piece after a lost one reports the loss, so react only once. A position below
+     * the acknowledged one means that the receiver lost power. */
     bool is_lost = ack->number < dump->acked ||
                    (ack->is_lost && (ack->number < dump->next || dump->is_installing));
     if (is_lost && (dump->back_ms == 0 || ack->number != dump->acked ||

@@ -1,18 +1,18 @@
-/* What the rooms of the replica share. Private to raft/replica*.c.
+/* The replica's state and internal functions, private to raft/replica.
  *
- *   replica.c        the public face: time, completions, leadership, views
- *   replica_propose.c proposals and their answers
- *   replica_receive.c messages in
- *   replica_io.c     struct raft_io and raft_fsm over the store's queue
- *   replica_compact.c the log and what is in flight, bounded by bytes
- *   replica_send.c   messages out: outbox, heartbeats
- *   replica_dump.c   dumps out, piece by piece
- *   replica_stage.c  dumps in, piece by piece
- *   replica_batch.c small messages that go together
- *   replica_read.c   linearizable reads by rounds of heartbeats
- *   replica_change.c membership and leadership transfer
- *   replica_restored.c followers that lost acknowledged entries
- *   replica_single.c  the only voter's terms */
+ *   replica.c           public interface: time, completions, leadership, views
+ *   replica_propose.c   proposals and their results
+ *   replica_receive.c   incoming messages
+ *   replica_io.c        struct raft_io and raft_fsm over the store's queue
+ *   replica_compact.c   byte limits on the log and on entries in flight
+ *   replica_send.c      outgoing messages: outbox, heartbeats
+ *   replica_dump.c      sending dumps (Raft snapshots) in pieces
+ *   replica_stage.c     receiving dumps in pieces
+ *   replica_batch.c     batching of small messages
+ *   replica_read.c      linearizable reads by heartbeat rounds
+ *   replica_change.c    membership changes and leadership transfer
+ *   replica_restored.c  followers that lost acknowledged entries
+ *   replica_single.c    terms of a sole voter */
 #ifndef GW_RAFT_REPLICA_REPLICA_INTERNAL_H
 #define GW_RAFT_REPLICA_REPLICA_INTERNAL_H
 
@@ -29,7 +29,7 @@
 #define BULK_BYTES      (64u << 10)
 #define COMMAND_BYTES   (8u << 20)
 #define PROPOSALS_LIMIT 8192
-#define PROPOSALS_BYTES (64u << 20) /* of those that were not answered yet */
+#define PROPOSALS_BYTES (64u << 20) /* total of pending proposals */
 #define OUTBOX_BYTES    (8u << 20)  /* behind the gate; more is dropped */
 #define INFLIGHT_BYTES  (4u << 20)  /* of entries, to one peer */
 #define INFLIGHT_LIMIT  4096        /* entries */
@@ -57,7 +57,7 @@ struct io_job {
     struct raft_configuration conf; /* snapshot's */
     bool is_take;
     uint64_t asked_ms;
-    uint64_t from; /* STAGE: who sent it */
+    uint64_t from; /* STAGE: the sender */
 };
 
 struct outgoing {
@@ -68,7 +68,8 @@ struct outgoing {
     struct buffer bytes;
 };
 
-/* What goes to a peer with the next replica_flush. Never both. */
+/* Messages batched for a peer until the next replica_flush: an AppendEntries or a result,
+ * never both. */
 struct gathered {
     bool has_append, has_result;
     struct raft_append_entries append; /* `entries` is NULL: they are encoded */
@@ -82,18 +83,18 @@ struct gathered {
 
 /* A dump on its way to a peer. */
 struct dump_out {
-    bool is_asked, is_ready; /* the owner shall make it, has made it */
+    bool is_asked, is_ready; /* requested from the owner; made by it */
     bool is_reading;         /* the owner reads piece `next` */
     bool is_pushing;         /* in push_on */
-    bool is_installing;      /* all is there, and libraft's message went out */
+    bool is_installing;      /* all pieces arrived; InstallSnapshot was sent */
     bool was_installed;      /* … once at least */
     struct dump_about about;
     uint64_t acked, next;      /* pieces [acked, next) are on their way */
     size_t sizes[DUMP_WINDOW]; /* of those, by number */
-    uint64_t progress_ms;      /* the receiver got further */
-    uint64_t said_ms;          /* either side said something */
-    uint64_t back_ms;          /* last gone back */
-    uint64_t wait_ms;          /* the receiver has no room: not before then */
+    uint64_t progress_ms;      /* when the receiver last advanced */
+    uint64_t said_ms;          /* the last message in either direction */
+    uint64_t back_ms;          /* the last retransmission */
+    uint64_t wait_ms;          /* the receiver is out of space: pause until then */
 };
 
 struct peer {
@@ -102,8 +103,7 @@ struct peer {
     bool is_up;
     uint64_t transfer; /* label index of the dump under way, or 0 */
     struct dump_out dump;
-    uint64_t
-        caught_up; /* after a dump: once it has this index it is one like others; or 0 */
+    uint64_t caught_up; /* after a dump: the index at which it has caught up; or 0 */
     uint64_t install_term, install_last_term, install_conf_index;
     struct slice install_conf; /* owned */
     uint64_t acked_round, heard_ms;
@@ -124,9 +124,9 @@ struct proposal {
     size_t size;
     uint64_t wall_ms;
     uint64_t index;
-    bool is_committed; /* libraft says so; only then does an APPLY of index answer it */
+    bool is_committed; /* per libraft; only then does an APPLY of `index` complete it */
     bool is_held;      /* libraft has `request` and will call back, or be closed, first */
-    bool is_replied;   /* only waits for libraft to let go */
+    bool is_replied;   /* only waits for libraft to release it */
     struct replica_reply reply;
     bool is_removal; /* of a node record */
 };
@@ -139,7 +139,7 @@ struct barrier {
     enum result result;
 };
 
-struct label { /* the core's own snapshot */
+struct label { /* libraft's snapshot: a log position without data */
     uint64_t index, term, conf_index;
     struct raft_configuration conf;
 };
@@ -156,7 +156,7 @@ struct replica {
     bool is_open, is_closing, is_halted;
 
     uint64_t now_ms, last_tick_ms, last_heartbeat_ms;
-    uint64_t last_turn_ms; /* when the owner last turned */
+    uint64_t last_turn_ms; /* the owner's last loop iteration */
     bool is_stall_forgiven;
     uint64_t term, vote;        /* as last asked of the store */
     struct store_position lost; /* likewise; see store_boot */
@@ -172,9 +172,10 @@ struct replica {
     struct staging staged;             /* the dump being received, as committed … */
     uint64_t staging_id, staging_next; /* … and as asked of the store */
     unsigned staging_pending;
-    struct wire_dump ahead[DUMP_WINDOW]; /* came before its turn, by number; owns bytes */
-    struct list_link jobs;               /* io_job.outstanding */
-    struct list_link outbox;             /* outgoing */
+    struct wire_dump
+        ahead[DUMP_WINDOW];  /* out-of-order pieces, by number; owns the bytes */
+    struct list_link jobs;   /* io_job.outstanding */
+    struct list_link outbox; /* outgoing */
     size_t outbox_bytes;
     struct peer *peers[PEERS_LIMIT];
     unsigned peer_count;
@@ -209,7 +210,7 @@ struct replica {
     bool is_barrier_pending;
     bool has_handicap; /* libraft's election timeout is a multiple of the option */
 
-    /* What `changed` was last told. */
+    /* The state last reported through `changed`. */
     int reported_state;
     uint64_t told_term, told_leader, told_conf;
     uint64_t leader_heard_ms;
@@ -220,26 +221,26 @@ bool workaround_is_on(const struct replica *replica, enum replica_workaround gua
 void workaround_hit(struct replica *replica, enum replica_workaround guard);
 struct peer *peer_of(struct replica *replica, uint64_t id);
 bool is_leading(const struct replica *replica);
-/* After anything that may have moved the core. */
+/* Call after anything that may have changed libraft's state. */
 void replica_after(struct replica *replica);
 
 void replica_set_now(struct replica *replica, uint64_t now_ms);
 
-/* replica_receive.c: what was held back may come in. */
+/* replica_receive.c: delivers the message that was held back. */
 void receive_release_held(struct replica *replica);
 
 /* replica_propose.c */
-/* Hands one that waited to libraft. */
+/* Submits a waiting proposal to libraft. */
 void proposals_submit(struct replica *replica, struct proposal *proposal);
-/* Those that wait end so. */
+/* Fails the waiting proposals with this result. */
 void proposals_fail(struct replica *replica, enum result result);
-/* Those that the core has: they may yet come true. */
+/* Abandons the proposals that libraft holds. They may still be committed. */
 void proposals_leave(struct replica *replica);
 void proposals_answer(struct replica *replica);
 void proposals_reply(struct replica *replica);
 
-/* replica_compact.c: before libraft looks whether to take a snapshot, and before it takes
- * one. */
+/* replica_compact.c: call before libraft checks whether to take a snapshot, and before it
+ * takes one. */
 void compact_update_thresholds(struct replica *replica, uint64_t applied);
 void compact_begin(struct replica *replica);
 /* After an append: how much of the log's end may be on its way to a peer. */
@@ -257,10 +258,12 @@ void io_vote(struct replica *replica, uint64_t term, uint64_t vote);
  * promotion that is still catching up, and delays new ones until the removal is visible. */
 void change_before_removal(struct replica *replica);
 
-/* replica_single.c: guard M. Once term and vote are loaded, before libraft starts. */
+/* replica_single.c: workaround M. Call after term and vote are loaded and before libraft
+ * starts. */
 void single_voter_start(struct replica *replica, const struct store_boot *boot);
 void alone_before_tick(struct replica *replica);
-/* On a TimeoutNow: false, it must not reach libraft. The own timer does the same, soon. */
+/* Returns false if a TimeoutNow must not reach libraft. The node's own timer soon has the
+ * same effect. */
 bool single_voter_may_campaign(struct replica *replica);
 
 /* replica_restored.c */
@@ -277,7 +280,8 @@ bool restored_abstains(const struct replica *replica);
 bool restored_may_vote(const struct replica *replica,
                        const struct raft_request_vote *request);
 
-/* replica_batch.c: what need not go at once, where the owner flushes. False: send it. */
+/* replica_batch.c: batches a message until the owner flushes. Returns false if the caller
+ * must send it now. */
 bool batch_append(struct replica *replica, struct peer *peer,
                   const struct raft_append_entries *args);
 bool batch_result(struct replica *replica, struct peer *peer,
@@ -286,14 +290,14 @@ void batch_flush(struct replica *replica, struct peer *peer);
 void gather_drop(struct peer *peer);
 
 /* replica_send.c */
-/* Past the gate, or into the outbox. */
+/* Sends the bytes if the outbox gate is open, and queues them otherwise. */
 void send_bytes(struct replica *replica, uint64_t to, struct slice bytes, bool bulk);
 int send_from_core(struct raft_io *io, struct raft_io_send *request,
                    const struct raft_message *message, raft_io_send_cb done);
 void send_message(struct replica *replica, uint64_t to, const struct wire_message *message);
 void send_open_gate(struct replica *replica);
 void send_heartbeats(struct replica *replica);
-/* Tells followers of a commit at once. */
+/* Sends a new commit index to the followers at once. */
 void send_commit_index(struct replica *replica);
 void send_close(struct replica *replica);
 
@@ -304,7 +308,7 @@ void dump_ask(struct replica *replica, struct peer *peer,
 void dump_acked(struct replica *replica, struct peer *peer, const struct wire_dump *ack);
 void dump_link_up(struct replica *replica, struct peer *peer);
 void dump_tick(struct replica *replica);
-/* Also where there is none. */
+/* Also safe if no dump is in progress. */
 void dump_end(struct replica *replica, struct peer *peer, bool is_done);
 
 /* replica_stage.c */
@@ -314,16 +318,16 @@ enum result stage_receive(struct replica *replica, struct peer *peer,
 void stage_complete(struct replica *replica, struct io_job *job);
 /* Whether libraft would install a snapshot of this label. */
 bool stage_is_wanted(const struct replica *replica, uint64_t index, uint64_t term);
-/* If not, the sender is told how far it is. */
+/* Whether the whole dump is staged. If not, reports the progress to the sender. */
 bool stage_is_complete(struct replica *replica, struct peer *peer, uint64_t id);
 void stage_boot(struct replica *replica, const struct staging *staging);
-/* Of a state that we have reached without it. */
+/* Drops a staged dump whose state this node has already reached. */
 void stage_drop_stale(struct replica *replica);
 void stage_installed(struct replica *replica);
 
 /* replica_read.c */
 void read_progress(struct replica *replica);
-/* A leader's quorum: when it last answered. */
+/* Returns when a quorum last responded to this leader. */
 uint64_t read_quorum_heard(const struct replica *replica);
 void read_fail_all(struct replica *replica, enum result result);
 void read_before_heartbeats(struct replica *replica);

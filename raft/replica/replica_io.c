@@ -1,10 +1,10 @@
-/* struct raft_io over the store's queue.
+/* Implements struct raft_io over the store's queue.
  *
- * Every call pushes a job and returns; nothing waits for a disk, and nothing but
- * running out of memory fails: libraft cannot undo what it did before a call
- * that fails (guard H). The core's snapshot is a label: libraft gets an 8-byte
- * marker where it expects the state: the id of a dump that went ahead of its message
- * (replica_dump.c) and is staged here (replica_stage.c). */
+ * Every function queues a job and returns without waiting for the disk. Only an allocation
+ * failure makes one fail, because libraft cannot undo its work before a failed call
+ * (workaround H). libraft's snapshot is a label: instead of the state it holds an 8-byte
+ * marker, the id of a dump that was sent ahead of the message (replica_dump.c) and is
+ * staged here (replica_stage.c). */
 #include "raft/replica/replica_internal.h"
 
 #include "base/injected_bug.h"
@@ -306,7 +306,7 @@ static int io_snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *requ
         done(request, snapshot_new(&replica->label), 0);
         return 0;
     }
-    /* Without the guard: what the store holds, as a plain raft_io would say. */
+    /* Without the workaround: report what the store holds, as a plain raft_io would. */
     now = (struct label){index, term, replica->raft.configuration_committed_index,
                          replica->raft.configuration_committed};
     done(request, snapshot_new(&now), 0);
@@ -400,8 +400,8 @@ void io_bind(struct replica *replica)
 
 static void note_log_time(struct replica *replica, uint64_t now_ms)
 {
-    /* An entry that leaves log time where it is says so at its own time, and what is
-     * due so much later may not be due the sooner for it: so the count begins anew. */
+    /* An entry that does not advance log time restarts the estimate from its own time, so
+     * that later deadlines do not fall due early. */
     if (now_ms < replica->log_now_ms)
         return;
     replica->log_now_ms = now_ms;
@@ -453,8 +453,8 @@ static void complete_put(struct replica *replica, struct io_job *job)
         stage_installed(replica);
         replica->counters.dumps_installed++;
         note_log_time(replica, job->job.answer.now_ms);
-        /* The dump applied what we never were asked to apply; a reader who is told an
-         * index below it would miss writes. */
+        /* The dump contains entries that were never applied individually here. A read at a
+         * lower index would miss writes. */
         if (visible > replica->applied_asked)
             replica->applied_asked = replica->applied_done = visible;
     }

@@ -1,7 +1,8 @@
-/* Proposals: from the owner to the core, and their answers back.
+/* Passes proposals from the owner to libraft, and returns their results.
  *
- * One waits until the leader is ready, is submitted to libraft, answered when it is
- * applied, and replied to from replica_after only, never from inside libraft. */
+ * A proposal waits until the leader is ready, is submitted to libraft, and gets its result
+ * when it is applied. The reply is delivered only from replica_after, never from inside
+ * libraft. */
 #include "raft/replica/replica_internal.h"
 
 #include "base/injected_bug.h"
@@ -29,7 +30,7 @@ static void proposal_done(struct raft_apply *request, int status, void *result)
         return;
     }
     if (status == 0)
-        proposal->is_committed = true; /* the answer comes with the APPLY job */
+        proposal->is_committed = true; /* the result comes with the APPLY job */
     else
         proposal_end(proposal->replica, proposal, GW_UNKNOWN_OUTCOME);
 }

@@ -1,15 +1,14 @@
-/* Linearizable reads without a log write (Raft thesis §6.4).
+/* Linearizable reads without a log write (ReadIndex, Raft thesis §6.4).
  *
- * A reader must see every write that was acknowledged before it asked. The
- * leader notes the last command committed, then makes sure it still leads: a
- * round of heartbeats with a new number, echoed in the answers. An echo of round
- * r in this term says: when r arrived, that voter had not voted in a later term.
- * A majority of those means that no later leader had committed anything when the
- * reader asked. Before that, the leader must have committed everything its
- * predecessors did: it is *ready*.
+ * A read must see every write that was acknowledged before it began. The leader notes the
+ * last committed command and then confirms its leadership with a numbered round of
+ * heartbeats. An echo of round r in this term proves that the voter had not voted in a
+ * later term when r arrived. A majority of echoes proves that no later leader had committed
+ * anything when the read began. The leader must first be ready: it has committed all
+ * entries of its predecessors.
  *
- * One round at a time: readers that come while one is under way share the next.
- * The price: a reader waits for up to two round trips. */
+ * One round runs at a time, and reads that arrive meanwhile share the next. A read
+ * therefore waits for up to two round trips. */
 #include "raft/replica/replica_internal.h"
 
 #include "base/injected_bug.h"

@@ -1,14 +1,16 @@
-/* Messages in: decoded, judged, filtered, then the core's.
+/* Incoming Raft messages: decodes and validates them, applies workarounds and passes them
+ * to libraft.
  *
- * What a message says about itself the codec has checked. Here is what depends on
- * our state: first what libraft would assert, and so end the process (a peer must
- * not be able to do that), then the guards that look at what comes in. */
+ * The codec checks the message alone. This file checks what depends on our state: first the
+ * conditions that libraft asserts, because a peer must not be able to abort the process,
+ * and then the workarounds for incoming messages. */
 #include "raft/replica/replica_internal.h"
 
 #include "base/injected_bug.h"
 #include "raft/replica/wire_acked.h"
 
-/* What libraft would assert, and so end the process, about what a peer says. */
+/* Checks the conditions on a peer's message that libraft asserts, which would abort the
+ * process. */
 static bool is_plausible(const struct replica *replica, uint64_t from,
                          const struct wire_message *message)
 {
@@ -62,7 +64,7 @@ static void deliver(struct replica *replica, struct peer *peer, struct raft_mess
     replica->recv(&replica->io, raft);
 }
 
-/* Guard J: entries [first, first + count) as a message of their own. */
+/* Workaround J: entries [first, first + count) as a message of their own. */
 static void deliver_segment(struct replica *replica, struct peer *peer,
                             const struct raft_append_entries *args, unsigned first,
                             unsigned count)
@@ -107,7 +109,7 @@ static void hear_leader(struct replica *replica)
     replica->is_stall_forgiven = false;
 }
 
-/* Guard L: who is not the leader any more learns the term and nothing else. */
+/* Workaround L: a deposed leader gets the current term and nothing else. */
 static bool reply_to_stale_term(struct replica *replica, struct peer *peer, uint64_t term)
 {
     uint64_t ours = raft_current_term(&replica->raft);
@@ -121,7 +123,7 @@ static bool reply_to_stale_term(struct replica *replica, struct peer *peer, uint
     return true;
 }
 
-/* Guard N. */
+/* Workaround N. */
 static void pass_over(struct replica *replica, struct raft_append_entries *args)
 {
     const struct raft *raft = &replica->raft;
@@ -292,9 +294,8 @@ static void forget_silent_leader(struct replica *replica)
         raft->follower_state.current_leader.id = 0;
 }
 
-/* Guard O. libraft looks at the role while it takes the message in, and at no other
- * time between; and a stand-by never forgets a leader that is gone, as a voter does when
- * it stands for election. */
+/* Workaround O. libraft checks the role only while it processes the message. Unlike a voter
+ * that campaigns, a standby never forgets a leader that is gone. */
 static void receive_request(struct replica *replica, struct peer *peer,
                             struct raft_message *message)
 {
@@ -324,7 +325,7 @@ static void receive_request(struct replica *replica, struct peer *peer,
         own->role = role;
 }
 
-/* Guard D. A response to a pre-vote carries the proposed term. libraft reads the
+/* Workaround D. A response to a pre-vote carries the proposed term. libraft reads the
  * candidate's `in_pre_vote` in every state, where other members of the union overlay it. So
  * a node that is a follower again may adopt that term, and depose a healthy leader. */
 static void receive_vote(struct replica *replica, struct peer *peer,

@@ -1,10 +1,10 @@
 /* Followers that lost entries which they had acknowledged, as after a restore of the data
  * directory from an older copy. Raft assumes that this never happens.
  *
- * The leader cannot tell such a follower's rejection from a delayed one (guard B). So it
- * sends the position of the last entry that the follower acknowledged in this term, and the
- * follower looks at its own log. The check is exact whatever the network does, because it
- * is sent after the acknowledgement. If the entry is missing:
+ * The leader cannot tell such a follower's rejection from a delayed one (workaround B). So
+ * it sends the position of the last entry that the follower acknowledged in this term, and
+ * the follower looks at its own log. The check is exact whatever the network does, because
+ * it is sent after the acknowledgement. If the entry is missing:
  *
  *   the follower   stores the position, abstains from elections, and reports the loss
  *   the leader     forgets the follower's match index and replicates as to a new member

@@ -1,11 +1,11 @@
-/* Messages out.
+/* Outgoing Raft messages.
  *
- * The outbox gate: `set_term` and `set_vote` are queued writes, so a message may
- * rest on a vote that the disk does not have. It waits, in order, until the
- * store says so; the loop itself never waits.
+ * `set_term` and `set_vote` are queued writes, so a message may depend on a vote that is
+ * not yet on disk. The outbox gate holds such messages, in order, until the store reports
+ * the write as durable. The loop itself never blocks.
  *
- * Own heartbeats keep idle pipelines in PIPELINE and tell followers of a commit
- * at once (guard E); they carry the round number of reads. */
+ * The replica's own heartbeats keep idle peers in PIPELINE mode, announce commits at once
+ * (workaround E) and carry the round number for reads. */
 #include "raft/replica/replica_internal.h"
 
 #include <stdlib.h>
@@ -86,7 +86,7 @@ void send_message(struct replica *replica, uint64_t to, const struct wire_messag
     struct buffer bytes;
 
     if (peer != NULL)
-        batch_flush(replica, peer); /* in the order in which libraft said it */
+        batch_flush(replica, peer); /* preserves libraft's order */
     buffer_init(&bytes, 0);
     if (wire_encode(&bytes, message))
         send_bytes(replica, to, buffer_slice(&bytes), bytes.size > BULK_BYTES);
@@ -140,7 +140,7 @@ static bool is_voter(const struct raft_configuration *conf, uint64_t id)
     return server != NULL && server->role == RAFT_VOTER;
 }
 
-/* Guard P. To libraft it looks as if the rest had been lost on the way. */
+/* Workaround P. To libraft it looks as if the rest had been lost on the way. */
 static bool may_append(struct replica *replica, const struct peer *peer,
                        struct raft_append_entries *args)
 {
@@ -248,9 +248,9 @@ void send_commit_index(struct replica *replica)
 {
     struct raft *raft = &replica->raft;
 
-    /* Unless entries behind the commit are on their way, and carry it. Where messages
-     * are gathered, those that are about to come count too: what was applied lingers for
-     * them in our store, and the news with it. */
+    /* Skipped if entries after the commit index are in flight, because they carry it. With
+     * batching, entries that are about to be sent count too: the store delays applied
+     * entries for them, and the commit notification is delayed as well. */
     if (raft_commit_index(raft) != raft_last_index(raft) ||
         (replica->options.gathers &&
          store_visible(replica->options.store) < replica->applied_asked))

@@ -1,12 +1,11 @@
-/* Guard M: the only voter leads in a term of its own.
+/* Workaround M: a sole voter leads in a new term.
  *
- * libraft makes the only voter leader without an election: at a start in the term
- * that the store holds, at run time in the term in which it followed the leader
- * that gave up its vote. Then a term has two leaders, or one twice, and what the
- * first life of it had sent but not stored meets other entries of the same index
- * and term. So it takes a term like every candidate, a durable one: the vote is
- * queued before anything of the term, and the outbox waits for it. The price is a
- * write to the disk at each start of a lone voter. */
+ * libraft makes a sole voter the leader without an election: at startup in the stored term,
+ * and at run time in the term of the leader that demoted itself. A term then has two
+ * leaders, or the same one twice, and entries that were sent but not stored before a
+ * restart conflict with others of the same index and term. So the sole voter starts a new,
+ * durable term like any candidate: its vote is queued before anything else of that term,
+ * and the outbox waits for it. This costs one disk write per start. */
 #include "raft/replica/replica_internal.h"
 
 /* The last configuration among what was loaded, committed or not, is the one in use. */

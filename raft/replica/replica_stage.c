@@ -1,12 +1,11 @@
-/* Dumps in: pieces go to the store as they come, and how far it is goes back.
+/* Receives a dump (Raft snapshot): stages its pieces in the store and acknowledges them.
  *
- * What is staged is on the disk with the state, and outlives a restart: the sender goes on
- * from there if it still has the same dump. Only the present leader is listened to. The
- * install itself is libraft's matter: its message names the dump, and reaches the core
- * once that is here as a whole.
+ * Staged pieces are on disk and survive a restart, so the sender resumes if it still has
+ * the same dump. Only pieces from the current leader are accepted. libraft performs the
+ * install: its message names the dump and is delivered once the dump is complete.
  *
- * Back-pressure: a piece is acknowledged when it is committed, so a slow disk slows the
- * sender down; more than STAGE_PENDING are never waiting, whatever a peer sends. */
+ * A piece is acknowledged when it is committed, so a slow disk slows the sender down. At
+ * most STAGE_PENDING pieces are queued, whatever a peer sends. */
 #include "raft/replica/replica_internal.h"
 
 #include "raft/replica/wire_dump.h"

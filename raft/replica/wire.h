@@ -1,12 +1,12 @@
-/* Raft messages as bytes, between replicas.
+/* The wire encoding of Raft messages. Pure; any thread.
  *
- * msgpack, an array per message: format, type, then the fields of libraft's
- * struct. Besides those, AppendEntries carries a round number and its result
- * echoes the last one seen: so a leader knows which answers were given after it
- * asked, and can confirm its leadership to a reader without writing.
+ * Each message is a msgpack array: format, type, then the fields of libraft's struct.
+ * AppendEntries also carries a round number, and its result echoes the last one seen. The
+ * leader thus knows which responses were sent after a read began, and can confirm its
+ * leadership without a write.
  *
- * Decoding checks every length and everything libraft asserts about a message
- * by itself; what depends on the receiver's state is the filter's business. */
+ * Decoding checks every length, and everything that libraft asserts about a message alone.
+ * replica_receive.c checks what depends on the receiver's state. */
 #ifndef GW_RAFT_REPLICA_WIRE_H
 #define GW_RAFT_REPLICA_WIRE_H
 
@@ -24,7 +24,8 @@ struct wire_message {
                        (raft/replica/wire_dump.h); raft.data is left empty */
 };
 
-/* Appends. Of InstallSnapshot's data there is only the name, `dump`. */
+/* Appends the message to `out`. InstallSnapshot carries only the id `dump`, not the
+ * data. */
 bool wire_encode(struct buffer *out, const struct wire_message *message);
 /* An AppendEntries in parts: entries one by one, then the message around them, whose
  * n_entries they are. */

@@ -1,6 +1,5 @@
-/* The codec. A piece carries a checksum over its bytes, seeded by its place: so one
- * damaged between two ends of TLS, in somebody's memory, is told from a sound one, and
- * one piece from another. */
+/* Each piece carries a checksum of its bytes, seeded by its position. It detects corruption
+ * outside TLS, such as in a node's memory, and pieces in the wrong position. */
 #include "raft/replica/wire_dump.h"
 
 #include "base/hash.h"

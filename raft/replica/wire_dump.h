@@ -1,7 +1,8 @@
-/* A dump on its way, as bytes: pieces one way, acknowledgements the other.
+/* The wire encoding of a dump (Raft snapshot) transfer: pieces and their acknowledgements.
+ * Pure; any thread.
  *
- * msgpack, an array per message: format, type, fields. They travel among the Raft
- * messages, since they belong to them, but libraft never sees them. */
+ * Each message is a msgpack array: format, type, fields. They travel among the Raft
+ * messages, but libraft never sees them. */
 #ifndef GW_RAFT_REPLICA_WIRE_DUMP_H
 #define GW_RAFT_REPLICA_WIRE_DUMP_H
 
@@ -18,17 +19,17 @@ struct wire_dump {
     uint64_t id;   /* of the dump, store/staging.h */
     uint64_t number, count;
     /* PIECE */
-    uint64_t rest_bytes; /* of this one and all behind it */
+    uint64_t rest_bytes; /* of this piece and all later ones */
     uint64_t index;      /* the label that the dump will be installed under … */
     uint64_t label_term; /* … and its term */
     bool is_cut;         /* store/staging.h */
     struct slice bytes;  /* borrows */
     /* ACK: `number` is the next one wanted. */
-    bool is_lost; /* something before what just came is missing */
-    bool is_full; /* no room: try again later */
+    bool is_lost; /* an earlier piece is missing */
+    bool is_full; /* out of space: retry later */
 };
 
-/* Whether it is one of these at all; then wire_dump_decode. */
+/* Whether the bytes are one of these messages; then call wire_dump_decode. */
 bool wire_is_dump(struct slice bytes);
 bool wire_dump_encode(struct buffer *out, const struct wire_dump *message);
 /* False when malformed, or the piece's checksum is wrong. */

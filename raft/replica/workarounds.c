@@ -1,4 +1,4 @@
-/* Each guard in a few lines, with the library's mistake beside it. */
+/* Each workaround is described next to the libraft bug that it avoids. */
 #include "raft/replica/workarounds.h"
 
 #include "raft/replica/conf.h"
@@ -127,7 +127,7 @@ bool workaround_covered(struct raft_append_entries *args, uint64_t commit,
 
     if (has_prev || commit_term == 0 || args->prev_log_index >= commit)
         return false;
-    /* Who leads this term has every committed entry, and the same. */
+    /* The leader of this term has all committed entries, identical to ours. */
     below = commit - args->prev_log_index;
     *ret_skip = below < args->n_entries ? (unsigned)below : args->n_entries;
     args->prev_log_index = commit;

@@ -1,41 +1,40 @@
-/* The guards against libraft 0.22.1's known bugs that can be told from a
- * message and a few numbers. Pure: no libraft state, no clock; each can be tried
- * alone. The letters are those of the study they come from; docs/internals/architecture.md
- * lists all of them.
+/* Workarounds for known bugs of libraft 0.22.1 that need only a message and a few numbers.
+ * They are pure (no libraft state, no clock), so each can be tested alone. Code and docs
+ * refer to them by letter.
  *
- *   A  a partial resend must not move the commit index backwards
- *   B  a stale rejection must not push next at or below match
- *   C  no InstallSnapshot while a snapshot is being put
- *   D  a refused pre-vote tells the higher term
- *   E  own heartbeats, so that an idle pipeline stays one (build only)
- *   F  during a transfer: no second dump, and no rejection, reaches the core
- *   G  one membership change at a time, and only when every voter that is heard has
- *      the last
- *   I  setting the same term again keeps the vote
- *   J  a configuration change comes first in its message: libraft records the
- *      index of the message's first new entry as the change's own (replicationAppend)
- *      and would then never see it committed
- *   K  a result says no more than our log holds: libraft answers a deposed leader
- *      with a last_log_index it never set (recvAppendEntries, recvInstallSnapshot),
- *      eight bytes of stack that the peer's codec may refuse, closing the link
- *   L  an AppendEntries or a dump of an older term is answered without libraft, whose
- *      answer is K's, and says success for a dump or where prev is 0: a leader that
- *      was deposed and elected again since would take the eight bytes for our match
- *   M  the only voter leads in a term of its own: libraft lets it lead the term it
- *      finds, at a start the one that it led before (raft/replica/replica_single.c)
- *   N  committed entries that our log has trimmed are passed over: libraft rejects
- *      what comes behind them, so that the leader goes back entry by entry, and
- *      where prev is 0 appends them behind the end, which it then asserts it did not
- *   O  who is asked for a vote gives it, though it knows itself as a stand-by: a voter
- *      that lacks the change that made it one would refuse for ever, and where its
- *      vote is needed, as one of two, nobody would lead again. The votes that count
- *      are those of the candidate's configuration [Ongaro's thesis, §4.1]
- *   P  a change that takes a vote is withheld from who loses it until it is committed.
- *      libraft's stand-bys stand for no election, be the change only theirs; so where
- *      the leader lost it with its power, the only log that is long enough to lead
- *      never would, and no other gets its vote [against the thesis, §4.2.2]
+ *   A  A partial resend must not move the commit index backwards.
+ *   B  A stale rejection must not push next to or below match.
+ *   C  No InstallSnapshot is delivered while a snapshot is being stored.
+ *   D  A rejected pre-vote reports the higher term.
+ *   E  The replica builds its own heartbeats, so an idle peer stays in pipeline mode.
+ *   F  During a dump transfer, libraft sees no second dump and no rejection.
+ *   G  One membership change at a time, and only when every responsive voter has the
+ *      previous one.
+ *   I  Setting the same term again keeps the vote.
+ *   J  A configuration change comes first in its message. libraft records the index of
+ *      the message's first new entry as that of the change (replicationAppend), and would
+ *      otherwise never see it committed.
+ *   K  A result reports no more than our log holds. libraft replies to a deposed leader
+ *      with an uninitialised last_log_index (recvAppendEntries, recvInstallSnapshot). The
+ *      peer's codec may reject that value and close the link.
+ *   L  The replica itself replies to an AppendEntries or dump of an older term. libraft's
+ *      reply has the bug of K, and reports success for a dump or when prev is 0. A leader
+ *      that was deposed and re-elected would take that value for our match index.
+ *   M  A sole voter leads in a new term. libraft lets it lead in the current term, which
+ *      after a restart is one that it has led before (raft/replica/replica_single.c).
+ *   N  Committed entries that our log has compacted are skipped. libraft rejects the
+ *      entries that follow them, so the leader backs up one entry at a time. When prev is
+ *      0 it appends them after the end of the log, and then fails an assertion.
+ *   O  A node grants votes even if it considers itself a standby. A voter that lacks its
+ *      own promotion would otherwise refuse forever, and if its vote is needed (one of
+ *      two) no leader could be elected. The candidate's configuration determines which
+ *      votes count (Raft thesis §4.1).
+ *   P  A demotion is withheld from the demoted voter until it is committed. libraft's
+ *      standbys never campaign, even if only they hold the change. If the leader lost the
+ *      change in a power failure, the only node whose log is long enough would never
+ *      campaign and would vote for no other (contrary to Raft thesis §4.2.2).
  *
- * H (calls that must never fail), the label and the outbox are the replica's. */
+ * The replica implements H (raft_io calls must never fail), the labels and the outbox. */
 #ifndef GW_RAFT_REPLICA_WORKAROUNDS_H
 #define GW_RAFT_REPLICA_WORKAROUNDS_H
 
@@ -48,7 +47,7 @@
 bool workaround_commit(struct raft_append_entries *args, uint64_t commit);
 /* B. True if it changed the result. */
 bool workaround_reject(struct raft_append_entries_result *result, uint64_t match);
-/* C. */
+/* C. Whether an InstallSnapshot must be held back. */
 bool workaround_must_hold(unsigned puts_in_flight);
 /* D. Before sending. True if it raised the term. */
 bool workaround_pre_vote(struct raft_request_vote_result *result, uint64_t term);
@@ -70,13 +69,13 @@ unsigned workaround_segment(const struct raft_entry *entries, unsigned first,
                             unsigned count);
 /* K. Before sending; `last` is our log's. True if it changed the result. */
 bool workaround_result(struct raft_append_entries_result *result, uint64_t last);
-/* L. The answer to a message of an older term: our term, and no news besides. */
+/* L. Builds the reply to a message of an older term: our term and nothing else. */
 void workaround_stale(struct raft_append_entries_result *ret_result, uint64_t term);
 /* M. Whether `id` is the only voter. */
 bool workaround_alone(const struct raft_configuration *conf, uint64_t id);
-/* N. How many of the first entries to pass over; then prev is the entry at `commit`, whose
- * term is `commit_term` (0: not known). `has_prev`: our log has the entry at prev, or,
- * where prev is 0, the first one. False: as it came. */
+/* N. Computes how many leading entries to skip; prev then becomes the entry at `commit`,
+ * whose term is `commit_term` (0: unknown). `has_prev`: our log has the entry at prev or,
+ * if prev is 0, the first entry. Returns false if the message is unchanged. */
 bool workaround_covered(struct raft_append_entries *args, uint64_t commit,
                         uint64_t commit_term, bool has_prev, unsigned *ret_skip);
 

@@ -1,6 +1,6 @@
-/* One report a peer is kept until this node has reached its index: the oldest, since a
- * node that is always a little behind would else never compare any. What was compared
- * holds for half a minute. */
+/* One report per peer is kept until this node reaches its index. The oldest is kept,
+ * because a node that always lags slightly would otherwise never compare any. A comparison
+ * is valid for 30 seconds. */
 #include "raft/rules/divergence.h"
 
 static struct divergence_known *known_of(struct divergence *divergence, uint64_t id)
@@ -87,8 +87,8 @@ static unsigned count_voters(const struct divergence_news *news)
     return count;
 }
 
-/* With this node, and the voters of lower ids that say they are quarantined, it would be
- * more than a minority. */
+/* Whether this node and the quarantined voters with lower ids would be more than a
+ * minority. */
 static bool is_one_too_many(const struct divergence_news *news, uint64_t now_ms)
 {
     unsigned voters = count_voters(news), count = news->is_voter;

@@ -1,8 +1,7 @@
-/* Every call takes stock of all servers, at most MEMBERSHIP_PLAN_NODES, and then asks the
- * rules in order; the first that has an answer wins. So a change is always one
- * step towards what the rules after it want, whatever happened since the last
- * call. The price of one change at a time: a voter is replaced by way of an even
- * number of them, for as long as the second change takes. */
+/* Each call surveys all servers, at most MEMBERSHIP_PLAN_NODES, and tries the rules in
+ * order. The first rule that yields a change wins, so every change is one step towards the
+ * goal, whatever happened since the last call. Because changes are made one at a time, the
+ * number of voters is briefly even while one is replaced. */
 #include "raft/rules/membership_plan.h"
 
 /* What is known of a server of Raft's configuration. */
@@ -52,7 +51,7 @@ static const struct membership_plan_node *node_of(const struct membership_plan_n
     return NULL;
 }
 
-/* What was known of a node the last time; its place in roster->nodes, or NULL. */
+/* Finds the node's entry from the previous call in the plan. */
 static size_t memory_of(struct membership_plan *membership_plan, uint64_t id,
                         uint64_t now_ms)
 {
@@ -68,8 +67,8 @@ static size_t memory_of(struct membership_plan *membership_plan, uint64_t id,
     return membership_plan->count++;
 }
 
-/* Who is no server any more is forgotten: ids are never given again, so what is kept would
- * only grow. */
+/* Forgets nodes that are no longer servers. Ids are never reused, so the table would
+ * otherwise only grow. */
 static void forget_gone(struct membership_plan *membership_plan,
                         const struct replica_view *view)
 {
@@ -144,7 +143,7 @@ static void collect_servers(struct membership_plan *membership_plan,
         seat->node = node_of(nodes, node_count, seat->server->id);
         seat->is_voter = seat->server->role == REPLICA_VOTER;
         seat->is_leader = seat->server->id == view->leader;
-        /* Who has no record is refused at every link. */
+        /* A node without a record is rejected on every link. */
         seat->is_here = seat->is_leader || (seat->node != NULL && seat->node->reachable);
         seat->is_leaving =
             seat->is_voter && (seat->node == NULL || !wants_vote(seat->node));
@@ -342,8 +341,8 @@ static struct membership_plan_change demote(const struct stock *stock)
     return change;
 }
 
-/* The only automatic voter leads, and somebody asked for its vote by name: another one has
- * to lead before that can be arranged. */
+/* The only automatic voter is the leader, and a node with the role "voter" should replace
+ * it. Leadership must move first. */
 static struct membership_plan_change step_aside(const struct stock *stock)
 {
     const struct seat *best = best_standby(stock);

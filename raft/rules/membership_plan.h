@@ -1,19 +1,18 @@
-/* Who should be what: the leader's view of membership, as a pure function.
+/* Plans Raft membership changes: which nodes should be voters. A pure function.
  *
- * Compares the node records with Raft's configuration and names the next
- * single change, if any: the caller makes it and asks again once the voters
- * hold it (guard G is the replica's). What it keeps, in this order:
+ * It compares the node records with the Raft configuration and returns the next single
+ * change, if any. The caller makes it and asks again once the voters hold it (the replica
+ * enforces workaround G). The goals, in order of priority:
  *
- *   the quorum    no change after which the voters that are there would be fewer
- *                 than a majority
- *   the number    an odd one, as many as there are nodes that would vote, at most
- *                 `voters`; promotion comes before removal
- *   the living    a voter unseen for replace_ms gives way to a stand-by that is
- *                 caught up; without one it stays
- *   the wishes    who asked to vote votes before who is automatic
- *   the spread    voters stand in as many regions as possible
+ *   quorum    after any change, the reachable voters are still a majority
+ *   count     an odd number of voters, as many as are eligible and at most `voters`;
+ *             promotion comes before removal
+ *   liveness  a voter unseen for replace_ms is replaced by a standby that has caught
+ *             up, and stays if there is none
+ *   roles     nodes with the role "voter" come before those with "auto"
+ *   spread    voters are in as many regions as possible
  *
- * Only the leader asks; the caller keeps `struct membership_plan` between calls and
+ * Only the leader calls it. The caller keeps `struct membership_plan` between calls and
  * clears it when leadership changes. */
 #ifndef GW_RAFT_RULES_MEMBERSHIP_PLAN_H
 #define GW_RAFT_RULES_MEMBERSHIP_PLAN_H
@@ -42,7 +41,7 @@ struct membership_plan_options {
     uint64_t stable_ms;  /* caught up and reachable for so long before promotion; 10,000 */
     uint64_t grow_ms;    /* instead, while there are fewer than three voters; 500 */
     uint64_t lag;        /* entries behind that still count as caught up; 250 */
-    uint64_t replace_ms; /* a voter unseen for so long gives way; 10,000 */
+    uint64_t replace_ms; /* a voter unseen for this long is replaced; 10,000 */
 };
 
 struct membership_plan {
@@ -59,8 +58,7 @@ enum membership_plan_step {
     MEMBERSHIP_PLAN_ADD,
     MEMBERSHIP_PLAN_ASSIGN,
     MEMBERSHIP_PLAN_REMOVE,
-    MEMBERSHIP_PLAN_TRANSFER /* leadership to `id`: this leader is to be changed next, by
-                                that one */
+    MEMBERSHIP_PLAN_TRANSFER /* leadership to `id`, which then changes this leader's role */
 };
 
 struct membership_plan_change {

@@ -1,6 +1,7 @@
 /* Detects an index that is behind its target and does not advance.
  *
- * It counts samples, not time, so a pause of the observer makes nobody look stuck. */
+ * It counts samples, not time, so a pause of the observer does not make a node look
+ * stuck. */
 #ifndef GW_RAFT_RULES_PROGRESS_WATCH_H
 #define GW_RAFT_RULES_PROGRESS_WATCH_H
 

@@ -1,4 +1,4 @@
-/* A few numbers and comparisons; what it costs is a look every tenth of a second. */
+/* The step-down rules. The member evaluates them ten times a second. */
 #include "raft/rules/step_down.h"
 
 #include <string.h>

@@ -1,12 +1,12 @@
-/* Whether this node should lead, as a pure function of what happened to it.
+/* Decides when a leader should step down. A pure function of the node's recent history.
  *
- * A leader whose disk stalls still sends heartbeats, so nobody would ever depose it,
- * and a member that is elected again and again only to lose it again serves nobody.
- * So a leader hands over when its disk has not answered for STEP_DOWN_STALL_MS, when it
- * is about to stop, when its state is found to be wrong, when its disk is low and another
- * has room, or when it has lost leadership STEP_DOWN_LOSSES times within
- * STEP_DOWN_WINDOW_MS; and is shy for a while: its elections come later than those of
- * others, which never keeps it from leading where it is the only one who can. */
+ * A leader with a stalled disk still sends heartbeats, so it would never be deposed, and a
+ * node that keeps winning and losing leadership is of no use either. A leader therefore
+ * transfers leadership when a disk write has waited for STEP_DOWN_STALL_MS, when it is
+ * shutting down, when its state has diverged, when its disk is low and another voter has
+ * space, or when it has lost leadership STEP_DOWN_LOSSES times within STEP_DOWN_WINDOW_MS.
+ * It then backs off for a while with a longer election timeout, which still lets it lead if
+ * no other node can. */
 #ifndef GW_RAFT_RULES_STEP_DOWN_H
 #define GW_RAFT_RULES_STEP_DOWN_H
 
@@ -17,10 +17,10 @@
 #define STEP_DOWN_WINDOW_MS  60000
 #define STEP_DOWN_BACKOFF_MS 60000
 #define STEP_DOWN_STALL_MS   2000 /* or four elections, where that is longer */
-#define STEP_DOWN_RETRY_MS   5000 /* between two attempts to hand over */
+#define STEP_DOWN_RETRY_MS   5000 /* between two transfer attempts */
 #define STEP_DOWN_LOW_MS     2000 /* the same with a low disk */
-#define STEP_DOWN_MUST_MS    500  /* the same if it must */
-#define STEP_DOWN_HANDICAP   3    /* elections that a shy one waits */
+#define STEP_DOWN_MUST_MS    500  /* the same if it must not lead */
+#define STEP_DOWN_HANDICAP   3    /* election timeout multiplier during backoff */
 
 struct step_down {
     uint64_t lost_ms[STEP_DOWN_LOSSES]; /* the last times; 0: never */
@@ -32,19 +32,20 @@ struct step_down {
 
 struct step_down_input {
     bool is_leader;
-    bool is_stopping;      /* asked to end */
-    bool is_quarantined;   /* its state is not that of the others */
-    bool is_disk_low;      /* with less room than a leader needs */
-    bool has_successor;    /* another voter has that room, as far as is known */
+    bool is_stopping;      /* it is shutting down */
+    bool is_quarantined;   /* its state has diverged */
+    bool is_disk_low;      /* less free space than a leader needs */
+    bool has_successor;    /* another voter is known to have enough space */
     uint64_t disk_wait_ms; /* how long the oldest write to the disk has waited */
     unsigned election_ms;
-    uint64_t transfers; /* begun so far: leadership given away is no loss */
+    uint64_t transfers; /* begun so far; a transfer does not count as a loss */
 };
 
 struct step_down_advice {
-    bool hand_over;    /* now, to the heir of a low disk, else to whoever is best */
-    unsigned handicap; /* election timeouts are to be so many times as long; 1: as usual */
-    const char *why;   /* of hand_over */
+    bool hand_over;    /* transfer now: to the successor if the disk is low, else the best
+                          voter */
+    unsigned handicap; /* election timeout multiplier; normally 1 */
+    const char *why;   /* the reason for hand_over, for the log */
 };
 
 /* Every 100 ms or so. `now_ms` is above 0 and never goes back. */

@@ -1,4 +1,4 @@
-/* Arithmetic only: who measures is the member, who obeys the replica. */
+/* Arithmetic only. The member measures the round trip, and the replica uses the result. */
 #include "raft/rules/timeouts.h"
 
 #define LAN_HEARTBEAT_MS     50

@@ -1,11 +1,10 @@
-/* Time of agreement: how often a leader is heard, and how long a silence makes an
- * election.
+/* Computes the Raft heartbeat interval and election timeout. Pure; any thread.
  *
- * Profile `lan`: 50 and 300 ms. `wan`: by the longest round trip to a voter:
- * heartbeat max(RTT, 100 ms), election 15 × RTT within 1.5 to 3 s. The Cluster
- * resource may override either. Whatever is asked for, an election takes at least
- * RAFT_TIMEOUTS_BEATS heartbeats and RAFT_TIMEOUTS_TRIPS round trips: below that a cluster
- * elects for ever. Pure; any thread. */
+ * Profile `lan` uses 50 and 300 ms. Profile `wan` uses the longest round trip to a voter:
+ * the heartbeat is max(RTT, 100 ms), and the election timeout is 15 × RTT, clamped to
+ * between 1.5 and 3 s. The Cluster resource may override either. The election timeout is
+ * always at least RAFT_TIMEOUTS_BEATS heartbeats and RAFT_TIMEOUTS_TRIPS round trips,
+ * because elections would never settle below that. */
 #ifndef GW_RAFT_RULES_TIMEOUTS_H
 #define GW_RAFT_RULES_TIMEOUTS_H
 
@@ -22,15 +21,15 @@ struct raft_timeouts_options {
 
 struct raft_timeouts {
     unsigned heartbeat_ms, election_ms;
-    bool is_stretched; /* the round trip asks for more than what was asked for */
+    bool is_stretched; /* the election timeout was raised to fit the round trip */
     struct raft_timeouts_options asked;
 };
 
 /* `round_trip_ms` 0: not known yet. */
 struct raft_timeouts raft_timeouts_of(const struct raft_timeouts_options *options,
                                       uint64_t round_trip_ms);
-/* Whether the difference is worth a change: timers start anew with it. What an operator
- * asks for always is. */
+/* Whether the difference justifies a change, which restarts the timers. An operator's
+ * change always does. */
 bool raft_timeouts_differs(const struct raft_timeouts *now,
                            const struct raft_timeouts *wanted);
 

@@ -1,7 +1,7 @@
-/* What is said on a peer link: frame types, their limits, and the first words.
+/* The peer protocol: frame types, their limits and the hello handshake. Pure; any thread.
  *
- * Each side sends one hello before anything else; nothing is believed of it
- * that the certificate does not prove. Frame: net/stream/frames.h; bodies: msgpack. */
+ * Each side sends one hello before anything else. Its claims are trusted only as far as the
+ * certificate proves them. Framing is in net/stream/frames.h; bodies are msgpack. */
 #ifndef GW_RAFT_TRANSPORT_HELLO_H
 #define GW_RAFT_TRANSPORT_HELLO_H
 
@@ -12,23 +12,23 @@
 /* Numbers are part of the protocol: never reused. */
 enum peer_frame {
     PEER_HELLO = 1,
-    PEER_RAFT = 2,    /* a Raft message, raft/message.h */
+    PEER_RAFT = 2,    /* a Raft message, raft/replica/wire.h */
     PEER_FORWARD = 3, /* u64 id, then the request */
-    PEER_REPLY = 4,   /* u64 id, then the answer */
+    PEER_REPLY = 4,   /* u64 id, then the response */
     PEER_STATUS = 5,  /* a node's status */
-    PEER_PING = 6,    /* nothing: I am here */
-    PEER_JOIN = 7,    /* gw-join only: request, then answer */
-    PEER_REMOVED = 8, /* nothing: you are no node of this cluster any more */
+    PEER_PING = 6,    /* empty: keepalive */
+    PEER_JOIN = 7,    /* gw-join only: request, then response */
+    PEER_REMOVED = 8, /* empty: the receiver was removed from the cluster */
     /* Only to peers whose hello has an instance: */
-    PEER_CLONE = 9,     /* nothing: another process runs with your identity */
+    PEER_CLONE = 9,     /* empty: another process runs with the receiver's identity */
     PEER_ADDRESSES = 10 /* a map from node id to the address that it advertises */
 };
 
 enum peer_class { PEER_CONSENSUS, PEER_BULK };
 
-/* What is spoken, and the oldest that this program speaks with; docs/operations/upgrades.md
- * lists them. Whoever changes what frames or messages look like takes the next number, and
- * speaks the last one still to whoever's hello says so, for one version. */
+/* The current protocol version and the oldest supported one; docs/operations/upgrades.md
+ * lists them. A change to frames or messages takes the next number. For one release, the
+ * previous version is still used with peers whose hello names it. */
 #define PEER_PROTOCOL        2
 #define PEER_PROTOCOL_OLDEST 2
 #define PEER_CONSENSUS_BYTES (64u << 10) /* larger Raft messages go by the bulk link */
@@ -40,7 +40,7 @@ extern const struct frame_limits peer_limits_consensus, peer_limits_bulk, peer_l
 struct hello {
     uint64_t protocol;
     uint64_t format; /* the newest the program reads: store/format.h */
-    uint64_t stored; /* that its data is in; 0: not said, as the version before */
+    uint64_t stored; /* the format of its data; 0: not sent by the previous version */
     char cluster_id[IDENTITY_CLUSTER_SIZE];
     uint64_t epoch;                   /* of `cluster recover`; 1 at first */
     char lineage[HELLO_LINEAGE_SIZE]; /* which recovery made it; empty at first */
@@ -57,8 +57,8 @@ struct hello {
 bool hello_encode(const struct hello *hello, struct buffer *out);
 /* GW_MALFORMED. Unknown keys are skipped, so that a later version may add some. */
 enum result hello_decode(struct slice body, struct hello *ret_hello, struct error *err);
-/* Whether `theirs` may speak to `ours`, given what its certificate says. GW_FOREIGN,
- * GW_NEWER, GW_FORBIDDEN, each with a sentence. */
+/* Checks the peer's hello against ours and against its certificate. Returns GW_FOREIGN,
+ * GW_NEWER or GW_FORBIDDEN with a message if they are incompatible. */
 enum result hello_check(const struct hello *ours, const struct hello *theirs,
                         const struct identity *proved, struct error *err);
 

@@ -1,11 +1,9 @@
-/* A link is a stream with frames on it. Before the hello only a hello is taken
- * and 10 s are given; after it, silence of 3 s ends the link, so that a peer
- * behind a dead path is known as such long before TCP would say so. The price
- * is a ping every half second on an otherwise silent link.
+/* A link is a stream of frames. The first frame must be a hello, within 10 s. After that, 3
+ * s of silence close the link, which detects a dead path long before TCP would. An
+ * otherwise idle link carries a ping every half second.
  *
- * Raft messages are dropped, not queued, beyond 4 MiB waiting (a larger one goes alone):
- * the protocol resends what is lost, and memory stays bounded when a peer stops
- * reading. */
+ * Raft messages are dropped once 4 MiB are queued (a larger one is sent alone). Raft
+ * resends them, and memory stays bounded when a peer stops reading. */
 #include "raft/transport/link.h"
 
 #include "raft/fsm/fault_point.h"
@@ -77,7 +75,7 @@ static enum result take_hello(struct link *link, struct slice body)
         return link->is_closing ? GW_CLOSED : GW_OK;
 
 refuse:
-    /* Whoever proved to be a node, if not one of these, learns from our hello why. */
+    /* An authenticated node that is incompatible learns the reason from our hello. */
     if (!link->is_dialled && !link->is_closing &&
         (err.code == GW_FOREIGN || err.code == GW_NEWER)) {
         link->ours.class = link->theirs.class;
@@ -155,8 +153,8 @@ static const struct stream_events stream_events = {
     .on_error = on_error,
 };
 
-/* Before the hello time counts from the start, not from the last byte: who drips bytes
- * holds no place for longer than who sends none. A joiner gets time for its answer. */
+/* Before the hello, the timeout runs from the connection's start, so a slow sender cannot
+ * hold a slot longer than a silent one. A joining node gets extra time for its response. */
 static bool has_timed_out(const struct link *link, uint64_t now_ms)
 {
     uint64_t since_ms = link->is_ready ? link->heard_ms : link->opened_ms;
@@ -167,7 +165,7 @@ static bool has_timed_out(const struct link *link, uint64_t now_ms)
     return now_ms > since_ms && now_ms - since_ms > patience_ms;
 }
 
-/* Pings when nothing was said for a while, ends the link when its time is over. */
+/* Pings an idle link, and closes one that has timed out. */
 static void on_silence(struct wheel_timer *timer, uint64_t now_ms)
 {
     struct link *link = container_of(timer, struct link, silence);
@@ -214,8 +212,8 @@ static enum result start(struct link *link, enum result result, struct link **re
     return GW_OK;
 }
 
-/* What bounds Raft's messages is LINK_QUEUE_BYTES in link_send; forwarded requests and
- * their answers are up to 20 MiB each. */
+/* LINK_QUEUE_BYTES in link_send bounds Raft messages. Forwarded requests and their
+ * responses take up to 20 MiB each. */
 #define WRITE_LIMIT ((size_t)96 << 20)
 
 enum result link_accept(struct loop *loop, int fd, struct tls_context *tls,

@@ -1,8 +1,8 @@
-/* One connection to a peer, from TLS to frames: what comes before and after the
- * hello, the bytes that may wait, the silence that ends it.
+/* A link is one TLS connection to a peer: the hello handshake, framing, the send queue
+ * limit and the idle timeout.
  *
- * Both sides may dial; which of two connections stays is the member's business
- * (member_links.c). Member thread only. */
+ * Both sides may dial; peers.c decides which of two connections is kept. Member thread
+ * only. */
 #ifndef GW_RAFT_TRANSPORT_LINK_H
 #define GW_RAFT_TRANSPORT_LINK_H
 
@@ -17,21 +17,22 @@
     (64u << 10) /* waiting on a consensus link, beyond which it takes small messages only \
                  */
 #define LINK_SMALL_BYTES 4096
-#define LINK_SILENCE_MS  3000 /* nothing heard: the link is dead */
+#define LINK_SILENCE_MS  3000 /* idle timeout */
 #define LINK_PING_MS     500
 #define LINK_HELLO_MS    10000 /* from connecting to the hello */
-#define LINK_JOIN_MS     12000 /* from connecting to the answer */
+#define LINK_JOIN_MS     12000 /* from connecting to the join response */
 
 struct link;
 
 struct link_events {
-    /* The peer is who it should be: `hello` is borrowed. Return an error to refuse it. */
+    /* The peer's identity is verified. `hello` is borrowed. Return an error to reject
+     * it. */
     enum result (*on_hello)(struct link *link, const struct hello *hello, void *owner,
                             struct error *err);
     /* After the hello. GW_MALFORMED closes the link. */
     enum result (*on_frame)(struct link *link, uint8_t type, struct slice body,
                             void *owner);
-    /* Once, as the last thing: the link is gone and freed after this returns. */
+    /* Called once, as the last callback. The link is freed after it returns. */
     void (*on_closed)(struct link *link, const struct error *why, void *owner);
 };
 
@@ -52,7 +53,7 @@ struct link {
     bool is_closing;
     bool in_reader;
     uint64_t opened_ms, heard_ms, said_ms;
-    unsigned mutes;    /* fault_direction: nothing passes, as on a dead wire */
+    unsigned mutes;    /* fault_direction bits in which frames are dropped */
     uint64_t peer_id;  /* expected when dialled (0: any node); known once ready */
     char address[272]; /* that was dialled */
     uint64_t bytes_in, bytes_out;
@@ -67,10 +68,10 @@ enum result link_dial(struct loop *loop, struct slice address, uint64_t peer_id,
                       struct tls_context *tls, const struct hello *ours,
                       const struct link_events *events, void *owner, struct link **ret_link,
                       struct error *err);
-/* Where a Raft message goes, with so much waiting on the consensus link: heartbeats and
- * votes must not stand behind what is large, nor behind much of what is not. */
+/* Chooses the link for a Raft message, given the bytes queued on the consensus link.
+ * Heartbeats and votes must not wait behind a large message or many small ones. */
 enum peer_class link_class_for(size_t message_bytes, bool is_bulk, size_t waiting_bytes);
-/* GW_LIMIT when too much waits already, GW_CLOSED. Nothing was taken then. */
+/* Returns GW_LIMIT if the queue is full, or GW_CLOSED. Nothing is queued in either case. */
 enum result link_send(struct link *link, enum peer_frame type, struct slice head,
                       struct slice body);
 size_t link_queued_bytes(const struct link *link);

@@ -1,8 +1,8 @@
-/* At most MEMBER_PEERS peers, found by walking the array: there are seven
- * voters and a few more nodes, and a frame costs far more than the walk.
+/* Manages the peer connections; peers_frame.c handles their frames. Peers are found by a
+ * linear search, because there are at most MEMBER_PEERS and a frame costs far more.
  *
- * Every node sends its status to every other, once a second and on change, so
- * that any of them can say what it last knew when there is no leader to ask. */
+ * Every node sends its status to every other, once a second and on change, so any node can
+ * report the last known state when there is no leader. */
 #include "raft/transport/peers.h"
 
 #include "base/hash.h"
@@ -88,9 +88,9 @@ static bool prefers_existing(const struct link *standing, const struct link *lin
     return dialler(standing) < dialler(link) && now_ms - standing->heard_ms < FRESH_MS;
 }
 
-/* Before the link is closed. Who was removed may have been away, or cut off before it heard
- * that the entry which says so is committed: the log does not reach it any more. A program
- * that does not know the frame closes the link, which is what follows anyway. */
+/* Call before closing the link. A removed node may have missed the commit of its removal,
+ * and no longer receives the log. A version that does not know the frame closes the link,
+ * which happens anyway. */
 static void send_removed(struct link *link)
 {
     link_send(link, PEER_REMOVED, slice_of("", 0), slice_of("", 0));
@@ -249,7 +249,8 @@ static void on_closed(struct link *link, const struct error *why, void *owner)
         if (!link->is_dialled)
             peers->unidentified_count--;
     }
-    /* Who came by and said nothing that holds: no TLS of ours, or silence. */
+    /* An accepted connection that never identified itself: its TLS failed, or it was
+     * silent. */
     bool is_unidentified = !link->is_dialled && link->theirs.id == 0;
     if (why->code == GW_MALFORMED)
         peers->counters.malformed++;
@@ -307,8 +308,7 @@ static void accept_unidentified(struct peers *peers, int fd)
     struct link *link;
     struct error err = ERROR_NONE;
 
-    /* The one that has waited longest gives way: a peer that comes now says hello at once.
-     */
+    /* Evict the oldest, because a real peer sends its hello at once. */
     if (peers->unidentified_count >= UNIDENTIFIED_MAX)
         evict_unidentified(peers);
     if (peers->unidentified_count >= 2 * UNIDENTIFIED_MAX) {
@@ -447,7 +447,7 @@ void peers_probe(struct peers *peers, uint64_t id, const char *address)
     dial_once(peers, id, address, true);
 }
 
-/* Removed from the cluster, and no link is left to say so. */
+/* Whether the peer was removed from the cluster and has no links left. */
 static bool is_forgotten(const struct peers *peers, const struct peer *peer)
 {
     return peers->has_nodes && !peer->is_known && peer->id <= peers->nodes_visible &&
@@ -499,7 +499,7 @@ void peers_status(struct peers *peers, struct slice status)
         return;
     buffer_reset(&peers->status);
     buffer_append_slice(&peers->status, status);
-    peers->status_sent_ms = 0; /* the next tick would do, but news goes at once */
+    peers->status_sent_ms = 0; /* send the change now rather than on the next tick */
     peers_tick(peers, loop_now_ms(peers->loop));
 }
 

@@ -1,9 +1,9 @@
-/* The links to all other nodes: dialling, accepting, choosing, sending.
+/* The set of links to all other nodes: dials, accepts and deduplicates them, and sends
+ * frames. Member thread only.
  *
- * Two connections per pair, consensus and bulk. Both sides dial what is
- * missing, the lower id at once, the higher a little later; where two of a
- * class meet, the one that the lower id dialled stays, so both sides choose
- * alike. Member thread only. */
+ * Each pair of nodes has two connections, consensus and bulk. Both sides dial a missing
+ * one, the lower id at once and the higher a little later. If two of one class exist, both
+ * sides keep the one that the lower id dialled. */
 #ifndef GW_RAFT_TRANSPORT_PEERS_H
 #define GW_RAFT_TRANSPORT_PEERS_H
 
@@ -18,7 +18,7 @@
 #define PEERS_LOGGED_MAX 8
 
 struct peer {
-    uint64_t id; /* 0: a free place */
+    uint64_t id; /* 0: a free slot */
     char address[MEMBER_ADDRESS];
     char hints[2][MEMBER_ADDRESS]; /* by class: dialled once instead of `address` */
     struct clones clones;
@@ -43,9 +43,8 @@ struct peers_events {
     void (*on_join)(void *owner, uint64_t id,
                     struct slice request); /* answer: peers_join_reply */
     void (*on_link)(void *owner, uint64_t peer, enum peer_class, bool up);
-    /* Takes the descriptor: a gateway wants to relay calls through this one. NULL: none
-     * may.
-     */
+    /* Takes the descriptor of a gateway that wants to relay requests through this one. NULL
+     * disables relaying. */
     void (*on_relay)(void *owner, int fd);
 };
 
@@ -55,18 +54,19 @@ struct peers {
     struct hello ours;
     struct rng rng;
     struct listener listener;
-    struct alpn_mux alpn_mux; /* tells peers from those who relay */
+    struct alpn_mux alpn_mux; /* separates peer connections from relay connections */
     const struct peers_events *events;
     void *owner;
     struct peer items[MEMBER_PEERS];
-    struct list_link strangers; /* accepted, no hello yet; joiners; and who is greeted */
+    struct list_link
+        strangers; /* links before their hello, join links, and one-off dials */
     size_t unidentified_count;
     struct buffer status; /* ours */
     uint64_t nodes_visible, status_sent_ms;
     uint64_t join_next, join_tokens, join_refilled_ms;
     struct member_counters counters;
     bool has_nodes, is_closing;
-    bool is_removed; /* so a peer says, and none has spoken of Raft since */
+    bool is_removed; /* a peer reported it, and no Raft message has arrived since */
     struct {         /* the newest refusals that were logged */
         uint64_t hash, at_ms;
     } told[PEERS_LOGGED_MAX];
@@ -84,14 +84,14 @@ enum result peers_open(struct peers *peers, struct loop *loop, int fd,
                        struct tls_context *server, struct tls_context *client,
                        const struct hello *ours, const struct peers_events *events,
                        void *owner, struct error *err);
-/* Closes all links; peers_is_closed once the loop has let go of them. */
+/* Closes all links. peers_is_closed returns true once the loop has released them. */
 void peers_close(struct peers *peers);
 bool peers_is_closed(const struct peers *peers);
 void peers_deinit(struct peers *peers);
 
 /* Dials what is missing, sends the status when it is due. Every 50 ms or so. */
 void peers_tick(struct peers *peers, uint64_t now_ms);
-/* Dials somebody who is no peer, only to exchange hellos that do not fit. */
+/* Dials a node that is not a peer, only so that both sides see the mismatching hellos. */
 void peers_greet(struct peers *peers, uint64_t id, const char *address);
 /* Finds out which process answers at an address; `id` 0: any node of the cluster. */
 void peers_probe(struct peers *peers, uint64_t id, const char *address);
@@ -105,11 +105,12 @@ void peers_status(struct peers *peers, struct slice status);
 void peers_credentials(struct peers *peers, struct tls_context *server,
                        struct tls_context *client);
 
-/* Fault points: links to these are mute, and none is opened, until their time is over. */
+/* Fault injection: drops frames on links to these peers, and opens no new ones, until the
+ * faults expire. */
 void peers_cut(struct peers *peers, const struct fault_cut *cuts, size_t count);
 
-/* A lost message is the protocol's to resend: dropped without a link, or with too much
- * waiting. */
+/* Drops the message if there is no link or its queue is full. Raft resends lost
+ * messages. */
 void peers_send(struct peers *peers, uint64_t to, struct slice message, bool bulk);
 /* GW_UNREACHABLE without a bulk link. */
 enum result peers_forward(struct peers *peers, uint64_t to, uint64_t id,
@@ -119,7 +120,7 @@ void peers_join_reply(struct peers *peers, uint64_t id, struct slice answer);
 /* NULL when there is none. */
 struct peer *peers_find(struct peers *peers, uint64_t id);
 bool peer_is_connected(const struct peer *peer);
-/* When something was last heard of it, closed links included; 0: never. */
+/* When the peer was last heard, including on closed links; 0: never. */
 uint64_t peer_seen_ms(const struct peer *peer);
 
 /* peers_address.c */

@@ -35,7 +35,8 @@ static void take_status(struct peers *peers, struct peer *peer, struct slice sta
     peers->events->on_status(peers->owner, peer->id);
 }
 
-/* A joiner's only frame. Rated, as anybody who can reach the port may send one. */
+/* Handles a joining node's only frame. Rate-limited, because any host that reaches the port
+ * can send one. */
 static enum result take_join(struct peers *peers, struct link *link, struct slice body)
 {
     uint64_t now_ms = loop_now_ms(peers->loop);
@@ -76,7 +77,7 @@ enum result peers_on_frame(struct link *link, uint8_t type, struct slice body, v
     case PEER_RAFT:
         if (peers_is_clone(peers))
             return GW_OK;
-        peers->is_removed = false; /* who takes part is a node, whatever one of them says */
+        peers->is_removed = false; /* Raft traffic shows that this node is still a member */
         return peers->events->on_message(peers->owner, peer->id, body);
     case PEER_FORWARD:
         if (!read_id(&body, &id))
@@ -94,7 +95,8 @@ enum result peers_on_frame(struct link *link, uint8_t type, struct slice body, v
         return GW_OK;
     case PEER_REMOVED:
         peers->is_removed = true;
-        peer->backoff_ms[link->ours.class] = BACKOFF_MAX_MS; /* nobody waits for it */
+        peer->backoff_ms[link->ours.class] =
+            BACKOFF_MAX_MS; /* reconnecting is not urgent */
         return GW_CLOSED;
     case PEER_CLONE:
         peers->clone_until_ms = loop_now_ms(peers->loop) + CLONES_REPORT_MS;
