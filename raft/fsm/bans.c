@@ -17,7 +17,7 @@
 #define KEY_SIZE   (UNIT_TEXT_SIZE + 8)
 #define ACTOR_SIZE 255
 #define ACT_FIELDS 10
-#define ENDED_MAX  1000 /* by one tick; the others by the next */
+#define ENDED_MAX  1000 /* per tick; the rest expire in the next */
 
 /* ---- packing ---- */
 
@@ -188,7 +188,7 @@ static enum result mark_put(struct command_call *call, const struct bans_mark *m
     return result;
 }
 
-/* ---- what an entry goes by ---- */
+/* ---- inputs of an entry ---- */
 
 struct input {
     struct command_call *call;
@@ -245,13 +245,14 @@ static const struct cidr *spared(const struct input *input, const struct cidr *c
     return NULL;
 }
 
-/* ---- the acts ---- */
+/* ---- actions ---- */
 
-/* Of one act, why it changes nothing; of several, the others count. */
+/* Reports the rejection only for an entry with a single action. In a batch, the other
+ * actions still apply. */
 #define REFUSE(input, is_alone, ...) \
     ((is_alone) ? command_refuse((input)->call, __VA_ARGS__) : GW_OK)
 
-/* What nodes have seen makes no ban milder or shorter. */
+/* Evidence from nodes never makes a ban milder or shorter. */
 static bool is_milder(const struct ban_act *act, const struct record *old, uint64_t now_ms)
 {
     const struct ban_rules *rules = &act->about.rules;
@@ -334,7 +335,8 @@ static enum result lift(struct input *input, const struct ban_act *act, struct s
     return result;
 }
 
-/* One for each entry: an attack by thousands is not to push all else out of the events. */
+/* One event per entry, so that an attack from thousands of addresses does not evict all
+ * other events. */
 static enum result note(struct input *input, struct slice why)
 {
     char object[KEY_SIZE], client[UNIT_TEXT_SIZE], text[BAN_WHY_SIZE + 64];

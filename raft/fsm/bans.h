@@ -44,7 +44,7 @@ bool ban_record_unpack(struct slice bytes, struct ban_record *ret_record);
 struct bans_mark {
     uint64_t count;
     uint64_t due_ms;  /* log time; no ban expires earlier */
-    uint64_t changed; /* index of the entry that last changed any */
+    uint64_t changed; /* index of the entry that last changed a ban */
 };
 /* Returns a zeroed mark if there has never been a ban. */
 enum result bans_mark_get(struct txn *txn, struct bans_mark *ret_mark);

@@ -166,7 +166,7 @@ bool transaction_decode(struct slice body, struct transaction *ret_transaction,
     return true;
 }
 
-/* --- the cluster's own; bodies hold packed records as bytes --- */
+/* --- cluster commands; their bodies hold packed records as bytes --- */
 
 typedef void (*pack_fn)(struct buffer *out, const void *record);
 

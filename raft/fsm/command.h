@@ -68,7 +68,7 @@ struct command_call {
 struct command_type {
     uint32_t number;
     const char *name;
-    bool configuration; /* moves the revision when it changed something */
+    bool configuration; /* advances the revision if it changed something */
     enum result (*apply)(struct command_call *call); /* GW_OK, or GW_IO/GW_DAMAGED: halts */
     uint64_t since; /* the first stored format that allows it; 0: all */
 };
@@ -117,9 +117,10 @@ bool cluster_create_encode(struct buffer *out, const struct command_header *head
                            const struct cluster_record *cluster, const struct ca_record *ca,
                            const struct node_record *founder,
                            const struct token_record *token /* NULL: none */);
-/* `secret_hash`: TOKEN_HASH_SIZE bytes. The node's id is that of the node of the same name
- * that it replaces, 0: none; its own becomes the index. Its role is the token's; from
- * stored format 7 on, a token with the role "auto" leaves it that of its predecessor. */
+/* `secret_hash` has TOKEN_HASH_SIZE bytes. The id in `node` is that of the node with the
+ * same name that it replaces, or 0; the new node's id is the entry's index. The role comes
+ * from the token. From stored format 7 on, a token with the role "auto" keeps the
+ * predecessor's role. */
 bool node_join_encode(struct buffer *out, const struct command_header *header,
                       struct slice token_id, struct slice secret_hash,
                       const struct node_record *node);

@@ -23,7 +23,7 @@
 
 /* --- nodes --- */
 
-/* `name` and `region` are copies, or stand in the command. */
+/* `name` and `region` must be copies or point into the command. */
 static enum result note_member(struct command_call *call, struct slice name,
                                struct slice region, const char *what)
 {
@@ -37,8 +37,8 @@ static enum result note_member(struct command_call *call, struct slice name,
                                              .actor = call->header->actor});
 }
 
-/* Another node that has the name, or the peer address: two nodes behind one address would
- * take each other's links for ever. */
+/* Searches for another node with the same name or peer address. Two nodes behind one
+ * address would keep taking each other's links. */
 struct twin_search {
     const struct node_record *node;
     uint64_t named, addressed; /* node ids; 0: none */
@@ -240,7 +240,7 @@ static enum result forget_former(struct command_call *call, struct slice name)
 
 #define FORMAT_INHERITED_ROLE 7
 
-/* What a joining node takes over from the node whose place it takes. */
+/* What a joining node inherits from the node that it replaces. */
 struct inheritance {
     char role[16], zone[NODE_NAME_LIMIT + 1];
 };
@@ -383,7 +383,7 @@ static enum result apply_node_update(struct command_call *call)
         buffer_deinit(&copy);
         return GW_DAMAGED;
     }
-    /* Name, id and time of joining are for life; an empty role keeps the old one. */
+    /* The name, id and join time never change. An empty role keeps the old one. */
     node.name = old.name;
     node.joined_ms = old.joined_ms;
     if (node.role.size == 0)

@@ -256,7 +256,7 @@ static enum result note(struct command_call *call, struct slice id,
                                              .actor = call->header->actor});
 }
 
-/* ---- what it breaks ---- */
+/* ---- faults ---- */
 
 size_t drill_faults_limit(uint64_t format)
 {
@@ -295,7 +295,7 @@ static enum result take_back(struct command_call *call, struct slice id,
                : result;
 }
 
-/* ---- the acts ---- */
+/* ---- actions ---- */
 
 static enum result begin(struct command_call *call, struct drill_act *act)
 {
@@ -334,7 +334,7 @@ static enum result begin(struct command_call *call, struct drill_act *act)
                : result;
 }
 
-/* `record` stands on a copy. */
+/* `record` points into a copy. */
 static enum result go_on(struct command_call *call, const struct drill_act *act,
                          struct drill_record *record)
 {

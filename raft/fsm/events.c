@@ -13,7 +13,7 @@
 #define FORMAT_EVENTS 3
 
 struct events_mark {
-    uint64_t first, next; /* ids; the same: there are none */
+    uint64_t first, next; /* ids; equal if there are no events */
     uint64_t keep;
 };
 
@@ -48,9 +48,9 @@ static struct slice key_of(uint64_t id, char *out)
     return slice_of(out, (size_t)size);
 }
 
-/* ---- which there are ---- */
+/* ---- the range of stored events ---- */
 
-/* GW_NOT_FOUND: none was ever noted. */
+/* Returns GW_NOT_FOUND if no event was ever recorded. */
 static enum result mark_get(struct txn *txn, struct events_mark *ret_mark)
 {
     struct record record;
@@ -111,9 +111,9 @@ enum result events_range(struct txn *txn, uint64_t *ret_first, uint64_t *ret_las
     return result == GW_NOT_FOUND ? GW_OK : result;
 }
 
-/* ---- one ---- */
+/* ---- a single event ---- */
 
-/* Whole characters only: it is shown as text. */
+/* Truncates at a character boundary, because the text is displayed. */
 static struct slice cut(struct slice text)
 {
     size_t size = text.size;
@@ -225,7 +225,7 @@ enum result events_audit(struct command_call *call)
                                              .actor = call->header->actor});
 }
 
-/* ---- by an entry of its own ---- */
+/* ---- COMMAND_EVENT ---- */
 
 bool event_encode(struct buffer *out, const struct command_header *header,
                   const struct event *event)

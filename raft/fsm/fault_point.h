@@ -15,7 +15,7 @@
 
 #define FAULT_PREFIX       SLICE("_fault/")
 #define FAULTS_MAX         16     /* with this many records, no manual fault is added */
-#define FAULTS_ARMED_MAX   48     /* on one node: those, and a drill's for each peer */
+#define FAULTS_ARMED_MAX   48     /* on one node: those, plus a drill's for each peer */
 #define FAULT_FOR_MAX_MS   600000 /* the longest duration of a fault */
 #define FAULT_DELAY_MAX_MS 10000
 #define FAULT_NAME_SIZE    64

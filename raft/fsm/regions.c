@@ -10,7 +10,7 @@
 
 /* Refusal and event texts in this file are replicated state: see raft/fsm/refusal.h. */
 
-/* Nodes of two versions must make the same of an entry. */
+/* Nodes of different versions must interpret an entry in the same way. */
 #define FORMAT_WELL_RECEIVERS 5
 #define FORMAT_REGION_INDEX   5
 
@@ -36,7 +36,7 @@ enum result regions_get(struct txn *txn, struct regions *ret_regions)
     return regions_unpack(record.value, ret_regions) ? GW_OK : GW_DAMAGED;
 }
 
-/* Writes only what is different: an entry from which nothing follows leaves no trace. */
+/* Writes only if something changed. */
 enum result regions_put(struct command_call *call, struct regions *regions)
 {
     struct record record;
@@ -66,7 +66,7 @@ enum result regions_put(struct command_call *call, struct regions *regions)
     return result;
 }
 
-/* One for each region that is in another phase now. */
+/* Records one event for each region whose phase changed. */
 static enum result note_changes(struct command_call *call, const struct region_act *act,
                                 const struct regions *before, const struct regions *after)
 {

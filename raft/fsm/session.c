@@ -115,8 +115,8 @@ enum result session_check(struct txn *txn, struct slice client, uint64_t sequenc
     struct session session;
     enum result result = session_get(txn, client, &session);
 
-    /* Too old but not cleared yet is as good as gone: clearing is bounded per
-     * entry and must not decide. */
+    /* An expired session counts as absent even before it is removed. Removal is bounded per
+     * entry and must not affect the result. */
     if (result == GW_OK && session.time_ms + SESSION_LIFETIME_MS <= now_ms)
         result = GW_NOT_FOUND;
     if (result == GW_NOT_FOUND) {

@@ -139,7 +139,7 @@ static enum result plan_item(struct command_call *call, struct plan *plan, size_
     return GW_OK;
 }
 
-/* What it was about, or of several objects how many. */
+/* The event names the object, or the number of objects if there are several. */
 static enum result note_event(struct command_call *call, const struct plan *plan,
                               const enum txn_effect *upshots)
 {
@@ -190,7 +190,7 @@ static enum result transaction_write(struct command_call *call, struct plan *pla
     buffer_append_slice(&entry, buffer_slice(&plan->history));
     if (result == GW_OK && (entry.failed || plan->history.failed))
         result = GW_NO_MEMORY;
-    /* Programs that know no format 5 keep as many as ever. */
+    /* Versions before format 5 keep a fixed number. */
     if (result == GW_OK && call->format >= FORMAT_KEEPING)
         result = retention_get(call->txn, &retention);
     if (result == GW_OK)
@@ -241,7 +241,7 @@ enum result transaction_apply(struct command_call *call)
         result = txn_count(call->txn, ENV_HISTORY, &count);
         if (result != GW_OK)
             goto done;
-        /* Only a history that has dropped something can be silent about a deletion. */
+        /* A deletion can be missing from the history only if the history was trimmed. */
         plan.is_compacted =
             oldest > plan.transaction.if_revision + 1 && call->state->conf_sequence > count;
     }

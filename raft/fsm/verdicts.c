@@ -88,7 +88,7 @@ static enum result save(struct command_call *call, struct slice key,
     return result;
 }
 
-/* Its modRevision is what is read; the value only has to be there. */
+/* Readers use only the record's modRevision; the value is irrelevant. */
 static enum result note_change(struct command_call *call)
 {
     return record_put(call->txn, VERDICTS_KEY, SLICE("\x01"), call->index);
@@ -99,8 +99,8 @@ static bool is_closed(enum breaker_state state)
     return state == BREAKER_CLOSED || state == BREAKER_FORCED_CLOSED;
 }
 
-/* An event where it now keeps requests away and did not before, or is whole again; the
- * steps between the two are none. */
+/* Records an event when the breaker starts to block requests or has fully closed, but not
+ * for the steps in between. */
 static enum result note_event(struct command_call *call, struct slice key,
                               const struct breaker *before, const struct breaker *after)
 {
@@ -180,8 +180,8 @@ static bool is_of_region(const struct voters *voters, const struct breaker_act *
            may_vote(voters, act->node, region);
 }
 
-/* Endpoints that are out, besides one. Keys come in order: those of an endpoint, one for
- * each region, stand together. */
+/* Counts the ejected endpoints, except one. Keys are sorted, so an endpoint's keys for all
+ * regions are adjacent. */
 struct ejected {
     struct slice endpoint; /* besides this */
     char last[VERDICT_KEY_MAX];
@@ -228,7 +228,7 @@ static enum result service_exists(struct command_call *call, struct slice servic
 {
     char key[VERDICT_KEY_MAX + 8];
     struct record record;
-    *ret_exists = egress_breaker_is_key(service); /* a region always has a way out */
+    *ret_exists = egress_breaker_is_key(service); /* every region has an egress key */
     if (*ret_exists)
         return GW_OK;
     int size = snprintf(key, sizeof key, "service/%.*s", SLICE_ARG(service));
@@ -252,14 +252,14 @@ static enum result apply_act(struct command_call *call, const struct breaker_act
 
     *ret_changed = false;
     if (!verdict_key_parse(act->key, &parts))
-        return GW_DAMAGED; /* it was looked at before */
+        return GW_DAMAGED; /* it was validated before */
     /* An older program takes a route's key for that of a Service that does not exist. */
     if (parts.route.size > 0 && call->format < RULES_ROUTE_FORMAT) {
         *ret_exists = false;
         return GW_OK;
     }
     result = service_exists(call, parts.service, ret_exists);
-    /* Of what is no more, only the probe that may be under way is of interest. */
+    /* For a deleted Service, only the result of a probe in flight matters. */
     if (result != GW_OK || (!*ret_exists && act->type != ACT_PROBED))
         return result;
     if (!is_of_region(voters, act, parts.region) && !GW_PLANTED("verdict-unproven"))
@@ -305,7 +305,7 @@ enum result verdicts_apply(struct command_call *call)
         return command_malformed(call);
     result = record_walk(call->txn, NODE_PREFIX, note_voter, &voters);
     for (size_t i = 0; result == GW_OK && i < count; i++) {
-        breaker_act_unpack(&in, &act, &rules, votes); /* it did before */
+        breaker_act_unpack(&in, &act, &rules, votes); /* it decoded before */
         result = apply_act(call, &act, &voters, &exists, &changed);
         is_any |= changed;
     }
@@ -324,7 +324,7 @@ enum result verdicts_apply(struct command_call *call)
                                    SLICE_ARG(act.key));
 }
 
-/* --- what changes records besides --- */
+/* --- ticks and Service changes --- */
 
 /* Keys and deadlines of records, copied: a walk must not write. */
 struct found {
@@ -335,8 +335,8 @@ struct found {
 struct search {
     struct found *items; /* owned */
     size_t count, capacity;
-    uint64_t now_ms;      /* only what is due until then; 0: all */
-    struct slice service; /* only what is of it; empty: all */
+    uint64_t now_ms;      /* only records due by then; 0: all */
+    struct slice service; /* only this Service's records; empty: all */
     enum result result;
 };
 
@@ -428,7 +428,7 @@ enum result verdicts_service_changed(struct command_call *call, struct slice ser
 {
     char prefix[BREAKER_KEY_SIZE];
     struct search search = {.service = service};
-    /* Also those of services whose names only begin so: `find` passes them over. */
+    /* The prefix also matches longer Service names, which `find` skips. */
     int size = snprintf(prefix, sizeof prefix, "_breaker/%.*s", SLICE_ARG(service));
     enum result result =
         record_walk(call->txn, slice_of(prefix, (size_t)size), find, &search);

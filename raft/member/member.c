@@ -32,7 +32,7 @@ enum order_type {
 struct order {
     struct member_mail head;  /* type: enum order_type */
     struct buffer bytes;      /* STATUS, ANSWER */
-    uint64_t to, id;          /* ANSWER; DISK: `to` is the heir */
+    uint64_t to, id;          /* ANSWER; DISK: `to` is the successor */
     uint64_t visible, format; /* NODES */
     bool is_quarantined;
     bool is_low; /* DISK */
@@ -70,7 +70,7 @@ static void on_tick(uv_timer_t *timer)
     if (time_monotonic_ms() - member->view_at_ms >= VIEW_MS)
         member->view_wanted = true;
     member_settle(member);
-    replica_flush(member->replica); /* no turn ends before the loop waits again */
+    replica_flush(member->replica); /* no check handle runs before the loop waits again */
 }
 
 static void on_store_wake(struct wakeup *wakeup)
@@ -83,7 +83,7 @@ static void on_store_wake(struct wakeup *wakeup)
     member_settle(member);
 }
 
-/* Behind all that a turn of the loop brought, and the timers of the next one. */
+/* Runs after the I/O of a loop iteration, and before the timers of the next. */
 static void on_turn_end(uv_check_t *check)
 {
     struct member *member = container_of(check, struct member, turn_end);
@@ -345,7 +345,7 @@ uint64_t member_turned_ms(const struct member *member)
     return atomic_load_explicit(&member->turned_ms, memory_order_relaxed);
 }
 
-/* ---- life ---- */
+/* ---- lifecycle ---- */
 
 static enum result open_links(struct member *member, const struct member_options *options,
                               struct error *err)

@@ -18,9 +18,8 @@
 #include "raft/transport/peer_types.h"
 
 #define MEMBER_WAIT_MS 3000
-#define MEMBER_PAYLOAD                                                \
-    (20u << 20) /* bytes of a forwarded request or its reply, at most \
-                 */
+/* The maximum size of a forwarded request or its response, in bytes. */
+#define MEMBER_PAYLOAD (20u << 20)
 
 struct member;
 struct tls_context;

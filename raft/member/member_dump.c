@@ -45,7 +45,7 @@ static struct dump_work *work_of(struct member *member, uint64_t to)
     return NULL;
 }
 
-/* Pool. */
+/* Runs on the thread pool. */
 static void run(uv_work_t *work)
 {
     struct dump_work *dump = container_of(work, struct dump_work, work);

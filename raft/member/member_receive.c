@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* ---- what the replica asks for ---- */
+/* ---- replica callbacks ---- */
 
 static void on_replica_send(void *owner, uint64_t to, struct slice message, bool bulk)
 {
@@ -28,7 +28,7 @@ static void replica_changed(void *owner)
     member->view_wanted = true;
 }
 
-/* ---- what the links bring ---- */
+/* ---- link callbacks ---- */
 
 static enum result link_message(void *owner, uint64_t from, struct slice message)
 {
@@ -107,7 +107,7 @@ static void link_changed(void *owner, uint64_t peer, enum peer_class class, bool
     member_settle(member);
 }
 
-/* Users' traffic is none of this thread's business: the connection goes to a worker. */
+/* This thread handles no client traffic, so the connection is passed on to a worker. */
 static void link_relay(void *owner, int fd)
 {
     struct member *member = owner;

@@ -79,7 +79,7 @@ static void reconcile_membership(struct member *member, const struct replica_vie
                   LOG_MESSAGE("could not start a Raft membership change"));
 }
 
-/* The longest round trip to a voter; none while this node knows no voters. */
+/* The longest round trip to a connected voter; 0 if there is none. */
 static uint64_t longest_round_trip_ms(struct member *member,
                                       const struct replica_view *view)
 {
@@ -101,7 +101,8 @@ static void update_timeouts(struct member *member, const struct replica_view *vi
 {
     uint64_t round_trip_ms = longest_round_trip_ms(member, view);
 
-    /* Cut off from all voters, or the only one, this node goes by the last it knew. */
+    /* A node that is cut off from all voters, or is the only one, keeps the last known
+     * value. */
     if (round_trip_ms != 0 || view->server_count <= 1)
         member->round_trip_ms = round_trip_ms;
     struct raft_timeouts wanted =
@@ -139,7 +140,7 @@ static void step_down_if_unfit(struct member *member, const struct replica_view 
                                              replica_counters(member->replica)->transfers};
     struct step_down_advice advice = step_down_next(&member->step_down, &news, now_ms);
 
-    /* A leader steps down by the same timeout: it has no handicap. */
+    /* A leader uses this timeout to step down, so it gets no handicap. */
     const unsigned handicap = is_leader ? 1 : advice.handicap;
     if (handicap != member->applied_handicap ||
         member->raft_timeouts.election_ms != member->applied_election_ms ||

@@ -97,7 +97,7 @@ void pending_calls_init(struct pending_calls *calls, struct loop *loop,
     list_init(&calls->pending);
 }
 
-/* Sends it to where it shall go, or leaves it waiting. */
+/* Forwards the request to its target, or leaves it waiting. */
 static void try_forward(struct pending *pending)
 {
     struct pending_calls *calls = pending->calls;

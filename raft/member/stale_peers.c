@@ -13,7 +13,7 @@ void member_stale_peers_set(struct member *member, const struct member_options *
         member->formers[member->former_count++] = options->formers[i];
 }
 
-/* A node of now stands at that address: the former one has been replaced. */
+/* Whether a current node has that address, which means that the former one was replaced. */
 static bool is_replaced(const struct member *member, const struct member_former *former)
 {
     for (size_t i = 0; i < member->node_count; i++) {

@@ -34,7 +34,7 @@ static void grow(struct log_bytes *log)
     uint64_t *sums = calloc(capacity, sizeof *sums);
 
     if (sums == NULL)
-        abort(); /* as wherever the core has already moved on */
+        abort(); /* libraft has already moved on and cannot undo it */
     for (uint64_t index = log->first; index < log->next; index++)
         sums[index & (capacity - 1)] = log->sums[index & (log->capacity - 1)];
     free(log->sums);

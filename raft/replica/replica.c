@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* --- heap: libraft logs 8 uninitialised bytes per barrier; so all is cleared --- */
+/* --- heap: zeroed, because libraft logs 8 uninitialised bytes per barrier --- */
 
 static void *heap_malloc(void *data, size_t size)
 {
@@ -172,7 +172,7 @@ static void end_leading(struct replica *replica)
     read_fail_all(replica, GW_NOT_LEADER);
 }
 
-/* Without a stamp of this start there is nothing to count from. */
+/* Without a stamp since this start there is no base for the estimate. */
 static uint64_t guess_log_ms(const struct replica *replica)
 {
     uint64_t since = replica->log_now_at_ms;
@@ -381,7 +381,7 @@ void replica_view(const struct replica *replica, struct replica_view *ret_view)
     view.lost_index = replica->lost.index;
     view.commit = raft_commit_index(raft);
     view.visible = store_visible(replica->options.store);
-    /* Barriers and changes are no commands: past them, nothing is left to see. */
+    /* Barriers and configuration changes are not commands and change no visible state. */
     if (view.visible >= replica->applied_asked && raft->last_applied > view.visible)
         view.visible = raft->last_applied;
     view.revision = store_revision(replica->options.store);
@@ -518,7 +518,7 @@ void replica_close(struct replica *replica)
     if (replica->has_held)
         wire_free(&replica->held);
     raft_configuration_close(&replica->label.conf);
-    stage_installed(replica); /* lets go of what it holds */
+    stage_installed(replica); /* releases what it holds */
     log_bytes_deinit(&replica->log_bytes);
     for (unsigned i = 0; i < replica->peer_count; i++) {
         dump_end(replica, replica->peers[i], false);

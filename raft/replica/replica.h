@@ -22,7 +22,7 @@ struct replica;
 enum replica_role { REPLICA_STANDBY, REPLICA_VOTER, REPLICA_SPARE };
 enum replica_state { REPLICA_FOLLOWER, REPLICA_CANDIDATE, REPLICA_LEADER, REPLICA_HALTED };
 
-/* Bits of replica_options.workarounds_off: for tests that show what a guard is for. */
+/* Bits of replica_options.workarounds_off, for tests that show why each one is needed. */
 enum replica_workaround {
     WORKAROUND_COMMIT = 1 << 0,        /* A */
     WORKAROUND_REJECT = 1 << 1,        /* B */
@@ -104,10 +104,10 @@ enum result replica_open(const struct replica_options *options,
  * stopped first, because its jobs are reclaimed. */
 void replica_close(struct replica *replica);
 
-/* Every heartbeat interval or more often. */
+/* Call at least once per heartbeat interval. */
 void replica_tick(struct replica *replica, uint64_t now_ms);
-/* Sets the timeouts. With a `handicap` above 1, this node waits so many times as long
- * before it starts an election, but votes for others after `election_ms`. */
+/* Sets the timeouts. This node waits `handicap` times as long before it starts an election,
+ * but votes for others after `election_ms`. */
 void replica_times(struct replica *replica, unsigned heartbeat_ms, unsigned election_ms,
                    unsigned handicap);
 /* Handles a message from an authenticated peer. On GW_MALFORMED the caller closes the link

@@ -141,7 +141,7 @@ static bool is_last_voter(const struct replica *replica, const struct raft_serve
  * every peer refuses. With one more voter down, that can end the quorum for good.
  *
  * libraft cannot cancel a promotion, but without the request its catch-up ends with no
- * change. The roster asks again if the promotion is still wanted. */
+ * change. The membership plan asks again if the promotion is still wanted. */
 void change_before_removal(struct replica *replica)
 {
     struct raft *raft = &replica->raft;

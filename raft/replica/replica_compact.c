@@ -28,9 +28,9 @@ void compact_update_thresholds(struct replica *replica, uint64_t applied)
                                 is_long(replica, applied) ? 1 : (unsigned)threshold);
 }
 
-/* The last entry that the log may go without, for a peer that is sent a dump, or was and
- * has not caught up since; 0: it may go without any. The one that the peer has last is not
- * among them: entries are sent with the term of the one before. */
+/* The last entry that may be compacted, given a peer that is receiving a dump or catching
+ * up after one; 0: no limit. The peer's last entry is kept, because AppendEntries needs the
+ * term of the preceding entry. */
 static uint64_t needs_from(const struct replica *replica, struct peer *peer)
 {
     raft_index match;
@@ -47,9 +47,9 @@ static uint64_t needs_from(const struct replica *replica, struct peer *peer)
     return match > 0 ? match - 1 : 0;
 }
 
-/* Without what came behind it, a dump is followed by another one. So that is kept too,
- * within bounds: on a slow link with many writes a dump may never be new enough, and
- * memory comes first. */
+/* The entries after a dump are kept too, or the peer would need another dump. This is
+ * bounded: on a slow link with many writes a dump may never be recent enough, and memory
+ * takes priority. */
 static unsigned kept_for_dumps(const struct replica *replica, uint64_t index)
 {
     uint64_t bytes = TRAILING_STRETCH * replica->options.trailing_bytes;

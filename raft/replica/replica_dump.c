@@ -62,14 +62,14 @@ void dump_ask(struct replica *replica, struct peer *peer,
     replica->options.dump_wanted(replica->options.owner, peer->id);
 }
 
-/* Whose term has passed sends nothing more. */
+/* A leader whose term has ended stops sending. */
 static bool is_current(struct replica *replica, struct peer *peer)
 {
     return !replica->is_halted && is_leading(replica) &&
            raft_current_term(&replica->raft) == peer->install_term;
 }
 
-/* libraft's own message, as it asked for it. */
+/* Sends the InstallSnapshot that libraft asked for. */
 static void send_install(struct replica *replica, struct peer *peer)
 {
     struct wire_message message = {.raft.type = RAFT_INSTALL_SNAPSHOT,
@@ -101,7 +101,8 @@ static bool has_window(const struct dump_out *dump)
     return bytes < WINDOW_BYTES;
 }
 
-/* Reads and sends what the window takes. A piece may come while we ask for it. */
+/* Reads and sends as many pieces as the window allows. A piece may arrive during the
+ * request for it. */
 static void push_on(struct replica *replica, struct peer *peer)
 {
     struct dump_out *dump = &peer->dump;
@@ -163,7 +164,7 @@ void replica_dump_piece(struct replica *replica, uint64_t to,
         dump_end(replica, peer, false);
         return;
     }
-    if (piece->number == peer->dump.next) { /* not gone back meanwhile */
+    if (piece->number == peer->dump.next) { /* unless a retransmission began meanwhile */
         message.term = peer->install_term;
         message.id = peer->dump.about.id;
         message.number = piece->number;
@@ -196,7 +197,7 @@ void dump_acked(struct replica *replica, struct peer *peer, const struct wire_du
         return;
     dump->said_ms = replica->now_ms;
     if (ack->number > dump->acked) {
-        if (dump->next < ack->number) { /* it had more of it already */
+        if (dump->next < ack->number) { /* the receiver already had more */
             replica->counters.dump_resumes++;
             dump->next = ack->number;
         }

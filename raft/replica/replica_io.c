@@ -21,7 +21,7 @@ struct io_job *io_job_new(struct replica *replica, enum store_job_type type)
 {
     struct io_job *job = calloc(1, sizeof *job);
 
-    /* Out of memory is not survivable here: the core has already moved on. */
+    /* Out of memory is fatal here, because libraft has already moved on. */
     if (job == NULL)
         abort();
     job->job.type = type;
@@ -124,7 +124,7 @@ static int io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
                       "directory and "
                       "join again",
                       (unsigned long long)boot.first + i);
-            return RAFT_CORRUPT; /* the process ends: nothing to give back */
+            return RAFT_CORRUPT; /* the process exits, so nothing is freed */
         }
         entry->term = boot.entries[i].term;
         entry->type = (enum raft_entry_type)boot.entries[i].type;
@@ -437,7 +437,7 @@ static void complete_apply(struct replica *replica, struct io_job *job)
 
 static void complete_put(struct replica *replica, struct io_job *job)
 {
-    /* The core's index moves inside the callback; the label must be there first. */
+    /* libraft's index advances inside the callback, so the label must be set first. */
     raft_configuration_close(&replica->label.conf);
     replica->label = (struct label){job->job.label.index, job->job.label.term,
                                     job->job.label.conf_index, job->conf};

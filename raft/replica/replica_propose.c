@@ -169,7 +169,7 @@ void proposals_reply(struct replica *replica)
     replica->is_replying = false;
 }
 
-/* What was handed to the core may yet come true. */
+/* Proposals that were submitted to libraft may still be committed. */
 void proposals_leave(struct replica *replica)
 {
     list_each (&replica->submitted, link) {

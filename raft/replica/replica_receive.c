@@ -218,8 +218,8 @@ static void receive_result(struct replica *replica, struct peer *peer,
         restored_note_match(replica, peer);
 }
 
-/* The core takes the data with the message: the id of the dump, which is here already
- * unless the core will see that it needs none. */
+/* libraft takes the dump's id as the snapshot data. The dump is already staged, unless
+ * libraft will find that it needs none. */
 static enum result receive_install(struct replica *replica, struct peer *peer,
                                    struct wire_message *message)
 {
@@ -263,8 +263,7 @@ static enum result receive_install(struct replica *replica, struct peer *peer,
     return GW_OK;
 }
 
-/* What was held may come in now; it is as stale as a slow network makes it, so it
- * is judged again. */
+/* Delivers the held message. It may be stale by now, so it is validated again. */
 void receive_release_held(struct replica *replica)
 {
     struct wire_message message;

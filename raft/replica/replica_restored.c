@@ -12,10 +12,10 @@
  * The abstention survives restarts and leader changes. It ends when the follower's durable
  * log is at least as up to date as the stored position (Raft paper, §5.4.1).
  *
- * If the remaining voters cannot elect a leader alone, nobody would ever bring the follower
- * up to date. After ABSTAIN_ELECTIONS timeouts without a leader it therefore votes for a
- * candidate whose log reaches the stored position. It would have granted that vote with its
- * log intact, so no committed entry is lost.
+ * If the remaining voters cannot elect a leader alone, no node would ever bring the
+ * follower up to date. After ABSTAIN_ELECTIONS timeouts without a leader it therefore votes
+ * for a candidate whose log reaches the stored position. It would have granted that vote
+ * with its log intact, so no committed entry is lost.
  *
  * docs/reference/consistency.md describes the window before detection. */
 #include "raft/replica/replica_internal.h"

@@ -16,12 +16,12 @@ void send_bytes(struct replica *replica, uint64_t to, struct slice bytes, bool b
     bool is_gated = store_durable(replica->options.store) < replica->gate;
 
     if (!replica->is_open || replica->is_closing || replica->is_halted)
-        return; /* as good as lost on the way */
+        return; /* like a lost message */
     if (workaround_is_on(replica, WORKAROUND_OUTBOX) &&
         (is_gated || !list_is_empty(&replica->outbox))) {
         if (replica->outbox_bytes + bytes.size > OUTBOX_BYTES) {
             replica->counters.dropped++;
-            return; /* as good as lost on the way, too */
+            return; /* like a lost message */
         }
         out = calloc(1, sizeof *out);
         if (out == NULL)
@@ -95,7 +95,7 @@ void send_message(struct replica *replica, uint64_t to, const struct wire_messag
 
 /* libraft puts up to its whole in-flight window into one message. Cut, each piece
  * is a valid AppendEntries of its own. What goes beyond the bytes that may be in flight
- * is left out: libraft sends it again once the follower said how far it got. */
+ * is left out: libraft sends it again once the follower reports its position. */
 static void send_append(struct replica *replica, uint64_t to,
                         const struct raft_append_entries *args)
 {
@@ -217,14 +217,14 @@ static void send_heartbeat(struct replica *replica, struct peer *peer, uint64_t 
     send_message(replica, peer->id, &message);
 }
 
-/* With `only_new_commit`, to those alone that can take in a commit they were not told. */
+/* With `only_new_commit`, only to peers that can accept an unsent commit index. */
 static void heartbeat_peers(struct replica *replica, bool only_new_commit)
 {
     struct raft *raft = &replica->raft;
     uint64_t commit = raft_commit_index(raft);
 
     if (!list_is_empty(&replica->outbox))
-        return; /* what waits there will do */
+        return; /* the queued messages are sufficient */
     for (unsigned i = 0; i < raft->configuration.n; i++) {
         const struct raft_server *server = &raft->configuration.servers[i];
         struct peer *peer = peer_of(replica, server->id);

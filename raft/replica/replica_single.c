@@ -26,7 +26,7 @@ void single_voter_start(struct replica *replica, const struct store_boot *boot)
     struct raft_configuration conf;
 
     if (!conf_decode(last_conf(boot), &conf))
-        return; /* a node that knows nothing yet */
+        return; /* a node without a configuration */
     bool is_alone = workaround_alone(&conf, replica->options.id);
     raft_configuration_close(&conf);
     if (!is_alone || !workaround_is_on(replica, WORKAROUND_ALONE))
@@ -35,7 +35,7 @@ void single_voter_start(struct replica *replica, const struct store_boot *boot)
     io_vote(replica, replica->term + 1, replica->options.id);
 }
 
-/* As timeoutFollower decides whether to stand, and so to lead at once. */
+/* Mirrors the condition under which timeoutFollower campaigns, and so leads at once. */
 void alone_before_tick(struct replica *replica)
 {
     struct raft *raft = &replica->raft;

@@ -70,7 +70,7 @@ static void forget(struct replica *replica)
     replica->staging_id = replica->staging_next = 0;
 }
 
-/* Another dump begins: what is staged of an older one goes with its first piece. */
+/* Starts another dump. Its first piece replaces what is staged of an older one. */
 static bool begins_well(struct replica *replica, const struct wire_dump *piece)
 {
     struct dump_header header;
@@ -107,8 +107,8 @@ static void push_piece(struct replica *replica, uint64_t from,
     store_push(replica->options.store, &job->job);
 }
 
-/* One that comes before its turn waits for it: bulk messages may overtake each other,
- * where one is cut from a link and the next goes by another. */
+/* Buffers a piece that arrives early. Bulk messages can be reordered when a link is
+ * replaced. */
 static void keep_ahead(struct replica *replica, const struct wire_dump *piece)
 {
     struct wire_dump *slot = &replica->ahead[piece->number % DUMP_WINDOW];
@@ -135,7 +135,7 @@ enum result stage_receive(struct replica *replica, struct peer *peer,
                           const struct wire_dump *piece)
 {
     if (!is_from_leader(replica, peer, piece->term))
-        return GW_OK; /* it is sent again once we know the leader, if it is that */
+        return GW_OK; /* a real leader resends it once we know the leader */
     if (!stage_is_wanted(replica, piece->index, piece->label_term)) {
         acknowledge(replica, peer->id, piece->id, false, false, piece->count);
         return GW_OK;
@@ -165,7 +165,7 @@ enum result stage_receive(struct replica *replica, struct peer *peer,
     copy.bytes = slice_of(bytes, piece->bytes.size);
     keep_ahead(replica, &copy);
     push_in_turn(replica, peer->id);
-    if (replica->staging_pending == 0) /* it waits for one that may not come by itself */
+    if (replica->staging_pending == 0) /* the missing piece may need a retransmission */
         acknowledge(replica, peer->id, piece->id, false, false, have(replica, piece->id));
     return GW_OK;
 }

@@ -19,8 +19,8 @@ bool workaround_commit(struct raft_append_entries *args, uint64_t commit)
 
 bool workaround_reject(struct raft_append_entries_result *result, uint64_t match)
 {
-    /* progressMaybeDecrement in PROBE believes any rejection. What matched once
-     * matches for ever. */
+    /* In PROBE, progressMaybeDecrement trusts any rejection. An index that matched once
+     * always matches. */
     if (result->rejected == 0)
         return false;
     if (result->rejected <= match) {

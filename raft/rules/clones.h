@@ -1,9 +1,9 @@
-/* Clone detection: which of several processes with one node identity a peer talks to.
+/* Clone detection: chooses which of several processes with one node identity is the peer.
  *
  * Each process puts a random instance number into its hello. A node keeps links to one
  * instance per peer. A second instance is a restart if the first has fallen silent, and a
- * clone if the first keeps talking. All nodes prefer the instance that answers at the
- * member's recorded address, so they make the same choice.
+ * clone if the first keeps sending. All nodes prefer the instance at the member's recorded
+ * address, so they make the same choice.
  *
  * Pure functions; time is an argument. */
 #ifndef GW_RAFT_RULES_CLONES_H
@@ -19,7 +19,7 @@
 
 struct clones {
     uint64_t instance;           /* the admitted process; 0: none, or an older version */
-    bool is_at_recorded_address; /* it answered there */
+    bool is_at_recorded_address; /* it was reached there */
     uint64_t rival;              /* the process that was refused last; 0: none */
     uint64_t rival_first_ms, rival_last_ms;
     bool is_confirmed; /* both were running at the same time */

@@ -40,7 +40,7 @@ static void compare(const struct divergence *divergence, struct divergence_known
     uint64_t own;
 
     if (known->is_waiting && now_ms - known->waiting_ms > divergence->fresh_ms)
-        known->is_waiting = false; /* passed over by a dump, or a mistake */
+        known->is_waiting = false; /* skipped by a dump, or invalid */
     if (!known->is_waiting && peer->has_told &&
         now_ms - peer->told_ms <= DIVERGENCE_FRESH_MS) {
         known->is_waiting = true;
@@ -60,7 +60,8 @@ static void compare(const struct divergence *divergence, struct divergence_known
     }
 }
 
-/* How many voters differ from this node by what this one does. */
+/* Counts the voters whose digests differ from this node's by the same amount as this
+ * peer's. */
 static unsigned count_alike(const struct divergence *divergence,
                             const struct divergence_news *news, uint64_t difference,
                             uint64_t now_ms)
@@ -124,7 +125,7 @@ static enum divergence_verdict judge(struct divergence *divergence,
                             : DIVERGENCE_UNKNOWN;
 }
 
-/* What was committed a while ago is applied, or this node is too slow. */
+/* Checks that entries committed a while ago are applied; otherwise this node is lagging. */
 static void look_at_lag(struct divergence *divergence, const struct divergence_news *news,
                         uint64_t now_ms)
 {

@@ -9,7 +9,7 @@ struct seat {
     const struct replica_server *server;
     const struct membership_plan_node *node; /* NULL: it has no record any more */
     bool is_voter, is_leader, is_here;
-    bool is_leaving; /* a voter that shall not be one: no record, or a wish to stand by */
+    bool is_leaving; /* a voter to demote: it has no record, or wants to be a standby */
     bool is_lost;    /* a voter unseen for too long */
     bool is_ready;   /* a stand-by that may be promoted */
 };
@@ -18,7 +18,7 @@ struct stock {
     const struct membership_plan_options *options;
     struct seat seats[MEMBERSHIP_PLAN_NODES];
     unsigned seat_count;
-    unsigned voters, here; /* voters in all, and those that are there */
+    unsigned voters, here; /* all voters, and the reachable ones */
     unsigned staying;      /* voters neither leaving nor lost */
     unsigned ready;        /* stand-bys */
     unsigned target;
@@ -95,7 +95,7 @@ static unsigned largest_odd(unsigned n)
     return n == 0 ? 0 : n - (n % 2 == 0);
 }
 
-/* ---- taking stock ---- */
+/* ---- survey ---- */
 
 static void look_at(struct membership_plan *membership_plan, struct stock *stock,
                     struct seat *seat, const struct replica_view *view, uint64_t now_ms)
@@ -168,7 +168,8 @@ static unsigned voters_in(const struct stock *stock, uint64_t region)
 
 /* ---- the rules ---- */
 
-/* Newcomers and strangers without a vote: always safe. */
+/* Adds new nodes as non-voters and removes non-voters without a record. Both are always
+ * safe. */
 static struct membership_plan_change settle_others(const struct stock *stock,
                                                    const struct replica_view *view,
                                                    const struct membership_plan_node *nodes,
@@ -192,8 +193,8 @@ static struct membership_plan_change settle_others(const struct stock *stock,
     return nothing;
 }
 
-/* The stand-by to promote: asked for by name before automatic, then from the region
- * with the fewest voters, then the oldest. */
+/* The standby to promote: the role "voter" before "auto", then the region with the fewest
+ * voters, then the oldest. */
 static const struct seat *best_standby(const struct stock *stock)
 {
     const struct seat *best = NULL;
@@ -215,8 +216,8 @@ static const struct seat *best_standby(const struct stock *stock)
     return best;
 }
 
-/* The healthy voter that is missed least: an automatic one before one asked for by
- * name, from the region with most voters, the youngest. Never the leader. */
+/* The healthy voter to demote: the role "auto" before "voter", then the region with the
+ * most voters, then the youngest. Never the leader. */
 static const struct seat *least_missed(const struct stock *stock)
 {
     const struct seat *least = NULL;
@@ -240,7 +241,7 @@ static const struct seat *least_missed(const struct stock *stock)
     return least;
 }
 
-/* Would one stand-by more be better than what there is? */
+/* Whether swapping a standby in would improve the set of voters. */
 static bool is_swap_worthwhile(const struct stock *stock, const struct seat *standby)
 {
     const struct seat *least = least_missed(stock);
@@ -276,7 +277,7 @@ static struct membership_plan_change promote(const struct stock *stock)
                                            REPLICA_VOTER};
 }
 
-/* Whom the leader hands over to before it is changed itself. */
+/* The node to transfer leadership to before the leader's own role changes. */
 static const struct seat *best_successor(const struct stock *stock)
 {
     const struct seat *best = NULL;
@@ -296,7 +297,7 @@ static struct membership_plan_change take_vote(const struct stock *stock,
     unsigned here = stock->here - seat->is_here;
     unsigned left = stock->voters - 1;
 
-    /* The last voter stays whatever is wished, and never fewer than a majority. */
+    /* The last voter is never removed, and the reachable voters must remain a majority. */
     if (left == 0 || here < left / 2 + 1)
         return nothing;
     if (seat->is_leader) {
@@ -322,12 +323,12 @@ static struct membership_plan_change demote(const struct stock *stock)
         if (stock->seats[i].is_leaving)
             change = take_vote(stock, &stock->seats[i]);
     }
-    /* Three voters do not become two by themselves, nor two one: a copy more of every
-     * write is worth more than a smaller quorum. */
+    /* Three voters are never reduced to two automatically, nor two to one. An extra copy of
+     * every write is worth more than a smaller quorum. */
     if (stock->voters <= 3 && stock->options->voters != 1)
         return change;
-    /* A lost one goes once it is replaced, or where without it fewer are needed for
-     * the same number of failures. */
+    /* A lost voter is removed once it is replaced, or if that lowers the quorum without
+     * lowering the fault tolerance. */
     for (unsigned i = 0; i < stock->seat_count && change.step == MEMBERSHIP_PLAN_NOTHING;
          i++) {
         if (stock->seats[i].is_lost &&

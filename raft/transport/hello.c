@@ -126,7 +126,8 @@ enum result hello_decode(struct slice body, struct hello *ret_hello, struct erro
     return GW_OK;
 }
 
-/* One of the two was left behind by a `cluster recover`, or both were recovered apart. */
+/* One of the two nodes was excluded by `cluster recover`, or they were recovered
+ * separately. */
 static enum result refuse_epoch(const struct hello *ours, const struct hello *theirs,
                                 struct error *err)
 {

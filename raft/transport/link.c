@@ -254,9 +254,8 @@ enum result link_dial(struct loop *loop, struct slice address, uint64_t peer_id,
                  ret_link);
 }
 
-/* Entries that go the other way overtake those that wait, and may be refused for it: then
- * they are sent again. That costs a round trip, where a late heartbeat costs an election.
- */
+/* Entries on the other link may overtake queued ones and be rejected, and are then resent.
+ * That costs a round trip, whereas a late heartbeat costs an election. */
 enum peer_class link_class_for(size_t message_bytes, bool is_bulk, size_t waiting_bytes)
 {
     if (is_bulk || message_bytes > PEER_CONSENSUS_BYTES)

@@ -13,14 +13,13 @@
 
 #define LINK_QUEUE_BYTES \
     (4u << 20) /* waiting for the kernel, beyond which Raft messages are dropped */
-#define LINK_CONSENSUS_QUEUE                                                              \
-    (64u << 10) /* waiting on a consensus link, beyond which it takes small messages only \
-                 */
-#define LINK_SMALL_BYTES 4096
-#define LINK_SILENCE_MS  3000 /* idle timeout */
-#define LINK_PING_MS     500
-#define LINK_HELLO_MS    10000 /* from connecting to the hello */
-#define LINK_JOIN_MS     12000 /* from connecting to the join response */
+/* With more bytes than this queued, a consensus link takes only small messages. */
+#define LINK_CONSENSUS_QUEUE (64u << 10)
+#define LINK_SMALL_BYTES     4096
+#define LINK_SILENCE_MS      3000 /* idle timeout */
+#define LINK_PING_MS         500
+#define LINK_HELLO_MS        10000 /* from connecting to the hello */
+#define LINK_JOIN_MS         12000 /* from connecting to the join response */
 
 struct link;
 

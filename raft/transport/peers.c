@@ -211,7 +211,7 @@ static void schedule_redial(struct peers *peers, struct peer *peer, int class)
     peer->backoff_ms[class] = backoff * 2 > BACKOFF_MAX_MS ? BACKOFF_MAX_MS : backoff * 2;
 }
 
-/* A sentence is logged when it is new, and again once a minute. */
+/* Rate limit for the log: each distinct message is logged at most once a minute. */
 static bool is_news(struct peers *peers, const struct error *why)
 {
     uint64_t hash = hash_stable(slice_from_string(why->text));
@@ -230,7 +230,7 @@ static bool is_news(struct peers *peers, const struct error *why)
     return true;
 }
 
-/* A peer worth telling a person about once, not at every retry. */
+/* Whether the error deserves a warning in the log. */
 static bool is_worth_logging(const struct error *why)
 {
     return why->code == GW_FORBIDDEN || why->code == GW_FOREIGN || why->code == GW_NEWER ||
@@ -289,7 +289,7 @@ static const struct link_events link_events = {
     .on_closed = on_closed,
 };
 
-/* Closing takes a turn of the loop or two, so there may be some on their way out already.
+/* Closing takes a loop iteration or two, so some links may be closing already.
  */
 static void evict_unidentified(struct peers *peers)
 {

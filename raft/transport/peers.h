@@ -41,7 +41,7 @@ struct peers_events {
     void (*on_reply)(void *owner, uint64_t from, uint64_t id, struct slice payload);
     void (*on_status)(void *owner, uint64_t from); /* it changed */
     void (*on_join)(void *owner, uint64_t id,
-                    struct slice request); /* answer: peers_join_reply */
+                    struct slice request); /* see peers_join_reply */
     void (*on_link)(void *owner, uint64_t peer, enum peer_class, bool up);
     /* Takes the descriptor of a gateway that wants to relay requests through this one. NULL
      * disables relaying. */
@@ -93,7 +93,7 @@ void peers_deinit(struct peers *peers);
 void peers_tick(struct peers *peers, uint64_t now_ms);
 /* Dials a node that is not a peer, only so that both sides see the mismatching hellos. */
 void peers_greet(struct peers *peers, uint64_t id, const char *address);
-/* Finds out which process answers at an address; `id` 0: any node of the cluster. */
+/* Finds out which process listens at an address; `id` 0: any node of the cluster. */
 void peers_probe(struct peers *peers, uint64_t id, const char *address);
 /* Whether a peer has refused this process as a clone. It then sends and accepts no Raft
  * messages, so that the identity cannot vote or acknowledge twice. */

@@ -1,6 +1,6 @@
-/* A key is looked at when somebody told something about it, or when its time has come, and
- * then proposes at most one act (arbiter_eval.c). While a proposal is under way nothing is
- * looked at: what comes meanwhile makes the next one, so batches grow with the load. */
+/* A key is evaluated when it has new input or its timer expires, and yields at most one
+ * action (arbiter_eval.c). Nothing is evaluated while a proposal is in flight, so batches
+ * grow with the load. */
 #include "resilience/breaker/arbiter_internal.h"
 
 #include <stdlib.h>
@@ -8,7 +8,7 @@
 static void make_ready(struct subject *subject)
 {
     if (subject->is_proposed)
-        return; /* arbiter_settle sees to it */
+        return; /* arbiter_settle handles it */
     list_remove(&subject->link);
     list_append(&subject->arbiter->ready, &subject->link);
 }
@@ -96,7 +96,7 @@ void arbiter_lead(struct arbiter *arbiter, uint64_t now_ms)
     arbiter->filled_ms = now_ms;
 }
 
-/* --- what is told --- */
+/* --- input --- */
 
 const struct voter *arbiter_voter(const struct arbiter *arbiter, uint64_t node,
                                   const struct subject *subject)
@@ -148,7 +148,7 @@ void arbiter_nodes(struct arbiter *arbiter, const struct arbiter_node *nodes, si
         return;
     memcpy(arbiter->jurors, jurors, sizeof jurors);
     arbiter->voter_count = kept;
-    /* Who fell silent may have been the one that was against it. */
+    /* A node that fell silent may have been the one that blocked a verdict. */
     while ((slot = table_next(&arbiter->subjects, &position)) != NULL)
         make_ready(slot->value);
 }
@@ -162,8 +162,8 @@ static bool is_other_state(const struct breaker *before, const struct breaker *a
     return before->state != after->state || before->index < after->index;
 }
 
-/* A closed breaker may have no record to say since when, so what was said against the state
- * before is dropped here. Who still says so says it again. */
+/* A closed breaker may have no record with a start time, so votes against the earlier state
+ * are dropped here. Nodes that still see failures vote again. */
 void arbiter_drop_evidence(struct subject *subject)
 {
     for (size_t i = 0; i < subject->word_count; i++) {
@@ -202,8 +202,7 @@ void arbiter_record(struct arbiter *arbiter, struct slice key,
     }
     subject->held_ms = 0;
     if (subject->is_proposed) {
-        subject->is_proposed =
-            false; /* so arbiter_settle knows that something came of it */
+        subject->is_proposed = false; /* so arbiter_settle sees that it had an effect */
         list_remove(&subject->link);
     }
     make_ready(subject);
@@ -211,7 +210,7 @@ void arbiter_record(struct arbiter *arbiter, struct slice key,
 
 void arbiter_pace(struct arbiter *arbiter, struct rate rate, uint64_t burst)
 {
-    if (rate.count == 0) /* what is open must be able to close */
+    if (rate.count == 0) /* an open breaker must be able to close */
         rate = (struct rate){1, 1000};
     if (rate.per_ms != arbiter->rate.per_ms)
         arbiter->part = 0;
@@ -265,7 +264,7 @@ static void hear_claim(struct subject *subject, const struct message_item *item,
 {
     size_t place = 0;
 
-    /* Out goes what this node claimed before, or else the oldest. */
+    /* Replaces this node's previous claim, or else the oldest. */
     while (place < ARBITER_CLAIMS - 1 && subject->claims[place].node != item->vote.node)
         place++;
     if (subject->claims[place].node != item->vote.node)

@@ -1,8 +1,8 @@
-/* A look at one key: what of the things heard is worth an entry?
+/* Evaluates one key: decides which of the reports justifies a log entry.
  *
- * That is found out by trying the act on a copy of the record, with the very function that
- * the state machine will use: so there is no second set of conditions that could differ.
- * The price: some 2 KB are copied for each key with news. */
+ * It tries the action on a copy of the record with the function that the state machine
+ * uses, so there is no second set of conditions that could differ. This copies about 2 KB
+ * per key with new input. */
 #include "resilience/breaker/arbiter_internal.h"
 
 #include "resilience/breaker/egress_breaker.h"
@@ -15,13 +15,13 @@ struct look {
     struct subject *subject;
     uint64_t now_ms;
     struct arbiter_work *work;
-    struct breaker_rules *rules; /* of this place in the work */
+    struct breaker_rules *rules; /* of this slot in the work */
     struct node_vote *votes;
     bool has_rules;
     struct breaker_input input;
 };
 
-/* Every live node of the region has a vote: who said nothing is idle. */
+/* Every live node of the region has a vote. A node that has not voted is idle. */
 size_t arbiter_gather(const struct arbiter *arbiter, const struct subject *subject,
                       struct node_vote *votes)
 {
@@ -41,7 +41,7 @@ size_t arbiter_gather(const struct arbiter *arbiter, const struct subject *subje
     return count;
 }
 
-/* Of those who are still there: else the state machine believes nothing of it. */
+/* Only from nodes that are still present, or the state machine would reject the action. */
 static size_t gather_steps(const struct subject *subject, struct node_vote *votes)
 {
     size_t count = 0;
@@ -88,7 +88,7 @@ static unsigned count_ejected(const struct arbiter *arbiter, const struct subjec
     return count;
 }
 
-/* Would the state machine do it? Then it goes into the work. */
+/* Adds the action to the work if the state machine would apply it. */
 static bool propose(struct look *look, const struct breaker_act *act)
 {
     struct subject *subject = look->subject;
@@ -102,7 +102,7 @@ static bool propose(struct look *look, const struct breaker_act *act)
     return true;
 }
 
-/* The live nodes that say nothing, those first whose turn it is by (key, node). */
+/* Asks live nodes without a vote to check, in an order given by (key, node). */
 static void ask_idle(struct look *look, const struct node_vote *votes, size_t count)
 {
     uint64_t before = 0;
@@ -139,9 +139,9 @@ static void ask_stale(struct look *look, const struct tally_region *region,
     }
 }
 
-/* When an upstream fails for all, each finds out by when half of its window has failed.
- * Until then the first to say so is no odd one out, and an entry about him would only keep
- * the one about the upstream waiting. */
+/* When an upstream fails for all nodes, each notices by the time half of its window has
+ * failed. Until then the first to vote is not suspect, and an entry about that node would
+ * only delay the one about the upstream. */
 static bool is_odd(struct look *look, uint64_t dissenter, const struct node_vote *votes,
                    size_t count)
 {
@@ -158,8 +158,8 @@ static bool is_odd(struct look *look, uint64_t dissenter, const struct node_vote
            look->now_ms >= look->arbiter->hearing_ms;
 }
 
-/* Others have opened just now: this one waits a moment, in which it may turn out to be the
- * path. Who has seen it fail keeps its calls away meanwhile. */
+/* Other Services have just opened, so this one waits briefly in case egress is the cause.
+ * Nodes that saw it fail avoid it meanwhile. */
 static bool may_be_egress_failure(struct look *look, const struct breaker_rules *rules)
 {
     struct subject *subject = look->subject;
@@ -189,8 +189,8 @@ static bool may_be_egress_failure(struct look *look, const struct breaker_rules 
     return look->now_ms < subject->doubted_ms;
 }
 
-/* Where the way out of the region is broken, or about to be found so, that is the verdict:
- * what it cuts off gets none of its own. */
+/* If egress is broken, or about to be found so, that is the only verdict. The Services that
+ * it cuts off get none of their own. */
 static bool is_egress_failure(struct look *look)
 {
     const struct arbiter *arbiter = look->arbiter;
@@ -287,9 +287,9 @@ static bool weigh_result(struct look *look)
     size_t live = 0;
 
     if (result->epoch == 0 || result->epoch != epoch)
-        return false; /* of one that is over, or whose entry is not known here yet */
+        return false; /* its lease has ended, or is not known here yet */
     if (arbiter_voter(look->arbiter, result->vote.node, subject) == NULL)
-        return false; /* who had it has gone, and the lease runs out */
+        return false; /* the holder is gone, and the lease will expire */
     live = arbiter_gather(look->arbiter, subject, look->votes);
     return propose(look, &(struct breaker_act){.type = ACT_PROBED,
                                                .key = subject->key,
@@ -345,7 +345,7 @@ static bool weigh(struct look *look)
     return record != NULL && weigh_record(look);
 }
 
-/* --- when to look again --- */
+/* --- the next evaluation --- */
 
 static void sooner(uint64_t *wake_ms, uint64_t at_ms, uint64_t now_ms)
 {
@@ -425,7 +425,7 @@ enum look_end arbiter_look(struct arbiter *arbiter, struct subject *subject,
 
     if (record != NULL && breaker_due_ms(record) != 0 && breaker_due_ms(record) <= now_ms)
         return LOOK_IS_DUE;
-    /* Where the last node of a region has gone, nobody would ever close anything. */
+    /* If the last node of a region is gone, no node would ever close its breakers. */
     look.has_rules =
         look.input.region_nodes > 0 &&
         arbiter->options.rules(arbiter->options.owner, subject->key, look.rules);

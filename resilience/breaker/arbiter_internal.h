@@ -1,6 +1,5 @@
-/* What arbiter.c, which hears and hands out, shares with arbiter_eval.c, which weighs one
- * key.
- */
+/* The arbiter's state, shared by arbiter.c (input and output) and arbiter_eval.c
+ * (evaluation of one key). */
 #ifndef GW_RESILIENCE_BREAKER_ARBITER_INTERNAL_H
 #define GW_RESILIENCE_BREAKER_ARBITER_INTERNAL_H
 
@@ -9,11 +8,11 @@
 #include "base/table.h"
 #include "base/wheel.h"
 
-#define ARBITER_AGAIN_MS 200 /* after an act that changed nothing */
+#define ARBITER_AGAIN_MS 200 /* retry delay after an action that changed nothing */
 #define ARBITER_CLAIMS   4   /* kept for a key; the oldest goes */
-#define ARBITER_DOUBTS   2 /* services of a region that open before it may be the path … */
-#define ARBITER_DOUBT_MS 500 /* … and so long the others wait for that to be known */
-#define ARBITER_ASK_IDLE 2   /* nodes that look, for one that saw something alone */
+#define ARBITER_DOUBTS   2   /* Services that open before an egress failure is suspected */
+#define ARBITER_DOUBT_MS 500 /* how long further Services then wait to open */
+#define ARBITER_ASK_IDLE 2   /* idle nodes asked to confirm a single node's vote */
 #define ARBITER_REGION   64
 
 struct voter { /* a node that may vote */
@@ -22,7 +21,7 @@ struct voter { /* a node that may vote */
     bool is_live;
 };
 
-/* What a node said last of a key. */
+/* A node's latest vote on a key. */
 struct word {
     struct node_vote vote;
     uint64_t step_epoch;
@@ -40,10 +39,11 @@ struct subject { /* a key */
     struct word *words;     /* owned */
     size_t word_count;
     struct claim claims[ARBITER_CLAIMS]; /* by when they were heard; number 0: none */
-    struct message_item result;     /* of a probe; epoch 0: none. Its key is not kept */
-    uint64_t asked_ms, held_ms;     /* not before */
-    uint64_t dissenter, dissent_ms; /* who alone speaks against it, and when that is odd */
-    uint64_t doubted_ms;            /* until then it may be the path; 0: no matter */
+    struct message_item result; /* of a probe; epoch 0: none. Its key is not kept */
+    uint64_t asked_ms, held_ms; /* no further ask, or action, before these times */
+    uint64_t dissenter,
+        dissent_ms;      /* the only node voting bad, and when it becomes suspect */
+    uint64_t doubted_ms; /* until then an egress failure is suspected; 0: it is not */
     bool is_proposed, is_revised;
     struct list_link link;      /* in `ready` or `proposed`, or nowhere */
     struct list_link record_of; /* in `records` */
@@ -65,7 +65,7 @@ struct arbiter {
     uint64_t tokens, filled_ms;
     uint64_t part; /* of the next token, in 1/rate.per_ms */
     struct arbiter_counters counters;
-    /* What the acts of one turn point at. */
+    /* Storage that the actions of one turn point to. */
     struct breaker_rules rules[ARBITER_ACTS];
     struct node_vote votes[ARBITER_ACTS][VOTES_MAX];
 };
@@ -73,15 +73,15 @@ struct arbiter {
 /* NULL unless it is of the key's region. */
 const struct voter *arbiter_voter(const struct arbiter *arbiter, uint64_t node,
                                   const struct subject *subject);
-/* A vote for each live node of the region: who said nothing is idle. */
+/* Returns one vote per live node of the region. A node that has not voted is idle. */
 size_t arbiter_gather(const struct arbiter *arbiter, const struct subject *subject,
                       struct node_vote *votes);
 
 enum look_end {
-    LOOK_WAITS,    /* till *ret_wake_ms, or news */
-    LOOK_PROPOSED, /* an act is in the work */
-    LOOK_IS_DUE,   /* a tick is */
-    LOOK_FORGET    /* nothing of it is worth keeping */
+    LOOK_WAITS,    /* until *ret_wake_ms or new input */
+    LOOK_PROPOSED, /* an action was added to the work */
+    LOOK_IS_DUE,   /* a tick is due */
+    LOOK_FORGET    /* the subject can be dropped */
 };
 enum look_end arbiter_look(struct arbiter *arbiter, struct subject *subject,
                            uint64_t now_ms, struct arbiter_work *work,

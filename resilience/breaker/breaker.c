@@ -1,10 +1,10 @@
-/* Every act is looked at against the record as it is when the entry is applied: whoever
- * proposed it may have been slow, mistaken, or no leader any more.
+/* Every action is validated against the record at the time when its entry is applied,
+ * because the proposer may have been slow, wrong or deposed.
  *
- * A lease outlives what it was for. When the record moves on under a probe that is still
- * out, the lease becomes void: its result decides nothing, but nobody else gets the slot
- * until that probe must be over. So there is never more than one. The price: after an edit
- * the next probe may wait for as long as one may take. */
+ * If the record changes while a probe is in flight, its lease becomes void: the result is
+ * ignored, but no other node gets the lease until that probe must have ended. So there is
+ * never more than one probe. After an edit, the next probe may have to wait for a full
+ * probe timeout. */
 #include "resilience/breaker/breaker.h"
 
 #include "resilience/breaker/egress_breaker.h"
@@ -91,7 +91,7 @@ static void grant(struct breaker *breaker, const struct breaker_act *act,
 {
     uint64_t lapse_ms = act->timeout_ms + BREAKER_SLACK_MS;
 
-    /* Clocks differ by a hundredth at most; the rest is for good measure. */
+    /* Clock rates differ by 1 % at most; the rest is a safety margin. */
     breaker->lease =
         (struct breaker_lease){.epoch = input->index,
                                .node = act->node,
@@ -110,7 +110,7 @@ static void make_void(struct breaker *breaker)
     breaker->lease.is_void = breaker->lease.epoch != 0;
 }
 
-/* What a change amounts to: a closed breaker with nothing to remember needs no record. */
+/* Computes the outcome of a change. A closed breaker without state needs no record. */
 static enum breaker_outcome settle(struct breaker *breaker, uint64_t now_ms)
 {
     if (breaker->state != BREAKER_CLOSED)
@@ -151,8 +151,8 @@ static void keep_votes(struct breaker *breaker, const struct breaker_act *act)
     memcpy(breaker->votes, act->votes, act->vote_count * sizeof act->votes[0]);
 }
 
-/* Doublings that time with successes has made up for. Each node counted for itself, so the
- * most that one saw is what surely was; and never more than there was time for. */
+/* The doublings that successful periods have undone. Each node counts its own, so the
+ * highest count is used, limited by the elapsed time. */
 static uint32_t forgiven(const struct breaker *breaker, const struct breaker_act *act,
                          uint64_t now_ms)
 {
@@ -195,8 +195,8 @@ static enum breaker_outcome trip(struct breaker *breaker, const struct breaker_a
         return BREAKER_SAME;
     if (egress_breaker_is_key(input->key) && !egress_breaker_has_evidence(act))
         return BREAKER_SAME;
-    /* What checks find down is down; what only requests speak against may be the requests,
-     * so of that only a part may go. */
+    /* Failed health checks always eject an endpoint. Failed requests may be the requests'
+     * fault, so they may eject only a share of the endpoints. */
     if (is_endpoint && !tally.is_down &&
         (input->ejected + 1ull) * GW_SHARE_ALL >
             (uint64_t)rules->endpoints * rules->ejected_max)
@@ -282,7 +282,7 @@ static enum breaker_outcome succeed(struct breaker *breaker, const struct breake
         suspect(breaker, breaker->doubted, input->now_ms);
     breaker->doubted = breaker->next_ms = 0;
     if (++breaker->successes >= breaker->rules.probes) {
-        if (egress_breaker_is_key(input->key)) /* no upstream has to be spared */
+        if (egress_breaker_is_key(input->key)) /* no upstream needs a ramp */
             return close_now(breaker, BREAKER_BY_PROBE, input);
         move(breaker, BREAKER_RECOVERING, input);
     } else if (is_claim(act))
@@ -384,7 +384,7 @@ static enum breaker_outcome step(struct breaker *breaker, const struct breaker_a
     return BREAKER_CHANGED;
 }
 
-/* --- people --- */
+/* --- operator actions --- */
 
 static void copy_text(char *out, size_t size, struct slice text)
 {
@@ -453,7 +453,7 @@ static enum breaker_outcome adopt_rules(struct breaker *breaker,
     breaker->rules = *act->rules;
     if (is_forced || (act->rules->is_shared && (is_endpoint || act->rules->is_enabled)))
         return BREAKER_CHANGED;
-    /* Nobody would ever close it again. */
+    /* No node would ever close it again. */
     make_void(breaker);
     breaker->level = 0;
     return close_now(breaker, BREAKER_BY_OPERATOR, input);
@@ -486,7 +486,7 @@ enum breaker_outcome breaker_apply(struct breaker *breaker, const struct breaker
     return BREAKER_SAME;
 }
 
-/* --- what happens by itself, and by changes of the Service --- */
+/* --- timed transitions and Service changes --- */
 
 uint64_t breaker_due_ms(const struct breaker *breaker)
 {
@@ -516,7 +516,7 @@ enum breaker_outcome breaker_expire(struct breaker *breaker,
         return BREAKER_CHANGED;
     case BREAKER_FORCED_CLOSED:
         return close_now(breaker, BREAKER_BY_EXPIRY, input);
-    case BREAKER_HALF_OPEN: /* a failure that nobody has tried to repeat */
+    case BREAKER_HALF_OPEN: /* a failure that no other node has confirmed */
         raise_level(breaker);
         open_for(breaker, BREAKER_BY_PROBE, input);
         return BREAKER_CHANGED;
@@ -554,13 +554,13 @@ enum breaker_outcome breaker_delete(struct breaker *breaker,
 
     if (breaker->state == BREAKER_CLOSED && breaker->level == 0 &&
         breaker->suspect_count == 0)
-        return BREAKER_SAME; /* nothing is left but a slot that is taken, if that */
+        return BREAKER_SAME; /* at most a lease is left */
     *breaker = (struct breaker){.state = BREAKER_CLOSED, .lease = lease};
     make_void(breaker);
     return settle(breaker, input->now_ms);
 }
 
-/* --- what it means --- */
+/* --- queries --- */
 
 bool breaker_is_suspect(const struct breaker *breaker, uint64_t node, uint64_t now_ms)
 {

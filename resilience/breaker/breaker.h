@@ -1,13 +1,13 @@
-/* The replicated record of one key, and how acts change it.
+/* The replicated circuit breaker of one key, and the actions that change it.
  *
  *   CLOSED ─evidence─▶ OPEN ─probes, once due─▶ RECOVERING ─steps─▶ CLOSED
  *
- * With rules.has_series a lease covers a series of probes, and only its result is an act.
- * HALF_OPEN then follows only the end of FORCED_OPEN. With the rules of an older format,
- * every probe has a lease of its own, and the first claim makes the breaker HALF_OPEN.
+ * With rules.has_series a lease covers a series of probes, and only its result is an
+ * action. HALF_OPEN then follows only the end of FORCED_OPEN. With the rules of an older
+ * format, every probe has its own lease, and the first claim makes the breaker HALF_OPEN.
  *
- * A pure function of record, act, and the entry's log time and index: every node comes to
- * the same. No record means CLOSED, with nothing to remember. */
+ * The new state is a pure function of the record, the action and the entry's log time and
+ * index, so all nodes agree. A key without a record is CLOSED. Any thread. */
 #ifndef GW_RESILIENCE_BREAKER_BREAKER_H
 #define GW_RESILIENCE_BREAKER_BREAKER_H
 
@@ -18,7 +18,7 @@
 #define BREAKER_ACTOR_SIZE     128
 #define BREAKER_NOTE_SIZE      256
 #define BREAKER_SUSPECT_MS     60000
-#define BREAKER_DOUBT_MS       10000 /* for another node to try what failed */
+#define BREAKER_DOUBT_MS       10000 /* time for another node to confirm a failed probe */
 #define BREAKER_SLACK_MS       2000  /* of a lease, beyond its probe's timeout */
 #define BREAKER_DUE_AGAIN_MS   5000  /* edits make a probe due no more often */
 #define BREAKER_FORCE_MAX_MS   86400000
@@ -32,8 +32,9 @@ enum breaker_state {
     BREAKER_FORCED_OPEN,
     BREAKER_FORCED_CLOSED
 };
-/* Why it is in this state; half-open and recovering, why it opened. EXPIRY: what an
- * operator had forced was over. DRAIN: of FORCED_OPEN alone, see breaker_is_drained. */
+/* The reason for the state; when half-open or recovering, the reason it opened. EXPIRY: a
+ * state forced by an operator expired. DRAIN: only with FORCED_OPEN, see
+ * breaker_is_drained. */
 enum breaker_reason {
     BREAKER_BY_NOTHING,
     BREAKER_BY_REQUESTS,
@@ -58,11 +59,11 @@ enum breaker_cause {
 struct breaker_lease {
     uint64_t epoch;    /* 0: the slot is free */
     uint64_t node;     /* holder */
-    uint64_t claim;    /* that it answers: the holder's own number */
-    uint64_t until_ms; /* log time from which on the slot may be given away again */
-    bool is_void;      /* its result decides nothing */
+    uint64_t claim;    /* the holder's number for the claim that was granted */
+    uint64_t until_ms; /* log time at which the lease may be granted again */
+    bool is_void;      /* its result is ignored */
 };
-struct breaker_suspect { /* a node whose own way there seems broken */
+struct breaker_suspect { /* a node whose own path to the upstream seems broken */
     uint64_t node, until_ms;
 };
 
@@ -71,41 +72,41 @@ struct breaker {
     enum breaker_reason reason;
     uint64_t since_ms; /* log time, of the state */
     uint64_t index;    /* of the entry that began the state: the verdict's index */
-    uint32_t level;    /* n: doublings of the time open */
-    /* OPEN: claims are granted from then on. FORCED_*: ends then. HALF_OPEN while a failure
-     * is doubted: OPEN again then. Else 0. */
+    uint32_t level;    /* backoff: doublings of the open time */
+    /* OPEN: when claims are granted. FORCED_*: when the state ends. HALF_OPEN with an
+     * unconfirmed failure: when it reopens. Otherwise 0. */
     uint64_t next_ms;
     struct breaker_lease lease;
     enum breaker_cause cause; /* with rules.has_series only */
     uint32_t successes;       /* HALF_OPEN, in a row */
-    uint64_t doubted; /* HALF_OPEN: the node whose probe failed, till another has tried */
-    uint32_t step;    /* RECOVERING: of rules.steps */
-    uint64_t stepped_ms; /* log time of the step's begin */
-    uint64_t edited_ms;  /* log time when an edit last made a probe due */
+    uint64_t doubted;         /* HALF_OPEN: the node whose failed probe is unconfirmed */
+    uint32_t step;            /* RECOVERING: of rules.steps */
+    uint64_t stepped_ms;      /* log time of the step's begin */
+    uint64_t edited_ms;       /* log time when an edit last made a probe due */
     struct breaker_rules rules;
     size_t suspect_count;
     struct breaker_suspect suspects[BREAKER_SUSPECTS];
     size_t vote_count;
-    struct node_vote votes[VOTES_MAX];                       /* that the state rests on */
+    struct node_vote votes[VOTES_MAX]; /* the evidence for the state */
     char actor[BREAKER_ACTOR_SIZE], note[BREAKER_NOTE_SIZE]; /* of an operator */
 };
 
-/* Numbers are stored: never reused. What each brings:
+/* The actions and their fields. Numbers are stored and never reused.
  *
- *  TRIP     votes, rules: CLOSED or RECOVERING → OPEN
- *  CLAIM    node, number, timeout_ms: it wants to probe. → HALF_OPEN, if that is due
- *  PROBED   node, epoch, is_good; number and timeout_ms, the claim for the next probe, 0:
- *           none; is_alone: no other live node could confirm a failure
- *           Of a series: node, epoch, is_good; step, the cause that the holder found;
- *           number, 1 if a trial request failed
- *  STEP     step, votes: each node's requests and failures since that step began
- *  SUSPECT  votes, rules: one is alone with its trouble
- *  FORCE    is_good: closed, else open; for_ms, rules, actor, note
- *  RESET    actor, note: ends what is forced, forgets doublings and suspects, makes
- *           the next probe due; closes nothing by itself
- *  RULES    rules: the configuration says otherwise now
- *  FORGET   the configuration has no such endpoint or region any more
- *  DRAIN    for_ms, rules, actor, note: FORCE open, of an endpoint, which is drained */
+ *   TRIP     votes, rules. CLOSED or RECOVERING → OPEN.
+ *   CLAIM    node, number, timeout_ms. The node wants to probe; → HALF_OPEN if due.
+ *   PROBED   node, epoch, is_good. number and timeout_ms claim the next probe (0: none).
+ *            is_alone: no other live node could confirm a failure.
+ *            For a series: node, epoch, is_good; step is the cause that the holder
+ *            found; number is 1 if a trial request failed.
+ *   STEP     step, votes: each node's requests and failures since that step began.
+ *   SUSPECT  votes, rules. Only one node sees failures.
+ *   FORCE    is_good (closed, else open), for_ms, rules, actor, note.
+ *   RESET    actor, note. Ends a forced state, clears the backoff and the suspects, and
+ *            makes the next probe due. It does not close the breaker by itself.
+ *   RULES    rules. The configuration has changed.
+ *   FORGET   The endpoint or region is no longer configured.
+ *   DRAIN    for_ms, rules, actor, note. Forces an endpoint open and drains it. */
 enum breaker_act_type {
     ACT_TRIP = 1,
     ACT_CLAIM = 2,
@@ -121,8 +122,8 @@ enum breaker_act_type {
 struct breaker_act {
     enum breaker_act_type type;
     struct slice key;
-    /* TRIP, STEP, SUSPECT: `index` of the record that it was thought out against, 0: none.
-     * When that is past, nothing happens. */
+    /* TRIP, STEP, SUSPECT: the `index` of the record that the action is based on, or 0 for
+     * none. The action is ignored if the record has moved on. */
     uint64_t basis;
     uint64_t node, epoch, number, timeout_ms, for_ms;
     uint32_t step;
@@ -141,24 +142,25 @@ struct breaker_input {
     unsigned ejected;       /* other endpoints of the Service that are out, once each */
 };
 enum breaker_outcome {
-    BREAKER_SAME,    /* the act changed nothing: it came too late, or is not borne out */
+    BREAKER_SAME,    /* no change: the action is outdated or lacks evidence */
     BREAKER_CHANGED, /* write the record */
     BREAKER_GONE     /* closed, nothing to remember: delete it */
 };
 
-/* `breaker` all zero: there is no record. Left alone when the same. */
+/* Applies an action. An all-zero `breaker` means that there is no record. It is not
+ * modified if the outcome is BREAKER_SAME. */
 enum breaker_outcome breaker_apply(struct breaker *breaker, const struct breaker_act *act,
                                    const struct breaker_input *input);
-/* Log time at which something happens by itself, by a tick; 0: nothing will. */
+/* The log time of the next timed transition, which a tick performs; 0: none. */
 uint64_t breaker_due_ms(const struct breaker *breaker);
-/* Does it, if it is due. */
+/* Performs that transition if it is due. */
 enum breaker_outcome breaker_expire(struct breaker *breaker,
                                     const struct breaker_input *input);
-/* The Service was edited: what is in flight decides nothing, the next probe is due. */
+/* The Service was edited: a probe in flight is ignored, and the next one is due. */
 enum breaker_outcome breaker_edit(struct breaker *breaker,
                                   const struct breaker_input *input);
-/* The Service was deleted. CHANGED: closed, but a probe may still be under way, and its
- * slot stays taken till it must be over. */
+/* The Service was deleted. BREAKER_CHANGED: the breaker is closed, but its lease is kept
+ * until a probe in flight must have ended. */
 enum breaker_outcome breaker_delete(struct breaker *breaker,
                                     const struct breaker_input *input);
 
@@ -169,13 +171,14 @@ bool breaker_grants(const struct breaker *breaker, uint64_t node, uint64_t now_m
 bool breaker_is_suspect(const struct breaker *breaker, uint64_t node, uint64_t now_ms);
 /* Share of requests that the verdict lets through, in 1/10,000. */
 uint32_t breaker_share(const struct breaker *breaker);
-/* Requests are kept away, but for probes and the ramp. */
+/* Whether requests are blocked, except for probes and the recovery ramp. */
 bool breaker_is_out(const struct breaker *breaker);
-/* Out by what nodes found: not held so by an operator, nor only waiting for probes after
- * that. */
+/* Whether it is out because of the nodes' evidence, as opposed to being forced open or
+ * awaiting probes after that. */
 bool breaker_is_found_out(const struct breaker *breaker);
-/* An endpoint that is forced open, and more: no panic calls it, what is under way there has
- * Service.drain to finish, and how that goes says nothing of its Service. */
+/* Whether the endpoint is drained. It is forced open and not used even in panic mode. Its
+ * requests in flight have Service.drain to finish, and their outcomes do not count for its
+ * Service. */
 bool breaker_is_drained(const struct breaker *breaker);
 /* "closed", "open", "half-open", "recovering", "forced-open", "forced-closed". */
 const char *breaker_state_name(enum breaker_state state);
@@ -186,7 +189,7 @@ bool breaker_unpack(struct slice bytes, struct breaker *ret_breaker);
 /* Whether the act has something that only RULES_SERIES_FORMAT can store. */
 bool breaker_act_is_extended(const struct breaker_act *act);
 void breaker_act_pack(struct buffer *out, const struct breaker_act *act);
-/* `rules` and `votes` (VOTES_MAX) are where the act's are put; slices borrow the bytes. */
+/* `rules` and `votes` (VOTES_MAX) are storage for the action's. Slices borrow the bytes. */
 bool breaker_act_unpack(struct wire *in, struct breaker_act *ret_act,
                         struct breaker_rules *rules, struct node_vote *votes);
 

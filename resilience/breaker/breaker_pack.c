@@ -1,5 +1,5 @@
-/* Records and acts as msgpack. Everything read is checked, so that what follows may go by
- * it: states and steps exist, texts fit. */
+/* Encodes breaker records and actions as msgpack. Decoding validates states, steps and text
+ * lengths, so later code can rely on them. */
 #include "resilience/breaker/breaker.h"
 
 #define VERSION 1
@@ -144,7 +144,7 @@ void breaker_act_pack(struct buffer *out, const struct breaker_act *act)
     pack_text(out, act->note);
 }
 
-/* Acts that go by rules must bring them. */
+/* Actions that depend on rules must carry them. */
 static bool is_whole(const struct breaker_act *act)
 {
     switch (act->type) {

@@ -1,5 +1,5 @@
-/* 2^-x for the part of a half-life that is left over comes from a table of sixteenths
- * with straight lines between: at most 0.1 % off, the same everywhere. */
+/* The fractional part of 2^-x is interpolated linearly in a table of sixteenths. The error
+ * is at most 0.1 %, and the result is the same on every node. */
 #include "resilience/breaker/flap_damping.h"
 
 /* 65536 × 2^(-k/16) */

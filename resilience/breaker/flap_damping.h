@@ -1,8 +1,8 @@
-/* How much a thing has changed of late, so that what flaps is trusted later: a penalty
- * for each change, halved every half-life. Suppressed from `suppress` on until it has
- * fallen below `reuse` (route flap damping, RFC 2439 §4).
+/* Flap damping (RFC 2439 §4): each state change adds a penalty, which halves every
+ * half-life. The subject is suppressed from `suppress` until the penalty falls below
+ * `reuse`.
  *
- * Whole numbers only: every node must come to the same value. */
+ * It uses integers only, so every node computes the same value. Pure; any thread. */
 #ifndef GW_RESILIENCE_BREAKER_FLAP_DAMPING_H
 #define GW_RESILIENCE_BREAKER_FLAP_DAMPING_H
 
@@ -26,7 +26,7 @@ uint32_t damping_value(const struct damping *damping, const struct damping_rules
                        uint64_t now_ms);
 bool damping_is_suppressed(const struct damping *damping, const struct damping_rules *rules,
                            uint64_t now_ms);
-/* From when on it is not suppressed, `now_ms` at the earliest. */
+/* Returns when the suppression ends, and `now_ms` at the earliest. */
 uint64_t damping_reuse_ms(const struct damping *damping, const struct damping_rules *rules,
                           uint64_t now_ms);
 

@@ -1,5 +1,5 @@
-/* The states of resilience/breaker/breaker.c with nobody to agree with: a probe needs no
- * lease, since only this node sends one, and a failure no confirmation. */
+/* The states of resilience/breaker/breaker.c without consensus. Only this node probes, so a
+ * probe needs no lease and a failure needs no confirmation. */
 #include "resilience/breaker/local_breaker.h"
 
 static uint64_t stretched(const struct local_breaker *alone, uint64_t ms)

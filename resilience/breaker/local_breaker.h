@@ -1,8 +1,8 @@
-/* A breaker that one node runs alone: without a quorum, from where the last
- * verdict stood and with doubled times; or always, where Service.breaker.scope is node.
+/* A circuit breaker that one node runs alone. Without a quorum it continues from the last
+ * verdict with doubled times. It is always used if Service.breaker.scope is node.
  *
- * Times are of the node's own clock. Chance comes from a generator of its own, so that
- * nodes that lost the quorum together do not probe together. */
+ * Times are on the node's own clock. Each node has its own random jitter, so nodes that
+ * lost the quorum together do not probe together. Used on the observer's thread. */
 #ifndef GW_RESILIENCE_BREAKER_LOCAL_BREAKER_H
 #define GW_RESILIENCE_BREAKER_LOCAL_BREAKER_H
 
@@ -11,15 +11,15 @@
 
 enum local_breaker_state {
     LOCAL_BREAKER_CLOSED,
-    LOCAL_BREAKER_OPEN, /* probes may go once next_ms is past; successes in a row end it */
+    LOCAL_BREAKER_OPEN, /* probes start at next_ms; consecutive successes end it */
     LOCAL_BREAKER_RECOVERING,
     LOCAL_BREAKER_FORCED_OPEN,
     LOCAL_BREAKER_FORCED_CLOSED
 };
 
-struct local_breaker { /* all zero: closed, and times as they are */
+struct local_breaker { /* all zero: closed, with times not doubled */
     enum local_breaker_state state;
-    uint32_t level;          /* doublings of the time open */
+    uint32_t level;          /* backoff: doublings of the open time */
     uint32_t successes;      /* of probes, in a row */
     uint32_t step;           /* of the ramp */
     uint32_t requests, good; /* since the step began */
@@ -29,7 +29,7 @@ struct local_breaker { /* all zero: closed, and times as they are */
     bool is_doubled;
 };
 
-/* `verdict` NULL: closed. `log_ms`: log time as this node guesses it. */
+/* A NULL `verdict` means closed. `log_ms` is this node's estimate of the log time. */
 void local_breaker_begin(struct local_breaker *alone, const struct breaker_rules *rules,
                          const struct breaker *verdict, uint64_t log_ms, struct rng *rng,
                          uint64_t now_ms);
@@ -43,8 +43,8 @@ void local_breaker_probed(struct local_breaker *alone, const struct breaker_rule
 /* A series of probes has passed: the ramp begins. `was_down`: the upstream was unreachable
  * or unhealthy, which is no reason for backoff. */
 void local_breaker_recover(struct local_breaker *alone, bool was_down, uint64_t now_ms);
-/* What came of calls; then what time does. `is_bad`: the window has crossed the threshold.
- */
+/* Counts request outcomes, and then applies timed transitions. `is_bad`: the window has
+ * crossed the threshold. */
 void local_breaker_count(struct local_breaker *alone, uint32_t good, uint32_t bad);
 void local_breaker_turn(struct local_breaker *alone, const struct breaker_rules *rules,
                         bool is_bad, struct rng *rng, uint64_t now_ms);

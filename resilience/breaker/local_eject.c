@@ -1,4 +1,5 @@
-/* A deadline that failures move, and a count that successes end it by. */
+/* A local ejection is a deadline that failures extend, and a count of successes that ends
+ * it. */
 #include "resilience/breaker/local_eject.h"
 
 void local_eject_begin(struct local_eject *local_eject, const struct breaker_rules *rules,
@@ -16,8 +17,8 @@ bool local_eject_is_on(const struct local_eject *local_eject, uint64_t now_ms)
     return now_ms < local_eject->until_ms;
 }
 
-/* After a success it takes as many failures again as made it begin where few requests come:
- * a vote that turns with every trial would be agreed on by chance. */
+/* After a success, voting bad again takes as many consecutive failures as trip a key with
+ * little traffic. A vote that flipped with every trial could reach agreement by chance. */
 bool local_eject_is_bad(const struct local_eject *local_eject,
                         const struct breaker_rules *rules, uint64_t now_ms)
 {

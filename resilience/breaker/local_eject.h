@@ -1,14 +1,13 @@
-/* What a node decides for itself while the cluster has not decided yet.
+/* Local ejection: a node avoids a failing upstream before the cluster has decided.
  *
- * It keeps its calls away from what fails for it, for rules.overlay_ms after the last
- * failure, and lets one through a second: a trial. The first trial that succeeds takes the
- * bad vote back, three in a row end the overlay. Calls that were under way when it began
- * say nothing: of an upstream that fails half of them, the other half would end it at once.
+ * The node blocks requests for rules.local_eject_ms after the last failure, and allows one
+ * trial request a second. The first successful trial withdraws the bad vote, and three in a
+ * row end the ejection. Requests already in flight when it began are ignored: if the
+ * upstream fails half of them, the other half would end it at once. With a local_eject_ms
+ * of 0 nothing is blocked, and the struct only carries the bad vote.
  *
- * With an local_eject_ms of 0 no call is kept away, and it only carries the node's bad
- * vote.
- *
- * Never replicated. Without a quorum resilience/breaker/local_breaker.h is in its place. */
+ * It is never replicated. Without a quorum, resilience/breaker/local_breaker.h replaces it.
+ * Used on the observer's thread. */
 #ifndef GW_RESILIENCE_BREAKER_LOCAL_EJECT_H
 #define GW_RESILIENCE_BREAKER_LOCAL_EJECT_H
 
@@ -27,12 +26,12 @@ struct local_eject { /* all zero: there is none */
 void local_eject_begin(struct local_eject *local_eject, const struct breaker_rules *rules,
                        uint64_t now_ms);
 bool local_eject_is_on(const struct local_eject *local_eject, uint64_t now_ms);
-/* Is it still a reason to vote bad? */
+/* Whether it is still a reason to vote bad. */
 bool local_eject_is_bad(const struct local_eject *local_eject,
                         const struct breaker_rules *rules, uint64_t now_ms);
-/* May a trial begin now? Then the next may a second later. */
+/* Returns true if a trial may begin now. The next is then allowed a second later. */
 bool local_eject_try(struct local_eject *local_eject, uint64_t now_ms);
-/* What became of it. */
+/* Records the outcome of a trial. */
 void local_eject_tried(struct local_eject *local_eject, const struct breaker_rules *rules,
                        bool is_good, uint64_t now_ms);
 

@@ -1,9 +1,10 @@
-/* What nodes and the leader's judge say to each other, by MEMBER_FORWARD.
+/* Breaker messages between the nodes and the leader's arbiter, sent by MEMBER_FORWARD.
+ * Pure; any thread.
  *
- * Node → leader: votes, claims, results of probes, steps of a ramp; answered with nothing.
- * Leader → node: look again (MESSAGE_ASK); answered with nothing, the vote comes as any.
- * First byte 'V', then msgpack. At most MESSAGE_ITEMS items; what is older than the
- * receiver's picture changes nothing there. */
+ * A node sends votes, claims, probe results and ramp steps. The leader sends MESSAGE_ASK to
+ * request a fresh vote, which arrives like any other. Responses are empty. A message is the
+ * byte 'V' and msgpack with at most MESSAGE_ITEMS items. The receiver ignores outdated
+ * items. */
 #ifndef GW_RESILIENCE_BREAKER_MESSAGE_H
 #define GW_RESILIENCE_BREAKER_MESSAGE_H
 
@@ -14,7 +15,7 @@
 
 enum message_type {
     MESSAGE_VOTE = 1,   /* vote */
-    MESSAGE_CLAIM = 2,  /* number, timeout_ms: has a request waiting, or a check to send */
+    MESSAGE_CLAIM = 2,  /* number, timeout_ms: the node wants to probe */
     MESSAGE_PROBED = 3, /* epoch, is_good; number, timeout_ms: the claim for the next probe,
                            0: none. The sender counts its claim from sending this.
                            Of a series: see ACT_PROBED */
@@ -32,13 +33,13 @@ struct message_item {
 };
 
 void message_pack(struct buffer *out, const struct message_item *items, size_t count);
-/* Slices borrow the bytes; every item's vote.node becomes `from`, which the link vouches
- * for. False: it is no such message, or damaged. */
+/* Slices borrow the bytes. Every item's vote.node is set to `from`, the authenticated
+ * sender. Returns false for another message type or a malformed one. */
 bool message_unpack(struct slice bytes, uint64_t from,
                     struct message_item items[MESSAGE_ITEMS], size_t *ret_count);
 
-/* The order in which a node sends its keys, the same everywhere: so that votes of several
- * nodes on one key come together, also when there are more than fit. */
+/* The sort key for sending, the same on every node. Votes on one key thus arrive together,
+ * even if they do not all fit in one message. */
 uint64_t message_order(struct slice key);
 
 #endif

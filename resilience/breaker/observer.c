@@ -1,8 +1,9 @@
-/* The keys: made when there is something to say of one, dropped when there is not.
+/* The observer's keys, which are created when they have state and dropped when they have
+ * none.
  *
- * A key hangs on three things that change under it: the configuration, the committed
- * record, and whether a leader is heard. Each change is taken in here; what follows from it
- * is drawn in the next turn (observer_eval.c). */
+ * A key depends on the configuration, the committed record and whether there is a leader.
+ * This file takes in changes to those, and the next turn evaluates them
+ * (observer_eval.c). */
 #include "resilience/breaker/observer_internal.h"
 
 #include "resilience/breaker/egress_breaker.h"
@@ -23,7 +24,8 @@ struct observer *observer_new(const struct observer_hooks *hooks, uint64_t node,
     observer->batch_ms = OBSERVER_BATCH_MS;
     memcpy(observer->region, region.data, region.size);
     rng_init(&observer->rng, seed);
-    /* A grant may name a claim of this node's life before: no number comes twice. */
+    /* A lease may name a claim from before this node's restart, so numbers must not
+     * repeat. */
     observer->numbers = rng_next(&observer->rng) >> 16;
     table_init(&observer->keys);
     list_init(&observer->services);
@@ -33,7 +35,7 @@ struct observer *observer_new(const struct observer_hooks *hooks, uint64_t node,
     return observer;
 }
 
-/* Snapshots of before may still go by the last word. */
+/* Older runtime configs may still use the last published decision. */
 static void publish_all(struct observer *observer, struct observed *observed)
 {
     const struct observer_word all = {.share = GW_SHARE_ALL};
@@ -171,7 +173,7 @@ void observer_configured(struct observer *observer)
     }
 }
 
-/* ---- what the cluster says ---- */
+/* ---- the cluster's verdicts ---- */
 
 void observed_reset_outcomes(struct observed *observed)
 {
@@ -240,7 +242,8 @@ void observer_record(struct observer *observer, struct slice key,
     if (!keep_record(observed, record))
         return;
     enum breaker_state state = observed_state(observed);
-    /* The same state may be another one, if this node was away for those between. */
+    /* The same state may be a new instance of it, if this node missed the states in
+     * between. */
     bool is_new = state != before || (record != NULL && record->index > index);
     if (is_new) {
         const struct series series = observed->series;
@@ -293,7 +296,7 @@ bool observer_is_serving(const struct observer *observer, struct slice name,
            time->now_ms < observed->window.good_ms + span_ms;
 }
 
-/* ---- for people ---- */
+/* ---- inspection ---- */
 
 struct observer_counters observer_counters(const struct observer *observer)
 {

@@ -1,20 +1,22 @@
-/* All that one node knows of the Services of its region and their endpoints: what came of
- * its own calls, what it decides for itself, what the cluster has decided. From that
- * follows what it lets through, what it tells the leader, and when it probes.
+/* The observer holds one node's view of its region's Services and endpoints: the outcomes
+ * of its requests, its local decisions and the cluster's verdicts. From these it derives
+ * which requests to allow, what to report to the leader and when to probe.
  *
- * Pure: time is an argument, hands and eyes are the hooks (node/health). One thread. Only
- * keys of which there is something to say are kept, so a quiet Service costs nothing.
+ * It does no I/O: time is an argument, and node/health supplies the hooks. One thread. It
+ * keeps only keys that have state, so an idle Service costs nothing.
  *
- * Names are those of the board: "SERVICE" and "SERVICE/ADDRESS:PORT", without the region.
- */
+ * Names are those of node/health_state: "SERVICE" and "SERVICE/ADDRESS:PORT", without the
+ * region. */
 #ifndef GW_RESILIENCE_BREAKER_OBSERVER_H
 #define GW_RESILIENCE_BREAKER_OBSERVER_H
 
 #include "resilience/breaker/breaker.h"
 #include "resilience/breaker/message.h"
 
-#define OBSERVER_BATCH_MS 50   /* 20 batches a second */
-#define OBSERVER_ALONE_MS 3000 /* without a leader for so long a node goes by itself */
+#define OBSERVER_BATCH_MS 50 /* 20 batches a second */
+#define OBSERVER_ALONE_MS                                          \
+    3000 /* after this long without a leader, a node decides alone \
+          */
 
 /* The share of a key whose state is in doubt: every request that can go elsewhere does, and
  * the others are let through. */
@@ -24,13 +26,13 @@ struct observer;
 
 struct observer_time {
     uint64_t now_ms;  /* monotonic */
-    uint64_t boot_ms; /* goes on while the machine sleeps: for what must be given back */
-    uint64_t log_ms;  /* log time, as this node guesses it; never ahead of it */
+    uint64_t boot_ms; /* keeps running during suspend; for leases */
+    uint64_t log_ms;  /* this node's estimate of log time; never ahead */
 };
 
 enum observer_check {
     OBSERVER_CHECK_NONE,
-    OBSERVER_CHECK_CONNECT, /* says little: a request is the better probe */
+    OBSERVER_CHECK_CONNECT, /* weak evidence: a request is the better probe */
     OBSERVER_CHECK_REQUEST
 };
 /* A Service as configured. */
@@ -49,9 +51,9 @@ struct observer_service {
 };
 
 enum observer_by { OBSERVER_BY_CLUSTER, OBSERVER_BY_NODE, OBSERVER_BY_OPERATOR };
-/* What workers are to be told. */
+/* The decision on a key, as published to the workers. */
 struct observer_word {
-    uint32_t share;  /* of calls let through, in 1/10,000 */
+    uint32_t share;  /* of requests allowed, in 1/10,000 */
     bool is_panic;   /* a Service with too few endpoints left */
     bool is_drained; /* an endpoint: see breaker_is_drained */
     /* Only requests have failed, and the breaker has its default settings. Workers may then
@@ -64,12 +66,12 @@ struct observer_word {
     uint64_t next_ms; /* monotonic: when it may change at the earliest; 0: not known */
 };
 
-/* One call or check to the key. Ends by observer_probed, once; later than `until_ms` it has
- * failed without that. */
+/* One trial request or health check to the key. observer_probed ends it, once. It counts as
+ * failed if it has not ended by `until_ms`. */
 struct observer_probe {
     uint64_t number;   /* never 0, never used before */
     uint64_t call_ms;  /* a request may begin it before this; 0: none may */
-    uint64_t barred;   /* the client that may not have it: it failed the last; 0: nobody */
+    uint64_t barred;   /* the client that failed the last trial and is excluded; or 0 */
     uint64_t check_ms; /* then a check may, before this; 0: none may */
     uint64_t until_ms;
     uint32_t
@@ -81,15 +83,15 @@ struct observer_hooks {
     void *owner;
     /* Of a Service or an endpoint; false: there is none. */
     bool (*service)(void *owner, struct slice name, struct observer_service *ret_service);
-    /* The same of the way out of the region (resilience/breaker/egress_breaker.h); NULL:
-     * nobody looks at it. */
+    /* The same for the egress breaker (resilience/breaker/egress_breaker.h). NULL disables
+     * it. */
     bool (*path)(void *owner, struct observer_service *ret_path);
-    /* What the hooks below call the key by; NULL: no memory. */
+    /* Returns the tag that identifies the key to the hooks below; NULL: out of memory. */
     void *(*open)(void *owner, struct slice name);
     void (*close)(void *owner, void *tag);
     void (*say)(void *owner, void *tag, const struct observer_word *word);
     void (*probe)(void *owner, void *tag, const struct observer_probe *probe);
-    /* When a call was last refused; 0: never. */
+    /* When a request was last rejected; 0: never. */
     uint64_t (*asked_ms)(void *owner, void *tag);
     /* Is this node one of those that check the key? */
     bool (*is_prober)(void *owner, void *tag);
@@ -100,15 +102,15 @@ struct observer_hooks {
 /* `node`: this one's id; `region` is copied. NULL without memory. */
 struct observer *observer_new(const struct observer_hooks *hooks, uint64_t node,
                               struct slice region, uint64_t seed);
-/* Lets go of all keys. NULL is fine. */
+/* Releases all keys. Accepts NULL. */
 void observer_free(struct observer *observer);
 
-/* Cluster.verdicts.nodeRate: of batches, in the mean; one in OBSERVER_BATCH_MS until this
- * was called. */
+/* Sets the mean rate of batches, from Cluster.verdicts.nodeRate. Until then it is one per
+ * OBSERVER_BATCH_MS. */
 void observer_pace(struct observer *observer, struct rate rate);
-/* The configuration is another: keys that are gone are dropped. */
+/* Call after a configuration change. Drops the keys that no longer exist. */
 void observer_configured(struct observer *observer);
-/* Whom this node hears lead, by id and term; 0: nobody. Again is fine. */
+/* Sets the current leader and term; 0: no leader. Idempotent. */
 void observer_led(struct observer *observer, uint64_t leader, uint64_t term,
                   const struct observer_time *time);
 /* The committed record of a key of this region, with the region; NULL: there is none. */
@@ -137,11 +139,11 @@ enum observer_outcome {
     OBSERVER_VOID,       /* no evidence */
     OBSERVER_UNREACHABLE /* a check could not connect to the port that requests go to */
 };
-/* `client`: who called; 0: a check. */
+/* `client` sent the trial request; 0 for a health check. */
 void observer_probed(struct observer *observer, struct slice name, uint64_t number,
                      enum observer_outcome outcome, uint64_t client,
                      const struct observer_time *time);
-/* After each regular check of an endpoint: has it fallen, or risen, by now? */
+/* Reports the endpoint's health status after each regular check. */
 void observer_checked(struct observer *observer, struct slice name, enum vote_check check,
                       const struct observer_time *time);
 /* Whether the last failed check of an endpoint was OBSERVER_UNREACHABLE. */
@@ -153,32 +155,32 @@ bool observer_is_serving(const struct observer *observer, struct slice name,
                          uint32_t span_ms, const struct observer_time *time);
 /* May regular checks of an endpoint be sent? Not while it or its Service is out. */
 bool observer_may_check(const struct observer *observer, struct slice name);
-/* Is the Service one of those that the broken way out of the region has cut off? */
+/* Whether the open egress breaker blocks this Service. */
 bool observer_is_cut(const struct observer *observer, struct slice name);
-/* May a probe of that way go to the Service? Not while it has one of its own. */
+/* Whether an egress probe may go to this Service. Not while it has its own probe. */
 bool observer_is_on_way(const struct observer *observer, struct slice name);
-/* May that probe be one of its calls? Not where its own breaker may want one at any moment:
- * a Service has one trial on offer, and the one that is pushed out would count as failed.
- */
+/* Whether an egress probe may use one of this Service's requests. Not if its own breaker
+ * may need one: a Service offers one trial at a time, and a displaced trial would count as
+ * failed. */
 bool observer_lends_calls(const struct observer *observer, struct slice name);
-/* The leader wants a fresh word on a key (MESSAGE_ASK). */
+/* The leader requests a fresh vote on a key (MESSAGE_ASK). */
 void observer_asked(struct observer *observer, struct slice key,
                     const struct observer_time *time);
 
-/* Draws the conclusions; some 20 times a second, and after bad news. */
+/* Evaluates all keys: one "turn". Call it about 20 times a second, and after failures. */
 void observer_turn(struct observer *observer, const struct observer_time *time);
-/* What the leader is to hear next: `items` are filled; 0: nothing, or not yet. Keys are
- * borrowed until the next call of anything here. */
+/* Fills `items` with the next batch for the leader and returns their number; 0 if there is
+ * nothing to send yet. Keys are borrowed until the next call to the observer. */
 size_t observer_batch(struct observer *observer, struct message_item items[MESSAGE_ITEMS],
                       const struct observer_time *time);
-/* The last batches may not have arrived: all is told again. */
+/* Sends everything again, because recent batches may have been lost. */
 void observer_tell_again(struct observer *observer);
 
-struct observer_counters { /* only ever rise */
+struct observer_counters { /* all monotonic */
     uint64_t batches, votes, claims, probes, declined, late;
 };
 struct observer_counters observer_counters(const struct observer *observer);
-/* For people: this node's own word on a key. False: it has none. */
+/* This node's own view of a key, for display. Returns false if it has none. */
 struct observer_view {
     struct node_vote vote;
     struct observer_word word;

@@ -1,6 +1,6 @@
-/* The way out of the region, as this node finds it: drawn from what it thinks of each
- * Service, once a turn. Its key is kept while any Service is called, so that who reaches
- * them can say so; a region without calls has none. */
+/* This node's vote on the egress breaker, derived once per turn from its view of each
+ * Service. The key is kept while any Service has requests, so that a node that reaches its
+ * Services can vote for it. */
 #include "resilience/breaker/observer_internal.h"
 
 #include "base/injected_bug.h"
@@ -59,7 +59,7 @@ bool egress_cuts_off(const struct observed *service, uint64_t now_ms)
            has_no_endpoint(service, now_ms);
 }
 
-/* Bad by now, or agreed to be so a moment ago. */
+/* Whether it is bad now, or was recently agreed to be. */
 static bool is_bad_lately(const struct observed *service, uint32_t evidence_ms,
                           uint64_t now_ms)
 {
@@ -111,7 +111,7 @@ void egress_release_service(struct observer *observer, struct observed *service,
     service->came_ms = came_ms;
     service->is_cut = false;
     service->freed_ms = time->now_ms;
-    vote_turn(observer, service, time); /* the vote of before would cut it off again */
+    vote_turn(observer, service, time); /* the old vote would block it again */
 }
 
 void egress_turn(struct observer *observer, const struct observer_time *time)
@@ -125,7 +125,7 @@ void egress_turn(struct observer *observer, const struct observer_time *time)
     enum vote vote = vote_of(observer, path, time->now_ms);
     bool is_other = vote != path->vote.vote;
     path->vote.vote = vote;
-    /* It looks in each turn, so what it said last still holds. */
+    /* It is evaluated in every turn, so the last vote is still current. */
     path->vote.check = vote == VOTE_BAD ? CHECK_FAILS : CHECK_NONE;
     path->failed_ms = time->now_ms;
     observed_decay(path, time->now_ms);
@@ -148,9 +148,9 @@ bool observer_is_cut(const struct observer *observer, struct slice name)
     return service != NULL && service->is_cut && egress_is_open(observer);
 }
 
-/* Where too few are left to blame the way, those that are reached speak for it: one that is
- * dead for good would keep it out for ever, and so would nobody to ask, as after a restart.
- */
+/* If too few Services are blocked to blame egress, reachable ones are probed. Otherwise a
+ * permanently dead Service would keep the breaker open forever, and so would having none to
+ * probe, as after a restart. */
 bool observer_is_on_way(const struct observer *observer, struct slice name)
 {
     const struct observed *service = observed_find(observer, name);
@@ -159,7 +159,7 @@ bool observer_is_on_way(const struct observer *observer, struct slice name)
         return false;
     if (GW_PLANTED("way-by-cut"))
         return service != NULL && service->is_cut;
-    if (service == NULL) /* there is nothing to say against it */
+    if (service == NULL) /* no evidence against it */
         return observer->egress_probe_set != EGRESS_PROBE_CUT;
     return (service->probe.kind == PROBE_NONE || service->config.has_series) &&
            (observer->egress_probe_set == EGRESS_PROBE_CUT ? service->is_cut

@@ -1,19 +1,19 @@
 /* The observer's turn: it evaluates endpoints and routes first, then their Services.
  *
- * Only new failures are judged. So a key is condemned at the moment it fails, never later
- * by the passing of time, and a turn without failures costs a few comparisons a key. */
+ * Only new failures are evaluated. So a key trips at the moment it fails, never later
+ * through the passing of time, and a turn without failures costs a few comparisons per
+ * key. */
 #include "resilience/breaker/observer_internal.h"
 
 #include "resilience/breaker/trip.h"
 #include "resilience/breaker/vote_tally.h"
 
-#define FORGET_MS \
-    600000 /* a few failures in a row, and then nothing: forgotten after this */
+#define FORGET_MS 600000 /* a few failures followed by silence expire after this */
 
 /* After the last connection failure, if no request succeeds. */
 #define OUTAGE_OVER_MS 1000
 
-/* A node that is alone ends it by its own clock. */
+/* A node without a quorum ends the drain by its own clock. */
 bool observed_is_drained(const struct observed *observed)
 {
     return observed->record != NULL && breaker_is_drained(observed->record) &&
@@ -36,7 +36,7 @@ void observer_checked(struct observer *observer, struct slice name, enum vote_ch
     }
 }
 
-/* ---- on its own account ---- */
+/* ---- local decisions ---- */
 
 bool observed_is_kept_away(const struct observed *observed, uint64_t now_ms)
 {
@@ -77,7 +77,7 @@ static void turn_local_eject(struct observed *observed, enum trip trip, uint64_t
     if (is_on && observed->probe.kind == PROBE_TRIAL && now_ms > observed->probe.call_ms &&
         observed->local_eject.until_ms < now_ms + LOCAL_EJECT_TRIAL_MS)
         observed->local_eject.until_ms =
-            now_ms + LOCAL_EJECT_TRIAL_MS; /* till it says how it went */
+            now_ms + LOCAL_EJECT_TRIAL_MS; /* until its outcome is reported */
     if (is_on && observed->is_by_check) {
         if (!observed_has_fallen(observed, now_ms))
             observed->local_eject = (struct local_eject){0};
@@ -91,7 +91,7 @@ static void turn_local_eject(struct observed *observed, enum trip trip, uint64_t
         begin_local_eject(observed, TRIP_FULL, true, now_ms);
     } else if (is_on && !observed->is_shut && observed->good + observed->bad > 0) {
         observed->local_eject =
-            (struct local_eject){0}; /* calls went on, and are well enough */
+            (struct local_eject){0}; /* requests continued, and enough succeed */
     }
 }
 
@@ -100,7 +100,7 @@ static void turn_alone(struct observer *observer, struct observed *observed, boo
 {
     const struct breaker_rules *rules = observed->config.rules;
     enum local_breaker_state before = observed->alone.state;
-    /* As in a verdict, what checks find down is down, however many that are. */
+    /* As in a verdict, failed health checks eject any number of endpoints. */
     bool is_down =
         observed_is_endpoint(observed) && observed_has_fallen(observed, time->now_ms);
 
@@ -115,7 +115,7 @@ static void turn_alone(struct observer *observer, struct observed *observed, boo
     observed_reset_outcomes(observed);
 }
 
-/* With a quorum in sight or without: which of the two goes for this key. */
+/* Chooses between the cluster's breaker and the local one for this key. */
 static void choose_side(struct observer *observer, struct observed *observed, bool *is_bad,
                         const struct observer_time *time)
 {
@@ -142,7 +142,7 @@ static void choose_side(struct observer *observer, struct observed *observed, bo
     }
 }
 
-/* ---- what workers hear ---- */
+/* ---- decisions for the workers ---- */
 
 static bool is_panic(const struct observed *observed)
 {
@@ -206,7 +206,8 @@ static struct observer_word word_of(const struct observer *observer,
     return word;
 }
 
-/* The time that is left is guessed anew in each turn: a second more or less is no news. */
+/* The remaining time is estimated in every turn, so a difference of a second is not a
+ * change. */
 static bool is_same_decision(const struct observer_word *a, const struct observer_word *b)
 {
     uint64_t apart_ms =
@@ -267,7 +268,8 @@ void observed_decay(struct observed *observed, uint64_t now_ms)
     }
 }
 
-/* By a verdict of its own, or an operator: what was before is over. */
+/* Whether its own verdict or an operator has readmitted it, which voids earlier
+ * evidence. */
 static bool is_let_in(const struct observed *observed)
 {
     enum breaker_state state = observed_state(observed);

@@ -1,4 +1,4 @@
-/* What the rooms of the observer share. */
+/* The observer's state and internal functions, private to observer*.c and trip.c. */
 #ifndef GW_RESILIENCE_BREAKER_OBSERVER_INTERNAL_H
 #define GW_RESILIENCE_BREAKER_OBSERVER_INTERNAL_H
 
@@ -11,29 +11,28 @@
 #include "resilience/breaker/window.h"
 
 #define OBSERVER_CLAIMS 4
-#define OBSERVER_CLAIM_MS                                           \
-    1000 /* between two claims; who asked no longer ago still waits \
-          */
+/* The interval between two claims. A request this recent counts as still waiting. */
+#define OBSERVER_CLAIM_MS 1000
 
-#define OBSERVER_AGAIN_MS 5000 /* a bad vote is told again */
+#define OBSERVER_AGAIN_MS 5000 /* a bad vote is repeated at this interval */
 
 /* Routes with a key on one node. Every turn visits each key. Successes alone may fill only
- * half of them, so that failing routes find room. */
+ * half of them, so that failing routes still fit. */
 #define OBSERVER_ROUTES_MAX 4096
 
 enum probe_kind {
     PROBE_NONE,
-    PROBE_TRIAL, /* while this node keeps its calls away */
-    PROBE_LEASE, /* the cluster's one */
+    PROBE_TRIAL, /* during a local ejection */
+    PROBE_LEASE, /* under the cluster's lease */
     PROBE_ALONE, /* without a quorum */
-    PROBE_FLOOR, /* a ramp lets one call a second through, however few there are */
+    PROBE_FLOOR, /* a ramp allows at least one request a second */
     PROBE_LOOK   /* the leader asked */
 };
 
 struct probe {
     enum probe_kind kind;
     uint64_t number, epoch;
-    uint64_t call_ms; /* a request has it, if this is past and nobody said otherwise */
+    uint64_t call_ms; /* after this, a request is assumed to have taken it */
     uint64_t until_ms;
     uint32_t timeout_ms; /* LEASE: that was claimed */
     bool is_call;        /* LEASE: for a request, not for a check */
@@ -45,7 +44,7 @@ struct claim {
     bool is_call;
 };
 
-/* What the leader has still to hear. */
+/* What remains to be reported to the leader. */
 enum tell { TELL_VOTE = 1, TELL_CLAIM = 2, TELL_PROBED = 4, TELL_STEP = 8 };
 
 /* The state of a Service's endpoints and routes, as the trip rules need it. */
@@ -99,12 +98,12 @@ struct observed {
 
     /* What follows for this node alone. */
     struct local_eject local_eject;
-    bool is_shut;     /* the overlay keeps calls away; else it only votes */
-    bool is_diverted; /* the overlay is this node's alone: it does not vote */
-    bool is_by_check; /* it began by checks, which end it too */
+    bool is_shut;     /* the local ejection blocks requests; else it only votes */
+    bool is_diverted; /* the local ejection does not vote */
+    bool is_by_check; /* health checks began it, and also end it */
     struct local_breaker alone;
     bool is_alone;
-    bool is_cut;       /* Service: turned bad while the way out of the region was out */
+    bool is_cut;       /* Service: turned bad while the egress breaker was open */
     uint64_t freed_ms; /* Service: was cut off, and a trial has reached it again */
 
     struct breaker *record; /* owned; NULL: closed */
@@ -114,8 +113,8 @@ struct observed {
     uint32_t step_requests, step_failures, step_told;
 
     enum vote_check check;
-    uint64_t check_until_ms; /* a check says nothing after this */
-    struct node_vote vote;   /* as last told */
+    uint64_t check_until_ms; /* the check's result expires then */
+    struct node_vote vote;   /* as last reported */
     uint64_t told_ms;
 
     struct probe probe;
@@ -150,11 +149,11 @@ struct observed {
     bool has_said;
 };
 
-/* Which Services tell whether the way out of the region is well again. */
+/* Which Services are probed to decide whether egress has recovered. */
 enum egress_probe_set {
     EGRESS_PROBE_CUT,
-    EGRESS_PROBE_REACHABLE, /* too few are cut off to blame it */
-    EGRESS_PROBE_ALL        /* none is reached, and none is cut off by it */
+    EGRESS_PROBE_REACHABLE, /* too few are blocked to blame egress */
+    EGRESS_PROBE_ALL        /* none is reachable, and none is blocked by it */
 };
 
 struct observer {
@@ -165,9 +164,9 @@ struct observer {
     struct table keys; /* by name */
     struct list_link services, endpoints, telling;
     struct list_link paths; /* the one below, or nothing */
-    struct observed *path;  /* observer_egress.c; NULL: nothing to say of it */
+    struct observed *path;  /* the egress key (observer_egress.c); or NULL */
     enum egress_probe_set egress_probe_set; /* while it is out */
-    uint32_t served;               /* calls of this turn that went well, for any Service */
+    uint32_t served;               /* successful requests in this turn, for any Service */
     const struct window **scratch; /* owned */
     size_t scratch_count;
     uint64_t turn;    /* counts from 1 */
@@ -201,9 +200,9 @@ static inline enum breaker_state observed_state(const struct observed *observed)
 struct observed *observed_get(struct observer *observer, struct slice name);
 struct observed *observed_find(const struct observer *observer, struct slice name);
 void observed_drop(struct observer *observer, struct observed *observed);
-/* Forgets what came of calls: the next failures are the first. */
+/* Clears the request outcomes, so that counting starts again. */
 void observed_reset_outcomes(struct observed *observed);
-/* Keeps calls away, or lets few through. */
+/* Whether its requests are blocked or throttled. */
 bool observed_is_out(const struct observed *observed);
 /* Out, or avoided by this node on its own account. */
 bool observed_is_kept_away(const struct observed *observed, uint64_t now_ms);
@@ -218,7 +217,7 @@ void probe_turn(struct observer *observer, struct observed *observed,
                 const struct observer_time *time);
 void probe_look(struct observer *observer, struct observed *observed,
                 const struct observer_time *time);
-/* The record is another: a lease may have come, or gone. */
+/* Call when the record has changed: a lease may have been granted or ended. */
 void probe_follow(struct observer *observer, struct observed *observed,
                   const struct observer_time *time);
 
@@ -246,25 +245,23 @@ void observed_series_resume(struct observer *observer, struct observed *observed
                             const struct series *before, uint64_t now_ms);
 /* The share that this node lets through although the key is out; usually 0. */
 uint32_t observed_series_share(const struct observed *observed, uint64_t now_ms);
-/* See struct observer_word. `share`: what this node lets through. */
+/* See struct observer_word. `share` is what this node allows. */
 bool observed_allows_extra_trials(const struct observed *observed, uint32_t share);
 
 /* observer_egress.c: after all Services had their turn. */
 void egress_turn(struct observer *observer, const struct observer_time *time);
-/* This node does not reach the Service, so it is one of those that the way out takes along.
- */
+/* Whether this node cannot reach the Service, so that the egress breaker covers it. */
 bool egress_cuts_off(const struct observed *service, uint64_t now_ms);
-/* A trial has reached a Service that was cut off. */
+/* A trial has reached a Service that the egress breaker blocked. */
 void egress_release_service(struct observer *observer, struct observed *service,
                             const struct observer_time *time);
-/* The cluster has agreed that the way out is broken. */
+/* Whether the cluster has agreed that egress is broken. */
 bool egress_is_open(const struct observer *observer);
 
-/* observer_eval.c: successes count against the doublings of the last outage, a period at a
- * time. */
+/* observer_eval.c: each period with successes undoes one doubling of the backoff. */
 void observed_decay(struct observed *observed, uint64_t now_ms);
 
-/* observer_report.c: the vote as it is now, and whether it must be told. */
+/* observer_report.c: computes the current vote, and whether it must be reported. */
 void vote_turn(struct observer *observer, struct observed *observed,
                const struct observer_time *time);
 

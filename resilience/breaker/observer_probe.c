@@ -1,16 +1,17 @@
-/* When this node may send one call or check to a key that is out, and what became of it.
+/* Schedules single probes (trial requests or health checks) to a key that is out, and
+ * records their outcomes.
  *
- * There is one probe a key at a time, of whatever kind; a lease takes the place of any
- * other. Whoever holds a lease begins only within BREAKER_SLACK_MS of its claim, by a clock
- * that goes on while the machine sleeps: so its probe is over before the slot is given to
- * another.
+ * A key has one probe at a time, and a leased probe replaces any other. A lease holder
+ * starts only within BREAKER_SLACK_MS of its claim, by a clock that keeps running during
+ * suspend, so its probe ends before the lease is granted again.
  *
  * From stored format 7 on, observer_series.c decides the probes of Services, routes and
- * endpoints. The single probes here remain for the region path and for older formats. */
+ * endpoints. The single probes here remain for the egress breaker and for older formats. */
 #include "resilience/breaker/observer_internal.h"
 
-#define CALL_FIRST_MS 500  /* so long a request may take the probe before a check does */
-#define OTHERS_MS     2000 /* who is no prober claims so much later */
+#define CALL_FIRST_MS \
+    500                /* a request may take the probe for this long, then a check does */
+#define OTHERS_MS 2000 /* a node that is not a prober claims this much later */
 
 static bool was_asked(const struct observer *observer, const struct observed *observed,
                       uint64_t now_ms)
@@ -46,7 +47,8 @@ static void begin(struct observer *observer, struct observed *observed, struct p
     observer->hooks.probe(observer->hooks.owner, observed->tag, &order);
 }
 
-/* A request tells more than a connection; where checks are requests, they will do. */
+/* A request is better evidence than a connection check. Checks that send a request are
+ * sufficient. */
 static bool wants_call(const struct observer *observer, const struct observed *observed,
                        uint64_t now_ms)
 {
@@ -130,8 +132,8 @@ void probe_follow(struct observer *observer, struct observed *observed,
           claim->boot_ms + BREAKER_SLACK_MS - time->boot_ms, time);
 }
 
-/* Who has a request waiting claims, and who checks the key; where those are silent, anybody
- * with a check. */
+/* A node claims if it has a request waiting or is a prober of the key. If those nodes are
+ * silent, any node with a health check claims. */
 static void turn_claim(struct observer *observer, struct observed *observed,
                        const struct observer_time *time)
 {
@@ -153,7 +155,7 @@ static void turn_claim(struct observer *observer, struct observed *observed,
 
 /* ---- the others ---- */
 
-/* A trial is for those who ask. */
+/* A trial is offered only if requests are arriving. */
 static void turn_trial(struct observer *observer, struct observed *observed,
                        const struct observer_time *time)
 {
@@ -166,7 +168,7 @@ static void turn_trial(struct observer *observer, struct observed *observed,
         observed->is_shut && local_eject_is_on(&observed->local_eject, time->now_ms);
     bool is_shut = has_local_eject || observed->is_cut;
 
-    /* The probe of the way out may be at this very Service. */
+    /* The egress probe may be using this Service. */
     if (observed->is_cut && observer->path->probe.kind != PROBE_NONE)
         return;
     if ((!is_shut && !is_ramp) || !was_asked(observer, observed, time->now_ms))
@@ -207,7 +209,7 @@ void probe_look(struct observer *observer, struct observed *observed,
           LOCAL_EJECT_TRIAL_MS, time);
 }
 
-/* ---- how they end ---- */
+/* ---- outcomes ---- */
 
 static void look_ended(struct observer *observer, struct observed *observed,
                        enum observer_outcome outcome, const struct observer_time *time)
@@ -237,7 +239,7 @@ static void trial_ended(struct observer *observer, struct observed *observed,
     const uint64_t now_ms = time->now_ms;
 
     if (observed->is_cut && outcome == OBSERVER_VOID)
-        observed->barred = 0; /* nobody else came, and it may be cut off for long */
+        observed->barred = 0; /* no other client came, and it may be blocked for long */
     if (observed->is_cut && outcome == OBSERVER_GOOD) {
         egress_release_service(observer, observed, time);
         return;

@@ -1,10 +1,10 @@
-/* What the leader hears of this node: the vote on each key, on change and while it is bad
- * every few seconds; claims, results and steps of ramps.
+/* Reports to the leader: votes (on change, and every few seconds while bad), claims, probe
+ * results and ramp steps.
  *
- * What is told is made when it goes, so the newest word is the only one that waits. Batches
- * are few and their keys go in an order that all nodes share: where more fall at once than
- * fit, the votes of different nodes on one key still come together, and an outage of a
- * thousand Services is agreed on within a second. */
+ * An item is built when it is sent, so it is always current. Batches are rate-limited, and
+ * all nodes send keys in the same order. If more keys fail than fit in a batch, the votes
+ * on one key still arrive together, and an outage of a thousand Services is agreed on
+ * within a second. */
 #include "resilience/breaker/observer_internal.h"
 
 #define BATCH_BURST  4
@@ -146,7 +146,7 @@ static void fill_step(const struct observer *observer, struct observed *observed
     observed->told_ms = time->now_ms;
 }
 
-/* One thing of what the key has to tell. False: that is past. */
+/* Fills one item that the key has to report. Returns false if it is outdated. */
 static bool fill(struct observer *observer, struct observed *observed,
                  struct message_item *item, const struct observer_time *time)
 {
@@ -186,7 +186,7 @@ static bool fill(struct observer *observer, struct observed *observed,
     return false;
 }
 
-/* The first keys by order, of all that have something to tell. */
+/* Selects the first keys in sending order that have something to report. */
 static size_t choose(struct observer *observer, struct observed *chosen[MESSAGE_ITEMS])
 {
     size_t count = 0;

@@ -19,7 +19,7 @@
 #define NO_LEASE_MS       1500 /* after waiting so long for a lease, a node probes without */
 #define QUIET_MS          1000 /* without requests for so long, a node is in doubt */
 #define ENDPOINT_QUIET_MS 10000
-#define FIRST_TRIAL_MS    250  /* after an overlay has begun */
+#define FIRST_TRIAL_MS    250  /* after a local ejection has begun */
 #define BACK_MS           1500 /* a passed check outweighs a late verdict for so long */
 
 /* Why the key gets no traffic. */
@@ -282,7 +282,8 @@ void observed_series_follow(struct observer *observer, struct observed *observed
     observed->lease.seen_epoch = epoch;
     observed->lease.epoch = 0;
     observed->lease.has_failed_trial = false;
-    /* The judge prefers the oldest claim, so a new one would lose the early one's place. */
+    /* The arbiter prefers the oldest claim, so a new one would lose the early one's
+     * position. */
     if (epoch == 0 && observed->series.has_served)
         return;
     if (epoch == 0) {
@@ -387,9 +388,9 @@ static bool is_next_prober(const struct observer *observer, const struct observe
            observer->hooks.is_prober(observer->hooks.owner, observed->tag);
 }
 
-/* The judge keeps a claim for a moment, and grants it as soon as the holder lets go. So a
- * claim that is sent early leaves no gap between two series of checks. That a check has
- * confirmed connection failures is known only to the holder until it lets go. */
+/* The arbiter keeps a claim briefly, and grants it as soon as the holder releases the
+ * lease. So an early claim leaves no gap between two series of checks. Until the release,
+ * only the holder knows that a check has confirmed connection failures. */
 static bool claims_early(const struct observer *observer, const struct observed *observed,
                          const struct series_context *context,
                          const struct observer_time *time)
@@ -501,7 +502,7 @@ static void end_local_eject(struct observer *observer, struct observed *observed
     observed->came_ms = came_ms;
 }
 
-/* Probes keep the overlay and its vote up to date. */
+/* Probes keep the local ejection and its vote up to date. */
 static void update_local_eject(struct observer *observer, struct observed *observed,
                                bool is_good, const struct observer_time *time)
 {
@@ -583,8 +584,8 @@ static void end_overdue(struct observer *observer, struct observed *observed,
 }
 
 /* Regular checks pause while a Service is out, so their last results are about the outage.
- * An endpoint that this node has shut out has a series of its own. The votes are withdrawn
- * in this turn, or the judge might still eject an endpoint on them. */
+ * An endpoint that this node has ejected has its own series. The votes are withdrawn in
+ * this turn, or the arbiter might still eject an endpoint on them. */
 static void forget_endpoint_checks(struct observer *observer, struct observed *service,
                                    const struct observer_time *time)
 {

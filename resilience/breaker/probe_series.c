@@ -11,7 +11,8 @@
 /* If requests could not connect but a check can, a trial is hardly needed. It would only
  * show a TLS failure, or a separate health port that is up before the main one. */
 #define CONNECTED_IDLE_MS 300
-/* After so many failed trials in a row, a check that connects is no longer believed. */
+/* After this many failed trials in a row, a check that only connects is no longer
+ * trusted. */
 #define CONNECTED_TRIALS 2
 
 #define SHORT_OFFER_MS    200

@@ -1,8 +1,8 @@
-/* A Service's breaker as plain numbers.
+/* A Service's breaker settings as plain numbers.
  *
- * Made from the configuration by whoever has it, carried by the entry that opens a
- * breaker and kept in its record: so the state machine judges by the same numbers on
- * every node, whatever configuration each serves just then. Pure; any thread. */
+ * They are derived from the configuration, carried by the entry that opens a breaker and
+ * kept in its record. The state machine thus uses the same numbers on every node, whichever
+ * configuration the node is serving. Pure; any thread. */
 #ifndef GW_RESILIENCE_BREAKER_RULES_H
 #define GW_RESILIENCE_BREAKER_RULES_H
 
@@ -24,7 +24,7 @@ struct trip_rules {
 struct breaker_rules {
     uint64_t revision; /* of the configuration they are from */
     bool is_enabled;   /* false: only operators move it */
-    bool is_shared;    /* false: each node for itself (breaker.scope: node) */
+    bool is_shared;    /* false: each node decides alone (breaker.scope: node) */
     uint32_t window_ms, min_requests, consecutive;
     uint32_t ratio; /* shares are in 1/10,000, as in model/formats/types.h */
     uint32_t open_base_ms, open_max_ms;
@@ -36,9 +36,9 @@ struct breaker_rules {
     uint32_t step_ms, step_requests, step_extend;
     uint32_t endpoints;   /* of the Service, in all regions */
     uint32_t ejected_max; /* share of them that may be taken out by evidence of requests */
-    uint32_t evidence_ms; /* a bad vote is worth nothing after this … */
-    uint32_t confirm_ms;  /* … and after this only if its node's check fails */
-    uint32_t local_eject_ms; /* a node goes by its own view */
+    uint32_t evidence_ms; /* a bad vote expires after this */
+    uint32_t confirm_ms;  /* after this, it counts only if its node's check fails */
+    uint32_t local_eject_ms; /* how long a local ejection lasts */
     uint32_t client_share;   /* of failures, that one client may account for */
 
     /* From RULES_SERIES_FORMAT on. All are 0 in the rules of an older format. */
@@ -50,21 +50,21 @@ struct breaker_rules {
     struct trip_rules trip;
 };
 
-/* `service` with its defaults taken in (service_effective). */
+/* `service` must have its defaults applied (service_effective). */
 void rules_of_service(struct breaker_rules *ret_rules, const struct service_spec *service,
                       const struct cluster_verdicts *verdicts, size_t endpoints,
                       uint64_t revision);
 /* Removes what a cluster of that stored format cannot read. Must be called on rules that go
  * into a log entry. */
 void rules_limit_to_format(struct breaker_rules *rules, uint64_t format);
-/* Whether the rules have a number that only RULES_SERIES_FORMAT can store. */
+/* Whether the rules have a value that only RULES_SERIES_FORMAT can store. */
 bool rules_are_extended(const struct breaker_rules *rules);
 /* Equal but for the revision. */
 bool rules_equal(const struct breaker_rules *a, const struct breaker_rules *b);
 /* The highest n for which open_base_ms × 2ⁿ still makes a difference. */
 uint32_t rules_level_max(const struct breaker_rules *rules);
-/* How long a breaker of this level stays open: base × 2ⁿ, at most open_max_ms, ± jitter,
- * which is a hash of key and index, and so the same on every node. */
+/* How long a breaker of this level stays open: base × 2ⁿ, at most open_max_ms, ± jitter.
+ * The jitter is a hash of key and index, so it is the same on every node. */
 uint64_t rules_open_ms(const struct breaker_rules *rules, uint32_t level, struct slice key,
                        uint64_t index);
 

@@ -126,7 +126,7 @@ static bool is_recent(uint64_t at_ms, uint32_t span_ms, uint64_t now_ms)
     return at_ms != 0 && now_ms < at_ms + span_ms;
 }
 
-/* Whether the endpoint shows that the Service can answer. */
+/* Whether the endpoint shows that the Service can respond. */
 static bool is_succeeding(const struct window *window, const struct breaker_rules *rules,
                           uint64_t now_ms)
 {

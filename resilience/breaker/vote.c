@@ -1,4 +1,5 @@
-/* Region names hold no '@', services' no '/' or ':', so a key comes apart in one way. */
+/* Region names contain no '@' and Service names no '/' or ':', so a key parses
+ * unambiguously. */
 #include "resilience/breaker/vote.h"
 
 #include <stdio.h>

@@ -1,9 +1,9 @@
-/* A node's word on one key: what it has seen itself, never raw samples.
+/* A node's vote on one breaker key: a summary of its own observations, never raw samples.
+ * Pure; any thread.
  *
- * Key: "SERVICE@REGION", a service as seen from a region, or
- * "SERVICE/ADDRESS:PORT@REGION", one endpoint of it, or "SERVICE:ROUTE@REGION", the
- * requests that one Route sends to it. A node votes for its own region's
- * keys only. */
+ * A key is "SERVICE@REGION" for a Service as seen from a region,
+ * "SERVICE/ADDRESS:PORT@REGION" for one of its endpoints, or "SERVICE:ROUTE@REGION" for the
+ * requests that one Route sends to it. A node votes only on its own region's keys. */
 #ifndef GW_RESILIENCE_BREAKER_VOTE_H
 #define GW_RESILIENCE_BREAKER_VOTE_H
 
@@ -15,13 +15,13 @@
 
 enum vote {
     VOTE_IDLE, /* no request in the last 10 s */
-    VOTE_WELL, /* requests, and the rule does not hold */
-    VOTE_BAD   /* the rule holds, or held and every trial since has failed */
+    VOTE_WELL, /* requests, and no trip rule is met */
+    VOTE_BAD   /* a trip rule is met, or was and every trial since has failed */
 };
 
 enum vote_check {
     CHECK_NONE, /* the node checks nothing here */
-    CHECK_WELL, /* its last check was well */
+    CHECK_WELL, /* its last check passed */
     CHECK_FAILS /* it fails now */
 };
 
@@ -29,8 +29,8 @@ struct node_vote {
     uint64_t node; /* id */
     enum vote vote;
     enum vote_check check;
-    uint64_t at_ms; /* log time, by that node's estimate, of what was seen last: for `bad`
-                       the last failure, trials and checks included */
+    uint64_t at_ms; /* log time, by that node's estimate, of its latest evidence; for a bad
+                       vote, the last failed request, trial or check */
     uint32_t requests, failures,
         clients;     /* of the window; in a ramp: since its step began */
     uint32_t decays; /* times decay_ms with a success in it since the breaker closed;
@@ -41,7 +41,7 @@ struct node_vote {
 
 void vote_pack(struct buffer *out, const struct node_vote *vote);
 bool vote_unpack(struct wire *in, struct node_vote *ret_vote);
-/* A run of votes, by rising node; false also where one stands twice. */
+/* A list of votes by ascending node id. Unpacking fails if a node appears twice. */
 void votes_pack(struct buffer *out, const struct node_vote *votes, size_t count);
 bool votes_unpack(struct wire *in, struct node_vote votes[VOTES_MAX], size_t *ret_count);
 
@@ -53,7 +53,7 @@ static inline bool verdict_key_is_service(const struct verdict_key *parts)
 {
     return parts->endpoint.size == 0 && parts->route.size == 0;
 }
-/* False: it is no key. */
+/* Returns false if the key is invalid. */
 bool verdict_key_parse(struct slice key, struct verdict_key *ret_parts);
 /* The Service that a key without its region belongs to. */
 struct slice verdict_name_service(struct slice name);

@@ -1,5 +1,5 @@
-/* Who is not alive has no vote here; who is, and said nothing, has an idle one. So "most of
- * those who see traffic" is taken over people who could have objected. */
+/* A dead node has no vote, and a live node that has not voted is idle. So the majority is
+ * taken over the nodes that see traffic and could have objected. */
 #include "resilience/breaker/vote_tally.h"
 
 #include "base/injected_bug.h"

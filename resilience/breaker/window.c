@@ -1,8 +1,7 @@
-/* Counting outcomes and clients in a ring of parts, and weighing them.
+/* Counts outcomes and clients in a ring of parts, and weighs them.
  *
- * Parts are numbered from the beginning of the clock; one is cleared when its place is
- * needed again, and a sum leaves out those that are too old. So nothing has to happen while
- * nothing comes. */
+ * Parts are numbered from the clock's origin. A part is cleared when its slot is reused,
+ * and sums skip expired parts, so an idle window needs no timer. */
 #include "resilience/breaker/window.h"
 
 #include <string.h>
@@ -21,7 +20,7 @@ static void part_clear(struct window *window, size_t at)
         window->clients[i].failures[at] = 0;
 }
 
-/* Returns the place of the part that is now. */
+/* Returns the index of the current part. */
 static size_t advance(struct window *window, const struct breaker_rules *rules,
                       uint64_t now_ms)
 {
@@ -95,8 +94,8 @@ static void give_back(const struct window *window, struct window_client *client,
     }
 }
 
-/* Misra and Gries: who finds no slot takes as much from everybody as the least of them has,
- * or as much as it brings. */
+/* Misra-Gries: a client without a slot subtracts from every slot the smaller of the lowest
+ * count and its own count. */
 static void count_client(struct window *window, uint64_t client, uint32_t count, size_t at,
                          uint64_t now_ms)
 {
@@ -167,7 +166,7 @@ uint32_t window_successes(const struct window *window, uint64_t now_ms)
     return total(window, window->good, now_ms);
 }
 
-/* ---- several as one ---- */
+/* ---- summing several windows ---- */
 
 struct crowd { /* of clients with failures */
     struct window_client_total {
@@ -207,7 +206,7 @@ static void crowd_add(struct crowd *crowd, uint64_t client, uint32_t count)
         *slot = (struct window_client_total){client, count};
 }
 
-/* All that came is of one client: those who had successes, too. */
+/* Whether all outcomes, including successes, are from one client. */
 static bool is_one_client(const struct window *const *windows, size_t count,
                           const struct crowd *crowd, uint32_t failures, uint64_t now_ms)
 {
@@ -258,8 +257,8 @@ static void add_runs(const struct window *const *windows, size_t count,
     }
 }
 
-/* What of the largest client's failures counts: so many that they are no more than its
- * share of what is left. */
+/* Caps the largest client's failures, so that they are at most its share of the remaining
+ * total. */
 static uint32_t fair_part(uint32_t most, uint32_t others, uint32_t share)
 {
     if (share >= GW_SHARE_ALL)
@@ -313,7 +312,7 @@ bool window_sum_is_bad(const struct window_sum *sum, const struct breaker_rules 
                                             (uint64_t)sum->weighed_requests * rules->ratio;
 }
 
-/* ---- the better ones ---- */
+/* ---- selecting the best windows ---- */
 
 static bool is_better(const struct window *a, const struct window *b, uint64_t now_ms)
 {

@@ -1,13 +1,14 @@
-/* The recent outcomes of one node's requests to an endpoint, a route or a Service.
+/* A sliding window of the outcomes of one node's requests to an endpoint, a route or a
+ * Service.
  *
- * A ring of tenths of the rule's window, so an outcome is forgotten within a tenth of its
- * time. Clients that failed are counted in eight slots [Misra, Gries 1982]: who has a large
- * part of the failures is always among them, whatever their number, for some 500 bytes an
- * endpoint. What the slots lost is given to the largest client again, so that one who sends
- * nothing but failures is never taken for several. The price: an outage that one client
- * sees most of is agreed on a little later.
+ * It is a ring of ten parts, so an outcome expires with a precision of a tenth of the
+ * window. Failing clients are counted in eight slots (Misra and Gries, 1982), about 500
+ * bytes per endpoint. A client with a large share of the failures is always among them. The
+ * counts that the slots lose are attributed to the largest client, so a single failing
+ * client is never mistaken for several. As a result, an outage that mostly affects one
+ * client is detected slightly later.
  *
- * Pure; the time is that of any clock the caller sticks to. */
+ * Pure. The caller may use any one clock. */
 #ifndef GW_RESILIENCE_BREAKER_WINDOW_H
 #define GW_RESILIENCE_BREAKER_WINDOW_H
 
@@ -15,16 +16,16 @@
 
 #define WINDOW_PARTS   10
 #define WINDOW_CLIENTS 8
-#define WINDOW_STEADY                                                   \
-    20 /* successes in a row after which earlier failures are unrelated \
-        */
+/* The consecutive successes after which earlier failures count as unrelated. */
+#define WINDOW_STEADY 20
 
 struct window_client {
     uint64_t client; /* 0: the slot is free */
     uint32_t failures[WINDOW_PARTS];
 };
 
-/* A client with a success, and when: of two it is known that there are several. */
+/* A client with a success, and its time. Two of these show that there are several
+ * clients. */
 struct window_well {
     uint64_t client, at_ms;
 };
@@ -34,7 +35,7 @@ struct window {      /* all zero: nothing came yet */
     uint32_t part_ms;
     uint32_t good[WINDOW_PARTS], bad[WINDOW_PARTS];
     uint32_t unreachable[WINDOW_PARTS]; /* those of `bad` that were connection failures */
-    uint32_t lost[WINDOW_PARTS];        /* failures that every slot gave back */
+    uint32_t lost[WINDOW_PARTS];        /* failures that were subtracted from all slots */
     struct window_client clients[WINDOW_CLIENTS];
     struct window_well well[2];
     uint32_t run; /* failures since the last success, however long ago they were */
@@ -48,14 +49,14 @@ struct window {      /* all zero: nothing came yet */
     uint64_t good_ms, bad_ms; /* of the last; 0: never */
 };
 
-/* Forgets outcomes. Who had successes is still known: a client that fails now is not the
- * only one for that. */
+/* Clears the outcomes but keeps the successful clients, so a client that fails next is not
+ * taken for the only one. */
 void window_clear(struct window *window);
 
-/* `well`: one of the clients that they were of; 0: not known. */
+/* `well` is one of the clients that succeeded; 0: unknown. */
 void window_good(struct window *window, const struct breaker_rules *rules, uint32_t count,
                  uint64_t well, uint64_t now_ms);
-/* `client` 0: not known, and then somebody else each time. */
+/* `client` 0 means unknown, and counts as a different client each time. */
 void window_bad(struct window *window, const struct breaker_rules *rules, uint32_t count,
                 uint64_t client, uint64_t now_ms);
 /* Like window_bad(), for connection failures. */
@@ -70,19 +71,19 @@ struct window_sum {
     uint32_t clients;     /* that failed, as far as they are known */
     uint32_t run;         /* failures in a row */
     bool is_run_mixed;
-    bool is_one_client; /* all there was is of one */
-    /* No client counts for more than its share (rules.client_share) of the failures: what
-     * is left of both then. */
+    bool is_one_client; /* all outcomes are from one client */
+    /* Requests and failures after capping each client at rules.client_share of the
+     * failures. */
     uint32_t weighed_requests, weighed_failures;
 };
 struct window_sum window_sum(const struct window *const *windows, size_t count,
                              const struct breaker_rules *rules, uint64_t now_ms);
-/* Does it cross the threshold? Enough requests, and enough of them failed; with fewer, so
- * many failures in a row. */
+/* Whether the threshold is crossed: by the failure ratio if there are enough requests, and
+ * otherwise by consecutive failures. */
 bool window_sum_is_bad(const struct window_sum *sum, const struct breaker_rules *rules);
 
-/* Moves those with the lowest rates of failures to the front: so many as are wanted speak
- * for a Service, the others are ejected instead. Returns how many there are of them. */
+/* Moves the windows with the lowest failure rates to the front, and returns their number.
+ * They represent the Service; the other endpoints are ejected instead. */
 size_t window_better(const struct window **windows, size_t count, size_t wanted,
                      uint64_t now_ms);
 

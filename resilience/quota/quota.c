@@ -1,5 +1,5 @@
-/* One change at a time: a record names the version that it follows, and who proposes on an
- * old one is refused. */
+/* The record changes one version at a time. A proposal based on an old version is
+ * rejected. */
 #include "resilience/quota/quota.h"
 
 #include "base/hash.h"
@@ -122,8 +122,8 @@ static struct quota_bounds exactly(uint32_t value)
     return (struct quota_bounds){value, value};
 }
 
-/* VERDICTS §6, in proportion. Long leases are renewed as often as the usual ones: they
- * outlast more trouble, and demand is known as soon. */
+/* All times scale with the leases, except that long leases are renewed as often as the
+ * default ones. They survive longer outages, and demand is known just as soon. */
 struct quota_times quota_times_of(const struct quota_record *record)
 {
     const bool is_there = record->version != 0;
@@ -192,13 +192,12 @@ void quota_lead_heard(struct quota_lead *lead, uint64_t node, uint64_t version,
     struct quota_heard *heard = heard_of(lead, node);
 
     if (heard == NULL) {
-        if (lead->heard_count ==
-            QUOTA_NODES) { /* who was not heard for longest gives way */
+        if (lead->heard_count == QUOTA_NODES) { /* evict the node least recently heard */
             heard = &lead->heard[0];
             for (uint32_t i = 1; i < QUOTA_NODES; i++)
                 if (lead->heard[i].asked_ms < heard->asked_ms)
                     heard = &lead->heard[i];
-            if (heard->answered_ms > lead->began_ms) /* he may own something yet */
+            if (heard->answered_ms > lead->began_ms) /* it may still own a range */
                 lead->began_ms = heard->answered_ms;
         } else {
             heard = &lead->heard[lead->heard_count++];
@@ -235,7 +234,7 @@ static bool is_awake(struct quota_lead *lead, uint64_t node, uint64_t now_ms)
     return heard != NULL && now_ms < heard->asked_ms + lead->times.silent_ms;
 }
 
-/* Surely the owner of before grants nothing any more. */
+/* Whether the previous owner has certainly stopped granting. */
 static bool is_free(struct quota_lead *lead, uint64_t owner, uint64_t now_ms)
 {
     const struct quota_heard *heard = heard_of(lead, owner);
@@ -247,7 +246,8 @@ static bool is_free(struct quota_lead *lead, uint64_t owner, uint64_t now_ms)
            now_ms >= last_ms + lead->times.move_ms;
 }
 
-/* Rendezvous among who is awake and, for a region's range, there. 0: nobody. */
+/* Rendezvous hashing over the live nodes; for a region's range, over those in the region.
+ * 0: none. */
 static uint64_t successor_of(struct quota_lead *lead, const struct quota_node *nodes,
                              uint32_t count, const struct quota_range *range,
                              uint32_t number, uint64_t now_ms)
@@ -315,7 +315,7 @@ static bool move_ranges(struct quota_lead *lead, struct quota_record *next,
     return is_changed;
 }
 
-/* Every member has gone by the record that is in force for so long. */
+/* Whether every member has used the current record for this long. */
 static bool is_agreed(struct quota_lead *lead, const struct quota_record *record,
                       uint64_t for_ms, uint64_t now_ms)
 {
@@ -328,10 +328,10 @@ static bool is_agreed(struct quota_lead *lead, const struct quota_record *record
     return true;
 }
 
-/* A step towards what is wanted; true: it changed something. */
+/* One step towards the target. Returns true if it changed something. */
 typedef bool (*step_fn)(struct quota_bounds *bounds, uint32_t wanted);
 
-/* At once: use less, keep more. */
+/* The first phase, applied at once: use less and reserve more. */
 static bool brace(struct quota_bounds *bounds, uint32_t wanted)
 {
     struct quota_bounds before = *bounds;
@@ -343,7 +343,8 @@ static bool brace(struct quota_bounds *bounds, uint32_t wanted)
     return bounds->used != before.used || bounds->kept != before.kept;
 }
 
-/* Once that is agreed, and nothing is out any more that was given by another record. */
+/* The second phase, once all use that record and grants under older records have
+ * expired. */
 static bool relax(struct quota_bounds *bounds, uint32_t wanted)
 {
     bool is_changed = bounds->used != wanted || bounds->kept != wanted;
@@ -381,8 +382,8 @@ static bool fit_seats(const struct quota_record *record, struct quota_record *ne
     return is_changed;
 }
 
-/* A quarter of each circle's part. No floor is more than the even part that an owner
- * without room gives to all others. */
+/* Floors are a quarter of each group's part. No floor exceeds the equal part that an owner
+ * with a full table grants. */
 static bool fit_floors(struct quota_record *next, step_fn step)
 {
     bool is_changed = false;
@@ -423,7 +424,8 @@ uint32_t quota_first_part(const struct quota_node *nodes, uint32_t count, uint64
     return QUOTA_WHOLE / sharers;
 }
 
-/* Everybody had his first part so far, and owners keep that until all go by the record. */
+/* Every node has used its first part so far, and owners reserve that until all use the
+ * record. */
 static void found(struct quota_record *next, const struct quota_node *nodes,
                   struct quota_leases leases)
 {

@@ -1,11 +1,13 @@
-/* What nodes say to each other about shared rates, by MEMBER_FORWARD.
+/* Messages about shared rate limits, sent by MEMBER_FORWARD. Pure; any thread.
  *
- *   node → leader: by which record it goes; the leader answers, once a majority has
- * confirmed that it leads, with the ranges that are the node's node → owner:  asks for
- * grants; answered with grants owner → node:  asks that it asks, so that its floor may be
- * lent; answered with nothing
+ *   node → leader  the record version that the node uses. After a majority has confirmed
+ *                  the leadership, the response lists the node's ranges.
+ *   node → owner   requests for grants. The response holds the grants.
+ *   owner → node   a prompt to request a grant, so that the node's floor can be lent.
+ *                  The response is empty.
  *
- * First byte 'Q', then msgpack. Nothing is sent twice: what is lost is asked for anew. */
+ * A message is the byte 'Q' and msgpack. Nothing is retransmitted: after a loss the node
+ * sends a new request. */
 #ifndef GW_RESILIENCE_QUOTA_QUOTA_MESSAGE_H
 #define GW_RESILIENCE_QUOTA_QUOTA_MESSAGE_H
 
@@ -19,14 +21,15 @@ enum quota_message { QUOTA_STANDING = 1, QUOTA_ASKS = 2, QUOTA_PLEAS = 3 };
 void quota_standing_pack(struct buffer *out, uint64_t version);
 void quota_asks_pack(struct buffer *out, enum quota_message type,
                      const struct quota_ask *asks, uint32_t count);
-/* Every ask becomes `from`'s, which the link vouches for. STANDING: *ret_version. False: it
- * is no such message, or damaged. */
+/* Attributes every request to `from`, the authenticated sender. STANDING sets *ret_version.
+ * Returns false for another message type or a malformed one. */
 bool quota_message_unpack(struct slice bytes, uint64_t from, enum quota_message *ret_type,
                           uint64_t *ret_version, struct quota_ask asks[QUOTA_ITEMS],
                           uint32_t *ret_count);
 
-/* The answers. `checkpoint` is the log index of the leader's last usage checkpoint. It is 0
- * before stored format 7 and then left out, so the previous release reads the answer. */
+/* The responses. `checkpoint` is the log index of the leader's last usage checkpoint.
+ * Before stored format 7 it is 0 and omitted, so the previous release can read the
+ * response. */
 void quota_confirmed_pack(struct buffer *out, uint64_t version, uint64_t ranges,
                           uint64_t checkpoint);
 bool quota_confirmed_unpack(struct slice bytes, uint64_t *ret_version, uint64_t *ret_ranges,

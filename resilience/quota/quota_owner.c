@@ -1,7 +1,6 @@
-/* What may be in use at a node is the greatest grant that has not run out, or its floor
- * where that is not lent. Two numbers per node and key say so: `held`, and `next`, the
- * greatest of what was granted since, which counts once `held` has run out. That is never
- * less than what is out. */
+/* A node may be using its greatest unexpired grant, or its floor unless that is lent. Two
+ * numbers per node and key track this: `held`, and `next`, the greatest later grant, which
+ * applies once `held` expires. They never underestimate what is granted. */
 #include "resilience/quota/quota_owner.h"
 
 #include "base/injected_bug.h"
@@ -11,12 +10,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define DEMAND_MS        2000 /* after which a node that does not ask wants nothing */
+#define DEMAND_MS        2000 /* a node's demand expires after this */
 #define LEASE_REQUEST_MS 400
 
-#define EVERYBODY                                                           \
-    ((struct quota_circle){UINT32_MAX, QUOTA_WHOLE}) /* also without a seat \
-                                                      */
+/* All nodes, including those without a seat. */
+#define EVERYBODY ((struct quota_circle){UINT32_MAX, QUOTA_WHOLE})
 
 struct pool {
     uint64_t tokens, at_ms; /* parts x us */
@@ -26,13 +24,13 @@ struct part {
     uint64_t node;
     uint32_t held, next;
     uint64_t held_until_ms, next_until_ms;
-    uint64_t issued_ms; /* the last grant: its name, too */
+    uint64_t issued_ms; /* of the last grant; also its identifier */
     uint64_t acked_ms;  /* grant of that time was acknowledged; 0: none */
     uint64_t demand, demand_ms;
     struct pool pool; /* of its circle, where it is the first of that */
 };
 struct entry {
-    struct list_link link; /* who was asked for last is last */
+    struct list_link link; /* ordered by last request */
     uint64_t key, region, burst, span_us, nonce;
     bool is_strict;
     struct pool pool;
@@ -43,11 +41,11 @@ struct entry {
 };
 struct hold {
     uint64_t epoch, nonce;
-    uint64_t open_ms;  /* from then on it may grant; 0: not confirmed since it is its own */
-    uint64_t until_ms; /* of the lease */
-    uint64_t version;  /* of the record that made it its own */
+    uint64_t open_ms;    /* it may grant from then on; 0: ownership is not confirmed yet */
+    uint64_t until_ms;   /* of the lease */
+    uint64_t version;    /* of the record that made it its own */
     uint64_t checkpoint; /* see struct quota_tenure */
-    bool is_first;       /* nobody granted anything before */
+    bool is_first;       /* there was no earlier owner */
 };
 struct quota_owner {
     struct quota_record record;
@@ -60,7 +58,7 @@ struct quota_owner {
     uint32_t most;
     bool saw_none; /* record, while it ran */
     uint64_t seed, turned_away;
-    uint64_t alone_ms; /* nodes may count alone until then what has no entry */
+    uint64_t alone_ms; /* until then, nodes may count keys without an entry alone */
 };
 
 struct quota_owner *quota_owner_new(uint64_t seed, uint32_t most)
@@ -99,7 +97,7 @@ void quota_owner_free(struct quota_owner *owner)
     free(owner);
 }
 
-/* ---- whose ranges ---- */
+/* ---- ownership ---- */
 
 void quota_owner_record(struct quota_owner *owner, const struct quota_record *record,
                         uint64_t node)
@@ -131,7 +129,7 @@ void quota_owner_confirmed(struct quota_owner *owner, uint64_t version, uint64_t
 {
     for (uint32_t i = 0; i < owner->record.range_count; i++) {
         struct hold *hold = &owner->holds[i];
-        /* An answer to a question of before says nothing of this ownership. */
+        /* A response to an earlier request does not apply to this ownership. */
         if (hold->epoch == 0 || version < hold->version || (ranges >> i & 1) == 0)
             continue;
         if (hold->open_ms == 0)
@@ -169,7 +167,7 @@ struct quota_tenure quota_owner_tenure(const struct quota_owner *owner, uint64_t
                                  .has_lapsed = now_ms >= hold->until_ms};
 }
 
-/* ---- what is out ---- */
+/* ---- outstanding grants ---- */
 
 static uint64_t least(uint64_t a, uint64_t b)
 {
@@ -219,7 +217,7 @@ static uint32_t in_use(struct quota_owner *owner, struct entry *entry, uint64_t 
     return part->held > floor ? part->held : floor;
 }
 
-/* A limit of which some share would not let a single call through goes by demand. */
+/* A limit is divided by demand if a fixed share would not admit a single request. */
 static struct quota_circle circle_of(const struct quota_owner *owner,
                                      const struct entry *entry, uint64_t node)
 {
@@ -269,8 +267,8 @@ static struct pool *pool_of(const struct quota_owner *owner, struct entry *entry
     return &entry->pool;
 }
 
-/* What filled a pool until now is what nobody had when it was last looked at, which is
- * never more than what nobody had since. True: it is full. */
+/* Refills the pool at the rate that was ungranted at the last update, which is never more
+ * than what was ungranted since. Returns true if it is full. */
 static bool settle(struct quota_owner *owner, struct entry *entry,
                    struct quota_circle circle, uint64_t now_ms)
 {
@@ -302,7 +300,7 @@ static bool is_done(struct quota_owner *owner, struct entry *entry, uint64_t now
     return settle(owner, entry, EVERYBODY, now_ms);
 }
 
-/* Those that nobody asked for lately and that say no more than no entry does. */
+/* Drops entries that have no recent requests and are equivalent to having no entry. */
 static void tidy(struct quota_owner *owner, uint64_t now_ms)
 {
     for (unsigned i = 0; i < 4; i++) {
@@ -350,7 +348,7 @@ static struct entry *entry_of(struct quota_owner *owner, const struct quota_ask 
 {
     struct entry *entry = table_get(&owner->entries, name_of(&ask->key));
 
-    if (entry != NULL && entry->nonce != hold->nonce) { /* of another time as owner */
+    if (entry != NULL && entry->nonce != hold->nonce) { /* from an earlier tenure */
         forget(owner, entry);
         entry = NULL;
     }
@@ -398,8 +396,8 @@ static uint64_t demand_of(const struct quota_owner *owner, const struct entry *e
     return sum;
 }
 
-/* Twice what it needs while there is enough, so that more calls than before need not wait
- * for the next grant; else by demand. */
+/* Grants twice the demand while there is enough, so that rising traffic need not wait for
+ * the next grant. Otherwise it divides by demand. */
 static uint64_t fair_part(uint64_t demand, uint64_t sum, uint64_t whole)
 {
     if (sum * 2 <= whole)
@@ -407,9 +405,8 @@ static uint64_t fair_part(uint64_t demand, uint64_t sum, uint64_t whole)
     return (uint64_t)((unsigned __int128)demand * whole / sum);
 }
 
-/* A part that does not let one call through is of no use: whole calls, at least one, of
- * what the others leave. And little less is no less, since what is taken back is of no use
- * to anybody until it has run out. */
+/* Rounds a part to whole requests, at least one, within what the other nodes leave. A small
+ * reduction is skipped, because the freed part is unusable until the old grant expires. */
 static uint64_t fit_part(const struct entry *entry, const struct part *part, uint64_t parts,
                          uint64_t free)
 {
@@ -439,7 +436,8 @@ static void reserve(struct part *part, uint32_t parts, uint64_t until_ms)
     part->next_until_ms = until_ms;
 }
 
-/* Parts take their share of the circle's pool along; it comes out of everybody's. */
+/* A grant takes its share of the group's pool, which is also deducted from the common
+ * pool. */
 static uint64_t draw(struct entry *entry, struct pool *pool, uint64_t parts)
 {
     uint64_t tokens =
@@ -455,7 +453,7 @@ static uint64_t draw(struct entry *entry, struct pool *pool, uint64_t parts)
     return tokens;
 }
 
-/* For want of room: an even part for each, and it counts alone. */
+/* The table is full: each node gets an equal part and counts alone. */
 static void grant_alone(struct quota_owner *owner, const struct quota_ask *ask,
                         uint64_t now_ms, struct quota_grant *grant)
 {
@@ -496,7 +494,7 @@ bool quota_owner_ask(struct quota_owner *owner, const struct quota_ask *ask,
     struct pool *pool = pool_of(owner, entry, circle);
     part->demand = circle.parts == 0 ? 0 : ask->demand;
     part->demand_ms = now_ms;
-    /* Only if it had the last that was granted: an old word may come late. */
+    /* Only if it refers to the latest grant, because an old message may arrive late. */
     bool is_over =
         ask->is_over && ask->nonce == hold->nonce && ask->acked_ms == part->issued_ms;
     if (is_over) {
@@ -511,8 +509,8 @@ bool quota_owner_ask(struct quota_owner *owner, const struct quota_ask *ask,
         settle(owner, entry, circle, now_ms);
     if (ask->is_over)
         return true;
-    /* A floor that is lent comes back in advance: so it may be that all together have more
-     * than the whole for a while, and then nobody keeps what he had. */
+    /* A lent floor is returned in advance, so the total may briefly exceed the whole. No
+     * node keeps its previous part then. */
     uint64_t before = in_use(owner, entry, ask->node, now_ms);
     uint64_t free = least(left_by(owner, entry, EVERYBODY, before, now_ms),
                           left_by(owner, entry, circle, before, now_ms));

@@ -1,7 +1,8 @@
-/* What a node and the owner of a strict limit's key say to each other, by MEMBER_FORWARD.
+/* Messages between a node and the owner of a strict limit's key, sent by MEMBER_FORWARD.
+ * Pure; any thread.
  *
- * A message is "Qt" and a list of requests for tokens. The answer lists one grant for each.
- * Nothing is sent twice. Used from stored format 7 on. */
+ * A message is "Qt" and a list of requests for tokens. The response has one grant for each.
+ * Nothing is retransmitted. Used from stored format 7 on. */
 #ifndef GW_RESILIENCE_QUOTA_TOKEN_MESSAGE_H
 #define GW_RESILIENCE_QUOTA_TOKEN_MESSAGE_H
 
@@ -21,13 +22,13 @@ struct token_ask {
     uint64_t cost;     /* of one request */
     uint64_t needed;   /* tokens that requests are waiting for */
     uint64_t spare;    /* further tokens that it would like */
-    /* Its last grant (0: none): how many tokens it still holds, and how many it returns.
-     * The others were used, the last one `used_age_ns` ago. */
+    /* The node's last grant (0: none), the tokens of it that the node still holds, and
+     * those that it returns. The others were used, the last one `used_age_ns` ago. */
     uint64_t serial, kept, returned, used_age_ns;
 };
 
 enum token_status {
-    TOKEN_UNAVAILABLE, /* the node that was asked does not own the key, or has no room */
+    TOKEN_UNAVAILABLE, /* the receiver does not own the key, or its table is full */
     TOKEN_GRANTED,     /* all that was needed */
     TOKEN_PENDING,     /* the rest may follow: ask again soon */
     TOKEN_EXHAUSTED    /* the limit does not allow the rest */

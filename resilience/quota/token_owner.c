@@ -1,5 +1,5 @@
 /* A key of a region with a quotaShare has two buckets, the whole limit's and the region's,
- * and a grant needs room in both. So shares can change at any moment. */
+ * and a grant needs tokens in both. So shares can change at any moment. */
 #include "resilience/quota/token_owner.h"
 
 #include "base/hash.h"
@@ -397,7 +397,7 @@ static struct token_grant grant_from(struct token_owner *owner, struct entry **e
     if (least(grant.tokens, needed) < ask->needed)
         grant.status = may_follow ? TOKEN_PENDING : TOKEN_EXHAUSTED;
     grant.remaining = offer.unused - grant.tokens;
-    /* The node uses kept tokens until the answer arrives, and then returns the rest. */
+    /* The node uses kept tokens until the response arrives, and then returns the rest. */
     const uint64_t held = ask->kept + grant.tokens;
     grant.serial = held > 0 ? ++owner->serial : 0;
     for (unsigned i = 0; i < count; i++) {

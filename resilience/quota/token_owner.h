@@ -1,14 +1,14 @@
-/* The buckets of strict limits, on the node that owns their keys
+/* The token buckets of strict limits, on the node that owns their keys
  * (resilience/quota/quota.h).
  *
  * Other nodes lease tokens from the owner. A leased token counts against the burst, and
- * begins to refill only once the node says that it was used, or the lease ends. So however
+ * begins to refill only when the node reports it as used or the lease ends. So however
  * messages are delayed or lost, all nodes together admit no more than one bucket would.
  *
  * A new owner does not know what the previous one granted. A bucket that fills within
  * TOKEN_LOGGED_NS starts empty at the takeover. Slower ones use the log: the owner grants
- * only up to a reservation that is committed, and the next owner starts from that. One
- * thread; no I/O. */
+ * only up to a committed reservation, and the next owner starts from that. One thread; no
+ * I/O. */
 #ifndef GW_RESILIENCE_QUOTA_TOKEN_OWNER_H
 #define GW_RESILIENCE_QUOTA_TOKEN_OWNER_H
 
@@ -22,7 +22,8 @@ struct token_owner;
 struct token_owner_hooks {
     /* Reads the committed reservation of a key; `interval_ns` 0: none. False: it failed. */
     bool (*find)(void *owner, uint64_t key, struct bucket *ret_bucket);
-    /* Queues a reservation for the log; token_owner_committed follows. False: no room. */
+    /* Queues a reservation for the log; token_owner_committed follows. False: the queue is
+     * full. */
     bool (*reserve)(void *owner, const struct usage_item *item);
     /* When the limit of a bucket that was last used at `touched_ns` can have changed. */
     struct bucket_change (*change)(void *owner, uint64_t touched_ns);
@@ -39,7 +40,8 @@ struct token_tenure {
     bool is_behind; /* this node's store may lack reservations of earlier owners */
 };
 
-/* NULL: out of memory. `seed` tells this owner's grants from those of any other. */
+/* Returns NULL when out of memory. `seed` distinguishes this owner's grants from
+ * others'. */
 struct token_owner *token_owner_new(const struct token_owner_hooks *hooks, uint64_t seed,
                                     uint32_t most_keys);
 void token_owner_free(struct token_owner *owner);
@@ -51,7 +53,7 @@ void token_owner_committed(struct token_owner *owner, const struct usage_item *i
 void token_owner_tidy(struct token_owner *owner, uint64_t now_ns);
 
 uint32_t token_owner_count(const struct token_owner *owner);
-/* Requests for tokens that were refused for lack of room. */
+/* The number of token requests that were rejected for lack of capacity. */
 uint64_t token_owner_overflows(const struct token_owner *owner);
 
 #endif

@@ -1,5 +1,5 @@
 /* A flood of new keys must not keep heavy users out of the checkpoints, so keys are sealed
- * by rank, and the lowest rank makes room for the others. */
+ * by rank, and the lowest rank is evicted first. */
 #include "resilience/quota/usage_backlog.h"
 
 #include <stdlib.h>

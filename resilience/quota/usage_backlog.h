@@ -25,7 +25,7 @@ struct usage_backlog {
     struct list_link batches;  /* oldest first; owned */
     uint32_t batch_count;
     uint32_t reservations; /* in `open`: requests are waiting for them */
-    uint64_t dropped;      /* items, for lack of room */
+    uint64_t dropped;      /* items, for lack of capacity */
 };
 
 void usage_backlog_init(struct usage_backlog *backlog);

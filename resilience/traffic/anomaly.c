@@ -1,14 +1,14 @@
-/* One rule for all signals. They differ in their measure, and in how much chance makes of
- * few requests: less than that is never strange. */
+/* All signals use one rule. They differ in their scale and in the random variation expected
+ * of few requests, below which nothing is an anomaly. */
 #include "resilience/traffic/anomaly.h"
 
 #include <math.h>
 
-#define RATE_OF    (1.0 / 120) /* by which the usual follows */
-#define SCORE      4.5         /* times the usual straying */
+#define RATE_OF    (1.0 / 120) /* weight of a step in the moving average */
+#define SCORE      4.5         /* multiples of the usual deviation */
 #define IN_A_ROW   3u
-#define CALM_AGAIN 12u /* steps; then it may be told anew */
-#define FEW        20u /* requests of a step: shares of fewer say nothing */
+#define CALM_AGAIN 12u /* normal steps before it may be reported again */
+#define FEW        20u /* requests per step; shares of fewer are not significant */
 /* The deviation of one client: 3.6 times its rate or 3 times its latency is an anomaly. */
 #define WHIM 0.2
 /* Steps at an ordinary rate; the first may be a flood that just began. */
@@ -17,10 +17,10 @@
 #define SPREAD_TO_DEVIATION 1.2533 /* of a mean absolute deviation, where it is normal */
 
 struct look {
-    double value; /* in the signal's measure */
-    double least; /* the straying that is chance */
+    double value; /* on the signal's transformed scale */
+    double least; /* the deviation expected from chance */
     bool says_nothing, is_both_ways;
-    bool is_harmless; /* however far it strays */
+    bool is_harmless; /* however large the deviation */
 };
 
 static double angle_of(double share)
@@ -55,7 +55,7 @@ static struct look look_at(enum anomaly_signal signal, const struct anomaly_samp
     return look;
 }
 
-/* Back from its measure, for people. */
+/* Converts a value back from its transformed scale, for display. */
 static double plain(enum anomaly_signal signal, double value)
 {
     if (signal == ANOMALY_RATE)
@@ -76,7 +76,7 @@ static void learn(struct anomaly_usual *usual, double away, double deviation,
 {
     double rate = 1.0 / (usual->steps + 1);
 
-    if (usual->steps == 0) { /* nothing was usual before */
+    if (usual->steps == 0) { /* there is no baseline yet */
         usual->mean = away;
         usual->steps = 1;
         return;
@@ -96,7 +96,7 @@ static double deviation_of(const struct anomaly_usual *usual, const struct look 
     return fmax(usual->spread * SPREAD_TO_DEVIATION, look->least);
 }
 
-/* True: it is to be told now. */
+/* Returns true if the anomaly must be reported now. */
 static bool count_step(struct anomaly_usual *usual, bool is_astray)
 {
     usual->astray = is_astray ? (uint8_t)(usual->astray + (usual->astray < IN_A_ROW)) : 0;
@@ -109,7 +109,8 @@ static bool count_step(struct anomaly_usual *usual, bool is_astray)
     return true;
 }
 
-/* What strays from a borrowed `norm` teaches nothing: it would be all that is known. */
+/* An outlier against a borrowed `norm` is not learnt, because it would be the only
+ * history. */
 static bool judge(enum anomaly_signal signal, const struct look *look,
                   struct anomaly_usual *usual, const struct anomaly_usual *norm,
                   uint32_t warm_up, struct anomaly_finding *ret_finding)
@@ -287,7 +288,8 @@ unsigned anomaly_client_step(struct anomaly_watch *client,
 
     for (enum anomaly_signal i = 0; i < ANOMALY_CLIENT; i++) {
         struct anomaly_usual *usual = &client->usual[i];
-        /* The route would get used to it before who seldom calls, and he be named then. */
+        /* The route's baseline would adapt before that of an infrequent client, which would
+         * then be blamed. */
         if (i != ANOMALY_RATE && route->usual[i].astray == IN_A_ROW)
             *usual = (struct anomaly_usual){0};
         if (sample->requests < FEW) {

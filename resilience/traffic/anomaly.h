@@ -1,19 +1,18 @@
-/* Anomalies: what a route's traffic does that it did not do before.
+/* Traffic anomaly detection for a route and its clients. Pure; the caller owns the state.
  *
- * Every five seconds it is told what came; of each signal it keeps how it usually is and
- * how far it usually strays (exponentially weighted, some ten minutes), and says so when it
- * strays far more for three times in a row. What strays teaches little, so that an attack
- * does not become the custom at once; what stays so is the custom after a while.
+ * It takes a sample every five seconds (a step). For each signal it keeps an exponentially
+ * weighted mean and deviation over about ten minutes, and reports an anomaly after three
+ * consecutive steps far outside them. Outliers have little weight, so an attack does not
+ * become the baseline at once, but a lasting change eventually does.
  *
- * A client is held against his own past in the same way, but only in steps in which he
- * calls much, and only for more. While he has no past, his rate is held against what the
- * route's busiest client usually has. What the whole route suffers is not his.
+ * A client is compared with its own history in the same way, but only for increases, and
+ * only in steps in which it sends many requests. Without a history, its rate is compared
+ * with the usual rate of the route's busiest client. An anomaly of the whole route is not
+ * attributed to it. Its rate is taken relative to the rise of the other clients, so a
+ * shared rise is an event for the route only.
  *
- * A client's rate is judged relative to the rise of the route's other clients, so a rise
- * that they share is an event for the route only.
- *
- * Counts are looked at by their square roots, shares by their angle, times by their
- * logarithm: then chance alone strays by the same, much or little as there is. Pure. */
+ * Counts are transformed by square root, shares by arcsine and times by logarithm, so that
+ * random variation does not depend on the volume. */
 #ifndef GW_RESILIENCE_TRAFFIC_ANOMALY_H
 #define GW_RESILIENCE_TRAFFIC_ANOMALY_H
 
@@ -24,11 +23,11 @@
 
 /* X(name, word) */
 #define ANOMALY_SIGNALS(X)                                          \
-    X(RATE, "rate")       /* requests; also that they stay away */  \
-    X(ERRORS, "errors")   /* the share of answers 5xx */            \
+    X(RATE, "rate")       /* requests; a drop counts too */         \
+    X(ERRORS, "errors")   /* the share of 5xx responses */          \
     X(DENIALS, "denials") /* of 401 and 403: guessed credentials */ \
-    X(LATENCY, "latency") /* of answers, in the mean */             \
-    X(CLIENT, "client")   /* the share of the client that asks most */
+    X(LATENCY, "latency") /* mean response time */                  \
+    X(CLIENT, "client")   /* the share of the busiest client */
 
 enum anomaly_signal {
 #define X(name, word) ANOMALY_##name,
@@ -37,25 +36,25 @@ enum anomaly_signal {
         ANOMALY_SIGNAL_COUNT
 };
 
-/* What came within a step. */
+/* The traffic of one step. */
 struct anomaly_sample {
     uint64_t requests, errors, denials;
-    uint64_t latency_us; /* of all together */
+    uint64_t latency_us; /* the sum over all requests */
     uint64_t client;     /* requests of the busiest client, at least */
 };
 
 struct anomaly_usual {
-    double mean, spread; /* in the signal's own measure */
-    uint32_t steps;      /* that it rests on */
-    uint8_t astray;      /* in a row */
-    uint8_t calm;        /* likewise, since it was told */
+    double mean, spread; /* on the signal's transformed scale */
+    uint32_t steps;      /* that it is based on */
+    uint8_t astray;      /* consecutive outliers */
+    uint8_t calm;        /* consecutive normal steps since it was reported */
     bool is_told;
 };
 
 /* Of a route, or of a client on it. All zero at first. */
 struct anomaly_watch {
     struct anomaly_usual usual[ANOMALY_SIGNAL_COUNT];
-    struct anomaly_usual busiest; /* a route's: the rate of whoever calls most */
+    struct anomaly_usual busiest; /* for a route: the rate of its busiest client */
     /* A client's, from the steps in which it sent requests at an ordinary rate. */
     double level; /* requests per step */
     uint32_t level_steps;
@@ -73,15 +72,15 @@ struct anomaly_crowd {
     double regular_log, newcomer_log; /* sums of the logarithms of their rises */
 };
 
-/* What was found: the evidence. */
+/* A detected anomaly and its evidence. */
 struct anomaly_finding {
     enum anomaly_signal signal;
     double value, usual; /* requests/s, shares of 1, or ms */
-    double score;        /* how many times the usual straying; below 0: less */
+    double score;        /* in multiples of the usual deviation; negative for a drop */
 };
 
-/* Nothing is strange before `warm_up` steps. Returns how many are new, at most
- * ANOMALY_SIGNAL_COUNT. */
+/* Adds a sample. Nothing is reported in the first `warm_up` steps. Returns the number of
+ * new anomalies, at most ANOMALY_SIGNAL_COUNT. */
 unsigned anomaly_step(struct anomaly_watch *watch, const struct anomaly_sample *sample,
                       uint32_t warm_up,
                       struct anomaly_finding findings[ANOMALY_SIGNAL_COUNT]);
@@ -98,13 +97,13 @@ unsigned anomaly_client_step(struct anomaly_watch *client,
                              const struct anomaly_sample *sample, uint32_t warm_up,
                              uint64_t least,
                              struct anomaly_finding findings[ANOMALY_SIGNAL_COUNT]);
-/* After all its clients' steps: the most that one of them asked. */
+/* Call after all clients' steps, with the request count of the busiest one. */
 void anomaly_note_busiest(struct anomaly_watch *route, uint64_t requests, uint32_t warm_up);
-/* Traffic has moved between regions: clients' rates are learnt anew, for a warm-up. To be
- * said of a route and all of its clients together. */
+/* Traffic has moved between regions, so client rates are learnt again during a warm-up.
+ * Call it for a route and all of its clients together. */
 void anomaly_route_moved(struct anomaly_watch *route);
 void anomaly_client_moved(struct anomaly_watch *client);
-/* His rate was found, now or earlier, and strays still. */
+/* Whether the client's rate was reported as an anomaly and is still an outlier. */
 bool anomaly_is_flooding(const struct anomaly_watch *client);
 const char *anomaly_signal_name(enum anomaly_signal signal);
 

@@ -1,6 +1,6 @@
-/* Needed is what brings the nodes to the target. The band is a tenth on either side of it:
- * fewer nodes are wanted only where they would still be below it, so no shrinking is undone
- * by what it caused. */
+/* The need is the node count that brings utilisation to the target. The dead band is 10 %
+ * on either side. Nodes are removed only if the rest stay below it, so scaling down never
+ * triggers scaling up. */
 #include "resilience/traffic/autoscale.h"
 
 #include "model/kinds/kind_region.h"
@@ -28,8 +28,8 @@ static uint32_t bound(const struct autoscale_rules *rules, uint64_t count)
     return (uint32_t)count;
 }
 
-/* The fewest nodes of which none is busier than `percent` of the target. A region that
- * serves keeps one: without any, nothing would say that they are needed. */
+/* The fewest nodes that keep utilisation within `percent` of the target. A serving region
+ * keeps at least one, because without any its demand could not be measured. */
 static uint32_t needed(const struct autoscale_rules *rules,
                        const struct autoscale_observation *observation, uint32_t percent)
 {
@@ -47,8 +47,8 @@ static bool change(struct autoscale *autoscale, uint32_t desired, uint64_t now_m
     return true;
 }
 
-/* The nodes wanted last are there, and have had time to take their share; or they do not
- * come. */
+/* Whether the requested nodes have arrived and had time to take their share, or are not
+ * coming. */
 static bool has_settled(const struct autoscale *autoscale,
                         const struct autoscale_rules *rules,
                         const struct autoscale_observation *observation, uint64_t now_ms)
@@ -106,9 +106,9 @@ bool autoscale_look(struct autoscale *autoscale, const struct autoscale_rules *r
         autoscale->less_ms = 0;
     }
     uint32_t bounded = bound(rules, autoscale->desired);
-    if (bounded != autoscale->desired) /* the operator's word needs no time to think */
+    if (bounded != autoscale->desired) /* the configured bounds apply at once */
         return change(autoscale, bounded, now_ms);
-    if (observation->serving == 0) { /* silence is no sign of quiet */
+    if (observation->serving == 0) { /* no reports does not mean no load */
         autoscale->more_ms = autoscale->less_ms = 0;
         return false;
     }

@@ -1,5 +1,5 @@
-/* Evidence counts for the window and the local ban after it: who is kept out at one node
- * goes to the next one meanwhile, and has to fail there anew. */
+/* Evidence stays valid for the window plus the local ban, because a client that is banned
+ * at one node moves to the next and must reach the threshold there too. */
 #include "resilience/traffic/ban.h"
 
 #include "model/formats/units.h"
@@ -45,7 +45,7 @@ bool ban_meets(const struct cidr *a, const struct cidr *b)
                : cidr_contains(b, a->address, a->is_v6 != 0);
 }
 
-/* ---- the bench ---- */
+/* ---- the leader's table of reports ---- */
 
 static bool is_same(const struct ban_pending *pending, const struct ban_case *about,
                     struct slice why)

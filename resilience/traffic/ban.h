@@ -1,13 +1,12 @@
-/* Bans: addresses that are shut out for a while, and when what nodes saw suffices for one.
+/* The rule for temporary bans of client addresses: when the nodes' evidence is sufficient.
  *
- * A node that has seen `after` failures of a client within the window keeps it out for
- * `local_ms` by itself, and tells the leader. Two nodes that say so of the same client make
- * it a matter of the whole cluster; where only one serves, its word is enough. So no node
- * that errs, or that sees a client behind somebody else's address, shuts him out
- * everywhere.
+ * A node that sees `after` failures from a client within the window bans it locally for
+ * `local_ms` and reports it to the leader. Reports from two nodes make the ban
+ * cluster-wide; if only one node serves traffic, its report is enough. So a single faulty
+ * node, or one that sees a client behind a shared address, cannot ban it everywhere.
  *
- * Pure functions: the leader's bench gathers what it hears, the state machine looks at the
- * evidence in the entry once more. */
+ * Pure functions. The leader collects reports in struct ban_bench, and the state machine
+ * checks the evidence in the entry again. */
 #ifndef GW_RESILIENCE_TRAFFIC_BAN_H
 #define GW_RESILIENCE_TRAFFIC_BAN_H
 
@@ -21,9 +20,9 @@
 struct ban_rules {
     uint64_t after; /* failures … */
     uint64_t window_ms;
-    uint64_t local_ms; /* at the node, meanwhile */
-    uint64_t for_ms;   /* everywhere */
-    bool is_throttle;  /* no more than 429, on routes whose anomaly section says so */
+    uint64_t local_ms; /* duration of the local ban */
+    uint64_t for_ms;   /* duration of the cluster-wide ban */
+    bool is_throttle;  /* only a 429, on routes whose anomaly section enables it */
 };
 
 struct ban_evidence {
@@ -42,7 +41,7 @@ struct ban_case {
 /* `nodes`: ids of those that serve. */
 bool ban_has_evidence(const struct ban_case *about, const uint64_t *nodes, size_t count,
                       uint64_t now_ms);
-/* One contains the other. */
+/* Whether one range contains the other. */
 bool ban_meets(const struct cidr *a, const struct cidr *b);
 
 struct ban_pending {
@@ -51,18 +50,18 @@ struct ban_pending {
     uint64_t heard_ms;
 };
 
-/* The leader's. What comes when it is full takes the place of what was heard longest ago.
- */
+/* The leader's table of reports. When it is full, a new case evicts the one least recently
+ * reported. */
 struct ban_bench {
     struct ban_pending items[BAN_BENCH];
     uint32_t count;
     uint64_t forgotten;
 };
 
-/* One node's word: the first of `about->evidence`. */
+/* Adds one node's report: the first element of `about->evidence`. */
 void ban_hear(struct ban_bench *bench, const struct ban_case *about, struct slice why,
               uint64_t now_ms);
-/* Takes those that are borne out, `max` at most; drops what is too old to count. */
+/* Removes and returns up to `max` cases with sufficient evidence. Drops expired ones. */
 size_t ban_take(struct ban_bench *bench, const uint64_t *nodes, size_t node_count,
                 uint64_t now_ms, struct ban_pending *out, size_t max);
 

@@ -1,11 +1,10 @@
-/* A drill is judged by what it measures, so a rule must not end it for what it is there to
- * show: a failover loses requests, and only one that does not come to an end is one too
- * many. */
+/* The abort rules must not end a drill for the effect that it measures. A failover loses
+ * some requests; only errors that persist abort it. */
 #include "resilience/traffic/drill.h"
 
 #include <stddef.h>
 
-#define REQUESTS_MIN 20 /* fewer say nothing about a share */
+#define REQUESTS_MIN 20 /* a share of fewer is not significant */
 
 static const char *const kinds[DRILL_KINDS] = {"",          "evacuate",    "partition",
                                                "oneway",    "kill-leader", "disk-stall",
@@ -139,7 +138,7 @@ const char *drill_missed(enum drill_kind kind, enum drill_end end, uint64_t last
     if (report->acknowledged == 0)
         return "no write was acknowledged";
     if (report->requests == 0)
-        return NULL; /* nobody was there to notice */
+        return NULL; /* there was no traffic to measure */
     if (report->recovery_ms == DRILL_UNKNOWN)
         return "99 % of requests never succeeded for 10 s";
     return report->recovery_ms < lasted_ms

@@ -1,9 +1,8 @@
-/* Drills: when one must end before its time, and what it has shown.
+/* Failure drills: the abort conditions and the evaluation of the results.
  *
- * A drill breaks something for a while and measures what users and writers notice. Its
- * numbers come from samples: the requests of all nodes since the last sample, and the
- * failures, which count at the time when their request arrived. Pure; times are of one
- * clock, whichever. */
+ * A drill injects a fault for a limited time and measures the effect on requests and
+ * writes. Each sample holds the requests of all nodes since the previous one. A failure
+ * counts at the time when its request arrived. Pure; all times are on one clock. */
 #ifndef GW_RESILIENCE_TRAFFIC_DRILL_H
 #define GW_RESILIENCE_TRAFFIC_DRILL_H
 
@@ -11,32 +10,32 @@
 
 #define DRILL_FOR_MAX_MS  600000
 #define DRILL_HELD_MS     10000 /* success must last so long to count as recovered */
-#define DRILL_OPERATOR_MS 5000  /* an operator unheard for so long is lost */
-#define DRILL_LEASE_MS    10000 /* and so is the node that runs it */
+#define DRILL_OPERATOR_MS 5000  /* an operator silent for this long is considered gone */
+#define DRILL_LEASE_MS    10000 /* the same for the node that runs the drill */
 #define DRILL_SAMPLES_MAX 4096
 
 /* Numbers are stored: never reused. */
 enum drill_kind {
     DRILL_EVACUATE = 1, /* a region's traffic is moved away */
-    DRILL_PARTITION,    /* a region and the others do not hear each other */
-    DRILL_ONEWAY,       /* a region hears the others, and is not heard */
-    DRILL_KILL_LEADER,  /* nobody hears the leader, nor does it hear anybody */
+    DRILL_PARTITION,    /* a region is cut off in both directions */
+    DRILL_ONEWAY,       /* a region receives, but cannot send */
+    DRILL_KILL_LEADER,  /* the leader is cut off in both directions */
     DRILL_DISK_STALL,   /* the leader's disk takes seconds for each write */
-    DRILL_BLACKHOLE,    /* a region's endpoints take calls and never answer */
+    DRILL_BLACKHOLE,    /* a region's endpoints accept requests and never respond */
     DRILL_RESTORE,      /* a snapshot is restored beside the node, and compared */
     DRILL_KINDS
 };
 
-/* Why it ended; likewise stored. From ABORTED on: before its time. */
+/* Why it ended. These numbers are also stored. From ABORTED on, it ended early. */
 enum drill_end {
     DRILL_GOES_ON,
     DRILL_OVER,
-    DRILL_ABORTED,       /* somebody said so */
-    DRILL_OPERATOR_LOST, /* whoever waited for it is gone */
-    DRILL_RUNNER_LOST,   /* the node that ran it is */
+    DRILL_ABORTED,       /* by an operator */
+    DRILL_OPERATOR_LOST, /* the client that waited for it is gone */
+    DRILL_RUNNER_LOST,   /* the node that ran it is gone */
     DRILL_ERRORS,        /* too many requests fail */
-    DRILL_QUORUM,        /* one more failure and changes are refused for good */
-    DRILL_REGION,        /* another region is not well either */
+    DRILL_QUORUM,        /* one more failure would lose the quorum */
+    DRILL_REGION,        /* another region is unhealthy too */
     DRILL_ENDS
 };
 
@@ -50,24 +49,25 @@ struct drill_timeline { /* by rising time */
 };
 /* What does not fit is added to the last one. */
 void drill_timeline_add(struct drill_timeline *timeline, const struct drill_sample *sample);
-/* The time from `since_ms` until 99 % of requests succeed for good. False: that has not
- * lasted for DRILL_HELD_MS yet, or there were no requests. */
+/* Computes the time from `since_ms` until 99 % of requests succeed lastingly. Returns false
+ * if that has not held for DRILL_HELD_MS yet, or there were no requests. */
 bool drill_recovery(const struct drill_timeline *timeline, uint64_t since_ms,
                     uint64_t *ret_ms);
 /* Requests and failures after `from_ms`. */
 struct drill_sample drill_sum(const struct drill_timeline *timeline, uint64_t from_ms);
 
-/* What there is to see while it goes on. */
+/* The current state of a running drill. */
 struct drill_input {
     uint64_t now_ms, begun_ms, until_ms;
-    uint64_t operator_ms;         /* when it was heard last; 0: nobody waits */
-    uint32_t abort_errors;        /* Cluster.drills.abortErrors, in 1/10,000 */
-    struct drill_sample lately;   /* of the last DRILL_HELD_MS */
-    unsigned voters, voters_left; /* of them heard, without those that it broke */
+    uint64_t operator_ms;       /* when the operator was last heard; 0: none is waiting */
+    uint32_t abort_errors;      /* Cluster.drills.abortErrors, in 1/10,000 */
+    struct drill_sample lately; /* of the last DRILL_HELD_MS */
+    unsigned voters,
+        voters_left; /* voters_left: reachable, and not affected by the drill */
     bool is_other_region_unwell;
 };
-/* Errors count once the failover had DRILL_HELD_MS: until then they are what is measured.
- */
+/* Decides whether to end the drill. Errors count only after the failover has had
+ * DRILL_HELD_MS, because until then they are what the drill measures. */
 enum drill_end drill_judge(const struct drill_input *input);
 
 /* Milliseconds; UINT64_MAX: not known. */
@@ -80,9 +80,9 @@ struct drill_report {
     uint64_t agreement_ms; /* until the cluster decided something about it */
     uint64_t requests, lost, probes;
     uint64_t restore_ms; /* of kind restore */
-    bool is_same;        /* what was restored is what there was */
+    bool is_same;        /* the restored state equals the original */
 };
-/* NULL: every objective was met; else the first that was not, for people. */
+/* Describes the first objective that was missed; NULL if all were met. */
 const char *drill_missed(enum drill_kind kind, enum drill_end end, uint64_t lasted_ms,
                          const struct drill_report *report);
 

@@ -1,4 +1,4 @@
-/* Whoever is neither absent nor failing is clean, so of the three times just one runs; none
+/* A region is absent, failing or clean, so exactly one of the three timers runs. None runs
  * for a region without a gateway. */
 #include "resilience/traffic/reachability.h"
 
@@ -92,7 +92,7 @@ void reachability_look(struct reachability *reachability,
     *reachability = next;
 }
 
-/* At least 1 for what is so just now. */
+/* At least 1 for a condition that has just begun. */
 static uint64_t age(uint64_t since_ms, uint64_t now_ms)
 {
     return since_ms == 0 ? 0 : now_ms > since_ms ? now_ms - since_ms : 1;

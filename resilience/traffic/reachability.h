@@ -1,9 +1,9 @@
-/* Which regions the leader has a way to, itself or through another node, and for how long
- * it has been so: the evidence that regions are judged by.
+/* Tracks which regions the leader can reach, directly or through another node, and for how
+ * long. This is the evidence for region failover. Pure; the leader owns the state.
  *
- * A region is present while any of its nodes is heard by any site whose word reaches the
- * leader: one hop, so that a cut between two regions is not taken for the loss of either.
- * Times are the leader's own and begin anew with each leadership. Pure. */
+ * A region is present while the leader, or a node that the leader hears, hears any of its
+ * nodes. The extra hop keeps a partition between two regions from looking like the loss of
+ * either. Times are on the leader's clock and restart with each leadership. */
 #ifndef GW_RESILIENCE_TRAFFIC_REACHABILITY_H
 #define GW_RESILIENCE_TRAFFIC_REACHABILITY_H
 
@@ -15,14 +15,14 @@
 struct reachability_site {
     struct slice region;
     bool is_heard;  /* by the leader, lately; itself: always */
-    uint32_t hears; /* bits of others, by place in the list, that it heard lately */
+    uint32_t hears; /* the nodes that it heard recently, as bits by list index */
 };
 
 struct reachability_region {
     struct slice name;
     bool is_failing; /* by its own nodes' votes */
     bool is_recovering;
-    uint32_t out;  /* services that are out there, and not in all that take traffic */
+    uint32_t out;  /* Services that are out there, but not in all serving regions */
     uint32_t open; /* the same, whatever they are elsewhere */
 };
 
@@ -32,12 +32,12 @@ struct reachability { /* all 0 at first */
         char name[REGION_NAME_SIZE];
         uint64_t absent_ms, failing_ms, clean_ms; /* since; 0: it is not so */
         uint32_t out,
-            out_before;       /* services: now, and the least since its way back began */
+            out_before; /* Services out: now, and the minimum since its recovery began */
         uint32_t open_before; /* likewise */
     } items[REGIONS_MAX];
 };
 
-/* This node leads since now. */
+/* Call when this node becomes the leader. */
 void reachability_lead(struct reachability *reachability);
 /* Once a second or so; `now_ms` is above 0, of the monotonic clock. Regions that are not
  * named are forgotten. */
@@ -45,10 +45,10 @@ void reachability_look(struct reachability *reachability,
                        const struct reachability_site *sites, uint32_t site_count,
                        const struct reachability_region *regions, uint32_t region_count,
                        uint64_t now_ms);
-/* NULL: it was not looked at. */
+/* Returns NULL for a region that is not tracked. */
 const struct reachability_item *reachability_find(const struct reachability *reachability,
                                                   struct slice name);
-/* Fills the times and is_well of a sight that has its name. */
+/* Fills the times and is_well of an observation whose name is set. */
 void reachability_tell(const struct reachability *reachability,
                        struct region_observation *observation, uint64_t now_ms);
 

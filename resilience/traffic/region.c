@@ -1,9 +1,9 @@
-/* Passes go over all regions until nothing changes: a rescue lets the sick ones go, and
- * that is all that can follow from anything in the same moment.
+/* Passes over all regions repeat until nothing changes. The only knock-on effect is that a
+ * rescue allows unhealthy regions to be evacuated.
  *
- * Order within a pass: who is on the way out ends first, then the sick go, then the
- * rescue, then suspended orders, then who may come back. A region that recovers is not
- * ACTIVE yet, so nobody is evacuated on its account alone. */
+ * The order within a pass is: finish draining, evacuate unhealthy regions, rescue, resume
+ * suspended orders, fail back. A recovering region is not yet ACTIVE, so it alone does not
+ * allow another to be evacuated. */
 #include "resilience/traffic/region.h"
 
 #include <string.h>
@@ -68,8 +68,8 @@ uint32_t regions_share(const struct regions *regions, const struct region_rules 
     }
 }
 
-/* The item of a region, made if need be: there is room, as sights are no more than items
- * and those that no sight names have been dropped. */
+/* Finds or creates the item of a region. It always fits, because there are no more
+ * observations than slots, and items without an observation have been dropped. */
 static struct region *item_of(struct regions *regions, struct slice name)
 {
     uint32_t place = 0;
@@ -140,7 +140,7 @@ static bool are_valid(const struct region_observation *sights, uint32_t count)
     return count > 0 && count <= REGIONS_MAX;
 }
 
-/* ACTIVE ones besides `name`; only those that are well, if it is asked for. */
+/* Counts the ACTIVE regions other than `name`; optionally only the healthy ones. */
 static uint32_t count_active(const struct regions *regions,
                              const struct region_observation *sights, uint32_t count,
                              struct slice name, bool must_be_well)
@@ -174,7 +174,7 @@ static void resume_order(struct regions *regions, struct slice name, uint64_t no
     item_of(regions, name)->is_order_suspended = false;
 }
 
-/* Out of traffic, with what it costs in trust. */
+/* Takes the region out of traffic and adds its flap penalty. */
 static void send_away(struct regions *regions, const struct region_rules *rules,
                       const struct region_observation *observation, uint64_t now_ms)
 {
@@ -237,8 +237,8 @@ static bool are_all_active_lost(const struct regions *regions,
     return true;
 }
 
-/* The region that has been well longest, among those that an operator did or did not take
- * out. */
+/* The region that has been healthy longest, among those that an operator did or did not
+ * take out. */
 static const struct region_observation *
 best_to_rescue(const struct regions *regions, const struct region_rules *rules,
                const struct region_observation *sights, uint32_t count, bool ordered_out)
@@ -253,7 +253,7 @@ best_to_rescue(const struct regions *regions, const struct region_rules *rules,
     return best;
 }
 
-/* While no ACTIVE region is well, one that is well comes back at once, whatever its waiting
+/* While no ACTIVE region is healthy, a healthy one returns at once, whatever its waiting
  * time and penalty. A region that an operator took out is the last resort, and is not used
  * for an outage as short as a restart. */
 static bool rescue(struct regions *regions, const struct region_rules *rules,
@@ -311,7 +311,8 @@ static bool come_back(struct regions *regions, const struct region_rules *rules,
     return has_changed;
 }
 
-/* Well for long enough to take the traffic back from a region whose order is suspended. */
+/* Healthy for long enough to take the traffic back from a region whose order is
+ * suspended. */
 static bool is_stable(const struct region_rules *rules,
                       const struct region_observation *observation)
 {
@@ -420,7 +421,7 @@ uint64_t regions_next_ms(const struct regions *regions, const struct region_rule
                             now_ms + rest_of(rules->clean_for_ms, observation->clean_ms));
 }
 
-/* What all regions have to bear must fit into those that stay and are well. */
+/* The total load must fit into the healthy regions that remain. */
 static enum result check_room(const struct regions *regions,
                               const struct region_observation *sights, uint32_t count,
                               const struct region_order *order, struct error *err)
@@ -434,7 +435,7 @@ static enum result check_room(const struct regions *regions,
             regions_phase(regions, sights[i].name) != REGION_ACTIVE)
             continue;
         if (sights[i].capacity == 0)
-            return GW_OK; /* unknown: unchecked, `doctor` says so */
+            return GW_OK; /* unknown capacity is not checked; `doctor` reports it */
         capacity += sights[i].capacity;
     }
     if (load <= capacity)
@@ -516,7 +517,8 @@ bool regions_end_drill(struct regions *regions, struct slice name, uint64_t begu
 
     for (uint32_t i = 0; i < regions->count; i++) {
         struct region *region = &regions->items[i];
-        /* What it broke may have looked like a lost region, and been treated as one. */
+        /* The drill's faults may have looked like a lost region and caused an
+         * evacuation. */
         bool has_followed = slice_equal(slice_from_string(region->name), name) &&
                             region->since_ms >= begun_ms &&
                             region->cause != REGION_BY_OPERATOR;

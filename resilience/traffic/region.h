@@ -1,14 +1,14 @@
-/* Which regions take traffic: ACTIVE → DRAINING → EVACUATED → RECOVERING → ACTIVE.
+/* Region failover: ACTIVE → DRAINING → EVACUATED → RECOVERING → ACTIVE.
  *
- * One function decides, by what the leader saw of each region. The leader asks it
- * whether anything would change, and then proposes what it saw; the state machine of
- * every node asks it again. So an entry carries its evidence, nobody has to believe the
- * leader's conclusion, and nothing is written while nothing changes.
+ * One function decides, from the leader's observation of each region. The leader runs it to
+ * see whether anything would change, and if so proposes its observations. Every node's
+ * state machine then runs it again. So an entry carries its evidence, no node has to trust
+ * the leader's conclusion, and nothing is written while nothing changes.
  *
- * Invariants, whatever is seen and ordered: at least one region is ACTIVE; where a region
- * is well, one that is well takes traffic. The exception is a region that an operator took
- * out: it is rescued only after all ACTIVE regions have been down for `evacuate_after_ms`.
- * Pure; time is log time. */
+ * Invariants: at least one region is ACTIVE, and if any region is healthy, a healthy one
+ * takes traffic. The exception is a region that an operator evacuated: it is rescued
+ * (reactivated) only after all ACTIVE regions have been down for `evacuate_after_ms`. Pure;
+ * time is log time. */
 #ifndef GW_RESILIENCE_TRAFFIC_REGION_H
 #define GW_RESILIENCE_TRAFFIC_REGION_H
 
@@ -26,12 +26,12 @@ enum region_phase { REGION_ACTIVE, REGION_DRAINING, REGION_EVACUATED, REGION_REC
 /* Why it is in its phase. */
 enum region_cause {
     REGION_CAUSE_NONE,  /* always was ACTIVE */
-    REGION_ABSENT,      /* no site had a round trip with it */
+    REGION_ABSENT,      /* no node could reach it */
     REGION_FAILING,     /* its own nodes vote it so */
     REGION_BY_OPERATOR, /* and only an operator, or a rescue, brings it back */
-    REGION_BY_DRILL,    /* likewise its end */
-    REGION_CLEAN,       /* well for long enough */
-    REGION_RESCUED,     /* nobody else was well */
+    REGION_BY_DRILL,    /* the end of the drill brings it back */
+    REGION_CLEAN,       /* healthy for long enough */
+    REGION_RESCUED,     /* no other region was healthy */
     REGION_CAUSES
 };
 
@@ -46,15 +46,15 @@ struct region_rules {
     bool keeps_orders;
 };
 
-/* What the leader knows of a region. Every region there is has one, ACTIVE or not. Times
- * are without a break, and begin anew with each leader. */
+/* The leader's observation of a region. Every region has one, ACTIVE or not. Durations are
+ * uninterrupted, and restart with each leader. */
 struct region_observation {
     struct slice name;
-    bool is_well;        /* now: it is heard of, and its nodes do not vote it failing */
-    uint64_t absent_ms;  /* no site, the witness's included, heard it; 0: one does */
+    bool is_well;        /* it is reachable, and its nodes do not vote it failing */
+    uint64_t absent_ms;  /* unheard by all nodes, witnesses included; 0: it is heard */
     uint64_t failing_ms; /* 0: it is not */
-    uint64_t clean_ms;   /* well */
-    bool may_fail_back;  /* by itself */
+    uint64_t clean_ms;   /* healthy */
+    bool may_fail_back;  /* automatically */
     uint64_t load;       /* requests a second */
     uint64_t capacity;   /* the same; 0: unknown */
 };
@@ -74,14 +74,14 @@ struct region {
     bool is_order_suspended;
 };
 
-/* By name. Who is not among them is ACTIVE and has not changed of late. */
+/* Sorted by name. A region that is not listed is ACTIVE and has not changed recently. */
 struct regions {
     struct region items[REGIONS_MAX];
     uint32_t count;
 };
 
-/* Sights are by name, each once, REGIONS_MAX at most: else nothing is decided. Returns
- * whether anything changed. */
+/* The observations must be sorted by name, unique and at most REGIONS_MAX; otherwise
+ * nothing is decided. Returns whether anything changed. */
 bool regions_decide(struct regions *regions, const struct region_rules *rules,
                     const struct region_observation *sights, uint32_t count,
                     uint64_t now_ms);
@@ -91,39 +91,39 @@ struct region_order {
     enum region_order_type type;
     struct slice name;
     uint64_t over_ms; /* of DRAIN */
-    bool is_forced;   /* out: whatever the others can take, but never the last one; RESTORE:
-                         at once, whatever it looks like */
+    bool is_forced;   /* evacuation: ignore the capacity of the others, but keep the last
+                         region. RESTORE: at once, whatever its health */
     bool is_drill;
     bool counts_the_unwell; /* as receivers: how entries before stored format 5 are read */
 };
-/* GW_NOT_FOUND, GW_CONFLICT: nothing was changed, and `err` says why. Doing again what is
- * done is GW_OK. */
+/* Applies an operator's order. On GW_NOT_FOUND or GW_CONFLICT nothing changes and `err`
+ * gives the reason. Repeating an order returns GW_OK. */
 enum result regions_order(struct regions *regions, const struct region_order *order,
                           const struct region_observation *sights, uint32_t count,
                           uint64_t now_ms, struct error *err);
 
-/* A drill is over that began at `begun_ms` and concerned `name` (may be empty): whatever
- * went for its sake takes traffic again, at once and without a penalty. False: nothing did.
- */
+/* Ends a drill that began at `begun_ms` on region `name` (may be empty). Regions that were
+ * evacuated for it take traffic again, at once and without a penalty. Returns false if
+ * there were none. */
 bool regions_end_drill(struct regions *regions, struct slice name, uint64_t begun_ms,
                        uint64_t now_ms);
 
-/* NULL: ACTIVE since ever. */
+/* Returns NULL for a region that is ACTIVE and has no recent change. */
 const struct region *regions_find(const struct regions *regions, struct slice name);
 enum region_phase regions_phase(const struct regions *regions, struct slice name);
 /* The part of its entry traffic that a region gets now. */
 uint32_t regions_share(const struct regions *regions, const struct region_rules *rules,
                        struct slice name, uint64_t now_ms);
 
-/* When its phase or step changes at the earliest, if it goes on to look so; 0: not by time.
- */
+/* The earliest time of its next phase or step change if the observation stays the same; 0:
+ * no timed change. */
 uint64_t regions_next_ms(const struct regions *regions, const struct region_rules *rules,
                          const struct region_observation *observation, uint64_t now_ms);
 
 void regions_pack(struct buffer *out, const struct regions *regions);
 bool regions_unpack(struct slice bytes, struct regions *ret_regions);
 
-/* What an entry says: what was seen, and what an operator wants, if one does. */
+/* The body of an entry: the observations and, optionally, an operator's order. */
 struct region_act {
     struct region_rules rules;
     uint32_t observation_count;

@@ -173,7 +173,7 @@ void region_act_pack(struct buffer *out, const struct region_act *act)
         pack_u64(out, observation->clean_ms);
         pack_bool(out, observation->may_fail_back);
         pack_u64(out, observation->load);
-        /* More would not be read, and then nothing of the entry. */
+        /* A larger value would make the whole entry unreadable. */
         pack_u64(out,
                  observation->capacity < UINT32_MAX ? observation->capacity : UINT32_MAX);
     }
