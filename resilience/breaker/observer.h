@@ -14,9 +14,8 @@
 #include "resilience/breaker/message.h"
 
 #define OBSERVER_BATCH_MS 50 /* 20 batches a second */
-#define OBSERVER_ALONE_MS                                          \
-    3000 /* after this long without a leader, a node decides alone \
-          */
+/* After this long without a leader, a node decides alone. */
+#define OBSERVER_ALONE_MS 3000
 
 /* The share of a key whose state is in doubt: every request that can go elsewhere does, and
  * the others are let through. */
