@@ -16,7 +16,7 @@
     X(GW_NO_MEMORY, 500, 1, "no_memory", "out of memory")                        \
     X(GW_USAGE, 400, 2, "usage", "bad usage")                                    \
     X(GW_NOT_FOUND, 404, 4, "not_found", "not found")                            \
-    X(GW_COMPACTED, 410, 4, "compacted", "compacted away")                       \
+    X(GW_COMPACTED, 410, 4, "compacted", "already compacted")                    \
     X(GW_CONFLICT, 409, 5, "conflict", "conflict")                               \
     X(GW_PRECONDITION, 412, 5, "precondition_failed", "precondition failed")     \
     X(GW_SESSION_EXPIRED, 409, 5, "session_expired", "session expired")          \
@@ -31,16 +31,16 @@
     X(GW_TOO_LARGE, 413, 8, "too_large", "too large")                            \
     X(GW_TIMEOUT, 504, 9, "timeout", "timed out")                                \
     X(GW_UNKNOWN_OUTCOME, 504, 9, "outcome_unknown", "outcome unknown")          \
-    X(GW_LIMIT, 429, 1, "limit", "over a limit")                                 \
+    X(GW_LIMIT, 429, 1, "limit", "limit exceeded")                               \
     X(GW_IO, 500, 10, "io", "input/output error")                                \
     X(GW_DAMAGED, 500, 11, "damaged", "damaged data")                            \
     X(GW_LOCKED, 500, 11, "locked", "in use")                                    \
-    X(GW_FOREIGN, 500, 11, "foreign", "belongs elsewhere")                       \
-    X(GW_NEWER, 500, 11, "newer_format", "of a newer format")                    \
+    X(GW_FOREIGN, 500, 11, "foreign", "ownership mismatch")                      \
+    X(GW_NEWER, 500, 11, "newer_format", "unsupported newer format")             \
     X(GW_AGAIN, 503, 1, "again", "try again")                                    \
     X(GW_CLOSED, 503, 1, "closed", "closed")                                     \
     X(GW_METHOD_NOT_ALLOWED, 405, 1, "method_not_allowed", "method not allowed") \
-    X(GW_DISK_LOW, 503, 1, "disk_low", "too little room on the disk")            \
+    X(GW_DISK_LOW, 503, 1, "disk_low", "not enough disk space")                  \
     X(GW_QUARANTINED, 503, 1, "quarantined", "quarantined")                      \
     X(GW_MAP_FULL, 503, 1, "map_full", "the database has reached store.mapSize")
 

@@ -85,6 +85,7 @@ static void report_dropped(uint64_t *reported)
     const struct log_pair pairs[] = {
         LOG_U64("count", dropped - *reported),
         LOG_STR("why", "standard error was not read in time, or could not be written"),
+        LOG_MESSAGE("some log lines were dropped"),
         {.key = NULL}};
     if (write_piece(log_format_line(line, LOG_WARN, "main", "log lines dropped", pairs)))
         *reported = dropped;

@@ -97,7 +97,7 @@ enum result path_denylist_check(const char *path, const char *real, struct error
     if (!is_off_limits(real))
         return GW_OK;
     return error_set(err, GW_FORBIDDEN,
-                     "'%s' is the node's own: name a file outside of its data "
+                     "'%s' is reserved for the node: use a file outside its data "
                      "directory, settings and backups",
                      path);
 }

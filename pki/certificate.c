@@ -142,7 +142,8 @@ static enum result push_host(GENERAL_NAMES *list, struct slice text, struct erro
     else if (is_host_name(text))
         fine = push_name(list, GEN_DNS, ASN1_IA5STRING_new(), text);
     else
-        return error_set(err, GW_INVALID, "'%s' is no host name and no IP address", string);
+        return error_set(err, GW_INVALID, "'%s' is not a valid host name or IP address",
+                         string);
     return fine ? GW_OK : error_set(err, GW_NO_MEMORY, "add a name to a certificate");
 }
 
@@ -153,8 +154,8 @@ static enum result add_names(X509 *x, const char *uri,
     enum result result = GW_OK;
 
     if (count > CERTIFICATE_NAMES_MAX)
-        return error_set(err, GW_LIMIT, "%zu names for a certificate, at most %d", count,
-                         CERTIFICATE_NAMES_MAX);
+        return error_set(err, GW_LIMIT, "%zu names for a certificate: the limit is %d",
+                         count, CERTIFICATE_NAMES_MAX);
     if (uri == NULL && count == 0)
         return GW_OK;
     GENERAL_NAMES *list = GENERAL_NAMES_new();
@@ -202,7 +203,8 @@ static enum result make_authority(EVP_PKEY *key, struct slice common_name, uint6
         !add_extension(x, x, NID_subject_key_identifier, "hash") ||
         X509_sign(x, key, digest_for(key)) == 0) {
         X509_free(x);
-        return error_set(err, GW_FAILED, "make a CA certificate: %s", key_openssl_error());
+        return error_set(err, GW_FAILED, "create a CA certificate: %s",
+                         key_openssl_error());
     }
     *ret_ca = x;
     return GW_OK;
@@ -234,8 +236,8 @@ enum result certificate_check_ca(X509 *ca, EVP_PKEY *key, struct error *err)
 {
     if (!certificate_is_ca(ca))
         return error_set(err, GW_INVALID,
-                         "the CA certificate may not sign certificates; next: "
-                         "give one with CA:TRUE and keyCertSign");
+                         "the CA certificate may not sign certificates; next: use one with "
+                         "CA:TRUE and keyCertSign");
     if (!certificate_key_matches(ca, key))
         return error_set(err, GW_INVALID,
                          "the CA's key does not belong to its certificate");
@@ -255,12 +257,12 @@ enum result certificate_request_make(EVP_PKEY *key, struct slice common_name,
         X509_REQ_set_pubkey(request, key) != 1 ||
         X509_REQ_sign(request, key, digest_for(key)) == 0 ||
         PEM_write_bio_X509_REQ(bio, request) != 1) {
-        error_set(err, GW_FAILED, "make a certificate request: %s", key_openssl_error());
+        error_set(err, GW_FAILED, "create a certificate request: %s", key_openssl_error());
     } else {
         long size = BIO_get_mem_data(bio, &data);
         result = buffer_append(out, data, (size_t)size)
                      ? GW_OK
-                     : error_set(err, GW_NO_MEMORY, "make a certificate request");
+                     : error_set(err, GW_NO_MEMORY, "create a certificate request");
     }
     X509_REQ_free(request);
     BIO_free(bio);
@@ -274,8 +276,8 @@ enum result certificate_request_read(struct slice pem, EVP_PKEY **ret_public_key
 
     if (pem.size == 0 || pem.size > REQUEST_LIMIT)
         return error_set(err, GW_MALFORMED,
-                         "a certificate request of %zu bytes, not 1 to %d", pem.size,
-                         REQUEST_LIMIT);
+                         "the certificate request has %zu bytes: expected 1 to %d",
+                         pem.size, REQUEST_LIMIT);
     BIO *bio = pem_open(pem);
     ERR_clear_error();
     X509_REQ *request = bio == NULL ? NULL : PEM_read_bio_X509_REQ(bio, NULL, NULL, NULL);
@@ -348,7 +350,8 @@ enum result certificate_sign(X509 *ca, EVP_PKEY *ca_key, EVP_PKEY *public_key,
         !identity_is_cluster_id(slice_from_string(subject->cluster_id)) ||
         (is_node ? subject->node_id == 0
                  : !identity_is_name(slice_from_string(subject->name))))
-        return error_set(err, GW_INVALID, "sign a certificate for nobody");
+        return error_set(err, GW_INVALID,
+                         "sign a certificate: the subject has no valid identity");
     identity_format(subject, uri);
     if (days == 0)
         days = is_node ? CERTIFICATE_NODE_DAYS : CERTIFICATE_ADMIN_DAYS;
@@ -388,13 +391,13 @@ enum result certificate_self_signed(EVP_PKEY *key, const struct certificate_name
     X509 *x = certificate_begin(NULL, key, name,
                                 (days == 0 ? CERTIFICATE_NODE_DAYS : days) * DAY_S, now_ms);
     if (x == NULL) {
-        error_set(err, GW_FAILED, "make a certificate: %s", key_openssl_error());
+        error_set(err, GW_FAILED, "create a certificate: %s", key_openssl_error());
         goto fail;
     }
     if (add_names(x, NULL, names, err) != GW_OK)
         goto fail;
     if (X509_sign(x, key, digest_for(key)) == 0) {
-        error_set(err, GW_FAILED, "make a certificate: %s", key_openssl_error());
+        error_set(err, GW_FAILED, "create a certificate: %s", key_openssl_error());
         goto fail;
     }
     *ret_certificate = x;
@@ -410,7 +413,7 @@ enum result certificate_from_pem(struct slice pem, X509 **ret_certificate,
 {
     if (pem.size == 0 || pem.size > PEM_LIMIT)
         return error_set(err, GW_MALFORMED,
-                         "read a certificate: not PEM of at most 256 KiB");
+                         "read a certificate: expected PEM of at most 256 KiB");
     BIO *bio = pem_open(pem);
     ERR_clear_error();
     X509 *x = bio == NULL ? NULL : PEM_read_bio_X509(bio, NULL, NULL, NULL);

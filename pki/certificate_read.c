@@ -34,8 +34,8 @@ enum result certificate_check_dates(X509 *certificate, uint64_t now_ms, struct e
     time_format(until_ms, until);
     time_format(now_ms, now);
     return error_set(err, GW_INVALID,
-                     "it is %s, and the certificate is valid from %s to %s; next: check "
-                     "the clocks of the nodes",
+                     "the current time is %s, but the certificate is valid from %s to %s; "
+                     "next: check the clocks of the nodes",
                      now, from, until);
 }
 
@@ -144,7 +144,7 @@ enum result certificate_bundle_from_pem(struct slice pem,
 
     if (pem.size == 0 || pem.size > PEM_LIMIT)
         return error_set(err, GW_MALFORMED,
-                         "read certificates: not PEM of at most 256 KiB");
+                         "read certificates: expected PEM of at most 256 KiB");
     BIO *bio = pem_open(pem);
     while (bio != NULL && bundle.count < CERTIFICATE_BUNDLE_MAX &&
            (x = PEM_read_bio_X509(bio, NULL, NULL, NULL)) != NULL)
@@ -158,7 +158,7 @@ enum result certificate_bundle_from_pem(struct slice pem,
     if (bundle.count == 0 || has_more) {
         certificate_bundle_deinit(&bundle);
         return error_set(err, GW_MALFORMED, "read certificates: %s",
-                         has_more ? "more than two" : "there is none");
+                         has_more ? "found more than two" : "found none");
     }
     *ret_bundle = bundle;
     return GW_OK;

@@ -37,15 +37,15 @@ static enum result check_order(const struct chain *chain, struct error *err)
         name_of(one, first, sizeof first);
         name_of(next, second, sizeof second);
         return error_set(err, GW_INVALID,
-                         "certificate %zu of the chain (%s) is not signed by the one "
-                         "behind it (%s): the leaf comes first, then who signed it",
+                         "certificate %zu of the chain (%s) is not signed by the next one "
+                         "(%s): the leaf comes first, then its issuer",
                          i + 1, first, second);
     }
     if (chain->count > 1 && X509_check_ca(chain->items[0]) == 1) {
         name_of(chain->items[0], first, sizeof first);
-        return error_set(err, GW_INVALID,
-                         "the chain begins with an authority (%s): the leaf comes first",
-                         first);
+        return error_set(
+            err, GW_INVALID,
+            "the chain begins with a CA certificate (%s): the leaf comes first", first);
     }
     return GW_OK;
 }
@@ -55,7 +55,7 @@ static enum result take(struct chain *chain, const char *label, const unsigned c
 {
     if (strcmp(label, PEM_STRING_X509) != 0 && strcmp(label, PEM_STRING_X509_OLD) != 0)
         return error_set(err, GW_INVALID,
-                         "the chain holds a '%s' block: only certificates belong there",
+                         "the chain contains a '%s' block: only certificates are allowed",
                          label);
     if (chain->count == CHAIN_MAX)
         return error_set(err, GW_INVALID, "the chain has more than %d certificates",
@@ -92,12 +92,12 @@ enum result chain_from_pem(struct slice pem, struct chain *ret_chain, struct err
     BIO_free(bio);
     ERR_clear_error();
     if (result == GW_OK && (chain.count == 0 || is_torn))
-        result = error_set(err, GW_MALFORMED,
-                           chain.count == 0
-                               ? "there is no certificate in it: PEM is needed, with "
-                                 "'-----BEGIN CERTIFICATE-----'"
-                               : "the PEM behind certificate %zu is damaged",
-                           chain.count);
+        result = error_set(
+            err, GW_MALFORMED,
+            chain.count == 0
+                ? "no certificate found: expected PEM with '-----BEGIN CERTIFICATE-----'"
+                : "the PEM after certificate %zu is damaged",
+            chain.count);
     if (result == GW_OK)
         result = check_order(&chain, err);
     if (result != GW_OK) {
@@ -212,17 +212,17 @@ static enum result check_response(const struct chain *chain, OCSP_RESPONSE *resp
     enum result result = GW_INVALID;
 
     if (OCSP_response_status(response) != OCSP_RESPONSE_STATUS_SUCCESSFUL)
-        return error_set(err, GW_INVALID, "the OCSP response is a refusal: %s",
+        return error_set(err, GW_INVALID, "the OCSP responder returned an error: %s",
                          OCSP_response_status_str(OCSP_response_status(response)));
     basic = OCSP_response_get1_basic(response);
-    error_set(err, GW_INVALID, "the OCSP response is of another certificate");
+    error_set(err, GW_INVALID, "the OCSP response is for another certificate");
     for (int i = 0; basic != NULL && i < OCSP_resp_count(basic); i++) {
         OCSP_SINGLERESP *single = OCSP_resp_get0(basic, i);
         if (!is_about(chain, OCSP_SINGLERESP_get0_id(single)))
             continue;
         int status = OCSP_single_get0_status(single, NULL, NULL, NULL, &next);
         if (status != V_OCSP_CERTSTATUS_GOOD) {
-            error_set(err, GW_INVALID, "the OCSP response says that it is %s",
+            error_set(err, GW_INVALID, "the OCSP response reports the certificate as %s",
                       OCSP_cert_status_str(status));
         } else {
             result = GW_OK;
@@ -252,13 +252,13 @@ enum result chain_read_ocsp(const struct chain *chain, struct slice text,
         is_read && der.size > 0 ? d2i_OCSP_RESPONSE(NULL, &at, (long)der.size) : NULL;
     if (response == NULL)
         error_set(err, GW_MALFORMED,
-                  "no OCSP response: DER in a file, or base64 of it, is needed");
+                  "invalid OCSP response: expected DER, raw in a file or as base64");
     else
         result = check_response(chain, response, ret_until_ms, err);
     OCSP_RESPONSE_free(response);
     ERR_clear_error();
     if (result == GW_OK && !buffer_append_slice(out, buffer_slice(&der)))
-        result = error_set(err, GW_NO_MEMORY, "keep the OCSP response");
+        result = error_set(err, GW_NO_MEMORY, "store the OCSP response");
     buffer_deinit(&der);
     return result;
 }

@@ -132,7 +132,7 @@ enum result identity_from_certificate(X509 *certificate, struct identity *ret_id
 
     if (found != 1 || malformed)
         return error_set(err, GW_FORBIDDEN,
-                         "the certificate is not one of a cluster: %s gw:// name",
+                         "not a cluster certificate: it has %s gw:// name",
                          malformed    ? "a malformed"
                          : found == 0 ? "no"
                                       : "more than one");
@@ -213,10 +213,9 @@ enum result identity_file_read(const char *path, struct identity_file *ret_file,
     }
     buffer_deinit(&text);
     if (!fine)
-        return error_set(
-            err, GW_DAMAGED,
-            "read '%s': not an identity as init or join wrote it; next: restore "
-            "the file, or join again with an empty data directory",
-            path);
+        return error_set(err, GW_DAMAGED,
+                         "read '%s': invalid identity file; next: restore the file, or "
+                         "join again with an empty data directory",
+                         path);
     return GW_OK;
 }

@@ -46,7 +46,8 @@ static int no_passphrase(char *out, int size, int for_writing, void *context)
 enum result key_from_pem(struct slice pem, EVP_PKEY **ret_key, struct error *err)
 {
     if (pem.size == 0 || pem.size > PEM_LIMIT)
-        return error_set(err, GW_MALFORMED, "read a private key: not PEM of at most 1 MiB");
+        return error_set(err, GW_MALFORMED,
+                         "read a private key: expected PEM of at most 1 MiB");
     BIO *bio = pem_open(pem);
     if (bio == NULL)
         return error_set(err, GW_MALFORMED, "read a private key: it is not PEM text");
@@ -56,7 +57,7 @@ enum result key_from_pem(struct slice pem, EVP_PKEY **ret_key, struct error *err
     if (key == NULL)
         return error_set(
             err, GW_MALFORMED,
-            "read a private key: %s; next: give it as PEM without a passphrase",
+            "read a private key: %s; next: provide it as PEM without a passphrase",
             key_openssl_error());
     *ret_key = key;
     return GW_OK;

@@ -59,11 +59,12 @@ enum result passphrase_wrap(struct slice passphrase, const struct seal_key *key,
     struct buffer text, blob;
 
     if (passphrase.size < PASSPHRASE_MIN)
-        return error_set(err, GW_INVALID, "the passphrase is too short: %d bytes at least",
+        return error_set(err, GW_INVALID,
+                         "the passphrase is too short: expected at least %d bytes",
                          PASSPHRASE_MIN);
     random_bytes(salt, sizeof salt);
     if (!stretch(passphrase, salt, &stretched))
-        return error_set(err, GW_NO_MEMORY, "stretch the passphrase: %s",
+        return error_set(err, GW_NO_MEMORY, "derive a key from the passphrase: %s",
                          key_openssl_error());
     slice_to_hex(slice_of(salt, sizeof salt), salt_text);
     time_format(now_ms, when);
@@ -114,10 +115,11 @@ enum result passphrase_unwrap(struct slice text, struct slice passphrase,
     char sum[17];
 
     if (!take_line(&rest, SLICE(TITLE), &format))
-        return error_set(err, GW_MALFORMED,
-                         "is no cluster key: gwctl cluster keys export writes them");
+        return error_set(
+            err, GW_MALFORMED,
+            "is not a cluster key file: create one with gwctl cluster keys export");
     if (!slice_equal(format, SLICE("1")))
-        return error_set(err, GW_NEWER, "is of format %.*s: use a newer gwctl",
+        return error_set(err, GW_NEWER, "has format %.*s: use a newer gwctl",
                          (int)(format.size < 16 ? format.size : 16), format.data);
     bool is_whole = take_line(&rest, SLICE("cluster: "), &cluster) &&
                     take_line(&rest, SLICE("key: "), &name) &&
@@ -132,17 +134,17 @@ enum result passphrase_unwrap(struct slice text, struct slice passphrase,
     if (!is_whole || !slice_equal(check, slice_from_string(sum)) ||
         !slice_starts_with(kdf, scrypt) ||
         !slice_from_hex(slice_from(kdf, scrypt.size), salt, sizeof salt))
-        return error_set(err, GW_DAMAGED, "is damaged: its check does not fit");
+        return error_set(err, GW_DAMAGED, "is damaged: its checksum does not match");
 
     buffer_init(&blob, PASSPHRASE_FILE_MAX);
     buffer_init(&plain, PASSPHRASE_FILE_MAX);
     if (!base64_decode(&blob, sealed))
-        error_set(err, GW_DAMAGED, "is damaged: its key does not decode");
+        error_set(err, GW_DAMAGED, "is damaged: its key cannot be decoded");
     else if (!stretch(passphrase, salt, &stretched))
         error_set(err, GW_NO_MEMORY, "cannot be opened: %s", key_openssl_error());
     else if (seal_open(&stretched, associated, buffer_slice(&blob), &plain, err) != GW_OK ||
              plain.size != sizeof ret_key->bytes)
-        error_set(err, GW_UNAUTHORISED, "is not opened by this passphrase");
+        error_set(err, GW_UNAUTHORISED, "cannot be decrypted with this passphrase");
     else {
         memcpy(ret_key->bytes, plain.data, sizeof ret_key->bytes);
         snprintf(about.cluster_id, sizeof about.cluster_id, "%.*s", SLICE_ARG(cluster));

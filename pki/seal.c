@@ -51,7 +51,7 @@ static void derive(struct slice secret, struct slice salt, const char *label, vo
 
     if (context == NULL || EVP_KDF_derive(context, out, size, params) != 1) {
         /* Only without memory or with OpenSSL's providers taken away. */
-        fputs("quorumgate: OpenSSL derives no key by HKDF-SHA256; next: check its "
+        fputs("quorumgate: HKDF-SHA256 key derivation failed in OpenSSL; next: check its "
               "configuration\n",
               stderr);
         abort();
@@ -182,9 +182,8 @@ static bool decrypt(const uint8_t *key, const uint8_t *nonce, struct slice head,
 
 static enum result refuse(struct error *err)
 {
-    return error_set(
-        err, GW_DAMAGED,
-        "unseal: the key or the place does not fit, or the bytes were altered");
+    return error_set(err, GW_DAMAGED,
+                     "unseal: wrong key or associated data, or the value was altered");
 }
 
 enum result seal_bytes(const struct seal_key *key, struct slice associated,
@@ -295,7 +294,7 @@ enum result seal_to_public(const uint8_t *public_key, struct slice associated,
     if (!public_half(pair, ephemeral) ||
         !agree(pair, public_key, ephemeral, public_key, key_and_nonce)) {
         EVP_PKEY_free(pair);
-        return error_set(err, GW_INVALID, "seal: not a fit public key");
+        return error_set(err, GW_INVALID, "seal: invalid public key");
     }
     EVP_PKEY_free(pair);
     bool fine = buffer_append(out, head, sizeof head) &&

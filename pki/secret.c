@@ -216,7 +216,8 @@ enum result secret_open(const struct secret_keys *keys, struct slice place,
     buffer_init(&blob, TEXT_MAX);
     if (text.size == 0 || slice_find_byte(text, '\0') != SIZE_MAX ||
         !base64_decode(&blob, encoded)) {
-        error_set(err, GW_MALFORMED, "what is sealed is not what gwctl seal prints");
+        error_set(err, GW_MALFORMED,
+                  "invalid sealed value: expected the output of gwctl seal");
     } else if (open_by(&keys->key, &label, place, buffer_slice(&blob), out, err) != GW_OK) {
         is_old = keys->has_other;
         if (is_old)
@@ -230,8 +231,8 @@ enum result secret_open(const struct secret_keys *keys, struct slice place,
                             "to apply another cluster's export, save its key (gwctl "
                             "cluster keys export F) and create this cluster with it (gwctl "
                             "cluster init --keys F); or give the value as {file}"
-                          : "it is sealed to another key than this cluster's, which may "
-                            "have been rotated since: seal it anew (gwctl seal)");
+                          : "the secret is sealed to a key that is not this cluster's; the "
+                            "key may have been rotated since: seal it again (gwctl seal)");
     }
     buffer_deinit(&blob);
     if (err->code == GW_OK)

@@ -130,8 +130,8 @@ enum result token_parse(struct slice text, struct token *ret_token, struct error
         token_wipe(&token);
         return error_set(
             err, GW_MALFORMED,
-            "the join token is cut off or altered: its checksum does not fit; "
-            "next: copy it whole, or make one with `gwctl cluster token create`");
+            "the join token is truncated or altered: its checksum does not match; next: "
+            "copy the whole token, or create one with `gwctl cluster token create`");
     }
     *ret_token = token;
     token_wipe(&token);

@@ -83,18 +83,18 @@ static enum result open_head(struct slice file, struct slice *ret_head, size_t *
 {
     if (file.size < MAGIC_SIZE || memcmp(file.data, MAGIC, MAGIC_SIZE) != 0)
         return error_set(err, GW_MALFORMED,
-                         "is no snapshot: gwctl snapshot save writes them");
+                         "is not a snapshot: create one with gwctl snapshot save");
     if (file.size < MAGIC_SIZE + 8)
-        return error_set(err, GW_DAMAGED, "is cut short: it ends in its head");
+        return error_set(err, GW_DAMAGED, "is truncated: it ends in its header");
     uint64_t size = read_u64(file.data + MAGIC_SIZE);
     if (size > HEAD_LIMIT)
-        return error_set(err, GW_DAMAGED, "is damaged: its head cannot be so long");
+        return error_set(err, GW_DAMAGED, "is damaged: its header length is invalid");
     size_t whole = MAGIC_SIZE + 8 + (size_t)size + SUM_SIZE;
     if (file.size < whole)
-        return error_set(err, GW_DAMAGED, "is cut short: it ends in its head");
+        return error_set(err, GW_DAMAGED, "is truncated: it ends in its header");
     if (read_u64(file.data + whole - SUM_SIZE) !=
         hash_stable(slice_sub(file, 0, whole - SUM_SIZE)))
-        return error_set(err, GW_DAMAGED, "is damaged: its head has a wrong checksum");
+        return error_set(err, GW_DAMAGED, "is damaged: its header has a wrong checksum");
     *ret_head = slice_sub(file, MAGIC_SIZE + 8, (size_t)size);
     *ret_size = whole;
     return GW_OK;
@@ -102,9 +102,9 @@ static enum result open_head(struct slice file, struct slice *ret_head, size_t *
 
 static enum result newer(struct error *err, const char *what)
 {
-    return error_set(
-        err, GW_NEWER,
-        "is of a newer format (%s): use the gwctl of the cluster that wrote it", what);
+    return error_set(err, GW_NEWER,
+                     "has a newer format (%s): use the gwctl of the cluster that wrote it",
+                     what);
 }
 
 enum result backup_check(struct slice file, struct backup *ret_backup, struct error *err)
@@ -118,7 +118,7 @@ enum result backup_check(struct slice file, struct backup *ret_backup, struct er
     struct unpack in = unpack_init(head);
     unpack_array(&in, 5);
     if (unpack_u64(&in) != BACKUP_FORMAT)
-        return in.failed ? error_set(err, GW_DAMAGED, "is damaged: its head is malformed")
+        return in.failed ? error_set(err, GW_DAMAGED, "is damaged: its header is malformed")
                          : newer(err, "head");
     backup.about.made_ms = unpack_u64(&in);
     unpack_array(&in, TEXT_COUNT);
@@ -129,14 +129,14 @@ enum result backup_check(struct slice file, struct backup *ret_backup, struct er
     uint64_t size = unpack_u64(&in);
     backup.checksum = unpack_fixed_u64(&in);
     if (!unpack_done(&in))
-        return error_set(err, GW_DAMAGED, "is damaged: its head is malformed");
+        return error_set(err, GW_DAMAGED, "is damaged: its header is malformed");
 
     backup.dump = slice_from(file, head_size);
     if (backup.dump.size < size)
-        return error_set(err, GW_DAMAGED, "is cut short: %zu of %llu bytes are there",
+        return error_set(err, GW_DAMAGED, "is truncated: it has %zu of %llu bytes",
                          file.size, (unsigned long long)head_size + size);
     if (backup.dump.size > size)
-        return error_set(err, GW_DAMAGED, "is damaged: there are %llu bytes behind its end",
+        return error_set(err, GW_DAMAGED, "is damaged: it has %llu extra bytes at the end",
                          (unsigned long long)(backup.dump.size - size));
     if (hash_stable(backup.dump) != backup.checksum)
         return error_set(err, GW_DAMAGED, "is damaged: its content has a wrong checksum");
@@ -144,7 +144,7 @@ enum result backup_check(struct slice file, struct backup *ret_backup, struct er
     if (result == GW_NEWER)
         return newer(err, "content");
     if (result != GW_OK)
-        return error_set(err, GW_DAMAGED, "is damaged: its content does not decode");
+        return error_set(err, GW_DAMAGED, "is damaged: its content cannot be decoded");
     *ret_backup = backup;
     return GW_OK;
 }

@@ -137,13 +137,13 @@ enum result store_bootstrap(struct env *env, struct slice conf,
     enum result result = env_begin_write(env, &txn);
 
     if (result != GW_OK)
-        return error_set(err, result, "begin a cluster: %s", result_text(result));
+        return error_set(err, result, "bootstrap a cluster: %s", result_text(result));
     buffer_init(&scratch, 0);
     result = meta_vote_get(txn, &term, &vote);
     if (result == GW_OK)
         result = txn_count(txn, ENV_LOG, &logged);
     if (result == GW_OK && (term != 0 || logged != 0)) {
-        result = error_set(err, GW_CONFLICT, "this data directory has a log already");
+        result = error_set(err, GW_CONFLICT, "this data directory already has a log");
         goto fail;
     }
     if (result == GW_OK)
@@ -162,7 +162,7 @@ enum result store_bootstrap(struct env *env, struct slice conf,
     if (result == GW_OK)
         result = env_sync(env);
     if (result != GW_OK)
-        error_set(err, result, "begin a cluster: %s", result_text(result));
+        error_set(err, result, "bootstrap a cluster: %s", result_text(result));
 
 fail:
     txn_abort(txn);

@@ -99,7 +99,7 @@ static enum result check_room(const struct dump_source_options *options, struct 
         usage.free_disk_bytes - usage.used_bytes >= spare)
         return GW_OK;
     return error_set(err, GW_IO,
-                     "'%s' has no room for a dump of up to %llu MiB: free some on its disk",
+                     "'%s' has no space for a dump of up to %llu MiB: free some disk space",
                      options->dir, (unsigned long long)usage.used_bytes >> 20);
 }
 
@@ -114,7 +114,7 @@ enum result dump_source_open(const struct dump_source_options *options,
 
     *err = ERROR_NONE;
     if (source == NULL)
-        return error_set(err, GW_NO_MEMORY, "make a dump");
+        return error_set(err, GW_NO_MEMORY, "create a dump");
     source->fd = -1;
     source->err = err;
     source->piece_bytes =
@@ -143,7 +143,7 @@ enum result dump_source_open(const struct dump_source_options *options,
         dump_source_close(source);
         return err->code != GW_OK
                    ? err->code
-                   : error_set(err, result, "make a dump: %s", result_text(result));
+                   : error_set(err, result, "create a dump: %s", result_text(result));
     }
     *ret_source = source;
     return GW_OK;
@@ -184,7 +184,7 @@ static enum result read_range(struct dump_source *source, uint64_t at, size_t si
             continue;
         if (n <= 0)
             return error_set(err, GW_IO, "read a dump: %s",
-                             n == 0 ? "the file is shorter" : strerror(errno));
+                             n == 0 ? "unexpected end of file" : strerror(errno));
         done += (size_t)n;
     }
     buffer_commit(out, size);

@@ -139,8 +139,8 @@ static enum result check_identity(struct env *env, const struct env_options *opt
     result = txn_get(txn, ENV_META, SLICE("format"), &value);
     if (result == GW_OK && (!slice_parse_u64(value, &format) || format > format_spoken))
         error_set(err, result = GW_NEWER,
-                  "'%s' was written in format %.*s, this program knows up to %llu; use the "
-                  "newer program",
+                  "'%s' was written in format %.*s, but this program supports formats up "
+                  "to %llu; use the newer program",
                   env->dir, SLICE_ARG(value), (unsigned long long)format_spoken);
     bool is_new = result == GW_NOT_FOUND;
     if (is_new)
@@ -149,8 +149,8 @@ static enum result check_identity(struct env *env, const struct env_options *opt
         result = txn_get(txn, ENV_META, SLICE("cluster"), &value);
         if (result == GW_OK && !slice_equal(value, slice_from_string(options->cluster_id)))
             error_set(err, result = GW_FOREIGN,
-                      "'%s' belongs to cluster %.*s, this node to %s; give it the data "
-                      "directory of its own cluster",
+                      "'%s' belongs to cluster %.*s, but this node belongs to %s; use the "
+                      "data directory of the node's own cluster",
                       env->dir, SLICE_ARG(value), options->cluster_id);
         else if (result == GW_NOT_FOUND)
             result = GW_OK;

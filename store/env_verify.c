@@ -94,7 +94,7 @@ static bool check_metas(const char *path, struct pages *pages, struct finding *f
     bool has_second = is_size && pread(fd, metas[1], META_SIZE, page_size) == META_SIZE;
     close(fd);
     if (!is_size)
-        return found(finding, "meta page 0 says a page size of %u", page_size);
+        return found(finding, "meta page 0 has an invalid page size of %u", page_size);
     if (!has_second)
         return found(finding, "it is shorter than its two meta pages");
     for (unsigned i = 0; i < 2; i++) {
@@ -103,7 +103,7 @@ static bool check_metas(const char *path, struct pages *pages, struct finding *f
         if (at64(metas[i], 0) != i || (flags & 0x08) == 0 ||
             at32(metas[i], META_MAGIC) != 0xBEEFC0DE || at32(metas[i], META_VERSION) != 1 ||
             at32(metas[i], META_PAGESIZE) != page_size)
-            return found(finding, "meta page %u is not one", i);
+            return found(finding, "meta page %u is invalid", i);
     }
     /* Transactions write the two pages in turn. Whatever a power cut leaves, they
      * are one apart; a flipped bit is not, and would roll the state back unseen. */
@@ -111,12 +111,13 @@ static bool check_metas(const char *path, struct pages *pages, struct finding *f
     bool is_fresh = a == 0 && b <= 1;
     if (!is_fresh && ((a & 1) != 0 || (b & 1) != 1 || (a > b ? a - b : b - a) != 1))
         return found(finding,
-                     "the meta pages' transaction numbers %llu and %llu do not fit",
+                     "the meta pages' transaction numbers %llu and %llu are inconsistent",
                      (unsigned long long)a, (unsigned long long)b);
     pages->older_root = is_fresh ? UINT64_MAX : at64(metas[a > b ? 1 : 0], META_ROOT);
     uint64_t last = at64(metas[a > b ? 0 : 1], META_LAST);
     if (last >= (uint64_t)1 << 40 || (uint64_t)st.st_size < (last + 1) * page_size)
-        return found(finding, "it has %lld bytes, its meta page says %llu pages of %u",
+        return found(finding,
+                     "it has %lld bytes, but its meta page records %llu pages of %u bytes",
                      (long long)st.st_size, (unsigned long long)last + 1, page_size);
     return true;
 }
@@ -222,7 +223,7 @@ static bool read_free_list(MDB_env *env, MDB_txn *txn, struct pages *pages,
     pages->count = info.me_last_pgno + 1;
     pages->is_free = calloc(1, pages->count / 8 + 1);
     if (pages->is_free == NULL)
-        return found(finding, "out of memory for the walk");
+        return found(finding, "out of memory during verification");
     rc = mdb_stat(txn, 0, &stat);
     if (rc == 0)
         rc = mdb_cursor_open(txn, 0, &cursor);
@@ -295,8 +296,10 @@ static bool check_signature(MDB_txn *txn, MDB_dbi meta, struct finding *finding)
         return found(finding, "table meta has no transaction number");
     memcpy(&number, (const char *)value.mv_data + 8, 8);
     if (number != mdb_txn_id(txn))
-        return found(finding, "the state is of transaction %llu, its meta page says %zu",
-                     (unsigned long long)number, mdb_txn_id(txn));
+        return found(
+            finding,
+            "the state was written by transaction %llu, but its meta page records %zu",
+            (unsigned long long)number, mdb_txn_id(txn));
     return true;
 }
 
@@ -359,7 +362,7 @@ static bool walk(const char *dir, const char *path, uint64_t map_bytes, struct p
                      names);
     /* Every page is a meta page, in a table, or free. */
     if (used + pages->free_count + 2 != pages->count)
-        return found(finding, "%llu pages used, %llu free, 2 meta: not %llu",
+        return found(finding, "%llu used, %llu free and 2 meta pages do not add up to %llu",
                      (unsigned long long)used, (unsigned long long)pages->free_count,
                      (unsigned long long)pages->count);
     return true;
@@ -419,8 +422,8 @@ enum result env_walk(const char *dir, uint64_t map_bytes, struct error *err)
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
         return GW_OK;
     if (WIFSIGNALED(status))
-        snprintf(text, sizeof text, "reading it ends in signal %d (%s)", WTERMSIG(status),
-                 strsignal(WTERMSIG(status)));
+        snprintf(text, sizeof text, "reading it crashed with signal %d (%s)",
+                 WTERMSIG(status), strsignal(WTERMSIG(status)));
     return error_set(
         err, GW_DAMAGED,
         "'%s' is damaged: %s; nothing was changed. Remove the data directory and "

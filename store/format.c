@@ -62,13 +62,13 @@ enum result format_mark(struct txn *txn)
 const char *format_brings(uint64_t format)
 {
     static const char *const texts[] = {
-        [1] = "the beginning",
-        [2] = "messages in the history, rollback to the letter, certificates listed and "
-              "rotated, exports of the key remembered",
+        [1] = "the initial format",
+        [2] = "messages in the history, exact rollback, certificate listing and rotation, "
+              "records of key exports",
         [3] = "breakers that the cluster agrees on",
         [4] = "Consumers, authentication and authorisation",
-        [5] = "rates that the cluster shares, bans, administrators",
-        [6] = "endpoints that are drained, drills that cut more than 16 links",
+        [5] = "cluster-wide rate limits, bans, administrators",
+        [6] = "endpoint draining, drills that cut more than 16 links",
         [7] =
             "HTTPS redirects on Listeners, certificates from the internal CA, UNIX-socket "
             "endpoints, breakers of routes, fast recovery of breakers, and new settings "

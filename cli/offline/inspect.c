@@ -30,7 +30,7 @@ enum result snapshot_file_open(const char *path, struct snapshot_file *ret_file,
     int saved = errno;
     close(fd);
     if (file.size == 0)
-        return error_set(err, GW_DAMAGED, "'%s' is cut short: it is empty", path);
+        return error_set(err, GW_DAMAGED, "'%s' is truncated: it is empty", path);
     if (file.map == MAP_FAILED)
         return error_set(err, GW_IO, "read '%s': %s", path, strerror(saved));
     if (backup_check(slice_of(file.map, file.size), &file.backup, err) != GW_OK) {

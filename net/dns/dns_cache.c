@@ -340,9 +340,11 @@ static uint64_t read_hold_ms(void)
         return HOLD_MS;
     if (slice_parse_u64(slice_from_string(text), &hold_ms) && hold_ms <= UINT32_MAX)
         return hold_ms;
-    log_event(LOG_WARN, "resolver",
-              "invalid GW_DNS_HOLD_MS: expected milliseconds; using 30000",
-              LOG_STR("value", text));
+    log_event(
+        LOG_WARN, "resolver", "invalid GW_DNS_HOLD_MS: expected milliseconds; using 30000",
+        LOG_STR("value", text),
+        LOG_MESSAGE(
+            "GW_DNS_HOLD_MS is not a valid number of milliseconds; the default is used"));
     return HOLD_MS;
 }
 

@@ -191,7 +191,8 @@ static ares_channel open_channel(struct dns_client *client)
         log_event(LOG_WARN, "resolver", "no DNS client",
                   LOG_STR("file", client->servers != NULL ? "GW_RESOLVERS"
                                                           : client->resolv_conf_path),
-                  LOG_STR("why", ares_strerror(rc)));
+                  LOG_STR("why", ares_strerror(rc)),
+                  LOG_MESSAGE("the DNS client could not be initialised"));
     client->has_warned = true;
     return NULL;
 }

@@ -177,7 +177,7 @@ static void on_timeout(struct wheel_timer *timer, uint64_t now_ms)
         return;
     }
     connection->server->counts.timeouts++;
-    connection_refuse(connection, 408, "the request did not come whole in time");
+    connection_refuse(connection, 408, "timed out before the request was complete");
     connection_send_answers(connection);
 }
 

@@ -176,11 +176,11 @@ static const char *what_is_wrong(enum h1_result result)
     case H1_HEADER_TOO_LARGE:
         return "the header is too large";
     case H1_NOT_IMPLEMENTED:
-        return "the method or the transfer coding is not known";
+        return "unsupported method or transfer coding";
     case H1_VERSION:
-        return "only HTTP/1.1 and HTTP/1.0 are spoken";
+        return "unsupported HTTP version: expected HTTP/1.1 or HTTP/1.0";
     case H1_CONNECT:
-        return "CONNECT is not served here";
+        return "CONNECT is not supported on this port";
     default:
         return "not a valid HTTP request";
     }

@@ -44,7 +44,7 @@ enum result address_split(struct slice text, struct slice *ret_host, uint16_t *r
 
 malformed:
     return error_set(err, GW_MALFORMED,
-                     "'%.*s' is no address; next: write HOST:PORT, [IPV6]:PORT or :PORT",
+                     "invalid address '%.*s'; next: write HOST:PORT, [IPV6]:PORT or :PORT",
                      (int)(text.size > 200 ? 200 : text.size), text.data);
 }
 
@@ -101,7 +101,7 @@ enum result address_parse(struct slice text, struct address *ret_address, struct
     if (!from_number(host, port, &address))
         return error_set(
             err, GW_MALFORMED,
-            "'%.*s' is no numeric address; next: write an IP address, not a name",
+            "'%.*s' is not a numeric address; next: write an IP address, not a name",
             SLICE_ARG(text));
     *ret_address = address;
     return GW_OK;

@@ -253,11 +253,11 @@ enum result listener_connect_unix(const char *path, int *ret_fd, struct error *e
             "the socket or join its group",
             path);
     if (fd == -ENOENT || fd == -ECONNREFUSED)
-        return error_set(
-            err, GW_UNREACHABLE,
-            "connect to 'unix:%s': %s; next: see whether gwd runs on that data "
-            "directory",
-            path, fd == -ENOENT ? "no such socket" : "nobody answers");
+        return error_set(err, GW_UNREACHABLE,
+                         "connect to 'unix:%s': %s; next: check that gwd is running with "
+                         "that data directory",
+                         path,
+                         fd == -ENOENT ? "no such socket" : "no process is listening");
     if (fd < 0)
         return error_set(err, GW_UNREACHABLE, "connect to 'unix:%s': %s", path,
                          strerror(-fd));
@@ -278,11 +278,10 @@ enum result listener_open_unix(const char *path, unsigned mode, int *ret_fd,
 
     if (lstat(path, &st) == 0) {
         if (!S_ISSOCK(st.st_mode)) {
-            error_set(
-                err, GW_LOCKED,
-                "listen on 'unix:%s': a file that is no socket stands there; next: move "
-                "it away",
-                path);
+            error_set(err, GW_LOCKED,
+                      "listen on 'unix:%s': the path exists and is not a socket; next: "
+                      "move that file away",
+                      path);
             goto fail;
         }
         int other = unix_dial(&name);
@@ -297,11 +296,10 @@ enum result listener_open_unix(const char *path, unsigned mode, int *ret_fd,
             goto fail;
         }
         if (other != -ECONNREFUSED && other != -ENOENT) {
-            error_set(
-                err, GW_LOCKED,
-                "listen on 'unix:%s': another process answers there; next: stop it, or "
-                "choose another path",
-                path);
+            error_set(err, GW_LOCKED,
+                      "listen on 'unix:%s': another process is listening there; next: stop "
+                      "it, or choose another path",
+                      path);
             goto fail;
         }
         unlink(path);

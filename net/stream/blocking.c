@@ -141,7 +141,7 @@ static enum result handshake(struct blocking *connection, struct tls_context *tl
     if (connection->in == NULL || connection->out == NULL) {
         BIO_free(connection->in);
         BIO_free(connection->out);
-        return error_set(err, GW_NO_MEMORY, "begin a TLS session");
+        return error_set(err, GW_NO_MEMORY, "create a TLS session");
     }
     SSL_set_bio(connection->ssl, connection->in, connection->out);
     for (;;) {
@@ -159,11 +159,10 @@ static enum result handshake(struct blocking *connection, struct tls_context *tl
             feed_tls(connection, deadline_ms, err) != GW_OK)
             return err->code;
         if (connection->raw_eof)
-            return error_set(
-                err, GW_UNREACHABLE,
-                "TLS with '%s': the connection ended during the handshake; next: "
-                "see whether that port speaks TLS",
-                connection->target);
+            return error_set(err, GW_UNREACHABLE,
+                             "TLS with '%s': the connection ended during the handshake; "
+                             "next: check that the port uses TLS",
+                             connection->target);
     }
     if (flush_tls(connection, deadline_ms, err) != GW_OK)
         return err->code;

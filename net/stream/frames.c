@@ -47,10 +47,11 @@ static enum result read_head(const struct frame_reader *reader, const char *head
     uint8_t type = b[4];
 
     if (type >= FRAME_TYPES || reader->limits->max[type] == 0)
-        return error_set(err, GW_MALFORMED, "a frame of unknown type %u", type);
+        return error_set(err, GW_MALFORMED, "unknown frame type %u", type);
     if (size > reader->limits->max[type])
-        return error_set(err, GW_MALFORMED, "a frame of type %u with %u bytes, at most %u",
-                         type, size, reader->limits->max[type]);
+        return error_set(err, GW_MALFORMED,
+                         "a frame of type %u has %u bytes: the limit is %u", type, size,
+                         reader->limits->max[type]);
     *ret_size = FRAME_HEAD_SIZE + (size_t)size;
     return GW_OK;
 }

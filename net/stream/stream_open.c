@@ -70,7 +70,7 @@ static void begin_session(struct stream *stream)
     if (stream->in == NULL || stream->out == NULL) {
         BIO_free(stream->in);
         BIO_free(stream->out);
-        error_set(&err, GW_NO_MEMORY, "begin a TLS session");
+        error_set(&err, GW_NO_MEMORY, "create a TLS session");
         stream_fail_soon(stream, err.code, err.text, 0);
         return;
     }
@@ -116,7 +116,7 @@ static enum result stream_new(uv_loop_t *loop, const struct stream_options *opti
             SSL_free(stream->ssl);
             free(stream);
             return error_set(err, GW_INVALID, "%s",
-                             failure != NULL ? failure : "cannot begin a TLS session");
+                             failure != NULL ? failure : "cannot create a TLS session");
         }
         stream->dial = tls_upstream_ref(options->dial);
         stream->transport = STREAM_TLS;

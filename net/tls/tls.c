@@ -110,16 +110,16 @@ static enum result check_identity(const struct session *session, const SSL *ssl,
     }
     if (kind != IDENTITY_NONE && identity.kind != kind)
         return error_set(err, GW_FORBIDDEN,
-                         "the certificate is that of %s, %s is needed here",
+                         "the certificate identifies %s: expected %s certificate",
                          identity_describe(&identity), kind_text(kind));
     if (tls->cluster_id[0] != '\0' && strcmp(tls->cluster_id, identity.cluster_id) != 0)
         return error_set(err, GW_FORBIDDEN,
-                         "the certificate is of cluster %s, this is cluster %s",
+                         "the certificate belongs to cluster %s: expected cluster %s",
                          identity.cluster_id, tls->cluster_id);
     if (!tls->is_server && session->expect.node_id != 0 &&
         session->expect.node_id != identity.node_id)
         return error_set(
-            err, GW_FORBIDDEN, "the certificate is that of %s, not of node %llu",
+            err, GW_FORBIDDEN, "the certificate identifies %s: expected node %llu",
             identity_describe(&identity), (unsigned long long)session->expect.node_id);
     *ret_identity = identity;
     return GW_OK;
@@ -155,10 +155,10 @@ static int on_verify(X509_STORE_CTX *store, void *argument)
         trusted = sk_X509_new_null();
         if (trusted == NULL || !trust_pin(tls, store, trusted)) {
             sk_X509_free(trusted);
-            error_set(
-                &session->refusal, GW_UNAUTHORISED,
-                "the server is not of the cluster that made the token: its CA differs, or "
-                "was rotated since; next: check the address, or make a new token");
+            error_set(&session->refusal, GW_UNAUTHORISED,
+                      "the server does not belong to the cluster that issued the token: "
+                      "its CA is different, or has been rotated since; next: check the "
+                      "address, or create a new token");
             X509_STORE_CTX_set_error(store, X509_V_ERR_APPLICATION_VERIFICATION);
             return 0;
         }
@@ -169,7 +169,7 @@ static int on_verify(X509_STORE_CTX *store, void *argument)
     if (fine != 1) {
         int code = X509_STORE_CTX_get_error(store);
         error_set(&session->refusal, GW_UNAUTHORISED,
-                  "the other side's certificate is refused: %s",
+                  "the peer's certificate was rejected: %s",
                   X509_verify_cert_error_string(code));
         if (code == X509_V_OK)
             X509_STORE_CTX_set_error(store, X509_V_ERR_UNSPECIFIED);
@@ -202,7 +202,7 @@ static int on_alpn(SSL *ssl, const unsigned char **out, unsigned char *out_size,
         }
     }
     error_set(&session_of(ssl)->refusal, GW_FORBIDDEN,
-              "the client offers no protocol that is served here");
+              "the client offered no supported ALPN protocol");
     return SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
@@ -216,8 +216,7 @@ static int on_client_hello(SSL *ssl, int *alert, void *argument)
         SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_application_layer_protocol_negotiation,
                                   &data, &size) == 1)
         return SSL_CLIENT_HELLO_SUCCESS;
-    error_set(&session_of(ssl)->refusal, GW_FORBIDDEN,
-              "the client names no protocol by ALPN");
+    error_set(&session_of(ssl)->refusal, GW_FORBIDDEN, "the client did not send ALPN");
     *alert = SSL_AD_NO_APPLICATION_PROTOCOL;
     return SSL_CLIENT_HELLO_ERROR;
 }
@@ -300,7 +299,7 @@ static enum result context_new(const struct tls_config *config, bool is_server,
     pthread_once(&session_once, make_session_index);
     struct tls_context *tls = calloc(1, sizeof *tls);
     if (tls == NULL)
-        return error_set(err, GW_NO_MEMORY, "make a TLS context");
+        return error_set(err, GW_NO_MEMORY, "create a TLS context");
     atomic_init(&tls->references, 1);
     tls->is_server = is_server;
     tls->alpn_optional = config->alpn_optional;
@@ -316,7 +315,7 @@ static enum result context_new(const struct tls_config *config, bool is_server,
     ERR_clear_error();
     if (tls->ssl == NULL || !configure(tls, config)) {
         tls_context_unref(tls);
-        return error_set(err, GW_INVALID, "make a TLS context: %s", key_openssl_error());
+        return error_set(err, GW_INVALID, "create a TLS context: %s", key_openssl_error());
     }
     *ret_tls = tls;
     return GW_OK;
@@ -326,7 +325,8 @@ enum result tls_context_server(const struct tls_config *config,
                                struct tls_context **ret_tls, struct error *err)
 {
     if (config->certificate == NULL || config->key == NULL)
-        return error_set(err, GW_INVALID, "make a TLS server without a certificate");
+        return error_set(err, GW_INVALID,
+                         "create a TLS server context: a certificate is required");
     return context_new(config, true, ret_tls, err);
 }
 
@@ -436,7 +436,7 @@ enum result tls_session_new(struct tls_context *tls, const struct tls_expect *ex
     if (ssl == NULL || SSL_set_ex_data(ssl, session_index, session) != 1) {
         SSL_free(ssl);
         free(session);
-        return error_set(err, GW_NO_MEMORY, "begin a TLS session");
+        return error_set(err, GW_NO_MEMORY, "create a TLS session");
     }
     session->tls = tls_context_ref(tls);
     if (tls->is_server) {
@@ -447,7 +447,7 @@ enum result tls_session_new(struct tls_context *tls, const struct tls_expect *ex
             if (!expect_names(ssl, expect)) {
                 tls_session_free(ssl);
                 return error_set(err, GW_INVALID,
-                                 "begin a TLS session: not a fit host name");
+                                 "create a TLS session: invalid host name");
             }
             session->expect = *expect;
             session->expect.hostname = session->expect.sni = NULL;
@@ -481,11 +481,10 @@ enum result tls_session_check(SSL *ssl, struct identity *ret_identity, struct er
         if (session->tls->is_server &&
             protocol_of(session, ssl)->client != TLS_CLIENT_REQUIRED)
             return GW_OK;
-        return error_set(err, GW_UNAUTHORISED, "the other side shows no certificate");
+        return error_set(err, GW_UNAUTHORISED, "the peer sent no certificate");
     }
     if (SSL_get_verify_result(ssl) != X509_V_OK)
-        return error_set(err, GW_UNAUTHORISED,
-                         "the other side's certificate is refused: %s",
+        return error_set(err, GW_UNAUTHORISED, "the peer's certificate was rejected: %s",
                          X509_verify_cert_error_string(SSL_get_verify_result(ssl)));
     return check_identity(session, ssl, certificate, ret_identity, err);
 }
@@ -510,12 +509,12 @@ enum result tls_session_failure(SSL *ssl, struct error *err)
         reason <= SSL_AD_REASON_OFFSET + 255) {
         ERR_clear_error();
         return error_set(err, GW_UNAUTHORISED,
-                         "the other side refuses us by TLS alert '%s'",
+                         "the peer rejected the connection with TLS alert '%s'",
                          SSL_alert_desc_string_long(reason - SSL_AD_REASON_OFFSET));
     }
     if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
         ERR_clear_error();
-        return error_set(err, GW_UNAUTHORISED, "the client shows no certificate");
+        return error_set(err, GW_UNAUTHORISED, "the client sent no certificate");
     }
     return error_set(err, GW_IO, "TLS: %s", key_openssl_error());
 }

@@ -243,7 +243,7 @@ static enum result believe_clients(SSL_CTX *ssl, const struct tls_server_config 
         return GW_OK;
     if (tls_trust_add_bundle(ssl, config->client_ca) == 0)
         return error_set(err, GW_INVALID,
-                         "clientCa holds no certificate: clients cannot be verified");
+                         "clientCa contains no certificate: clients cannot be verified");
     if (!list_client_cas(ssl) || !tls_recheck_prepare(ssl))
         return error_set(err, GW_NO_MEMORY, "read clientCa");
     SSL_CTX_set_verify(ssl,
@@ -308,7 +308,7 @@ static enum result make_context(struct tls_server *serve, struct set *set,
     ERR_clear_error();
     set->ssl = SSL_CTX_new(TLS_server_method());
     if (set->ssl == NULL || !set_rules(serve, set->ssl, config))
-        return error_set(err, GW_INVALID, "make a TLS context: %s", key_openssl_error());
+        return error_set(err, GW_INVALID, "create a TLS context: %s", key_openssl_error());
     for (size_t i = 0; i < set->count; i++) {
         size_t place = set->members[i];
         if (!use_certificate(set->ssl, &config->certificates[place]))
@@ -321,7 +321,7 @@ static enum result make_context(struct tls_server *serve, struct set *set,
     return config->fellows_of == NULL ||
                    tls_peer_verify_require(set->ssl, config->fellows_of)
                ? GW_OK
-               : error_set(err, GW_NO_MEMORY, "make a TLS context");
+               : error_set(err, GW_NO_MEMORY, "create a TLS context");
 }
 
 static bool has_host(const struct tls_server_certificate *certificate, struct slice host)
@@ -414,7 +414,7 @@ static enum result make_sets(struct tls_server *serve,
     serve->set_capacity = count_names(config);
     serve->sets = arena_zalloc(&serve->arena, serve->set_capacity * sizeof *serve->sets);
     if (serve->sets == NULL)
-        return error_set(err, GW_NO_MEMORY, "make a TLS context");
+        return error_set(err, GW_NO_MEMORY, "create a TLS context");
     for (size_t i = 0; i < config->certificate_count; i++) {
         const struct tls_server_certificate *one = &config->certificates[i];
         naming.place = i;
@@ -432,7 +432,7 @@ static enum result make_sets(struct tls_server *serve,
         if (result != GW_OK)
             return result;
     }
-    return naming.failed ? error_set(err, GW_NO_MEMORY, "make a TLS context") : GW_OK;
+    return naming.failed ? error_set(err, GW_NO_MEMORY, "create a TLS context") : GW_OK;
 }
 
 static enum result keep_staples(struct tls_server *serve,
@@ -446,10 +446,10 @@ static enum result keep_staples(struct tls_server *serve,
             continue;
         struct slice der = arena_copy(&serve->arena, one->ocsp);
         if (der.data == NULL)
-            return error_set(err, GW_NO_MEMORY, "keep an OCSP response");
+            return error_set(err, GW_NO_MEMORY, "store an OCSP response");
         serve->staples[serve->staple_count++] = (struct staple){one->chain->items[0], der};
     }
-    return serve->staples == NULL ? error_set(err, GW_NO_MEMORY, "keep an OCSP response")
+    return serve->staples == NULL ? error_set(err, GW_NO_MEMORY, "store an OCSP response")
                                   : GW_OK;
 }
 
@@ -461,7 +461,7 @@ static enum result keep_names(struct tls_server *serve,
     serve->known =
         arena_zalloc(&serve->arena, config->certificate_count * sizeof *serve->known);
     if (serve->known == NULL)
-        return error_set(err, GW_NO_MEMORY, "make a TLS context");
+        return error_set(err, GW_NO_MEMORY, "create a TLS context");
     for (size_t i = 0; i < config->certificate_count; i++) {
         struct known *known = &serve->known[serve->known_count++];
         known->name = arena_copy(&serve->arena, config->certificates[i].name);
@@ -492,7 +492,7 @@ enum result tls_server_new(const struct tls_server_config *config,
 
     pthread_once(&serve_once, make_index);
     if (serve == NULL)
-        return error_set(err, GW_NO_MEMORY, "make a TLS context");
+        return error_set(err, GW_NO_MEMORY, "create a TLS context");
     arena_init(&serve->arena, 0, 0);
     table_init(&serve->exact);
     table_init(&serve->wildcards);
@@ -507,7 +507,7 @@ enum result tls_server_new(const struct tls_server_config *config,
         result = keep_names(serve, config, err);
     SSL_CTX *first = serve->set_count > 0 ? serve->sets[0].ssl : NULL;
     if (result == GW_OK && SSL_CTX_set_ex_data(first, owner_index, serve) != 1)
-        result = error_set(err, GW_NO_MEMORY, "make a TLS context");
+        result = error_set(err, GW_NO_MEMORY, "create a TLS context");
     if (result != GW_OK) {
         serve_deinit(serve);
         SSL_CTX_free(first);

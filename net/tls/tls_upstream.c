@@ -50,15 +50,15 @@ static enum result believe(SSL_CTX *ssl, const struct tls_upstream_config *confi
     if (config->ca.size == 0) {
         pthread_once(&system_once, read_system);
         if (system_store == NULL)
-            return error_set(err, GW_NO_MEMORY, "read the system's authorities");
+            return error_set(err, GW_NO_MEMORY, "load the system's CA certificates");
         SSL_CTX_set1_cert_store(ssl, system_store);
         X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ssl), X509_V_FLAG_PARTIAL_CHAIN);
         return GW_OK;
     }
     if (tls_trust_add_bundle(ssl, config->ca) == 0)
-        return error_set(err, GW_INVALID,
-                         "ca holds no certificate: PEM is needed, with "
-                         "'-----BEGIN CERTIFICATE-----'");
+        return error_set(
+            err, GW_INVALID,
+            "ca contains no certificate: expected PEM with '-----BEGIN CERTIFICATE-----'");
     return GW_OK;
 }
 
@@ -106,7 +106,7 @@ static enum result configure(struct tls_upstream *dial,
         SSL_CTX_set_min_proto_version(ssl, config->needs_1_3 ? TLS1_3_VERSION
                                                              : TLS1_2_VERSION) != 1 ||
         !offer(ssl, config->protocols))
-        return error_set(err, GW_INVALID, "make a TLS context: %s", key_openssl_error());
+        return error_set(err, GW_INVALID, "create a TLS context: %s", key_openssl_error());
     SSL_CTX_set_options(ssl, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
                                  SSL_OP_IGNORE_UNEXPECTED_EOF);
     SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE |
@@ -120,7 +120,7 @@ static enum result configure(struct tls_upstream *dial,
         return result;
     return config->fellows_of == NULL || tls_peer_verify_require(ssl, config->fellows_of)
                ? GW_OK
-               : error_set(err, GW_NO_MEMORY, "make a TLS context");
+               : error_set(err, GW_NO_MEMORY, "create a TLS context");
 }
 
 static uint64_t key_of(const struct tls_upstream_config *config)
@@ -146,7 +146,7 @@ enum result tls_upstream_new(const struct tls_upstream_config *config,
     struct tls_upstream *dial = calloc(1, sizeof *dial);
 
     if (dial == NULL)
-        return error_set(err, GW_NO_MEMORY, "make a TLS context");
+        return error_set(err, GW_NO_MEMORY, "create a TLS context");
     atomic_init(&dial->references, 1);
     dial->verify = config->verify;
     dial->key = key_of(config);

@@ -60,7 +60,7 @@ cp "$dir/token-old" "$dir/token"
 node_join 4 --wait 1s
 check "a token of the old authority is refused" [ $? = 7 ]
 cp "${data[4]}.log" "$dir/out"
-says "and says why" 'was rotated since' 'new token'
+says "and says why" 'has been rotated since' 'new token'
 rm -rf "${data[4]}"
 gw 1 cluster token create >"$dir/token"
 node_join 4 && node_start 4

@@ -133,8 +133,8 @@ check "a list that is not there denies all" wait_until 20 answers 403 /lost
 check "without its authority nothing is fetched" logs 'cannot be fetched.*lost.*its ca cannot be read'
 check "nor with another" logs 'cannot be fetched.*other.*certificate'
 expect 8 "no response is made of the node's files" gw 1 apply -f <(object Route page "respond: {body: {nodeFile: $own/ca.pem}}")
-check "nobody is called with its key" logs "node.key' is the node's own"
-check "no log is written there" logs "access log not opened.*is the node's own"
+check "nobody is called with its key" logs "node.key' is reserved for the node"
+check "no log is written there" logs "access log not opened.*is reserved for the node"
 check "so its key is whole" cmp "$own/cluster.key" new.key
 
 # ---- the search ----

@@ -52,8 +52,8 @@ refused() { # NAME FILE EXIT PATTERN
 size=$(stat -c %s "$snapshot")
 for keep in $((size - 1)) $((size / 2)) 100 12 0; do
     head -c "$keep" "$snapshot" >"$dir/cut"
-    [ "$keep" -ge 8 ] || { refused "cut to $keep bytes" "$dir/cut" 1 'cut short'; continue; }
-    refused "cut to $keep bytes" "$dir/cut" 1 'cut short'
+    [ "$keep" -ge 8 ] || { refused "cut to $keep bytes" "$dir/cut" 1 'truncated'; continue; }
+    refused "cut to $keep bytes" "$dir/cut" 1 'truncated'
 done
 for at in 30 $((size / 3)) $((size - 5)); do
     cp "$snapshot" "$dir/flipped"
@@ -63,7 +63,7 @@ for at in 30 $((size / 3)) $((size - 5)); do
 done
 { cat "$snapshot"; echo more; } >"$dir/longer"
 refused "bytes behind its end" "$dir/longer" 1 'damaged'
-refused "what is no snapshot" "$GW_ROOT/README.md" 8 'no snapshot'
+refused "what is no snapshot" "$GW_ROOT/README.md" 8 'not a snapshot'
 refused "what is not there" "$dir/nothing" 4 'No such file'
 
 # A directory in use.

@@ -104,7 +104,7 @@ check "requests were served in between" is_true ".requests > 1000" "$dir/load"
 # No way back.
 node_stop 3
 expect 11 "the version before does not start on this data" timeout 20 "$old/gwd" --data-dir "${data[3]}"
-says "and says why" 'format 7.* knows up to 1.*newer program'
+says "and says why" 'format 7.* supports formats up to 1.*newer program'
 with "$new" node_start 3
 check "this one does" wait_until 20 healthy 1
 with "$old" node_join 4 --wait 1s

@@ -81,7 +81,7 @@ static void only_regular_public_files_are_served(void **state)
     expect("www/pipe", NODE_FILE_SERVED, GW_FORBIDDEN, "not a regular file");
     expect("www/pipe", NODE_FILE_PRIVATE, GW_IO, "not a regular file");
     expect("www", NODE_FILE_SERVED, GW_FORBIDDEN, "not a regular file");
-    expect("data/ca", NODE_FILE_SERVED, GW_FORBIDDEN, "the node's own");
+    expect("data/ca", NODE_FILE_SERVED, GW_FORBIDDEN, "reserved for the node");
     expect("www/null", NODE_FILE_SERVED, GW_FORBIDDEN, "never served");
     expect("/proc/self/status", NODE_FILE_SERVED, GW_FORBIDDEN, "never served");
     expect("/sys/no-such-file", NODE_FILE_SERVED, GW_FORBIDDEN, "never served");

@@ -213,7 +213,7 @@ static void a_source_leaves_room_for_the_log(void **state)
                              .env = s.env, .dir = s.dir, .spare_bytes = 1ull << 60},
                          &source, &err),
                      GW_IO);
-    assert_non_null(strstr(err.text, "no room for a dump"));
+    assert_non_null(strstr(err.text, "no space for a dump"));
     assert_null(source);
     scratch_deinit(&s);
 }

@@ -386,7 +386,7 @@ static void errors_stand_where_they_are_and_suggest(void **state)
                 4, 1, "required", "key is required", NULL);
     check_error(GW "kind: Certificate\nmetadata: {name: x}\n"
                    "spec: {key: {nodeFile: /a}, chain: {inline: none}}\n",
-                4, 29, "bad_content", "no certificate in it", NULL);
+                4, 29, "bad_content", "no certificate found", NULL);
     check_error(GW "kind: Certificate\nmetadata: {name: x}\n"
                    "spec: {internal: {}, hosts: [a], key: {nodeFile: /a}}\n",
                 4, 8, "not_allowed", "cannot be combined with chain, key or ocsp", NULL);

@@ -125,7 +125,7 @@ static void refusals_are_sentences(void **state)
                                  &tls, &err),
         GW_OK);
     assert_int_equal(talk(tls_where, tls, NULL, &err), GW_UNAUTHORISED);
-    assert_non_null(strstr(err.text, "refuses us"));
+    assert_non_null(strstr(err.text, "rejected the connection"));
     /* TLS to a port that does not speak it. */
     assert_int_not_equal(talk(plain_where, tls, NULL, &err), GW_OK);
     tls_context_unref(tls);

@@ -254,7 +254,7 @@ static void a_peer_without_a_certificate_is_refused(void **state)
     (void)state;
     serve_peers();
     dial(peer_client(NULL, NULL, cast.ca), NULL);
-    refused("shows no certificate");
+    refused("sent no certificate");
 }
 
 static void a_peer_of_another_ca_is_refused(void **state)
@@ -262,7 +262,7 @@ static void a_peer_of_another_ca_is_refused(void **state)
     (void)state;
     serve_peers();
     dial(peer_client(other.node, other.node_key, cast.ca), NULL);
-    refused("certificate is refused");
+    refused("certificate was rejected");
 }
 
 static void a_server_of_another_ca_is_refused(void **state)
@@ -272,7 +272,7 @@ static void a_server_of_another_ca_is_refused(void **state)
     dial(peer_client(cast.node, cast.node_key, other.ca), NULL);
     cast_until(&loop, client.failed && server.failed);
     assert_false(client.opened || server.opened);
-    assert_non_null(strstr(client.err.text, "certificate is refused"));
+    assert_non_null(strstr(client.err.text, "certificate was rejected"));
 }
 
 static void an_admin_is_refused_on_the_peer_port(void **state)
@@ -280,7 +280,7 @@ static void an_admin_is_refused_on_the_peer_port(void **state)
     (void)state;
     serve_peers();
     dial(peer_client(cast.admin, cast.admin_key, cast.ca), NULL);
-    refused("that of admin 'ann', a node's is needed here");
+    refused("identifies admin 'ann': expected a node's certificate");
 }
 
 static struct tls_context *admin_client(X509 *certificate, EVP_PKEY *key)
@@ -313,7 +313,7 @@ static void another_ca_is_refused_on_the_admin_port(void **state)
     (void)state;
     serve_admins();
     dial(admin_client(other.admin, other.admin_key), NULL);
-    refused("certificate is refused");
+    refused("certificate was rejected");
 }
 
 static void an_admin_is_served_on_the_admin_port(void **state)
@@ -338,7 +338,7 @@ static void a_certificate_of_the_same_ca_but_another_cluster_is_refused(void **s
     identity_make_cluster_id(restored.cluster_id);
     cast_sign(&restored, &node, &key, &certificate);
     dial(peer_client(certificate, key, cast.ca), NULL);
-    refused("the certificate is of cluster");
+    refused("the certificate belongs to cluster");
     certificate_free(certificate);
     key_free(key);
 }
@@ -351,7 +351,7 @@ static void another_node_than_expected_is_refused(void **state)
     dial(peer_client(cast.node, cast.node_key, cast.ca), &expect);
     cast_until(&loop, client.failed && server.failed);
     assert_false(client.opened);
-    assert_non_null(strstr(client.err.text, "that of node 1, not of node 9"));
+    assert_non_null(strstr(client.err.text, "identifies node 1: expected node 9"));
 }
 
 static void a_wrong_host_name_is_refused(void **state)
@@ -395,7 +395,8 @@ static void a_joiner_with_another_pin_refuses_the_server(void **state)
     dial(join_client(other.ca), NULL);
     cast_until(&loop, client.failed && server.failed);
     assert_false(client.opened || server.opened);
-    assert_non_null(strstr(client.err.text, "not of the cluster that made the token"));
+    assert_non_null(
+        strstr(client.err.text, "does not belong to the cluster that issued the token"));
 }
 
 static void a_client_that_names_no_served_protocol_is_refused(void **state)
@@ -408,7 +409,7 @@ static void a_client_that_names_no_served_protocol_is_refused(void **state)
     serve_peers();
     assert_int_equal(tls_context_client(&config, &tls, &err), GW_OK);
     dial(tls, NULL);
-    refused("no protocol that is served");
+    refused("no supported ALPN protocol");
     close_end(&client);
     close_end(&server);
 
@@ -416,7 +417,7 @@ static void a_client_that_names_no_served_protocol_is_refused(void **state)
     config.protocols[0].name = NULL;
     assert_int_equal(tls_context_client(&config, &tls, &err), GW_OK);
     dial(tls, NULL);
-    refused("names no protocol");
+    refused("did not send ALPN");
 }
 
 static void a_server_that_allows_1_2_serves_peers_too(void **state)
