@@ -1,6 +1,7 @@
 /* The process's only resolver: c-ares and one cache on a thread of their own, which starts
  * with the first lookup of a name. Any thread with a libuv loop may start a lookup, and its
- * callback runs on that loop. Most callers want address_resolve() of address.h. */
+ * callback runs on that loop. Most callers want address_resolve() of
+ * address_lookup.h. */
 #ifndef GW_NET_DNS_DNS_RESOLVER_H
 #define GW_NET_DNS_DNS_RESOLVER_H
 

@@ -1,4 +1,5 @@
-/* Network addresses: text to sockaddr and back, and the addresses of a name. */
+/* Network addresses: conversion between text and sockaddr. Any thread.
+ * Name lookups are in net/dns/address_lookup.h. */
 #ifndef GW_NET_SOCKET_ADDRESS_H
 #define GW_NET_SOCKET_ADDRESS_H
 
@@ -9,9 +10,8 @@
 #include <sys/un.h>
 #include <uv.h>
 
-#define ADDRESS_TEXT_SIZE  64
-#define ADDRESS_HOST_SIZE  256
-#define ADDRESS_LOOKUP_MAX 32 /* addresses of a name that are used */
+#define ADDRESS_TEXT_SIZE 64
+#define ADDRESS_HOST_SIZE 256
 
 struct address {
     union {
@@ -36,6 +36,9 @@ const char *address_join(struct slice host, uint16_t port, char *out, size_t siz
 /* Numbers only, no name: "127.0.0.1:80", "[::1]:80", ":7000". GW_MALFORMED. */
 enum result address_parse(struct slice text, struct address *ret_address,
                           struct error *err);
+/* Converts an IP address without brackets; an empty `host` is the wildcard. Returns false
+ * for a name. `host` must be shorter than ADDRESS_HOST_SIZE, as address_split() ensures. */
+bool address_from_ip(struct slice host, uint16_t port, struct address *address);
 /* Reads "unix:/PATH". Returns false for any other text, or if the path is too long. */
 bool address_parse_unix(struct slice text, struct address *ret_address);
 /* Whether address_parse() accepts it. */
@@ -49,36 +52,5 @@ bool address_equal(const struct address *a, const struct address *b);
 /* Of a socket: where it is bound, who is at the other end. False: not an IP socket. */
 bool address_of_socket(int fd, struct address *ret_address);
 bool address_of_peer(int fd, struct address *ret_address);
-
-struct address_lookup;
-/* `addresses` are borrowed for the call; count 0 comes with `err`. */
-typedef void (*address_lookup_fn)(struct address_lookup *lookup,
-                                  const struct address *addresses, size_t count,
-                                  const struct error *err);
-
-/* The caller's memory; must stay until the callback ran. */
-struct address_lookup {
-    struct dns_lookup *pending;
-    /* Set for the callback. */
-    uint64_t valid_ms; /* how long the result may be used without another lookup */
-    bool is_not_found; /* a name server answered that the name has no address */
-    address_lookup_fn done;
-    void *owner;
-    uint16_t port;
-    char host[ADDRESS_HOST_SIZE];
-};
-
-/* Loop's thread. Looks up "host:port" with the process's resolver (dns_resolver.h). For a
- * numeric address the callback runs before this returns. After an error it does not run.
- * IPv4 and IPv6 addresses alternate, starting with IPv4. */
-enum result address_resolve(uv_loop_t *loop, struct address_lookup *lookup,
-                            struct slice text, address_lookup_fn done, void *owner,
-                            struct error *err);
-/* The callback still runs, with GW_CLOSED. */
-void address_resolve_cancel(struct address_lookup *lookup);
-/* The same for a thread without a loop: blocks until the lookup ends. `ret_addresses` has
- * room for ADDRESS_LOOKUP_MAX. */
-enum result address_resolve_blocking(struct slice text, struct address *ret_addresses,
-                                     size_t *ret_count, struct error *err);
 
 #endif

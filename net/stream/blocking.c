@@ -7,7 +7,7 @@
 #include "net/stream/blocking.h"
 
 #include "base/time.h"
-#include "net/socket/address.h"
+#include "net/dns/address_lookup.h"
 #include "net/socket/listener.h"
 #include "net/stream/connector.h"
 

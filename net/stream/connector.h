@@ -7,7 +7,7 @@
 #ifndef GW_NET_STREAM_CONNECTOR_H
 #define GW_NET_STREAM_CONNECTOR_H
 
-#include "net/socket/address.h"
+#include "net/dns/address_lookup.h"
 
 struct connector;
 

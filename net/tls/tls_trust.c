@@ -1,7 +1,7 @@
 /* A host may be a name, an IPv4 address, or an IPv6 address with or without brackets. */
 #include "net/tls/tls_trust.h"
 
-#include "net/dns/dns_config.h"
+#include "net/socket/address.h"
 #include "pki/pem.h"
 
 #include <arpa/inet.h>
@@ -27,12 +27,13 @@ size_t tls_trust_add_bundle(SSL_CTX *context, struct slice pem)
 }
 
 /* An empty name is an error: OpenSSL would take it for "do not check". */
-static bool normalise(struct slice host, char out[DNS_NAME_SIZE])
+static bool normalise(struct slice host, char out[ADDRESS_HOST_SIZE])
 {
     if (host.size > 2 && host.data[0] == '[')
         host = slice_sub(host, 1, host.size - 2);
-    host = dns_config_strip_root(host);
-    if (host.size == 0 || host.size >= DNS_NAME_SIZE)
+    if (host.size > 0 && host.data[host.size - 1] == '.')
+        host.size--;
+    if (host.size == 0 || host.size >= ADDRESS_HOST_SIZE)
         return false;
     memcpy(out, host.data, host.size);
     out[host.size] = '\0';
@@ -48,7 +49,7 @@ static bool is_ip(const char *host)
 
 bool tls_trust_send_name(SSL *ssl, struct slice host)
 {
-    char name[DNS_NAME_SIZE];
+    char name[ADDRESS_HOST_SIZE];
 
     return normalise(host, name) &&
            (is_ip(name) || SSL_set_tlsext_host_name(ssl, name) == 1);
@@ -56,7 +57,7 @@ bool tls_trust_send_name(SSL *ssl, struct slice host)
 
 bool tls_trust_require_name(SSL *ssl, struct slice host)
 {
-    char name[DNS_NAME_SIZE];
+    char name[ADDRESS_HOST_SIZE];
 
     if (!normalise(host, name))
         return false;

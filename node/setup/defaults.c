@@ -1,6 +1,6 @@
 #include "node/setup/defaults.h"
 
-#include "net/socket/address.h"
+#include "net/dns/address_lookup.h"
 
 #include <ctype.h>
 #include <stdio.h>

@@ -2,6 +2,7 @@
 #ifndef GW_NODE_CONTROL_TRAFFIC_STEERING_INTERNAL_H
 #define GW_NODE_CONTROL_TRAFFIC_STEERING_INTERNAL_H
 
+#include "net/dns/address_lookup.h"
 #include "node/control/core/control_internal.h"
 #include "node/control/traffic/steering.h"
 #include "node/steer/headroom.h"

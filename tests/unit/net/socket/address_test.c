@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "net/dns/address_lookup.h"
 #include "tests/unit/net/fixture.h"
 
 static void check(const char *text, const char *expected)
