@@ -1,14 +1,11 @@
-/* Memory given back all at once.
+/* An arena is a chain of blocks that are filled in order. The rest of a block is wasted
+ * when the next allocation does not fit. An allocation that exceeds an ordinary block gets
+ * its own block at the front of the chain. The next reset frees it, so one large request
+ * does not pin memory.
  *
- * A chain of blocks, filled in order. What does not fit an ordinary block gets
- * one of its own, put before the chain and freed at the next reset, so that one
- * large call does not stay as memory for ever. The price: the rest of a block
- * is lost when the next piece does not fit it.
- *
- * Blocks of the initial size that are given back stay with their thread, up to
- * SPARE_LIMIT, for the next arena: they are too large for malloc's own cache, and a
- * write of the configuration takes three or four. Not under the address sanitizer,
- * which shall see who uses what was given back. */
+ * Each thread caches up to SPARE_LIMIT freed blocks of the initial size. They are too large
+ * for malloc's thread cache, and a configuration write uses three or four. The cache is off
+ * under the address sanitizer, so that it can detect use after free. */
 #include "base/arena.h"
 
 #include "base/memory_failure.h"
@@ -21,7 +18,7 @@
 #define ALIGNMENT          16u
 #define BLOCK_SIZE_INITIAL 4096u
 #define SPARE_LIMIT        256u /* 1 MiB a thread at most */
-#ifdef __SANITIZE_ADDRESS__     /* gcc's word, and clang's */
+#ifdef __SANITIZE_ADDRESS__     /* gcc's macro; clang's test follows */
 #define KEEPS_SPARES false
 #elif defined __has_feature
 #if __has_feature(address_sanitizer)
@@ -34,7 +31,7 @@
 
 struct arena_block {
     struct arena_block *next;
-    size_t size; /* bytes behind this head */
+    size_t size; /* bytes after this header */
     size_t used; /* <= size */
     size_t padding;
 };
@@ -60,7 +57,7 @@ static void spare_end(void *unused)
         free(spare);
         spare = next;
     }
-    spare_count = SPARE_LIMIT; /* what other destructors give back is freed */
+    spare_count = SPARE_LIMIT; /* later destructors free their blocks */
 }
 
 static void spare_make_key(void)
@@ -68,7 +65,7 @@ static void spare_make_key(void)
     has_spare_key = pthread_key_create(&spare_key, spare_end) == 0;
 }
 
-/* Whether the thread keeps it; it sees to it that the thread's end frees what was kept. */
+/* Returns whether the thread cached the block. The cache is freed when the thread exits. */
 static bool spare_keep(struct arena_block *block)
 {
     if (!KEEPS_SPARES || spare_count >= SPARE_LIMIT ||

@@ -1,7 +1,6 @@
-/* Memory that is given back all at once: an exchange's, a resource's.
- *
- * Blocks come from malloc and are kept over a reset, so an arena that is used
- * again and again settles and allocates no more. Not for sharing. */
+/* An arena allocator: all allocations are freed together, for example those of an exchange
+ * or a resource. The arena owns blocks from malloc and keeps them across a reset, so a
+ * reused arena soon stops allocating. One thread at a time. */
 #ifndef GW_BASE_ARENA_H
 #define GW_BASE_ARENA_H
 
@@ -13,28 +12,28 @@ struct arena {
     struct arena_block *first;   /* owned chain */
     struct arena_block *current; /* being filled; NULL before the first use */
     size_t block_size;           /* bytes of an ordinary block */
-    size_t limit;                /* bytes in all; 0: none */
-    size_t used;                 /* bytes handed out since the last reset */
+    size_t limit;                /* total bytes; 0: no limit */
+    size_t used;                 /* bytes allocated since the last reset */
 };
 
-/* `block_size` 0: 4 KiB. Allocates nothing yet. */
+/* A `block_size` of 0 selects 4 KiB. Does not allocate. */
 void arena_init(struct arena *arena, size_t block_size, size_t limit);
 void arena_deinit(struct arena *arena);
-/* Forgets everything handed out, keeps the ordinary blocks. */
+/* Invalidates all allocations and keeps the ordinary blocks. */
 void arena_reset(struct arena *arena);
 
 /* Aligned to 16, not cleared. NULL when out of memory or above the limit. */
 void *arena_alloc(struct arena *arena, size_t size);
-/* Cleared. */
+/* Like arena_alloc(), but zeroed. */
 void *arena_zalloc(struct arena *arena, size_t size);
-/* Copies; data is NULL (size 0) when that failed and `s` was not empty.
- * A NUL follows the copy, so data may be used as a string. */
+/* Copies `s` and appends a NUL, so the data can be used as a string. If `s` is not empty
+ * and the copy fails, the result has NULL data and size 0. */
 struct slice arena_copy(struct arena *arena, struct slice s);
 char *arena_string(struct arena *arena, struct slice s);
 struct slice arena_printf(struct arena *arena, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* Doubling growth for arrays in an arena: counts one more item and returns its
- * place, cleared. *items may move. NULL when out of memory; then nothing changed. */
+/* Appends one zeroed item to an array in the arena and returns it. The capacity doubles
+ * when needed, so *items may move. Returns NULL and changes nothing when out of memory. */
 void *arena_grow(struct arena *arena, void **items, size_t *count, size_t *capacity,
                  size_t item_size);
 

@@ -1,8 +1,6 @@
-/* A growing run of bytes with a limit.
- *
- * Grows by doubling, so appends cost O(1) each over time. Once an append
- * failed, all later ones do until the reset: a text with a hole in it would
- * look whole [curl DYNBUF.md]. */
+/* The buffer grows by doubling, so appends are amortised O(1). After a failed append, all
+ * later ones fail until a reset, because a text with a gap would look complete [curl
+ * DYNBUF.md]. */
 #include "base/buffer.h"
 
 #include "base/memory_failure.h"
@@ -103,8 +101,8 @@ bool buffer_vprintf(struct buffer *buffer, const char *format, va_list args)
         buffer->failed = true;
         return false;
     }
-    /* vsnprintf writes a NUL behind the text. It is not part of it, so it does
-     * not count against the limit, but needs its byte of memory. */
+    /* vsnprintf writes a NUL after the text. It needs a byte of memory, but does not count
+     * against the limit. */
     if (!make_room(buffer, (size_t)size))
         return false;
     if (buffer->capacity - buffer->size == (size_t)size) {

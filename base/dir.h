@@ -1,6 +1,8 @@
-/* opendir(3) for programs with threads. The thread sanitizer sees neither the descriptor
- * that opendir makes nor those that libuv closes, and takes the next use of such a number
- * for a race; one that open makes it knows as new. */
+/* opendir(3) without false reports from the thread sanitizer. Any thread.
+ *
+ * The sanitizer sees neither the descriptor that opendir() creates nor those that libuv
+ * closes, so it reports the reuse of such a number as a race. It does track descriptors
+ * from open(). */
 #ifndef GW_BASE_DIR_H
 #define GW_BASE_DIR_H
 
@@ -9,7 +11,7 @@
 #include <stddef.h>
 #include <unistd.h>
 
-/* NULL: see errno. Ended by closedir. */
+/* Returns NULL and sets errno on failure. Close the result with closedir(). */
 static inline DIR *dir_open(const char *path)
 {
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

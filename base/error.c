@@ -1,4 +1,4 @@
-/* Results and errors, from the one list in the header. */
+/* Result lookups, generated from GW_RESULTS, and error message formatting. */
 #include "base/error.h"
 
 #include <stdarg.h>
@@ -53,7 +53,7 @@ enum result error_set(struct error *err, enum result code, const char *format, .
     va_list args;
 
     err->code = code;
-    /* By way of a copy: an argument may be err->text itself. */
+    /* Format into a copy, because an argument may be err->text itself. */
     char text[sizeof err->text];
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
@@ -73,7 +73,7 @@ enum result error_wrap(struct error *err, const char *format, ...)
     if (size < 0)
         return err->code;
     size_t used = (size_t)size < sizeof text ? (size_t)size : sizeof text - 1;
-    /* By hand: that a long sentence loses its end is wanted. */
+    /* Copied without snprintf, because truncating a long message is intended. */
     struct slice rest[] = {SLICE(": "), slice_from_string(err->text)};
     for (int i = 0; i < 2; i++) {
         struct slice fits = slice_sub(rest[i], 0, sizeof text - 1 - used);

@@ -1,15 +1,14 @@
-/* Results and errors.
- *
- * One list gives each result its HTTP status, the exit code of gwctl and a
- * word; hot paths return `enum result`, cold ones also fill a `struct error`
- * with a sentence: fact first, then what to do. */
+/* Result codes and error messages. One table gives each result its HTTP status, gwctl exit
+ * code and name. Hot paths return `enum result`. Cold paths also fill a `struct error` with
+ * a message that states what failed, then what to do. Any thread. */
 #ifndef GW_BASE_ERROR_H
 #define GW_BASE_ERROR_H
 
 #include "base/slice.h"
 
-/* X(name, HTTP status, exit code of gwctl, code word in problem documents, text)
- * Nodes and the log say them by number: new ones at the end. */
+/* X(name, HTTP status, gwctl exit code, `code` in problem documents, text)
+ *
+ * Peer messages and the Raft log carry results by number, so add new ones at the end. */
 #define GW_RESULTS(X)                                                            \
     X(GW_OK, 200, 0, "ok", "success")                                            \
     X(GW_FAILED, 500, 1, "failed", "failed")                                     \
@@ -62,13 +61,13 @@ int result_http_status(enum result result);
 int result_exit_code(enum result result);
 const char *result_word(enum result result); /* "no_quorum" */
 const char *result_text(enum result result);
-/* By word; GW_FAILED for an unknown one. */
+/* The inverse of result_word(). Returns GW_FAILED for an unknown word. */
 enum result result_from_word(struct slice word);
 
-/* Writes the code and the sentence; returns the code, so callers can return it. */
+/* Sets the code and the message. Returns the code, so that callers can return it. */
 enum result error_set(struct error *err, enum result code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* Puts "prefix: " before the sentence; keeps and returns the code. */
+/* Prepends "prefix: " to the message. Keeps and returns the code. */
 enum result error_wrap(struct error *err, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 

@@ -1,7 +1,6 @@
-/* Hashes: XXH3 for what must be the same everywhere, SipHash-1-3 [Aumasson,
- * Bernstein 2012] for tables whose keys an attacker chooses.
- *
- * The key is drawn before main, so that hash_keyed needs no check. */
+/* XXH3 for hashes that must be equal on every node, and SipHash-1-3 [Aumasson, Bernstein
+ * 2012] for tables with untrusted keys. The SipHash key is generated before main(), so
+ * hash_keyed() needs no check. */
 #include "base/hash.h"
 
 #include <sys/random.h>
@@ -15,8 +14,8 @@ __attribute__((constructor)) static void draw_key(void)
 {
     uint64_t key[2];
     if (getrandom(key, sizeof key, GRND_NONBLOCK) != (ssize_t)sizeof key) {
-        /* So early at boot that the kernel has no entropy yet: a guessable key
-         * costs speed under attack, nothing else. */
+        /* The kernel has no entropy yet, early at boot. A guessable key only costs speed
+         * under attack. */
         struct timespec now;
         clock_gettime(CLOCK_MONOTONIC, &now);
         key[0] = (uint64_t)now.tv_nsec * 0x9e3779b97f4a7c15u ^ (uint64_t)getpid();
@@ -35,7 +34,7 @@ uint64_t hash_stable_seeded(struct slice s, uint64_t seed)
     return XXH3_64bits_withSeed(s.size == 0 ? "" : s.data, s.size, seed);
 }
 
-/* XXH3's state by another name: nobody else has to see its header. */
+/* Wraps XXH3's state, so that callers do not need its header. */
 struct hash_stream *hash_stream_new(void)
 {
     XXH3_state_t *state = XXH3_createState();

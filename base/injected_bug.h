@@ -1,7 +1,8 @@
-/* Planted bugs: what a test must be able to find. `GW_PLANTED("name")` is a constant
- * false in every build but one configured with GW_PLANTS, which is for tests alone, and in
- * the copies of store/ and raft/ that the simulator links; there it is true when the
- * variable GW_PLANT of the environment says that name. Any thread. */
+/* Injected bugs, which prove that a test can detect them. Any thread.
+ *
+ * `GW_PLANTED("name")` is constant false, except in test builds configured with GW_PLANTS
+ * and in the simulator's copies of store/ and raft/. There it is true when the environment
+ * variable GW_PLANT is set to that name. */
 #ifndef GW_BASE_INJECTED_BUG_H
 #define GW_BASE_INJECTED_BUG_H
 
@@ -12,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The environment is looked at once: the simulator asks some million times a second. */
+/* Reads the environment only once: the simulator calls this millions of times a second. */
 static inline bool plant_is(const char *name)
 {
     static _Atomic(const char *) planted;

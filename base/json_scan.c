@@ -1,11 +1,11 @@
-/* Everything is checked once, by scan_text; what walks the parts afterwards relies on it,
- * and yet never reads beyond its slice. An escaped NUL is refused: no name or value of ours
- * has one, and what reads it next may take it for the end. */
+/* scan_text() validates everything once. The iterators rely on that, but still never read
+ * beyond their slice. An escaped NUL is rejected: no valid name or value has one, and later
+ * code could take it for the end of the string. */
 #include "base/json_scan.h"
 
 #define DEPTH_MAX 16u
 
-/* Unlike slice_from, an empty rest stands at the end. */
+/* Unlike slice_from(), an empty result points to the end of the input. */
 static struct slice behind(struct slice rest, size_t size)
 {
     return slice_of(rest.data + size, rest.size - size);
@@ -40,7 +40,7 @@ static uint32_t unit_at(struct slice text, size_t at)
                : UINT32_MAX;
 }
 
-/* Bytes of the escape whose '\' stands at `at`, and what it means; 0: none. */
+/* Decodes the escape whose '\' is at `at`. Returns its size, or 0 if it is invalid. */
 static size_t escape_at(struct slice text, size_t at, uint32_t *ret_code)
 {
     static const char letters[] = "\"\\/bfnrt", meanings[] = "\"\\/\b\f\n\r\t";
@@ -140,7 +140,7 @@ static bool take_word(struct slice *rest, struct slice word, enum scan_type type
 
 static bool take_value(struct slice *rest, unsigned depth, struct scan_value *ret_value);
 
-/* An object or array; what is given stands between its brackets. */
+/* Scans an object or an array. The result is the text between the brackets. */
 static bool take_many(struct slice *rest, unsigned depth, bool is_object,
                       struct scan_value *ret_value)
 {
@@ -231,8 +231,7 @@ struct slice scan_string(const struct scan_value *value, struct arena *arena)
 
     if (!value->has_escapes)
         return text;
-    char *out =
-        arena_alloc(arena, text.size + 1); /* an escape is longer than what it means */
+    char *out = arena_alloc(arena, text.size + 1); /* unescaping never lengthens a string */
     for (size_t at = 0; out != NULL && at < text.size;) {
         size_t escape = text.data[at] == '\\' ? escape_at(text, at, &code) : 0;
         if (escape == 0) {

@@ -54,7 +54,7 @@ static void end(struct emit *emit, char bracket)
 
 static void quoted(struct buffer *buffer, struct slice s)
 {
-    size_t run = 0; /* bytes of s that go as they are */
+    size_t run = 0; /* bytes of s that need no escape */
 
     buffer_append_byte(buffer, '"');
     while (run < s.size) {

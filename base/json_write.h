@@ -1,6 +1,6 @@
-/* Writes JSON to a buffer, streaming, RFC 8259. Commas, quoting and nesting
- * are its business; a value that is not UTF-8 is written with U+FFFD.
- * Failure is the buffer's `failed`, looked at once at the end. */
+/* A streaming JSON writer (RFC 8259) that appends to a borrowed buffer. It handles commas,
+ * quoting and nesting, and replaces invalid UTF-8 with U+FFFD. Check the buffer's `failed`
+ * once, at the end. One thread at a time. */
 #ifndef GW_BASE_JSON_WRITE_H
 #define GW_BASE_JSON_WRITE_H
 
@@ -30,9 +30,9 @@ void emit_i64(struct emit *emit, int64_t value);
 void emit_u64_string(struct emit *emit, uint64_t value); /* ids and revisions: "4182" */
 void emit_bool(struct emit *emit, bool value);
 void emit_null(struct emit *emit);
-/* A key with a text; null where that is empty. */
+/* Writes a key and a string value, or null if `text` is empty. */
 void emit_text(struct emit *emit, const char *key, struct slice text);
-/* Already JSON. */
+/* Writes a value that is already encoded as JSON. */
 void emit_raw(struct emit *emit, struct slice json);
 
 #endif

@@ -1,4 +1,4 @@
-/* A doubly linked list whose links are members of the items. Owns nothing. */
+/* An intrusive doubly linked list. It owns nothing and is not thread-safe. */
 #ifndef GW_BASE_LIST_H
 #define GW_BASE_LIST_H
 
@@ -8,7 +8,7 @@
 #define container_of(pointer, type, member) \
     ((type *)((char *)(pointer)-offsetof(type, member)))
 
-/* As a head: points at itself when empty. As an item: NULLs when in no list. */
+/* An empty head points to itself. An item that is not in a list has NULL links. */
 struct list_link {
     struct list_link *next;
     struct list_link *prev;
@@ -57,7 +57,7 @@ static inline void list_remove(struct list_link *item)
     item->next = item->prev = NULL;
 }
 
-/* The first item taken out, or NULL. */
+/* Removes and returns the first item, or returns NULL. */
 static inline struct list_link *list_take_first(struct list_link *head)
 {
     struct list_link *item = head->next;

@@ -1,8 +1,6 @@
-/* The structured log.
- *
- * A line is built on the stack and written within one write(2), which the kernel
- * does not mix with others up to PIPE_BUF bytes; so lines are kept below that.
- * A pair that does not fit is left out, and the line says so. */
+/* A log line is built on the stack and written within one write(2). Lines are kept below
+ * PIPE_BUF bytes, so the kernel does not interleave them. A pair that does not fit is
+ * omitted, and the line is marked as truncated. */
 #include "base/log.h"
 
 #include "base/escape.h"
@@ -42,8 +40,8 @@ static void put_string(struct line *line, const char *string)
     put(line, string, strlen(string));
 }
 
-/* Between quotes. In both formats a value can end neither its quotes nor the
- * line, nor carry control bytes to a terminal; JSON knows no \x. */
+/* Writes a quoted value. In both formats, a value cannot close its quotes, end the line or
+ * send control bytes to a terminal. JSON has no \x escape. */
 static void put_quoted(struct line *line, struct slice s)
 {
     bool json = format_now == LOG_JSON;
@@ -176,7 +174,7 @@ struct slice log_format_line(char out[LOG_LINE_SIZE], enum log_level level,
         truncated |= line.full;
         line.full = false;
     }
-    /* Into the reserve, past what put() allows. */
+    /* This uses the reserved bytes, beyond the limit of put(). */
     bool json = format_now == LOG_JSON;
     const char *end = json ? (truncated ? ",\"truncated\":true}\n" : "}\n")
                            : (truncated ? " truncated=true\n" : "\n");

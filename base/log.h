@@ -38,13 +38,13 @@ void log_configure(enum log_level level, enum log_format format, const char *nod
 void log_level_set(enum log_level level);
 const char *log_level_word(enum log_level level);
 
-/* A module whose level may be another than the process's, for a while. */
+/* A module whose log level can temporarily differ from that of the process. */
 struct log_module {
     const char *name;
     _Atomic int level;
-    _Atomic uint64_t until_ms; /* time_monotonic_ms; 0: never was */
+    _Atomic uint64_t until_ms; /* time_monotonic_ms; 0: never set */
 };
-/* Borrows them for good; they end with a NULL name. At any time. */
+/* Borrows the array, which ends with a NULL name, until exit. May be called at any time. */
 void log_modules_set(const struct log_module *modules);
 enum log_level log_level_of(const char *module);
 

@@ -9,7 +9,7 @@
 
 #include "base/error.h"
 
-#define LOG_QUEUE_BYTES (256u << 10) /* as much again may be in the writer's hands */
+#define LOG_QUEUE_BYTES (256u << 10) /* the writer may hold as much again */
 
 /* Starts the writer, routes stdio's `stderr` through the queue, and arranges for a flush at
  * exit() and on fatal signals. Call it once, before any other thread starts. The writer

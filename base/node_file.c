@@ -60,7 +60,7 @@ static bool is_kernel_file(const char *real)
 }
 
 /* Resolves as much of the path as exists and appends the next name. A missing file is then
- * refused like an existing one, so an error does not tell what a private directory holds.
+ * rejected like an existing one, so errors do not reveal a private directory's contents.
  * Returns 0, or the errno value for the whole path. */
 static int resolve(const char *path, char real[PATH_MAX])
 {

@@ -12,8 +12,8 @@ enum node_file_use {
                         */
 };
 
-/* Limits node files to these directories, borrowed for good. With `count` 0 no file is
- * allowed. Call it before there are threads. */
+/* Limits node files to these directories, which are borrowed until exit. With `count` 0 no
+ * file is allowed. Call it before any thread starts. */
 void node_file_limit(const struct slice *directories, size_t count);
 /* Opens a regular file for reading. GW_FORBIDDEN if a rule excludes it, else GW_NOT_FOUND
  * or GW_IO. */

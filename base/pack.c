@@ -1,6 +1,6 @@
-/* msgpack-c's packer is a set of inline functions over a write callback, so it
- * costs what code of our own would. Its unpacker is not used: it takes memory by
- * the counts that the bytes claim, before it has seen the items. */
+/* msgpack-c's packer is a set of inline functions over a write callback, so it adds no
+ * overhead. Its unpacker is not used, because it allocates by the counts in the input
+ * before it has seen the items. */
 #include "base/pack.h"
 
 #include <msgpack/pack.h>

@@ -1,8 +1,7 @@
-/* Writes msgpack, by msgpack-c's packer, into a buffer whose `failed` says at
- * the end whether all of it fitted.
- *
- * Numbers and lengths take their shortest form, so equal things have equal
- * bytes on every node. Reading is our own: store/unpack.h, model/formats/msgpack_read.h. */
+/* Writes msgpack to a buffer with msgpack-c's packer. Check the buffer's `failed` at the
+ * end. Numbers and lengths use their shortest form, so equal values have equal bytes on
+ * every node. The readers do not use msgpack-c (see model/formats/msgpack_read.h). Any
+ * thread. */
 #ifndef GW_BASE_PACK_H
 #define GW_BASE_PACK_H
 
@@ -14,7 +13,7 @@ void pack_nil(struct buffer *out);
 void pack_bool(struct buffer *out, bool value);
 void pack_u64(struct buffer *out, uint64_t value);
 void pack_i64(struct buffer *out, int64_t value);
-/* Always nine bytes: a place that is overwritten later. */
+/* Always writes nine bytes, so that the value can be overwritten later. */
 void pack_fixed_u64(struct buffer *out, uint64_t value);
 void pack_text(struct buffer *out, struct slice value);
 void pack_bytes(struct buffer *out, struct slice value);

@@ -1,6 +1,6 @@
-/* Files are told by their numbers, so that a link or a second mount is no way around. All
- * is looked at before anything is opened: to close the store's lock file once would let go
- * of its locks. */
+/* Files are identified by device and inode, so a link or a second mount cannot bypass the
+ * list. All checks come before the open, because closing any descriptor of the store's lock
+ * file would release its locks. */
 #include "base/path_denylist.h"
 
 #include "base/dir.h"
@@ -21,7 +21,8 @@
 
 static const char *const *places;
 
-/* Without links; of a file that is not there yet, by its directory. False: see errno. */
+/* Resolves links. A file that does not exist yet is resolved through its directory. Returns
+ * false and sets errno on failure. */
 static bool resolve(const char *path, char out[PATH_MAX])
 {
     const char *slash = strrchr(path, '/'), *name = slash == NULL ? path : slash + 1;
@@ -61,7 +62,7 @@ static bool is_below(const char *real, const char *place)
     return false;
 }
 
-/* A key may lie elsewhere, with a link to it in its place. */
+/* A key file may be stored elsewhere and linked from a denied directory. */
 static bool is_linked_from(const char *real, const char *place)
 {
     const struct dirent *entry;

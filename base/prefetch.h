@@ -1,5 +1,5 @@
-/* Asks the processor for memory that will be read soon, so that its lines come side by
- * side and not one after the other. A hint: NULL is fine, and nothing is waited for. */
+/* Prefetches memory that will be read soon, so that its cache lines load in parallel. It is
+ * only a hint: it accepts NULL and never waits. Any thread. */
 #ifndef GW_BASE_PREFETCH_H
 #define GW_BASE_PREFETCH_H
 

@@ -1,13 +1,13 @@
-/* The keys that every problem document begins with (RFC 9457): type, title, status, code,
- * detail. For whoever writes the rest: model/value/problem_document.h, and net's HTTP
- * server, which knows of no errors by field. Any thread. */
+/* Writes the keys that begin every problem document (RFC 9457): type, title, status, code
+ * and detail. Shared by model/value/problem_document.h and by the HTTP server in net/,
+ * which has no field errors. Any thread. */
 #ifndef GW_BASE_PROBLEM_HEAD_H
 #define GW_BASE_PROBLEM_HEAD_H
 
 #include "base/error.h"
 #include "base/json_write.h"
 
-/* Within an object that is open. */
+/* The caller must have opened the JSON object. */
 void problem_head_emit(struct emit *emit, struct slice title, unsigned status,
                        enum result code, const char *detail);
 

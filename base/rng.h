@@ -1,4 +1,5 @@
-/* Chance as an argument: xoshiro256++ [Blackman, Vigna 2019]. Not for secrets. */
+/* A seedable pseudo-random generator: xoshiro256++ [Blackman, Vigna 2019]. Not for secrets.
+ * Each generator belongs to one thread. */
 #ifndef GW_BASE_RNG_H
 #define GW_BASE_RNG_H
 
@@ -11,7 +12,7 @@ struct rng {
 
 /* The same seed gives the same sequence, on every machine. */
 void rng_init(struct rng *rng, uint64_t seed);
-/* From the kernel's entropy. */
+/* Seeds from the kernel's entropy. */
 void rng_init_random(struct rng *rng);
 uint64_t rng_next(struct rng *rng);
 /* Below `bound` (> 0), without bias. */

@@ -1,7 +1,5 @@
-/* Views of bytes: comparing, searching, cutting, reading numbers.
- *
- * Plain loops over memchr and memcmp; nothing here allocates but
- * slice_to_string. slice_distance costs O(a * b) time and is for messages. */
+/* Comparing, searching, splitting and parsing slices. Only slice_to_string() allocates.
+ * slice_distance() takes O(a * b) time and is meant for error messages. */
 #include "base/slice.h"
 
 #include <stdlib.h>

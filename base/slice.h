@@ -1,5 +1,5 @@
-/* A view of bytes that somebody else owns. Passed by value; valid as long as
- * the owner says. Never terminated by NUL; may hold any byte. */
+/* A borrowed view of bytes, passed by value and valid as long as the underlying memory. It
+ * is not NUL-terminated and may contain any byte. Any thread. */
 #ifndef GW_BASE_SLICE_H
 #define GW_BASE_SLICE_H
 
@@ -53,20 +53,20 @@ static inline struct slice slice_sub(struct slice s, size_t offset, size_t size)
     return s;
 }
 
-/* Equal but for the case of ASCII letters. */
+/* Compares without regard to ASCII case. */
 bool slice_equal_nocase(struct slice a, struct slice b);
 /* memcmp order, then the shorter first. */
 int slice_compare(struct slice a, struct slice b);
 bool slice_starts_with(struct slice s, struct slice prefix);
 bool slice_ends_with(struct slice s, struct slice suffix);
-/* The first place of `byte`, or SIZE_MAX. */
+/* The offset of the first `byte`, or SIZE_MAX. */
 size_t slice_find_byte(struct slice s, char byte);
-/* The first place of `needle`, or SIZE_MAX. */
+/* The offset of the first `needle`, or SIZE_MAX. */
 size_t slice_find(struct slice s, struct slice needle);
-/* Without spaces and tabs at both ends. */
+/* Removes spaces and tabs from both ends. */
 struct slice slice_trim(struct slice s);
-/* Cuts at the first `separator`: gives what stands before it and moves *rest
- * behind it. False once *rest is used up. An empty last part is not given. */
+/* Takes the part before the first `separator` and advances *rest past the separator.
+ * Returns false once *rest is empty, so an empty last part is skipped. */
 bool slice_next(struct slice *rest, char separator, struct slice *ret_part);
 /* Decimal digits only, no sign, no overflow. */
 bool slice_parse_u64(struct slice s, uint64_t *ret_value);
@@ -74,13 +74,13 @@ bool slice_parse_u64(struct slice s, uint64_t *ret_value);
 bool slice_parse_hex(struct slice s, uint64_t *ret_value);
 /* Lower-case hex of `bytes` into `out`, which holds 2 * size + 1. */
 void slice_to_hex(struct slice bytes, char *out);
-/* Decodes hex into `out` of exactly `size` bytes; false unless it fits to the digit. */
+/* Decodes hex into `out`. Returns false unless it encodes exactly `size` bytes. */
 bool slice_from_hex(struct slice hex, void *out, size_t size);
 /* Edit distance with transpositions, capped: SIZE_MAX above `limit`. For "did you mean". */
 size_t slice_distance(struct slice a, struct slice b, size_t limit);
 /* A NUL-terminated copy on the heap, owned by the caller; NULL when out of memory. */
 char *slice_to_string(struct slice s);
-/* Bytes of the UTF-8 character that `s` begins with; 0 when it begins with none. */
+/* The size of the UTF-8 character at the start of `s`; 0 if there is no valid one. */
 size_t slice_utf8_size(struct slice s);
 bool slice_is_utf8(struct slice s);
 /* Encodes a code point as UTF-8 into `out`, which holds up to 4 bytes. */

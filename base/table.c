@@ -1,9 +1,7 @@
-/* A hash table from byte strings to pointers.
- *
- * Open addressing with linear probing: a look-up touches one or two cache
- * lines. Removing leaves a mark (key without value), which putting may fill
- * again; the table is built anew when keys and marks fill three quarters. The
- * full hash stands in the slot, so unequal keys are rarely compared. */
+/* Open addressing with linear probing, so a lookup touches one or two cache lines. A
+ * removal leaves a tombstone (a key without a value), which an insertion may reuse. The
+ * table is rebuilt when keys and tombstones fill three quarters of it. Each slot stores the
+ * full hash, so unequal keys are rarely compared. */
 #include "base/table.h"
 
 #include "base/hash.h"
@@ -33,7 +31,7 @@ static struct table_slot *find(const struct table *table, struct slice key, uint
     }
 }
 
-/* The first slot on the key's way that holds nothing. */
+/* The first empty slot in the key's probe sequence. */
 static struct table_slot *find_place(struct table *table, uint64_t hash)
 {
     size_t mask = table->capacity - 1;
@@ -115,7 +113,7 @@ void *table_remove(struct table *table, struct slice key)
         return NULL;
     void *value = slot->value;
     slot->value = NULL;
-    /* The mark must not point into memory that its owner may free now. */
+    /* The tombstone must not point into memory that its owner may now free. */
     slot->key = SLICE("");
     table->count--;
     return value;

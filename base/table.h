@@ -1,7 +1,6 @@
-/* A hash table from byte strings to pointers, open addressing.
- *
- * Keys are hashed with a key drawn per process where they may come from an
- * attacker (SipHash-1-3). Borrows keys and values; both stay where they are. */
+/* A hash table from byte strings to pointers, with open addressing. Keys that an attacker
+ * may choose are hashed with SipHash-1-3 and a random per-process key. The table borrows
+ * keys and values, which must not move. Not thread-safe. */
 #ifndef GW_BASE_TABLE_H
 #define GW_BASE_TABLE_H
 
@@ -17,7 +16,7 @@ struct table {
     struct table_slot *slots; /* owned */
     size_t capacity;          /* power of two, or 0 */
     size_t count;
-    size_t used; /* count and deleted ones */
+    size_t used; /* live and deleted entries */
 };
 
 void table_init(struct table *table);
@@ -25,10 +24,10 @@ void table_deinit(struct table *table);
 void *table_get(const struct table *table, struct slice key);
 /* Puts or replaces. `value` is not NULL. False when out of memory. */
 bool table_put(struct table *table, struct slice key, void *value);
-/* The value taken out, or NULL. */
+/* Removes the key and returns its value, or NULL. */
 void *table_remove(struct table *table, struct slice key);
-/* Walks in no order: start with *position 0; NULL at the end. The entry just
- * given may be removed; nothing may be put while walking. */
+/* Iterates in no particular order. Start with *position 0; returns NULL at the end. During
+ * the iteration the current entry may be removed, but none may be added. */
 struct table_slot *table_next(const struct table *table, size_t *position);
 
 #endif

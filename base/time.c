@@ -1,5 +1,5 @@
-/* Clocks and RFC 3339. The calendar is computed, not asked of libc: no locale,
- * no time zone, no lock [Hinnant, chrono-compatible low-level date algorithms]. */
+/* Clocks and RFC 3339. The calendar is computed without libc, so it needs no locale, time
+ * zone or lock [Hinnant, chrono-compatible low-level date algorithms]. */
 #include "base/time.h"
 
 #include <stdio.h>

@@ -1,5 +1,6 @@
-/* Reading clocks: only loops and main functions do; everything below them
- * takes the time as an argument. Wall time is for display and validity. */
+/* Clocks, the UTC calendar and RFC 3339 timestamps. Only event loops and main functions
+ * read clocks; other code takes the time as an argument. Wall time is for display and
+ * validity periods. Any thread. */
 #ifndef GW_BASE_TIME_H
 #define GW_BASE_TIME_H
 
@@ -9,7 +10,7 @@
 
 uint64_t time_monotonic_ms(void);
 uint64_t time_monotonic_us(void);
-uint64_t time_boot_ms(void); /* CLOCK_BOOTTIME: goes on while the machine sleeps */
+uint64_t time_boot_ms(void); /* CLOCK_BOOTTIME: includes suspend */
 uint64_t time_wall_ms(void); /* since 1970 */
 /* The calendar in UTC. */
 struct time_civil {

@@ -1,11 +1,8 @@
-/* A hierarchical timer wheel.
- *
- * A timer stands on the level of the highest digit (base 64) in which its due
- * time differs from now. So all timers of a level agree with now in the digits
- * above, and lie ahead in their own: the earliest timer is in the first
- * occupied slot of the lowest occupied level, and two bit scans find it. When
- * time reaches a slot of a higher level, its timers come down; each does so at
- * most WHEEL_LEVELS times. */
+/* A timer is stored on the level of the highest base-64 digit in which its due time differs
+ * from the current time. The earliest timer is therefore in the first occupied slot of the
+ * lowest occupied level, which two bit scans find. When time reaches a slot of a higher
+ * level, its timers cascade to lower levels. Each timer does so at most WHEEL_LEVELS
+ * times. */
 #include "base/wheel.h"
 
 #define DIGIT(time, level) ((time) >> (WHEEL_BITS * (level)) & (WHEEL_SLOTS - 1))
@@ -36,7 +33,7 @@ static void unplace(struct wheel *wheel, struct wheel_timer *timer)
     list_remove(&timer->link);
     if (!list_is_empty(neighbour))
         return;
-    /* Alone, so the neighbour was the head: of a slot or of another list. */
+    /* The list is now empty, so the neighbour is the head of a slot or of another list. */
     uintptr_t offset = (uintptr_t)neighbour - (uintptr_t)wheel->slots;
     if (offset < sizeof wheel->slots) {
         size_t index = offset / sizeof(struct list_link);
@@ -107,8 +104,8 @@ void wheel_stop(struct wheel *wheel, struct wheel_timer *timer)
 
 void wheel_run(struct wheel *wheel, uint64_t now_ms)
 {
-    /* Timers leave their slot for this list before any function runs, so a
-     * function may start and stop what it likes, those in the list too. */
+    /* Timers move to this list before any callback runs, so a callback may start or stop
+     * any timer, including those in the list. */
     struct list_link due;
     unsigned level, slot;
 

@@ -1,7 +1,6 @@
-/* Zeroed memory for small things that come and go with every write.
- *
- * glibc before 2.41 takes the allocator's lock for each calloc, where malloc has a
- * cache per thread: under writes four threads waited for each other there. */
+/* Zeroed allocation for small objects that are created and freed on every write. Before
+ * glibc 2.41, calloc always takes the allocator's lock, whereas malloc has a per-thread
+ * cache. Under write load, four threads would contend for that lock. Any thread. */
 #ifndef GW_BASE_ZEROED_H
 #define GW_BASE_ZEROED_H
 

@@ -1,27 +1,25 @@
-/* The chunk decoder.
+/* The chunk decoder handles framing byte by byte and data in runs.
  *
- * Bytes of framing go one by one through a switch; data goes by runs. Strict:
- * hex digits only, CRLF only, extensions by their grammar and without the white
- * space that RFC 9110 §5.6.3 calls bad; a lone CR or LF in an extension or a trailer
- * is refused, since others have taken it for a line end (TERM.EXT and EXT.TERM
- * smuggling). In a response, a byte that these rules reject gets a second look in
- * tolerate(). */
+ * It is strict: hex digits only, CRLF only, and extensions by their grammar, without the
+ * "bad" white space of RFC 9110 §5.6.3. A lone CR or LF in an extension or trailer is
+ * rejected, because other parsers take it for a line end (TERM.EXT and EXT.TERM smuggling).
+ * In a response, tolerate() may still accept a byte that these rules reject. */
 #include "http/chunked.h"
 
 #include "http/fields.h"
 
 enum state {
     SIZE,      /* in the digits of a chunk size */
-    EXTENSION, /* behind ';', where a name begins */
+    EXTENSION, /* after ';', at the start of a name */
     EXT_NAME,
-    EXT_VALUE, /* behind '=', where a value begins */
+    EXT_VALUE, /* after '=', at the start of a value */
     EXT_TOKEN,
     EXT_QUOTED,
-    EXT_ESCAPE, /* behind a backslash in quotes */
-    EXT_END,    /* behind the closing quote */
+    EXT_ESCAPE, /* after a backslash in quotes */
+    EXT_END,    /* after the closing quote */
     SIZE_PAD,   /* responses: in whitespace after the size */
     EXT_ANY,    /* responses: in an extension that is skipped unchecked */
-    SIZE_LF,    /* its CR seen */
+    SIZE_LF,    /* after the CR of the size line */
     DATA,
     DATA_CR,
     DATA_LF,
@@ -63,7 +61,8 @@ static unsigned hex_value(char c)
 static enum state after_size(struct chunked *chunked, char c)
 {
     if (fields_is(c, FIELDS_HEX)) {
-        /* Sixteen digits fit 64 bits; we want a margin, and zeros to end too. */
+        /* Sixteen digits would fit in 64 bits. Keep a margin, and also bound leading
+         * zeros. */
         if (++chunked->digits > 15 || chunked->left >> 56 != 0)
             return BAD;
         chunked->left = chunked->left << 4 | hex_value(c);

@@ -1,10 +1,9 @@
-/* The chunked transfer coding, RFC 9112 §7.1: decoder and framing.
+/* The chunked transfer coding (RFC 9112 §7.1): decoder and framing. One thread.
  *
- * The decoder is a state machine over slices: it gives data in place, keeps no
- * bytes, and may be stopped and resumed at any byte. Extensions are checked,
- * counted and dropped. So are trailers, unless asked for, and then they are given
- * apart: merged into a header they would be a way past every check (RFC 9110
- * §6.5.1). One thread. */
+ * The decoder is a state machine over slices. It returns data in place, buffers nothing,
+ * and can resume at any byte. Extensions are validated, counted and dropped. So are
+ * trailers, unless the caller asks for them. They are then returned separately, because
+ * merging them into the headers would bypass every header check (RFC 9110 §6.5.1). */
 #ifndef GW_HTTP_CHUNKED_H
 #define GW_HTTP_CHUNKED_H
 
@@ -34,11 +33,11 @@ struct chunked {
     bool gives_trailers; /* to be set after chunked_init */
     bool is_response;
     bool is_irregular; /* a malformed response was accepted: do not reuse the connection */
-    uint8_t digits;    /* of the chunk size so far */
+    uint8_t digits;    /* digits of the chunk size read so far */
     uint16_t extension_line; /* bytes */
     uint32_t extensions;
     uint32_t trailers;
-    uint64_t left; /* of this chunk */
+    uint64_t left; /* bytes left in this chunk */
 };
 
 void chunked_init(struct chunked *chunked);
@@ -52,7 +51,8 @@ bool chunked_is_done(const struct chunked *chunked);
 /* The bytes that the current chunk still has; 0 until its size line is complete. */
 uint64_t chunked_announced(const struct chunked *chunked);
 
-/* Framing a chunk: a head, the bytes, CHUNKED_TAIL; at the end CHUNKED_LAST. */
+/* To frame a chunk, write its head, the data and CHUNKED_TAIL. CHUNKED_LAST ends the
+ * body. */
 #define CHUNKED_HEAD_MAX 18
 #define CHUNKED_TAIL     SLICE("\r\n")
 #define CHUNKED_LAST     SLICE("0\r\n\r\n")

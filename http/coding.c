@@ -1,10 +1,10 @@
-/* Weights count only as zero or not: we have one coding to offer, and what a client
- * takes at all it takes. */
+/* Only a zero weight matters: the gateway offers one coding, so preferences between codings
+ * are irrelevant. */
 #include "http/coding.h"
 
 #include "http/fields.h"
 
-/* "0", "0.", "0.000"; a weight that is none counts as one. */
+/* "0", "0." or "0.000". An invalid weight counts as 1. */
 static bool is_zero(struct slice weight)
 {
     if (weight.size == 0 || weight.data[0] != '0')
@@ -24,7 +24,7 @@ bool coding_is_accepted(struct slice accepted, struct slice coding)
         struct slice name = fields_media(item);
         bool is_taken = !fields_parameter(item, SLICE("q"), &weight) || !is_zero(weight);
         if (slice_equal_nocase(name, coding))
-            return is_taken; /* rules over "*", wherever that stands */
+            return is_taken; /* overrides "*" in any position */
         if (slice_equal(name, SLICE("*")))
             any = is_taken;
     }

@@ -1,11 +1,11 @@
-/* Content codings a client takes (RFC 9110 §12.5.3). */
+/* Content coding negotiation with Accept-Encoding (RFC 9110 §12.5.3). Any thread. */
 #ifndef GW_HTTP_CODING_H
 #define GW_HTTP_CODING_H
 
 #include "base/slice.h"
 
-/* Whether a value of Accept-Encoding takes `coding` (lower case): named, or by "*", and
- * not at q=0. An empty value takes none. */
+/* Whether an Accept-Encoding value accepts `coding` (lower case), by name or by "*", with a
+ * weight above 0. An empty value accepts nothing. */
 bool coding_is_accepted(struct slice accepted, struct slice coding);
 
 #endif

@@ -1,4 +1,4 @@
-/* Pairs between ';'. Values are taken as they are: quotes, too. */
+/* Cookies are pairs separated by ';'. Values are returned unchanged, including quotes. */
 #include "http/cookie.h"
 
 bool cookie_find(const struct http_message *message, struct slice name,

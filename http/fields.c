@@ -46,8 +46,8 @@ size_t fields_value_span(struct slice s)
     const uint64_t ones = 0x0101010101010101u, highs = 0x8080808080808080u;
     size_t i = 0;
 
-    /* Eight bytes at once [Mycroft 1987]: the lowest byte flagged is below 0x20
-     * or 0x7f for sure, those above it perhaps; the table decides. */
+    /* Tests eight bytes at once [Mycroft 1987]. The lowest flagged byte is certainly below
+     * 0x20 or is 0x7f; higher ones may be false positives. The table decides. */
     while (s.size - i >= 8) {
         uint64_t word;
         memcpy(&word, s.data + i, 8);

@@ -7,7 +7,7 @@
 
 /* Classes of bytes. */
 #define FIELDS_TOKEN      1u /* tchar, RFC 9110 §5.6.2 */
-#define FIELDS_VALUE      2u /* may stand in a field value: visible, SP, HTAB, above 0x7f */
+#define FIELDS_VALUE      2u /* valid in a field value: visible, SP, HTAB, above 0x7f */
 #define FIELDS_HEX        4u
 #define FIELDS_HOST       8u  /* letters, digits, '-', '.', '_' */
 #define FIELDS_UNRESERVED 16u /* RFC 3986 §2.3 */
@@ -32,7 +32,7 @@ bool fields_is_token(struct slice s);
 bool fields_same_cgi_name(struct slice a, struct slice b);
 /* No control bytes but HTAB. */
 bool fields_is_value(struct slice s);
-/* Offset of the first byte that may not stand in a value; s.size when all may. */
+/* The offset of the first byte that is invalid in a value, or s.size. */
 size_t fields_value_span(struct slice s);
 
 /* The next element of a comma-separated list, trimmed; commas in quoted strings
@@ -48,11 +48,11 @@ static inline struct slice fields_list_first(struct slice list)
 bool fields_list_has(struct slice list, struct slice token);
 /* Counts the elements of a list. */
 size_t fields_list_count(struct slice list);
-/* What stands before the first ';', trimmed: "text/html" of a media type. */
+/* The trimmed part before the first ';', such as "text/html" in a media type. */
 struct slice fields_media(struct slice value);
 /* The parameter's value, without quotes (escapes in them stay as they are). */
 bool fields_parameter(struct slice value, struct slice name, struct slice *ret_value);
-/* The same of "a=1;b=2", where nothing stands before them. */
+/* The same for a bare parameter list such as "a=1;b=2". */
 bool fields_pair(struct slice pairs, struct slice name, struct slice *ret_value);
 
 #endif

@@ -1,4 +1,4 @@
-/* Words and numbers of gRPC. */
+/* gRPC content types, status codes, timeouts and message framing. */
 #include "http/grpc.h"
 
 #include <stdio.h>

@@ -1,4 +1,5 @@
-/* What a gateway knows of gRPC: which calls are, and how it refuses one. Any thread. */
+/* gRPC support: detecting requests, mapping statuses, timeouts and message size limits. Any
+ * thread. */
 #ifndef GW_HTTP_GRPC_H
 #define GW_HTTP_GRPC_H
 
@@ -7,16 +8,16 @@
 #define GRPC_DEADLINE_EXCEEDED  4u
 #define GRPC_RESOURCE_EXHAUSTED 8u
 
-/* By Content-Type: application/grpc, perhaps with "+proto" and parameters; not
- * application/grpc-web, which is a protocol of its own. */
+/* Whether Content-Type is application/grpc, optionally with "+proto" and parameters.
+ * application/grpc-web is a different protocol and does not match. */
 bool grpc_is_call(struct slice content_type);
-/* grpc-status for an answer that is not gRPC's own, by gRPC's
- * http-grpc-status-mapping.md. */
+/* The grpc-status for a non-gRPC response, as in gRPC's http-grpc-status-mapping.md. */
 unsigned grpc_status_of(unsigned http_status);
-/* grpc-timeout ("100m": digits, eight at most, and one of H M S m u n) in milliseconds,
- * upwards. False: it is none (PROTOCOL-HTTP2.md, Timeout). */
+/* Parses grpc-timeout, such as "100m": up to eight digits and one of H M S m u n
+ * (PROTOCOL-HTTP2.md, Timeout). Rounds up to milliseconds. Returns false if it is
+ * invalid. */
 bool grpc_timeout(struct slice value, uint64_t *ret_ms);
-/* The same the other way, never less than it was. */
+/* Formats a grpc-timeout value, rounding up. */
 #define GRPC_TIMEOUT_SIZE 10
 struct slice grpc_timeout_text(uint64_t ms, char room[GRPC_TIMEOUT_SIZE]);
 

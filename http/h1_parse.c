@@ -1,14 +1,11 @@
-/* The strict HTTP/1 head parser.
+/* The strict HTTP/1 head parser. It reads line by line and reports each error at its first
+ * byte, so the result does not depend on how the input is split. An incomplete line is
+ * parsed again only when its LF arrives, and memchr scans the bytes in between once. Each
+ * byte is therefore read at most three times, however slowly it arrives.
  *
- * It goes line by line over the bytes, each error found at its first byte, so
- * that a head in pieces gets the same answer as one in a piece. A line that is
- * not yet whole is parsed anew once its LF has come, and only then: for the
- * bytes between, memchr looks once. So each byte is touched at most three
- * times however it is dripped in.
- *
- * What the head means for framing (RFC 9112 §6) is settled when it is whole,
- * in one pass over the headers. The price of strictness: a few old or broken
- * peers get a 400 that others would have guessed at. */
+ * The framing (RFC 9112 §6) is determined in one pass over the headers of the complete
+ * head. Because of the strictness, a few old or broken clients get a 400 where other
+ * servers would guess. */
 #include "http/h1_parse.h"
 
 #include "http/fields.h"
@@ -30,8 +27,8 @@ static struct slice rest_of(const struct cursor *cursor)
     return (struct slice){cursor->at, (size_t)(cursor->end - cursor->at)};
 }
 
-/* "HTTP/1.x", then `tail`, byte by byte so that a short line is
- * refused at its wrong byte rather than waited for. */
+/* Reads "HTTP/1.x" and `tail` byte by byte, so that an invalid line is rejected without
+ * waiting for the rest. */
 static enum h1_result read_version(struct cursor *cursor, struct slice tail,
                                    uint8_t *ret_minor)
 {
@@ -125,8 +122,7 @@ static enum h1_result read_status_line(struct cursor *cursor, struct http_messag
     if (status < 100)
         return H1_BAD;
     message->status = status;
-    /* The SP before an empty reason is left out by enough servers, and its
-     * absence misleads nobody. */
+    /* Many servers omit the SP before an empty reason, and that is unambiguous. */
     if (cursor->at < cursor->end && *cursor->at == ' ') {
         cursor->at++;
         size_t span = fields_value_span(rest_of(cursor));
@@ -154,7 +150,7 @@ static enum h1_result read_header(struct cursor *cursor, struct http_message *me
         at++;
     if (at == end)
         return H1_MORE;
-    /* A space before the colon, a folded line, no name, no colon: all here. */
+    /* This rejects a space before the colon, a folded line, and a missing name or colon. */
     if (*at != ':' || at == begin)
         return H1_BAD;
     struct slice name = slice_of(begin, (size_t)(at - begin));
@@ -181,7 +177,7 @@ static void move(struct slice *s, uintptr_t by)
         s->data = (const char *)((uintptr_t)s->data + by);
 }
 
-/* The bytes have moved: so must what points at them. */
+/* Updates the slices after the input has moved. */
 static void rebase(struct h1_parse *parse, struct http_message *message, struct slice data)
 {
     uintptr_t by = (uintptr_t)data.data - parse->base;
@@ -197,7 +193,8 @@ static void rebase(struct h1_parse *parse, struct http_message *message, struct 
     parse->base = (uintptr_t)data.data;
 }
 
-/* Whether bytes new since the last call could finish, or doom, the line. */
+/* Whether the bytes that arrived since the last call could complete or invalidate the
+ * line. */
 static bool is_worth_parsing(const struct h1_parse *parse, struct slice data,
                              const struct h1_limits *limits)
 {
@@ -254,7 +251,7 @@ static enum h1_result parse_lines(struct h1_parse *parse, struct http_message *m
     return H1_DONE;
 }
 
-/* RFC 9110 §7.6.1: fields that Connection names end here. */
+/* RFC 9110 §7.6.1: the fields that Connection names are hop-by-hop. */
 static void mark_named(struct http_message *message, struct slice name)
 {
     enum http_header_id id = http_header_id_of(name);
@@ -268,7 +265,7 @@ static void mark_named(struct http_message *message, struct slice name)
     }
 }
 
-/* RFC 9110 §7.8: a list, and one that is empty names nothing to go over to. */
+/* RFC 9110 §7.8: Upgrade is a list, and an empty one requests no protocol. */
 static bool names_protocol(const struct http_message *message)
 {
     for (size_t i = 0; i < message->header_count; i++)
@@ -291,7 +288,8 @@ static enum h1_result read_connection(struct http_message *message)
             continue;
         struct slice list = message->headers[i].value, option;
         while (fields_list_next(&list, &option)) {
-            /* In a request, an option that is no token names no header and is dropped. */
+            /* In a request, an option that is not a token cannot name a header and is
+             * dropped. */
             if (++count > CONNECTION_OPTIONS_MAX ||
                 (message->status != 0 && !fields_is_token(option)))
                 result = H1_BAD;
@@ -313,8 +311,8 @@ static enum h1_result read_connection(struct http_message *message)
     return result;
 }
 
-/* Content-Length and Transfer-Encoding, each at most once, and not both: that
- * is how requests are smuggled (RFC 9112 §6.3, §11.2). */
+/* Allows one Content-Length or one Transfer-Encoding. Anything more enables request
+ * smuggling (RFC 9112 §6.3, §11.2). */
 static enum h1_result read_framing(struct http_message *message, bool *ret_chunked)
 {
     const struct http_header *length = message_header(message, HTTP_HEADER_CONTENT_LENGTH);
@@ -345,7 +343,7 @@ static enum h1_result read_framing(struct http_message *message, bool *ret_chunk
     return H1_DONE;
 }
 
-/* Exactly one Host in 1.1, and what the target says must be the same host. */
+/* HTTP/1.1 requires exactly one Host, and an absolute target must name the same host. */
 static enum h1_result read_target(struct http_message *message)
 {
     const struct http_header *host = message_header(message, HTTP_HEADER_HOST);

@@ -1,18 +1,19 @@
-/* Parses HTTP/1 heads (RFC 9112). Requests are parsed strictly: what the RFC calls
- * invalid is rejected, and so is what two implementations have been seen to read
- * differently. Responses that fail these rules get those of tolerant.h.
+/* Parses HTTP/1 heads (RFC 9112). Requests are parsed strictly: the parser rejects what the
+ * RFC calls invalid, and what implementations are known to read differently. Responses that
+ * fail these rules fall back to tolerant.h.
  *
- * Works on the read buffer in place and over a head that comes in pieces: call
- * again with all bytes since the head began, once there are more. The bytes
- * may have moved between calls; lines parsed are not looked at again. No
- * allocation. One thread. Errors: a result of its own for each answer; after
- * one the connection is to be closed, as its framing is lost. */
+ * Parsing is incremental and in place. When more bytes arrive, call again with all bytes
+ * since the start of the head. They may have moved between calls; lines that were already
+ * parsed are not read again. No allocation. One thread.
+ *
+ * Each error result maps to a response status. After an error the framing is lost, so the
+ * connection must be closed. */
 #ifndef GW_HTTP_H1_PARSE_H
 #define GW_HTTP_H1_PARSE_H
 
 #include "http/message.h"
 
-/* X(name, HTTP status, reason word of the contract) */
+/* X(name, HTTP status, reason code) */
 #define H1_RESULTS(X)                                                         \
     X(H1_DONE, 200, "")                                                       \
     X(H1_MORE, 200, "")                                                       \
@@ -39,7 +40,7 @@ struct h1_limits {
 #define H1_LIMITS_DEFAULT  ((struct h1_limits){.head_bytes = 32768, .target_bytes = 8192})
 #define H1_HEADERS_DEFAULT 100
 
-/* Where a parse stands; embed it beside the message. */
+/* The parser's state; embed it next to the message. */
 struct h1_parse {
     uintptr_t base;   /* where the bytes were at the last call */
     size_t at;        /* start of the first line not yet parsed */
@@ -51,21 +52,22 @@ struct h1_parse {
 /* Also empties the message: call before each head. */
 void h1_parse_init(struct h1_parse *parse, struct http_message *message,
                    struct http_header *headers, size_t capacity);
-/* `data`: all bytes there are, from the start of the head. H1_MORE: call again
- * with more. H1_DONE: message->head_size bytes were the head. */
+/* `data` is all bytes received since the start of the head. H1_MORE: call again with more.
+ * H1_DONE: the head is the first message->head_size bytes. */
 enum h1_result h1_parse_request(struct h1_parse *parse, struct http_message *message,
                                 struct slice data, const struct h1_limits *limits);
-/* `method` is that of the request it answers: it decides the framing. Interim
- * responses (1xx) are given like others: init and parse again for the next.
- * Folded lines and control bytes are replaced by spaces in `data`, which must be writable.
+/* `method` is the request's method, which affects the framing. Interim (1xx) responses are
+ * returned like any other: call h1_parse_init() and parse again for the next one. Folded
+ * lines and control bytes are replaced by spaces in `data`, which must be writable.
+ *
  * Take the framing from `framing` and `content_length`, never from the headers, and decode
- * chunks with chunked_init_response. An irregular response has keep_alive false. */
+ * chunks with chunked_init_response(). An irregular response has keep_alive false. */
 enum h1_result h1_parse_response(struct h1_parse *parse, struct http_message *message,
                                  struct slice data, const struct h1_limits *limits,
                                  enum http_method method);
 
 int h1_result_http_status(enum h1_result result);
-/* A reason word of the contract; "" for H1_DONE and H1_MORE. */
+/* The public reason code; "" for H1_DONE and H1_MORE. */
 const char *h1_result_reason(enum h1_result result);
 
 #endif

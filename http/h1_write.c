@@ -1,4 +1,4 @@
-/* Writes heads: copies into place, one check of room for a line. */
+/* Heads are copied directly into the output, with one capacity check per line. */
 #include "http/h1_write.h"
 
 #include "base/time.h"

@@ -1,8 +1,7 @@
-/* Writes HTTP/1 heads into memory of the caller.
- *
- * No allocation: what does not fit sets `failed`, looked at once at the end.
- * To write behind a struct buffer: buffer_reserve, h1_write_init on the place,
- * buffer_commit(out.size). One thread. */
+/* Writes HTTP/1 heads into the caller's memory, without allocating. An overflow sets
+ * `failed`, which the caller checks once at the end. To append to a struct buffer, call
+ * buffer_reserve(), h1_write_init() on that space, then buffer_commit(out.size). One
+ * thread. */
 #ifndef GW_HTTP_H1_WRITE_H
 #define GW_HTTP_H1_WRITE_H
 
@@ -24,7 +23,7 @@ static inline struct slice h1_write_slice(const struct h1_write *out)
     return (struct slice){out->data, out->size};
 }
 
-/* Bytes as they are. */
+/* Writes raw bytes. */
 static inline void h1_write_bytes(struct h1_write *out, const void *data, size_t size)
 {
     if (out->failed || size > out->capacity - out->size) {
@@ -40,18 +39,18 @@ static inline void h1_write_bytes(struct h1_write *out, const void *data, size_t
 /* "METHOD path?query HTTP/1.1\r\n"; query.data NULL: without '?'. */
 void h1_write_request_line(struct h1_write *out, struct slice method, struct slice path,
                            struct slice query);
-/* "HTTP/1.1 404 Not Found\r\n"; an empty `reason`: the usual one. */
+/* "HTTP/1.1 404 Not Found\r\n". An empty `reason` selects the standard phrase. */
 void h1_write_status_line(struct h1_write *out, unsigned status, struct slice reason);
-/* "name: value\r\n" for what a parser has let through: not checked again. */
+/* "name: value\r\n" for a header that a parser has validated. It is not checked again. */
 void h1_write_header(struct h1_write *out, struct slice name, struct slice value);
-/* The same for values of any other origin: a name that is no token, or a value
- * with control bytes, sets `failed`, so it cannot begin a line of its own. */
+/* The same for any other header. An invalid name, or control bytes in the value, set
+ * `failed`, which prevents header injection. */
 void h1_write_header_checked(struct h1_write *out, struct slice name, struct slice value);
 void h1_write_header_u64(struct h1_write *out, struct slice name, uint64_t value);
 /* The empty line. */
 void h1_write_end(struct h1_write *out);
 
-/* The Date of a second, written once a second: one per worker, zeroed. */
+/* Caches the Date header's value for one second. One per worker, initially zeroed. */
 #define HTTP_DATE_SIZE 29
 struct http_date {
     uint64_t second; /* since 1970, of `text`; valid if has_text */

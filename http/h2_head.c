@@ -1,8 +1,6 @@
-/* Fields in and out.
- *
- * A field in memory is two sizes of four bytes and its bytes: as a line of HTTP/1 it
- * is shorter, so trailers become text in place. Cookie crumbs are joined as they come, by
- * moving what stands behind the first one. H2_CRUMBS_MAX bounds the cost of that. */
+/* A stored field is two 4-byte sizes followed by its bytes. Its HTTP/1 line is shorter, so
+ * trailers can be converted to text in place. Cookie crumbs are joined on arrival, by
+ * moving the fields after the first one. H2_CRUMBS_MAX bounds the cost of that. */
 #include "http/h2_head.h"
 
 #include "http/fields.h"
@@ -92,7 +90,7 @@ static bool is_name(struct slice name)
     return name.size > 0;
 }
 
-/* RFC 9113 §8.2.2: what a connection of HTTP/1 is told. */
+/* RFC 9113 §8.2.2: connection-specific header fields. */
 static bool is_of_connection(enum http_header_id id)
 {
     switch (id) {
@@ -121,7 +119,8 @@ static bool take(struct http_message *message, const struct h2_field *field)
     case HTTP_HEADER_TE:
         if (!slice_equal_nocase(header->value, SLICE("trailers")))
             return false;
-        /* A hop of HTTP/2 says so for itself: it need not be listed anywhere. */
+        /* In HTTP/2, TE always comes from the direct peer, so Connection need not list
+         * it. */
         message->te_trailers = message->te_listed = true;
         return true;
     case HTTP_HEADER_CONTENT_LENGTH:
@@ -210,7 +209,7 @@ static enum h1_result take_target(struct http_message *message, const struct pse
         message->path = pseudo->path;
         return message->method == HTTP_METHOD_OPTIONS ? H1_DONE : H1_BAD;
     }
-    /* Origin form alone: an absolute one would name a host of its own. */
+    /* Only the origin form is allowed: the absolute form would name a second host. */
     if (pseudo->path.size == 0 || pseudo->path.data[0] != '/' ||
         !uri_split(pseudo->path, &uri))
         return H1_BAD;
@@ -219,7 +218,7 @@ static enum h1_result take_target(struct http_message *message, const struct pse
     return H1_DONE;
 }
 
-/* The length that is told, or as much as comes. */
+/* The body has the declared length, or else ends with the stream. */
 static enum h1_result take_framing(struct http_message *message, bool has_body)
 {
     message->framing = HTTP_FRAMING_NONE;
@@ -345,7 +344,7 @@ bool h2_head_trailers(struct h2_fields *fields, bool is_response, struct slice *
             return false;
         if (!is_valid)
             continue;
-        /* A line is never longer than what it is made of, and the name stands first. */
+        /* A line is never longer than its stored field, and the name comes first. */
         to = put(to, field.name);
         *to++ = ':';
         *to++ = ' ';
@@ -372,7 +371,7 @@ static bool next_line(struct slice *rest, struct slice *ret_line)
     return true;
 }
 
-/* "name: value", the name in lower case from now on. */
+/* Splits "name: value" and lowercases the name in place. */
 static bool split_line(struct slice line, struct h2_field *ret_field)
 {
     char *name = (char *)(uintptr_t)line.data;
@@ -387,7 +386,7 @@ static bool split_line(struct slice line, struct h2_field *ret_field)
     return true;
 }
 
-/* Fields of the lines, up to the empty one, from *count on. */
+/* Appends the lines up to the empty one as fields, starting at *count. */
 static bool take_lines(struct slice rest, struct h2_field *fields, size_t capacity,
                        size_t *count, struct slice *ret_host)
 {

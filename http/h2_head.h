@@ -1,9 +1,9 @@
-/* Heads of HTTP/2: fields as they come made into a message, and a head written as
- * HTTP/1 text taken apart into fields.
+/* Converts between HTTP/2 fields and message heads. Received fields become a message, and a
+ * head written as HTTP/1 text is split into fields.
  *
- * What comes in is checked here (RFC 9113 §8.2, §8.3), and beyond that as strictly as
- * the HTTP/1 parser does: a message that passes can be written as HTTP/1 without
- * meaning two things. Knows no frames and no library; no allocation. One thread. */
+ * Received fields are validated by RFC 9113 §8.2 and §8.3, and as strictly as by the HTTP/1
+ * parser, so a valid message is unambiguous when written as HTTP/1. Independent of frames
+ * and of nghttp2. No allocation. One thread. */
 #ifndef GW_HTTP_H2_HEAD_H
 #define GW_HTTP_H2_HEAD_H
 
@@ -16,9 +16,8 @@ struct h2_field {
 
 /* ---- in ---- */
 
-/* Fields as they come, one behind the other in memory of the caller, which may be
- * moved and enlarged between two of them. Cookies that come in crumbs become one
- * (RFC 9113 §8.2.3). */
+/* Received fields, stored consecutively in the caller's memory, which may be moved or
+ * enlarged between two fields. Cookie crumbs are joined (RFC 9113 §8.2.3). */
 /* Browsers keep about 180 cookies for a domain. */
 #define H2_CRUMBS_MAX 1000u
 
@@ -26,29 +25,29 @@ struct h2_fields {
     char *data; /* borrowed */
     size_t size;
     size_t capacity;
-    size_t cookie;   /* 1 + where the cookie is; 0: none yet */
+    size_t cookie;   /* 1 + the offset of the cookie; 0: none yet */
     unsigned count;  /* all cookie crumbs count as one field */
-    unsigned crumbs; /* that were joined to the first; at most H2_CRUMBS_MAX */
+    unsigned crumbs; /* joined to the first one; at most H2_CRUMBS_MAX */
 };
 
-/* Most that a field takes beside its own bytes. */
+/* The most bytes that a field needs in addition to its name and value. */
 #define H2_FIELD_OVERHEAD 8u
 
 static inline void h2_fields_init(struct h2_fields *fields, void *data, size_t capacity)
 {
     *fields = (struct h2_fields){.data = data, .capacity = capacity};
 }
-/* False: it does not fit, and nothing changed. */
+/* Returns false, and changes nothing, if the field does not fit. */
 bool h2_fields_add(struct h2_fields *fields, struct slice name, struct slice value);
 
-/* Fills the message, whose slices then point into the fields. `has_body`: frames of
- * data, or trailers, follow. H1_BAD: malformed, the stream ends with PROTOCOL_ERROR;
- * other results are answered. The message has header_capacity for one more than
- * there are fields: a Host is added where only :authority stood. */
+/* Fills the message with slices of the fields. `has_body`: DATA frames or trailers follow.
+ * After H1_BAD the stream is reset with PROTOCOL_ERROR; other errors get a response.
+ * header_capacity must exceed the number of fields by one, because Host is added if there
+ * is only :authority. */
 enum h1_result h2_head_request(const struct h2_fields *fields, struct http_message *message,
                                size_t target_bytes, bool has_body);
-/* `method`: of the request that it answers. Interim responses are given like others.
- * Fields are read by the rules of tolerant.h. */
+/* `method` is the request's method. Interim responses are returned like any other. Fields
+ * are read by the rules of tolerant.h. */
 enum h1_result h2_head_response(const struct h2_fields *fields,
                                 struct http_message *message, enum http_method method,
                                 bool has_body);
@@ -58,12 +57,12 @@ bool h2_head_trailers(struct h2_fields *fields, bool is_response, struct slice *
 
 /* ---- out ---- */
 
-/* Pseudo-headers, and the empty line that is none. */
+/* Extra field capacity for the pseudo-headers and the empty line. */
 #define H2_HEAD_EXTRA 4u
 
-/* Takes an answer's head apart, as h1_write made it; names are put in lower case
- * where they are. What concerns an HTTP/1 connection alone is left out. The number of
- * fields; 0: more than `capacity`, or no head. */
+/* Splits a response head from h1_write.h into fields, and lowercases the names in place.
+ * HTTP/1 connection headers are omitted. Returns the number of fields, or 0 if they exceed
+ * `capacity` or the head is invalid. */
 size_t h2_head_of_answer(struct slice head, struct h2_field *fields, size_t capacity,
                          unsigned *ret_status);
 /* The same for a request. "TE: trailers" stays. */

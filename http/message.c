@@ -1,14 +1,12 @@
-/* Message heads: names of headers and methods, finding a header.
- *
- * A name is resolved by its length, then against the few known names of that
- * length, eight bytes at a time: for a constant of known size the compiler
- * turns `is` into two or three loads and compares. */
+/* Header and method names, and header lookup. A name is identified by its length, then
+ * compared with the few known names of that length, eight bytes at a time. For a constant,
+ * the compiler reduces the comparison to two or three loads. */
 #include "http/message.h"
 
 #include "http/fields.h"
 
-/* Each size into a word of that size: a part of a wider one would be put together on the
- * stack, and the load from there waits for the stores. */
+/* Loads into a word of exactly that size. A partial load into a wider word would go through
+ * the stack and stall on store forwarding. */
 __attribute__((always_inline)) static inline uint64_t load(const char *p, size_t size)
 {
     uint64_t eight;

@@ -1,7 +1,5 @@
-/* An HTTP message head: what the parsers fill and the proxy reads.
- *
- * Everything in it is a slice of the bytes it was parsed from, so it is valid
- * as long as those are. The header array is the caller's. One thread. */
+/* An HTTP message head, filled by the parsers and read by the proxy. It borrows the bytes
+ * that it was parsed from, and the caller's header array. One thread. */
 #ifndef GW_HTTP_MESSAGE_H
 #define GW_HTTP_MESSAGE_H
 
@@ -27,9 +25,9 @@ enum http_method {
         HTTP_METHOD_COUNT
 };
 
-/* X(name, text in lower case). The headers the gateway itself deals with;
- * resolved once, at parse. New ones go anywhere in the list, and into the
- * switch of message.c (its test walks this list). */
+/* X(name, text in lower case). The headers that the gateway handles itself, identified once
+ * during parsing. Add a new one anywhere in this list and to the switch in message.c; a
+ * test checks that the two agree. */
 #define HTTP_HEADER_IDS(X)                                \
     X(ACCEPT, "accept")                                   \
     X(ACCEPT_ENCODING, "accept-encoding")                 \
@@ -95,10 +93,10 @@ enum http_header_id {
         HTTP_HEADER_COUNT
 };
 
-/* Ends at this hop: one of RFC 9110 §7.6.1's, or named by Connection. A
- * gateway drops it and writes its own Host, framing and Connection. */
+/* A hop-by-hop header: listed in RFC 9110 §7.6.1 or named by Connection. The gateway drops
+ * it and writes its own Host, framing and Connection. */
 #define HTTP_HEADER_HOP_BY_HOP 1u
-/* Its name has '_', which CGI-like upstreams take for '-': X_Forwarded_For. */
+/* The name contains '_', which CGI-like upstreams treat as '-': X_Forwarded_For. */
 #define HTTP_HEADER_UNDERSCORE 2u
 
 struct http_header {
@@ -113,12 +111,12 @@ enum http_framing {
     HTTP_FRAMING_LENGTH,      /* content_length bytes */
     HTTP_FRAMING_CHUNKED,     /* see http/chunked.h */
     HTTP_FRAMING_UNTIL_CLOSE, /* responses only */
-    HTTP_FRAMING_STREAM       /* bytes to the end of a stream of HTTP/2 */
+    HTTP_FRAMING_STREAM       /* until the HTTP/2 stream ends */
 };
 
 enum http_target_form { HTTP_TARGET_ORIGIN, HTTP_TARGET_ABSOLUTE, HTTP_TARGET_ASTERISK };
 
-#define HTTP_METHOD_BYTES_MAX 256u /* RFC 9112 §3: a longer method is answered 501 */
+#define HTTP_METHOD_BYTES_MAX 256u /* RFC 9112 §3: a longer method gets 501 */
 #define HTTP_HEADERS_MAX      250  /* more than any limit; indices fit a byte */
 
 struct http_message {
@@ -139,7 +137,7 @@ struct http_message {
     /* The Host header, which an absolute target was checked to equal. With
      * port, case as sent. Empty only in HTTP/1.0 without Host. */
     struct slice host;
-    struct slice host_name; /* of it: see uri_host_split */
+    struct slice host_name; /* part of `host`: see uri_host_split */
 
     /* Responses. */
     unsigned status;
@@ -149,19 +147,18 @@ struct http_message {
     /* Both. */
     uint8_t minor;   /* HTTP/1.minor: 0 or 1 */
     uint8_t framing; /* enum http_framing */
-    bool has_length; /* a Content-Length stood there, perhaps with framing none (HEAD, 304)
-                      */
-    bool keep_alive; /* the sender means to go on after this message */
-    bool upgrade;    /* "Connection: upgrade" and an Upgrade that names one, in HTTP/1.1 */
+    bool has_length; /* Content-Length is present, even if there is no body (HEAD, 304) */
+    bool keep_alive; /* the sender keeps the connection open after this message */
+    bool upgrade;    /* "Connection: upgrade" and an Upgrade protocol, in HTTP/1.1 */
     bool expect_continue;
     bool te_trailers; /* "TE: trailers" */
-    bool te_listed;   /* by Connection; else it may come from behind a hop that knows
-                         nothing of it (RFC 9110 §10.1.4) */
+    bool te_listed; /* Connection lists TE; otherwise a proxy that does not know TE may have
+                       forwarded it (RFC 9110 §10.1.4) */
     uint64_t content_length;
     size_t head_size; /* bytes of the head, its last CRLF included */
 };
 
-/* Empties; `headers` is kept by the message until it is parsed anew. */
+/* Empties the message, which borrows `headers` until it is parsed again. */
 void message_init(struct http_message *message, struct http_header *headers,
                   size_t capacity);
 /* The first header of the id, or NULL. O(1). */
@@ -173,14 +170,15 @@ static inline const struct http_header *message_header(const struct http_message
 }
 /* Its value; empty (data NULL) when there is none. */
 struct slice message_value(const struct http_message *message, enum http_header_id id);
-/* By name, any case; `after` NULL: the first, else the next after it. */
+/* Finds a header by name, ignoring case: the next one after `after`, or the first if that
+ * is NULL. */
 const struct http_header *message_find(const struct http_message *message,
                                        struct slice name, const struct http_header *after);
 /* Whether a list in any of its lines has this token, in any case. */
 bool message_lists(const struct http_message *message, enum http_header_id id,
                    struct slice token);
-/* Adds one, as a parser does (id, first[], underscore flag; always-hop-by-hop
- * flag). False when the array is full. */
+/* Adds a header as a parser does, setting its id, first[] and its underscore and fixed
+ * hop-by-hop flags. Returns false when the array is full. */
 bool message_add(struct http_message *message, struct slice name, struct slice value);
 
 /* Sets expect_continue. Other expectations are ignored, as RFC 9110 §10.1.1 allows. */

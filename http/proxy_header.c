@@ -1,5 +1,5 @@
-/* Version 1 is a line of text, version 2 a block of bytes behind a signature that no
- * text protocol begins with, so that either is known by its first byte. */
+/* Version 1 is a line of text. Version 2 is binary, with a signature that no text protocol
+ * begins with. The first byte therefore identifies the version. */
 #include "http/proxy_header.h"
 
 #include <arpa/inet.h>
@@ -14,7 +14,7 @@ static const char signature[12] = "\r\n\r\n\0\r\nQUIT\n";
 #define ADDRESSES_IP4 12u
 #define ADDRESSES_IP6 36u
 
-/* As far as both go. */
+/* Compares the common length of both. */
 static bool begins_alike(struct slice input, const char *text, size_t size)
 {
     return memcmp(input.data, text, input.size < size ? input.size : size) == 0;
@@ -64,7 +64,7 @@ static enum proxy_header_result parse_v1(struct slice input, struct proxy_header
     if (end < 6 || !next_word(&line, &word))
         return PROXY_HEADER_BAD;
     if (slice_equal(word, SLICE("UNKNOWN")))
-        return PROXY_HEADER_DONE; /* whatever follows is of no meaning */
+        return PROXY_HEADER_DONE; /* the rest of the line is ignored */
     header->is_ip6 = slice_equal(word, SLICE("TCP6"));
     if (!header->is_ip6 && !slice_equal(word, SLICE("TCP4")))
         return PROXY_HEADER_BAD;
@@ -105,7 +105,7 @@ static enum proxy_header_result parse_v2(struct slice input, struct proxy_header
         return PROXY_HEADER_DONE;
     size_t addresses = at[13] == FAMILY_TCP6 ? ADDRESSES_IP6 : ADDRESSES_IP4;
     if (at[13] != FAMILY_TCP4 && at[13] != FAMILY_TCP6)
-        return PROXY_HEADER_DONE; /* of a family that has no address for us (§2.2) */
+        return PROXY_HEADER_DONE; /* a family without an IP address (§2.2) */
     if (size < 16 + addresses)
         return PROXY_HEADER_BAD;
     size_t width = at[13] == FAMILY_TCP6 ? 16 : 4;

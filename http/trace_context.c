@@ -1,5 +1,5 @@
-/* "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01": fixed places, so parsing is
- * looking at each byte once. */
+/* The fields of "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01" have fixed
+ * offsets, so parsing reads each byte once. */
 #include "http/trace_context.h"
 
 #define TRACE_AT    3u
@@ -7,7 +7,7 @@
 #define FLAGS_AT    53u
 #define MEMBERS_MAX 32u
 #define PART_MAX    256u
-#define ALL         10000u /* of a share */
+#define ALL         10000u /* a share of 100 % */
 
 static const char digits[] = "0123456789abcdef";
 
@@ -46,7 +46,7 @@ bool trace_context_parse(struct slice value, struct trace_context *ret_context)
     if (value.size < TRACE_PARENT_SIZE)
         return false;
     const int version = read_byte(value.data), flags = read_byte(value.data + FLAGS_AT);
-    /* A later version may say more, behind another dash. */
+    /* A later version may add fields after another dash. */
     bool ends = value.size == TRACE_PARENT_SIZE ||
                 (version > 0 && value.data[TRACE_PARENT_SIZE] == '-');
     if (version < 0 || version == 0xff || flags < 0 || !ends || value.data[2] != '-' ||
@@ -124,7 +124,7 @@ uint64_t trace_context_chance(const struct trace_context *context)
     return chance;
 }
 
-/* As OpenTelemetry's samplers: the upper part of the range is in. */
+/* As in OpenTelemetry's samplers, the upper part of the range is sampled. */
 bool trace_chance_is_within(uint64_t chance, uint32_t share)
 {
     const uint64_t least = (UINT64_C(1) << 56) / ALL * (ALL - (share > ALL ? ALL : share));

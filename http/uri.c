@@ -131,7 +131,7 @@ static bool is_name_byte(char c)
            (c != ':' && c != '\0' && strchr("~!$&'()*+;=", c) != NULL);
 }
 
-/* What stands between the brackets: an address, and perhaps "%zone" (RFC 6874). */
+/* The text between the brackets: an address and an optional "%zone" (RFC 6874). */
 static bool is_ipv6_literal(struct slice literal)
 {
     const struct slice ip = slice_sub(literal, 0, slice_find_byte(literal, '%'));

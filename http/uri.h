@@ -19,7 +19,7 @@ bool uri_split_target(struct slice target, struct uri *ret_uri);
 /* The same, but the scheme must be http or https. */
 bool uri_split(struct slice target, struct uri *ret_uri);
 
-/* Counts the leading bytes that may stand in a target: all but spaces and control bytes. */
+/* Counts the leading bytes that are valid in a target: all but spaces and control bytes. */
 size_t uri_target_span(struct slice s);
 
 /* RFC 3986 §3.1. */
@@ -38,7 +38,7 @@ static inline struct slice uri_without_final_slash(struct slice path)
 
 struct uri_host {
     struct slice host; /* without port; IPv6 with its brackets; without a final dot */
-    uint16_t port;     /* 0: none, or a number that is no port */
+    uint16_t port;     /* 0: absent or out of range */
     bool is_ipv6;
 };
 

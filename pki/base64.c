@@ -1,6 +1,6 @@
-/* Base64 by table, one digit at a time: clear rather than fast, as it carries
- * keys and tokens, not traffic. OpenSSL's decoder is not used because it skips
- * white space and forgives padding, and a token must have one text only. */
+/* Table-driven base64, one digit at a time. It favours clarity over speed, because it
+ * handles keys and tokens, not bodies. OpenSSL's decoder is not used: it skips white space
+ * and tolerates wrong padding, and a token must have only one encoding. */
 #include "pki/base64.h"
 
 static const char standard[65] =
@@ -42,7 +42,7 @@ static bool encode(struct buffer *out, struct slice bytes, const char *digits, b
     return true;
 }
 
-/* One more than the value of a digit; 0: it is none. Tokens are decoded with every call. */
+/* A digit's value plus 1, or 0 for an invalid byte. Tokens are decoded on every request. */
 #define COMMON_DIGITS                                                                   \
     ['A'] = 1, ['B'] = 2, ['C'] = 3, ['D'] = 4, ['E'] = 5, ['F'] = 6, ['G'] = 7,        \
     ['H'] = 8, ['I'] = 9, ['J'] = 10, ['K'] = 11, ['L'] = 12, ['M'] = 13, ['N'] = 14,   \
@@ -56,7 +56,7 @@ static bool encode(struct buffer *out, struct slice bytes, const char *digits, b
 static const uint8_t standard_values[256] = {COMMON_DIGITS, ['+'] = 63, ['/'] = 64};
 static const uint8_t url_values[256] = {COMMON_DIGITS, ['-'] = 63, ['_'] = 64};
 
-/* Of digits alone; `to` has room for 3/4 of them. */
+/* Decodes digits without padding. `to` holds 3/4 of their number. */
 static bool decode_digits(char *to, struct slice digits, bool is_url, size_t *ret_size)
 {
     size_t made = 0;

@@ -1,7 +1,6 @@
-/* Makes and reads X.509 certificates by OpenSSL's library.
- *
- * Names are put in as values, never through OpenSSL's configuration syntax, in
- * which a comma in a name would begin another name. */
+/* Creates and reads X.509 certificates with OpenSSL's library. Names are added as values,
+ * never through OpenSSL's configuration syntax, in which a comma in a name would start
+ * another name. */
 #include "pki/certificate.h"
 
 #include "pki/pem.h"
@@ -173,7 +172,7 @@ static enum result add_names(X509 *x, const char *uri,
     return result;
 }
 
-/* What all certificates begin with. */
+/* Sets the fields that all certificates share. */
 static X509 *certificate_begin(X509 *ca, EVP_PKEY *public_key, struct slice common_name,
                                int64_t lifetime_s, uint64_t now_ms)
 {

@@ -1,4 +1,4 @@
-/* What a certificate says, for people and for the decision whether it must go. */
+/* Reads a certificate's fields, for display and for renewal decisions. */
 #include "pki/certificate.h"
 
 #include "base/time.h"

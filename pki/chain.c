@@ -1,6 +1,5 @@
-/* Only what a client would stumble over is checked: the order, which OpenSSL would send as
- * it stands, and the names. Whether anybody believes the authority is the client's matter.
- */
+/* Checks only what would break clients: the order, which OpenSSL sends unchanged, and the
+ * names. Whether the CA is trusted is up to the client. */
 #include "pki/chain.h"
 
 #include "base/time.h"
@@ -182,7 +181,8 @@ static uint64_t time_ms(const ASN1_GENERALIZEDTIME *time)
     return seconds < 0 ? 0 : (uint64_t)seconds * 1000;
 }
 
-/* Serial number and hashes of whoever signed; without that one, the serial alone. */
+/* Matches by the serial number and the issuer's hashes, or by the serial number alone if
+ * the chain has no issuer. */
 static bool is_about(const struct chain *chain, const OCSP_CERTID *id)
 {
     ASN1_INTEGER *serial = NULL;

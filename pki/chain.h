@@ -1,5 +1,5 @@
-/* A server's certificate with what leads from it to an authority: leaf first. Any thread;
- * not changed once read. */
+/* A certificate chain: the leaf, followed by its issuers. Immutable once parsed; any
+ * thread. */
 #ifndef GW_PKI_CHAIN_H
 #define GW_PKI_CHAIN_H
 
@@ -15,22 +15,23 @@ struct chain {
     size_t count;
 };
 
-/* GW_MALFORMED: no certificates in PEM; GW_INVALID: the leaf is not first, or one does
- * not vouch for the one before it. Other blocks, as keys, are refused: a chain is no
- * secret, and would be printed. */
+/* GW_MALFORMED: no PEM certificates. GW_INVALID: the leaf is not first, or a certificate
+ * did not sign the previous one. Other blocks, such as keys, are rejected, because a chain
+ * is not secret and may be printed. */
 enum result chain_from_pem(struct slice pem, struct chain *ret_chain, struct error *err);
-/* NULL is fine. */
+/* Accepts NULL. */
 void chain_deinit(struct chain *chain);
-/* Whether the leaf is for this name: exact, or "*.suffix", which it must have as such. */
+/* Whether the leaf covers this host. A "*.suffix" host needs that same wildcard in the
+ * leaf. */
 bool chain_covers(const struct chain *chain, struct slice host);
-/* Whether the leaf has this very name, "*.suffix" too. */
+/* Whether the leaf has exactly this name, which may be "*.suffix". */
 bool chain_has(const struct chain *chain, struct slice host);
 /* Lower-case hex of the leaf's SHA-256; `out` holds CHAIN_FINGERPRINT_SIZE. */
 #define CHAIN_FINGERPRINT_SIZE 65
 void chain_fingerprint(const struct chain *chain, char *out);
-/* A staple: DER, or base64 of it, as text has no bytes. Appends the DER.
- * GW_MALFORMED; GW_INVALID when it is of another certificate or says revoked.
- * *ret_until_ms: when it is no longer good (wall); UINT64_MAX: not said. */
+/* Parses an OCSP staple in DER or base64, and appends the DER. Fails with GW_MALFORMED, or
+ * with GW_INVALID if it is for another certificate or reports a revocation. *ret_until_ms
+ * is its expiry in wall time, or UINT64_MAX if it has none. */
 enum result chain_read_ocsp(const struct chain *chain, struct slice text,
                             struct buffer *out, uint64_t *ret_until_ms, struct error *err);
 

@@ -1,8 +1,6 @@
-/* Identities as URIs in certificates, and the identity file of a data directory.
- *
- * Parsing is strict and has one text for each identity: comparing texts and
- * comparing identities must never differ. The file is three lines of key=value
- * that a person can read; it is written once and never edited. */
+/* Identity URIs in certificates, and a data directory's identity file. Parsing is strict,
+ * so each identity has exactly one text form and texts can be compared directly. The file
+ * is three readable key=value lines; it is written once and never edited. */
 #include "pki/identity.h"
 
 #include "pki/keyfile.h"

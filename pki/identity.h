@@ -1,6 +1,6 @@
-/* Who somebody is, as their certificate says: the URI in its subject
- * alternative name, gw://CLUSTERID/node/ID or gw://CLUSTERID/admin/NAME.
- * And the file D/identity, which says who this data directory is. Any thread. */
+/* Cluster identities. A certificate's identity is the URI in its subject alternative name:
+ * gw://CLUSTERID/node/ID or gw://CLUSTERID/admin/NAME. The file DATA_DIR/identity records
+ * which node a data directory belongs to. Any thread. */
 #ifndef GW_PKI_IDENTITY_H
 #define GW_PKI_IDENTITY_H
 
@@ -12,7 +12,7 @@
 #define IDENTITY_NAME_SIZE    64
 #define IDENTITY_URI_SIZE     128
 
-/* The admin of the cluster's first certificate: D/admin.yaml. */
+/* The admin name in the cluster's first admin certificate (DATA_DIR/admin.yaml). */
 #define IDENTITY_FOUNDER "init"
 
 enum identity_kind { IDENTITY_NONE, IDENTITY_NODE, IDENTITY_ADMIN };
@@ -27,21 +27,21 @@ struct identity {
 /* 16 random bytes as hex; `out` holds IDENTITY_CLUSTER_SIZE. */
 void identity_make_cluster_id(char *out);
 bool identity_is_cluster_id(struct slice text);
-/* Names of admins: letters, digits, - _ . @, 1 to 63. */
+/* Whether the text is a valid admin name: 1 to 63 letters, digits or - _ . @ */
 bool identity_is_name(struct slice text);
 
 /* `out` holds IDENTITY_URI_SIZE. */
 void identity_format(const struct identity *identity, char *out);
 /* Strict: lower-case hex, a decimal id without leading zeros. */
 bool identity_parse(struct slice uri, struct identity *ret_identity);
-/* GW_FORBIDDEN when the certificate bears no such URI, or more than one. */
+/* GW_FORBIDDEN unless the certificate has exactly one such URI. */
 enum result identity_from_certificate(X509 *certificate, struct identity *ret_identity,
                                       struct error *err);
 bool identity_equal(const struct identity *a, const struct identity *b);
-/* "node 3" or "admin 'ann'", for sentences. Borrowed until the thread's next call. */
+/* "node 3" or "admin 'ann'", for messages. Valid until the thread's next call. */
 const char *identity_describe(const struct identity *identity);
 
-/* What D/identity holds: written once, at init or join. */
+/* The content of DATA_DIR/identity, which init or join writes once. */
 struct identity_file {
     char cluster_id[IDENTITY_CLUSTER_SIZE];
     uint64_t node_id;
@@ -50,7 +50,7 @@ struct identity_file {
 
 enum result identity_file_write(const char *path, const struct identity_file *file,
                                 struct error *err);
-/* GW_NOT_FOUND; GW_DAMAGED when it is not as written. */
+/* Fails with GW_NOT_FOUND, or with GW_DAMAGED if the content is invalid. */
 enum result identity_file_read(const char *path, struct identity_file *ret_file,
                                struct error *err);
 

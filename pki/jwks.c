@@ -1,6 +1,6 @@
-/* A key says what it may be used with by what it is: an RSA key never with HS256, whatever
- * a token claims (that is how a public key becomes a shared secret). `alg` narrows it down.
- */
+/* A key's type determines its algorithms, and `alg` can only narrow them. An RSA key is
+ * never used with HS256, whatever a token claims, because that would turn a public key into
+ * a shared secret. */
 #include "pki/jwks.h"
 
 #include "pki/base64.h"
@@ -19,7 +19,7 @@
 #define BITS_RSA \
     (BIT(RS256) | BIT(RS384) | BIT(RS512) | BIT(PS256) | BIT(PS384) | BIT(PS512))
 #define RSA_BITS_MIN   2048
-#define RSA_BITS_MAX   8192 /* more only costs whoever verifies */
+#define RSA_BITS_MAX   8192 /* bounds the cost of verification */
 #define SECRET_MIN     32u  /* RFC 7518 §3.2 */
 #define EXPONENT_BYTES 8u
 

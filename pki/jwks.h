@@ -32,24 +32,24 @@ enum jwt_algorithm {
 #define X(name, text) JWT_##name,
     JWT_ALGORITHMS(X)
 #undef X
-        JWT_ALGORITHM_COUNT /* and what is none: "none" */
+        JWT_ALGORITHM_COUNT /* also stands for invalid ones, such as "none" */
 };
 
 struct jwk {
-    struct slice kid;    /* empty: it has no name */
+    struct slice kid;    /* empty: no key ID */
     uint32_t algorithms; /* bits of enum jwt_algorithm that it may be used with */
     bool is_irregular;   /* its encoding deviates from RFC 7518, or its key_ops is empty */
-    EVP_PKEY *key;       /* NULL: */
+    EVP_PKEY *key;       /* NULL for a symmetric key */
     struct slice secret; /* of HS256 */
 };
 
 struct jwks {
     unsigned references; /* atomic */
-    uint64_t id;         /* no other set of this process has it */
+    uint64_t id;         /* unique within the process */
     struct arena arena;
     struct jwk *keys;
     size_t count;
-    bool has_secrets;     /* some are symmetric: who reads them can sign */
+    bool has_secrets;     /* has symmetric keys, which can also sign */
     bool is_irregular;    /* the document starts with a byte order mark */
     size_t listed_count;  /* of keys, including those that were skipped */
     struct slice skipped; /* which signature key was skipped first, and why; may be empty */
@@ -58,10 +58,10 @@ struct jwks {
 enum jwt_algorithm jwt_algorithm_of(struct slice name);
 /* Returns the bytes of one coordinate on the algorithm's curve; 0 if it is not ECDSA. */
 size_t jwt_coordinate_bytes(enum jwt_algorithm algorithm);
-/* GW_INVALID with a sentence. The caller has the one reference. */
+/* Fails with GW_INVALID and a message. The caller owns the only reference. */
 enum result jwks_from_json(struct slice text, struct jwks **ret_jwks, struct error *err);
 struct jwks *jwks_ref(struct jwks *jwks);
-/* NULL is fine. */
+/* Accepts NULL. */
 void jwks_unref(struct jwks *jwks);
 
 #endif

@@ -1,8 +1,6 @@
-/* Tokens. What is not needed is not looked at: jwk, jku, x5u and x5c of a header would let
- * a token bring its own key. An extension that it calls critical refuses it (RFC 7515
- * §4.1.11).
- *
- * A token has to expire: one without `exp` would be good for ever. */
+/* JWT parsing and verification. The jwk, jku, x5u and x5c headers are ignored, because they
+ * would let a token supply its own key. A token with a critical extension is rejected (RFC
+ * 7515 §4.1.11). So is one without `exp`, which would be valid forever. */
 #include "pki/jwt.h"
 
 #include "base/hash.h"
@@ -267,7 +265,7 @@ enum jwt_result jwt_verify(const struct jwt *jwt, const struct jwks *jwks,
     return tried == 0 ? JWT_UNKNOWN_KEY : JWT_BAD_SIGNATURE;
 }
 
-/* ---- what it says ---- */
+/* ---- claims ---- */
 
 struct path_match {
     struct scan_value value;

@@ -1,10 +1,9 @@
-/* Tokens that say who calls: JSON Web Tokens, signed (RFC 7515, 7519).
+/* Signed JSON Web Tokens (RFC 7515, RFC 7519). Any thread.
  *
- * Reading, checking the signature and checking what it says are apart, so that who has seen
- * a token before need not look at its signature again. Nothing here asks a clock, and
- * nothing in the token says how it is to be checked but `alg` and `kid`, which choose among
- * what is configured. Texts are borrowed from the token or stand in the arena. Any thread.
- */
+ * Parsing, signature verification and claim validation are separate steps, so a caller can
+ * skip the signature of a token that it has already verified. The time is an argument. Only
+ * `alg` and `kid` in the token affect verification, and they only select among configured
+ * keys. Strings borrow from the token or from the arena. */
 #ifndef GW_PKI_JWT_H
 #define GW_PKI_JWT_H
 
@@ -55,21 +54,22 @@ struct jwt {
 
 struct jwt_rules {
     struct slice issuer;
-    const struct slice *audience; /* one has to be named; none: not looked at */
+    const struct slice *audience; /* one must match; empty: not checked */
     uint32_t audience_count;
     uint64_t leeway_ms;
 };
 
 struct slice jwt_result_text(enum jwt_result result);
-/* The frame and the header. */
+/* Splits the token and parses its header. */
 enum jwt_result jwt_read(struct slice token, struct arena *arena, struct jwt *ret_jwt);
-/* `algorithms`: bits that are allowed. JWT_UNKNOWN_KEY: newer keys may do. After JWT_OK,
- * *ret_key is the key of `jwks` that signed the token; `ret_key` may be NULL. */
+/* `algorithms` is the bit set of allowed algorithms. After JWT_UNKNOWN_KEY, a refreshed key
+ * set may succeed. After JWT_OK, *ret_key is the key of `jwks` that signed the token;
+ * `ret_key` may be NULL. */
 enum jwt_result jwt_verify(const struct jwt *jwt, const struct jwks *jwks,
                            uint32_t algorithms, const struct jwk **ret_key);
 /* Whether the key fits the token's `alg` and `kid`. */
 bool jwt_may_use_key(const struct jwt *jwt, const struct jwk *key);
-/* Only once the signature is known to be good. */
+/* Call it only after the signature has been verified. */
 enum jwt_result jwt_read_claims(struct jwt *jwt, struct arena *arena);
 enum jwt_result jwt_check(const struct jwt *jwt, const struct jwt_rules *rules,
                           uint64_t wall_ms);
@@ -77,11 +77,11 @@ enum jwt_result jwt_check(const struct jwt *jwt, const struct jwt_rules *rules,
  * (`realm_access.roles`). Names may contain dots: at each level the longest one that leads
  * to a value wins. NULL: there is none. */
 const struct scan_value *jwt_claim(const struct jwt *jwt, struct slice name);
-/* What a claim says as one text: of a list its texts with `separator` between; empty for
- * what has none. data NULL: out of memory. */
+/* Returns a claim as one string. A list's items are joined by `separator`, and a value
+ * without a text form is empty. NULL data: out of memory. */
 struct slice jwt_text(const struct scan_value *value, char separator, struct arena *arena);
-/* Whether it is this text, or a list that has it; numbers and booleans as they are written.
- */
+/* Whether the claim equals `text`, or is a list that contains it. Numbers and booleans are
+ * compared as written. */
 bool jwt_says(const struct scan_value *value, struct slice text, struct arena *arena);
 
 #endif

@@ -1,6 +1,6 @@
-/* Private keys by OpenSSL's EVP, so that 3.0 and 3.5 take the same path.
- * P-256 because every TLS library has it in constant time; the price is that a
- * bad generator at signing time would leak the key, which Ed25519 would not. */
+/* Private keys through OpenSSL's EVP interface, which is the same in 3.0 and 3.5. P-256 is
+ * used because every TLS library has a constant-time implementation. Unlike Ed25519, it
+ * would leak the key if the random generator were bad while signing. */
 #include "pki/key.h"
 
 #include "pki/pem.h"

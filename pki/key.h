@@ -1,5 +1,5 @@
-/* Private keys: EC on the curve P-256, as OpenSSL's EVP_PKEY. Any thread; a key
- * is used by many threads but changed by none. */
+/* Private keys: EC P-256, as OpenSSL's EVP_PKEY. Keys are immutable, so any thread may use
+ * them. */
 #ifndef GW_PKI_KEY_H
 #define GW_PKI_KEY_H
 
@@ -10,20 +10,20 @@
 
 /* The caller owns the key: key_free. */
 enum result key_generate(EVP_PKEY **ret_key, struct error *err);
-/* PEM, not encrypted; of any kind OpenSSL reads (a listener's may be RSA). */
+/* Parses unencrypted PEM of any key type that OpenSSL reads; a listener's may be RSA. */
 enum result key_from_pem(struct slice pem, EVP_PKEY **ret_key, struct error *err);
 /* Appends PKCS #8 PEM. The text is a secret: key_buffer_wipe when done. */
 enum result key_to_pem(EVP_PKEY *key, struct buffer *out, struct error *err);
-/* GW_INVALID unless it is EC P-256: what cluster certificates are made of. */
+/* GW_INVALID unless the key is EC P-256, which cluster certificates require. */
 enum result key_check_p256(EVP_PKEY *key, struct error *err);
 bool key_is_p256(EVP_PKEY *key);
-/* NULL is fine. */
+/* Accepts NULL. */
 void key_free(EVP_PKEY *key);
 /* Overwrites the bytes, then frees them as buffer_deinit does. */
 void key_buffer_wipe(struct buffer *buffer);
 
-/* The last error in OpenSSL's queue as text, for sentences of this folder and
- * of net/; empties the queue. Borrowed until the thread's next call. */
+/* Returns the last error in OpenSSL's queue as text, and clears the queue. Valid until the
+ * thread's next call. */
 const char *key_openssl_error(void);
 
 #endif

@@ -39,9 +39,8 @@ enum result keyfile_write(const char *path, struct slice bytes, mode_t mode,
 {
     char *temporary = NULL, chance[2 * 6 + 1];
 
-    /* Not mkostemp: the thread sanitizer sees neither it open a descriptor nor libuv close
-     * one, so a loop that had one of this number seems to race with all that is done here.
-     */
+    /* Avoids mkostemp: the thread sanitizer sees neither its open nor libuv's close, and
+     * would report a race with a loop that had used the same descriptor number. */
     random_hex(chance, 6);
     if (asprintf(&temporary, "%s.%s", path, chance) < 0)
         return error_set(err, GW_NO_MEMORY, "write '%s'", path);

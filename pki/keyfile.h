@@ -1,5 +1,5 @@
-/* Files that hold keys, certificates and identity: small, written whole or not
- * at all, surviving a power cut. Blocking; for start, init, join and the pool. */
+/* Small files for keys, certificates and the identity. Writes are atomic and survive a
+ * power failure. Blocking: use it at start-up, in init and join, or on the thread pool. */
 #ifndef GW_PKI_KEYFILE_H
 #define GW_PKI_KEYFILE_H
 

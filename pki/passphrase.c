@@ -1,14 +1,15 @@
-/* Lines of "word: value", so that a person sees what it is and of which cluster:
+/* The file consists of "name: value" lines, so a person can see what it is and which
+ * cluster it belongs to:
  *
- *   quorumgate cluster key, format 1
- *   cluster: ID
- *   key: NAME
- *   exported: 2026-01-02T03:04:05.678Z
- *   scrypt: 32768 8 1 SALT
- *   sealed: BASE64
- *   check: the first 8 bytes of the SHA-256 of all before
+ *     quorumgate cluster key, format 1
+ *     cluster: ID
+ *     key: NAME
+ *     exported: 2026-01-02T03:04:05.678Z
+ *     scrypt: 32768 8 1 SALT
+ *     sealed: BASE64
+ *     check: the first 8 bytes of the SHA-256 of all earlier lines
  *
- * The check tells damage from a wrong passphrase; all before `sealed` is the
+ * `check` distinguishes damage from a wrong passphrase. Everything before `sealed` is the
  * associated data. */
 #include "pki/passphrase.h"
 

@@ -1,7 +1,6 @@
-/* The cluster key as a file that a passphrase opens: what `cluster keys export`
- * writes. The passphrase is stretched by scrypt (32 MiB, about 100 ms), the key
- * sealed by AES-256-GCM under what comes out, together with all that the file says.
- * Any thread; blocks for that time. */
+/* The passphrase-protected cluster key file that `gwctl cluster keys export` writes. scrypt
+ * derives a key from the passphrase (32 MiB, about 100 ms). AES-256-GCM encrypts the
+ * cluster key with it and authenticates the file's other fields. Blocking; any thread. */
 #ifndef GW_PKI_PASSPHRASE_H
 #define GW_PKI_PASSPHRASE_H
 
@@ -20,8 +19,8 @@ struct passphrase_about {
 enum result passphrase_wrap(struct slice passphrase, const struct seal_key *key,
                             const char *cluster_id, uint64_t now_ms, struct buffer *out,
                             struct error *err);
-/* GW_MALFORMED: no such file; GW_DAMAGED: it is not as it was written; GW_NEWER;
- * GW_UNAUTHORISED: the passphrase is another. */
+/* GW_MALFORMED: not a key file. GW_DAMAGED: the file was altered. GW_NEWER: a newer format.
+ * GW_UNAUTHORISED: wrong passphrase. */
 enum result passphrase_unwrap(struct slice text, struct slice passphrase,
                               struct seal_key *ret_key, struct passphrase_about *ret_about,
                               struct error *err);

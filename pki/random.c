@@ -1,5 +1,5 @@
-/* Random bytes from OpenSSL's generator, which draws on the kernel's.
- * The price: a process without entropy does not go on at all. */
+/* Random bytes from OpenSSL's generator, which the kernel seeds. A process without entropy
+ * stops. */
 #include "pki/random.h"
 
 #include "base/slice.h"

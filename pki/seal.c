@@ -1,10 +1,10 @@
-/* Sealing by AES-256-GCM under keys that HKDF-SHA256 derives from the cluster key.
+/* Seals with AES-256-GCM, under keys that HKDF-SHA256 derives from the cluster key. The
+ * cluster key itself never encrypts anything. Each use has its own label, so a new use
+ * cannot weaken an existing one.
  *
- * The cluster key itself never encrypts anything: each use has its label, so a
- * use added later cannot weaken one that stands. Sealing to the public key uses a
- * fresh X25519 pair per blob, whose shared secret makes both key and nonce: no
- * nonce is ever chosen twice under one key. The price: clients cannot read back
- * what they sealed. */
+ * Sealing to the public key uses a new X25519 pair per blob. Its shared secret yields both
+ * the key and the nonce, so no nonce repeats under one key. Clients cannot decrypt what
+ * they sealed. */
 #include "pki/seal.h"
 
 #include "pki/key.h"
@@ -50,7 +50,7 @@ static void derive(struct slice secret, struct slice salt, const char *label, vo
     params[count] = OSSL_PARAM_construct_end();
 
     if (context == NULL || EVP_KDF_derive(context, out, size, params) != 1) {
-        /* Only without memory or with OpenSSL's providers taken away. */
+        /* This fails only when out of memory, or without OpenSSL's providers. */
         fputs("quorumgate: HKDF-SHA256 key derivation failed in OpenSSL; next: check its "
               "configuration\n",
               stderr);
@@ -117,7 +117,7 @@ enum result seal_key_read(const char *path, struct seal_key *ret_key, struct err
     return result;
 }
 
-/* Appends ciphertext and tag behind what `out` holds already. */
+/* Appends the ciphertext and the tag to `out`. */
 static bool encrypt(const uint8_t *key, const uint8_t *nonce, struct slice head,
                     struct slice associated, struct slice plain, struct buffer *out)
 {
@@ -175,7 +175,7 @@ static bool decrypt(const uint8_t *key, const uint8_t *nonce, struct slice head,
     if (fine)
         buffer_commit(out, plain_size);
     else if (to != NULL)
-        random_wipe(to, plain_size); /* unverified plain text stays nowhere */
+        random_wipe(to, plain_size); /* leave no unauthenticated plaintext */
     ERR_clear_error();
     return fine;
 }

@@ -1,13 +1,14 @@
-/* Sealing: what is secret leaves this process only as AES-256-GCM under a key
- * derived from the cluster key, bound to associated data that the caller gives
- * (record key and version), so a sealed value cannot be moved to another place.
+/* Authenticated encryption ("sealing") of secrets. Any thread.
  *
- * Clients seal to a public X25519 key derived from the cluster key: an ephemeral
- * pair, HKDF-SHA256 over both public keys, AES-256-GCM. Any thread.
+ * A secret leaves the process only encrypted with AES-256-GCM, under a key derived from the
+ * cluster key. The caller's associated data (record key and version) prevents moving a
+ * sealed value to another record. Clients seal to a public X25519 key derived from the
+ * cluster key, using an ephemeral key pair, HKDF-SHA256 over both public keys, and
+ * AES-256-GCM.
  *
- * Blob: version (1), kind ('S' or 'P'), nonce of 12 or ephemeral key of 32
- * bytes, ciphertext, tag of 16. Version and kind are authenticated too.
- * With random 96-bit nonces a key is good for 2^32 blobs [SP 800-38D 8.3]. */
+ * Blob format: version (1), kind ('S' or 'P'), a 12-byte nonce or a 32-byte ephemeral key,
+ * the ciphertext, and a 16-byte tag. The version and kind are authenticated too. With
+ * random 96-bit nonces, a key is safe for 2^32 blobs [SP 800-38D 8.3]. */
 #ifndef GW_PKI_SEAL_H
 #define GW_PKI_SEAL_H
 
@@ -25,23 +26,23 @@ struct seal_key {
 
 #define SEAL_NAME_SIZE 17
 
-/* What a key is called: says nothing of it. `out` holds SEAL_NAME_SIZE. */
+/* A name for the key that reveals nothing about it. `out` holds SEAL_NAME_SIZE bytes. */
 void seal_key_name(const struct seal_key *key, char *out);
 void seal_key_generate(struct seal_key *key);
 void seal_key_wipe(struct seal_key *key);
-/* cluster.key: hex and a newline, 0600. GW_DAMAGED when it is not that. */
+/* The file cluster.key: hex and a newline, mode 0600. Other content reads as GW_DAMAGED. */
 enum result seal_key_write(const char *path, const struct seal_key *key, struct error *err);
 enum result seal_key_read(const char *path, struct seal_key *ret_key, struct error *err);
 
 /* Append the blob to `out`. */
 enum result seal_bytes(const struct seal_key *key, struct slice associated,
                        struct slice plain, struct buffer *out, struct error *err);
-/* Appends the plain bytes; GW_MALFORMED for what is no blob, GW_DAMAGED when key,
- * associated data or bytes do not fit: then nothing was appended. */
+/* Appends the plaintext. GW_MALFORMED: not a sealed blob. GW_DAMAGED: wrong key or
+ * associated data, or an altered blob. Nothing is appended on failure. */
 enum result seal_open(const struct seal_key *key, struct slice associated,
                       struct slice blob, struct buffer *out, struct error *err);
 
-/* Independent keys by label, HKDF-SHA256: "ticket/2026-01-02T00" and the like. */
+/* Derives an independent key for a label such as "ticket/2026-01-02T00" (HKDF-SHA256). */
 void seal_derive(const struct seal_key *key, const char *label, void *out, size_t size);
 
 /* The public half that clients seal to; `out` holds SEAL_PUBLIC_SIZE. */

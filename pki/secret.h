@@ -1,13 +1,15 @@
-/* The texts that a secret is written as. Any thread.
+/* The text encodings of a secret. Any thread.
  *
- * Given: base64 of what seal_to_public made, by gwctl, for git or on its way to the
- * leader. Stored: FINGERPRINT.BASE64, sealed by the cluster key for one field of one
- * object (the associated data), so that it cannot be moved elsewhere. The fingerprint is a
+ * The given form is base64 of the output of seal_to_public(). gwctl creates it, for version
+ * control or to send it to the leader. It may end in :OWNER, the name of the operator that
+ * it was sealed for.
+ *
+ * The stored form is FINGERPRINT.BASE64, sealed with the cluster key. Its associated data
+ * names one field of one object, so it cannot be moved elsewhere. The fingerprint is a
  * keyed hash of the content.
  *
- * A given text may end in :OWNER, the name of the operator that it was sealed for. From
- * stored format 7, all but private keys are stored as ORIGIN.BASE64:OWNER, where OWNER may
- * be empty. ORIGIN is a hash of the given text, so it cannot confirm a guess of the
+ * From stored format 7, all but private keys are stored as ORIGIN.BASE64:OWNER, where OWNER
+ * may be empty. ORIGIN is a hash of the given text, so it cannot confirm a guess of the
  * content. Both are part of the associated data. */
 #ifndef GW_PKI_SECRET_H
 #define GW_PKI_SECRET_H
@@ -17,7 +19,7 @@
 #define SECRET_FINGERPRINT_SIZE 17 /* with its NUL */
 #define SECRET_MAX              (64u << 10)
 
-/* A cluster key, and beside it, while it is rotated, the next or the last one. */
+/* The cluster key and, during a rotation, the next or the previous one. */
 struct secret_keys {
     struct seal_key key, other;
     bool has_other;
@@ -45,8 +47,8 @@ void secret_origin(struct slice text, char out[SECRET_FINGERPRINT_SIZE]);
 /* Borrows from `text`; empty: none. It is authentic only if secret_open() accepts the text.
  */
 struct slice secret_owner(struct slice text);
-/* Appends the plain bytes of either text; GW_DAMAGED with what to do about it.
- * *ret_is_old: only the other key opened it. */
+/* Appends the plaintext of either form. Fails with GW_DAMAGED and advice. *ret_is_old: only
+ * the other key could decrypt it. */
 enum result secret_open(const struct secret_keys *keys, struct slice place,
                         struct slice text, struct buffer *out, bool *ret_is_old,
                         struct error *err);

@@ -1,5 +1,5 @@
-/* The algorithm is fetched once, and its context used again: OpenSSL 3 looks both up by
- * name otherwise, which costs more than the hash. */
+/* The algorithm is fetched once and its context is reused. Otherwise OpenSSL 3 would look
+ * it up by name each time, which costs more than the hash. */
 #include "pki/sha256.h"
 
 #include <openssl/err.h>

@@ -1,4 +1,4 @@
-/* SHA-256 again and again, for who has a thread of his own. */
+/* A reusable SHA-256 context for frequent hashing. Each context belongs to one thread. */
 #ifndef GW_PKI_SHA256_H
 #define GW_PKI_SHA256_H
 
@@ -13,10 +13,10 @@ struct sha256 {
     EVP_MD_CTX *context; /* owned */
 };
 
-/* False: out of memory; deinit all the same. */
+/* Returns false when out of memory. Call sha256_deinit() in either case. */
 bool sha256_init(struct sha256 *sha256);
 void sha256_deinit(struct sha256 *sha256);
-/* False: it could not be had, and whoever compares hashes has to say no. */
+/* Returns false if hashing failed. A caller that compares hashes must then reject. */
 bool sha256_of(struct sha256 *sha256, struct slice bytes, uint8_t ret_hash[SHA256_SIZE]);
 
 #endif

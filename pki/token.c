@@ -1,8 +1,7 @@
-/* Join tokens to text and back.
- *
- * A person copies them by hand at times, so what was cut off or altered is told
- * apart from what the cluster refuses: by a checksum here, before anything is
- * sent. Decoding checks each length and takes no text but the one it would write. */
+/* Encodes and decodes join tokens. People copy them by hand, so a checksum detects a
+ * truncated or altered token before anything is sent, which distinguishes that from a
+ * rejection by the cluster. Decoding checks each length and accepts only the canonical
+ * text. */
 #include "pki/token.h"
 
 #include "base/text.h"

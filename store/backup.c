@@ -1,5 +1,5 @@
-/* Head and dump are checked separately: what is told of a damaged file is which
- * of the two, and who wrote it when, as far as that can still be believed. */
+/* The header and the dump are verified separately. For a damaged file this shows which part
+ * is damaged and, if the header is intact, which node wrote it and when. */
 #include "store/backup.h"
 
 #include "base/hash.h"
@@ -77,7 +77,7 @@ bool backup_head(struct buffer *out, const struct backup_about *about, struct sl
     return is_whole;
 }
 
-/* The head's own bytes, once its checksum fits. */
+/* Decodes the header after its checksum has been verified. */
 static enum result open_head(struct slice file, struct slice *ret_head, size_t *ret_size,
                              struct error *err)
 {

@@ -1,14 +1,14 @@
-/* A backup: the file that `gwctl snapshot save` and the schedule write.
+/* The backup file that `gwctl snapshot save` and scheduled backups write. Pure functions;
+ * any thread.
  *
- *   "gwbackup"
- *   head     {format, when, cluster, who wrote it, size and checksum of the dump}
- *   8 bytes  checksum of all before
- *   dump     store/dump.h
+ *     "gwbackup"
+ *     header    {format, time, cluster, writer, size and checksum of the dump}
+ *     8 bytes   checksum of everything before
+ *     dump      see store/dump.h
  *
- * The head stands before the dump so that a file cut short says by how much, and
- * is read without its dump. Checksums show damage, they do not prove an origin:
- * who may write the file may write any state into it. Secrets in it are sealed.
- * Pure; any thread. */
+ * The header comes first, so it can be read without the dump and shows how much of a
+ * truncated file is missing. Checksums detect damage but do not authenticate: write access
+ * to the file allows writing any state. Secrets in the file are sealed. */
 #ifndef GW_STORE_BACKUP_H
 #define GW_STORE_BACKUP_H
 
@@ -20,7 +20,7 @@
 struct backup_about {
     uint64_t made_ms; /* wall */
     struct slice cluster_id, cluster_name;
-    struct slice node, region, zone, peer, admin; /* who wrote it */
+    struct slice node, region, zone, peer, admin; /* of the writing node */
     struct slice version;                         /* of the program */
 };
 
@@ -31,10 +31,11 @@ struct backup { /* slices borrow from the file */
     uint64_t checksum; /* of the dump */
 };
 
-/* What stands before `dump`. False when a text is too long, or there is no memory. */
+/* Appends what precedes `dump`. Returns false if a string is too long or memory runs
+ * out. */
 bool backup_head(struct buffer *out, const struct backup_about *about, struct slice dump);
-/* Checks every byte. GW_MALFORMED: no backup at all; GW_DAMAGED, GW_NEWER; each with a
- * sentence that goes on from the file's name: "is cut short: …". */
+/* Verifies the whole file. Fails with GW_MALFORMED (not a backup), GW_DAMAGED or GW_NEWER.
+ * The message is meant to follow the file's name: "is truncated: ...". */
 enum result backup_check(struct slice file, struct backup *ret_backup, struct error *err);
 
 #endif

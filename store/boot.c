@@ -1,8 +1,8 @@
-/* What a start reads, and how a cluster begins.
+/* Loads the Raft state at start-up, and bootstraps a new cluster.
  *
- * A restart replays nothing: the state is at `applied`, and libraft is told of
- * a snapshot there, plus the log. A log that ends before that point is useless
- * (all of it is in the state) and is dropped. */
+ * A restart replays nothing: the state is at `applied`, and libraft is given a snapshot at
+ * that index plus the log. A log that ends before that index is already contained in the
+ * state, and is dropped. */
 #include "store/meta.h"
 #include "store/records.h"
 

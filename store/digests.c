@@ -1,5 +1,4 @@
-/* A ring under a lock that is held for some nanoseconds: sixteen kilobytes, and a search
- * by halves. */
+/* A 16 KB ring buffer with binary search, under a lock that is held for nanoseconds. */
 #include "store/digests.h"
 
 void digests_init(struct digests *digests)

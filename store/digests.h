@@ -1,7 +1,6 @@
-/* The digests of the last states, by index: what another node says of itself is
- * compared with what this one was at the same index, which is past by then.
- *
- * Written by the store thread, read by any. */
+/* The digests of recent states, by log index. Another node's digest arrives late, and is
+ * compared with this node's digest at the same index. The store thread writes; any thread
+ * reads. */
 #ifndef GW_STORE_DIGESTS_H
 #define GW_STORE_DIGESTS_H
 
@@ -16,17 +15,17 @@ struct digests {
     pthread_mutex_t lock;
     struct {
         uint64_t index, digest;
-    } ring[DIGESTS_KEPT]; /* by rising index, from `first` on */
+    } ring[DIGESTS_KEPT]; /* by ascending index, starting at `first` */
     size_t first, count;
 };
 
 void digests_init(struct digests *digests);
 void digests_deinit(struct digests *digests);
-/* The state as of `index`, which is above those before. */
+/* Records the digest at `index`, which must be above all earlier ones. */
 void digests_add(struct digests *digests, uint64_t index, uint64_t digest);
-/* The state was replaced: what it was before says nothing of it. */
+/* Discards the earlier digests after the state was replaced. */
 void digests_reset(struct digests *digests, uint64_t index, uint64_t digest);
-/* False: `index` is not reached, is forgotten, or changed nothing here. */
+/* Returns false if `index` is not reached yet, is too old, or did not change the state. */
 bool digests_at(struct digests *digests, uint64_t index, uint64_t *ret_digest);
 
 #endif

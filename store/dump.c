@@ -1,9 +1,7 @@
-/* Builds, checks and installs dumps. Checking runs the same code as
- * installing, with nothing written; the digest of the records is summed again,
- * so a dump that passes is the state its header names.
- *
- * Reading goes item by item, so that a dump need not be in memory as a whole: what must
- * be remembered between two items is a header, a key and some sums. */
+/* Builds, verifies and installs dumps. Verification runs the same code as installation,
+ * without writing. It recomputes the records' digest, so a valid dump is the state that its
+ * header describes. Dumps are read item by item and need not fit in memory: the reader
+ * keeps only the header, one key and some checksums. */
 #include "store/dump.h"
 
 #include "base/hash.h"
@@ -28,7 +26,7 @@ static bool is_indexed(enum env_table table)
 /* --- building --- */
 
 struct builder {
-    struct buffer rows; /* of the chunk under way */
+    struct buffer rows; /* of the current chunk */
     uint64_t number;
     uint32_t count;
     size_t chunk_bytes;
@@ -38,7 +36,7 @@ struct builder {
     void *owner;
 };
 
-/* Hands on what stands in `item`. */
+/* Passes `item` to the callback. */
 static enum result item_end(struct builder *builder)
 {
     struct slice item = buffer_slice(&builder->item);
@@ -175,14 +173,14 @@ enum stage { AT_HEADER, AT_CHUNKS, AT_TRAILER, AT_END };
 
 struct dump_reader {
     struct txn *txn; /* NULL: only checked */
-    dump_row_fn fn;  /* told of each row; may be NULL */
+    dump_row_fn fn;  /* called for each row; may be NULL */
     void *owner;
     enum stage stage;
     struct dump_header header;
     struct buffer conf; /* the header's, which outlives its item */
     uint64_t rows[3], chunks, digest;
     struct hash_stream *sum;
-    /* Of the table under way: rows come in ascending order, so none comes twice. */
+    /* For the current table. Rows must ascend, which rules out duplicates. */
     unsigned slot;
     uint64_t last_index;
     size_t last_key_size;
@@ -271,14 +269,14 @@ static enum result take_header(struct dump_reader *reader, struct unpack *in)
     reader->header.label.conf = buffer_slice(&reader->conf);
     for (unsigned i = 0; result == GW_OK && reader->txn != NULL && i < 3; i++)
         result = txn_clear(reader->txn, tables[i]);
-    /* The history's totals are counted anew with its entries. */
+    /* The history's totals are recounted from its entries. */
     if (result == GW_OK && reader->txn != NULL)
         result = txn_delete(reader->txn, ENV_META, SLICE("history"));
     reader->stage = has_all_rows(reader) ? AT_TRAILER : AT_CHUNKS;
     return result;
 }
 
-/* Whether it comes behind the row before it; then it is the last one. */
+/* Returns whether the row sorts after the previous one, and remembers its key. */
 static bool ascends(struct dump_reader *reader, struct slice key, uint64_t index)
 {
     bool is_next =
@@ -424,7 +422,7 @@ static enum result walk(struct slice dump, struct txn *txn, dump_row_fn fn, void
     if (result == GW_OK)
         result = dump_reader_end(reader, NULL);
     if (result == GW_OK && ret_header != NULL) {
-        /* Of the caller's bytes, not the reader's. */
+        /* The result must borrow from the caller's bytes, not from the reader. */
         in = unpack_init(dump);
         *ret_header = (struct dump_header){0};
         result = header_read(&in, ret_header);

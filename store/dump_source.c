@@ -1,4 +1,4 @@
-/* The file, and where in it each piece ends. */
+/* A dump source is a file and the end offset of each piece in it. */
 #include "store/dump_source.h"
 
 #include "store/dump.h"
@@ -87,8 +87,8 @@ static enum result add_item(void *owner, struct slice item)
     return result == GW_OK ? add_piece(source, item, false) : result;
 }
 
-/* A file for a peer must not take the room of this node's own log. How large it will be
- * is not known before it is made: no larger than all that the env holds. */
+/* A dump for a peer must not use the disk space that this node's log needs. Its size is not
+ * known in advance, but is at most that of the environment's data. */
 static enum result check_room(const struct dump_source_options *options, struct error *err)
 {
     uint64_t spare = options->spare_bytes == 0 ? SPARE_BYTES : options->spare_bytes;

@@ -1,24 +1,22 @@
-/* The env on LMDB.
+/* The environment on LMDB. LMDB has no checksums, so each value is prefixed with 8 bytes of
+ * XXH3 over table, key and value, which reads verify. That costs about 30 ns per value. The
+ * directory contains:
  *
- * Every value is stored behind 8 bytes of XXH3 over table, key and value, since
- * LMDB has no checksums; reading checks it. Directory layout:
+ *     data.mdb   LMDB's data
+ *     lock.mdb   LMDB's reader table
+ *     lock       flock'd by the process that owns the directory; holds its pid
+ *     clean      written at a clean shutdown: the size and time of data.mdb
  *
- *   data.mdb   LMDB's          lock.mdb  LMDB's reader table
- *   lock       flock'd by the process that has the directory; holds its pid
- *   clean      written at a clean end: size and time of data.mdb
+ * If `clean` does not match, or the file is small enough to verify quickly, a forked child
+ * first reads everything (env_verify.c). A damaged page can crash LMDB, and then only the
+ * child dies.
  *
- * A start without a matching `clean`, or of a file small enough to be walked in
- * no time, reads everything in a forked child first (env_verify.c): a damaged
- * page can make LMDB crash, and then it is the child that dies.
- *
- * A full disk is told from a broken one, since it mends by itself. LMDB calls a write
- * that was cut short EIO, so what counts there is how little room is left. An aborted
- * transaction leaves nothing behind; but a flush that failed may have dropped the last
- * commit's meta page, which the page cache still shows. So nothing is believed again
- * before a later commit has been flushed whole (env_prove): its meta page names all of
- * the state, and everything below was flushed before.
- *
- * The price of the checksums: 8 bytes and some 30 ns a value. */
+ * A full disk is distinguished from a broken one, because it can recover. LMDB reports a
+ * short write as EIO, so the free space decides. An aborted transaction leaves nothing
+ * behind. A failed flush, however, may have lost the last commit's meta page, which the
+ * page cache still shows. The state is therefore not trusted again until a later commit has
+ * been flushed completely (env_prove): its meta page refers to the whole state, and all
+ * other pages were flushed before it. */
 #include "store/env_internal.h"
 
 #include "store/env_verify.h"
@@ -34,7 +32,8 @@
 #include <unistd.h>
 
 #define WALK_ALWAYS (64ull << 20)
-#define NEARLY_FULL (64ull << 20) /* a short write with less room than this is for that */
+#define NEARLY_FULL \
+    (64ull << 20) /* with less free space, a short write means a full disk */
 
 const struct env_table_layout env_layout[ENV_TABLES] = {
     [ENV_META] = {"meta", false},       [ENV_LOG] = {"log", true},
@@ -183,7 +182,7 @@ enum result env_open(const struct env_options *options, struct env **ret_env,
         return error_set(err, GW_NO_MEMORY, "open '%s'", options->dir);
     *err = ERROR_NONE;
     env->lock_fd = -1;
-    env->failed = true; /* until all is open: closing then leaves no mark */
+    env->failed = true; /* until fully open, so that closing writes no clean mark */
     pthread_mutex_init(&env->map_lock, NULL);
     pthread_cond_init(&env->map_unused, NULL);
     env->dir = strdup(options->dir);

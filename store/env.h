@@ -1,14 +1,14 @@
-/* The one durable store: an LMDB environment, its tables and transactions.
+/* The node's durable storage: an LMDB environment with its tables and transactions.
  *
- * Everything that must survive lives here: Raft's term, vote and log, the
- * configuration by index, records, history, sessions. One thread writes (the
- * store thread); any thread reads, by read transactions shorter than 100 ms
- * (MDB_NOTLS). The simulator links a crashable env in memory in this one's
- * place, so nothing outside env*.c names LMDB.
+ * It holds Raft's term, vote and log, the configuration by index, the records, the history
+ * and the sessions. Only the store thread writes. Any thread may read, in transactions
+ * shorter than 100 ms (MDB_NOTLS). The simulator links an in-memory implementation that can
+ * simulate crashes, so only env*.c may use LMDB.
  *
- * Opened with MDB_NOMETASYNC: a commit writes data, fdatasyncs, then writes the
- * meta page unsynced. So transaction N is durable once commit N+1 or env_sync
- * has returned; losing power loses at most the last one, and never damages. */
+ * It is opened with MDB_NOMETASYNC: a commit writes the data, calls fdatasync, then writes
+ * the meta page without syncing. Transaction N is therefore durable once commit N+1 or
+ * env_sync() has returned. A power failure loses at most the last transaction and never
+ * corrupts the file. */
 #ifndef GW_STORE_ENV_H
 #define GW_STORE_ENV_H
 
@@ -21,7 +21,7 @@ enum env_table {
     ENV_CONF, /* u64 index → configuration payload */
     ENV_RECORDS,  /* "route/hello", "_node/3" → record; checksummed */
     ENV_HISTORY,  /* u64 revision → what a configuration entry changed; checksummed */
-    ENV_SESSIONS, /* client id → last sequence and its answer */
+    ENV_SESSIONS, /* client ID → last sequence and its result */
     ENV_STAGING,  /* a dump being received */
     ENV_TABLES
 };
@@ -36,30 +36,30 @@ struct cursor; /* belongs to a transaction and ends before it */
 struct env_options {
     const char *dir;         /* holds data.mdb; locked against a second process */
     uint64_t map_size_bytes; /* the limit that the map grows to; 0: the default */
-    uint64_t headroom_bytes; /* tests: spare room in the map; 0: 1 GiB */
+    uint64_t headroom_bytes; /* tests: spare space in the map; 0: 1 GiB */
     bool maps_limit_at_once; /* for one large transaction, during which it cannot grow */
-    bool create;             /* make it when absent; else GW_NOT_FOUND */
-    const char *cluster_id;  /* NULL: not checked; else GW_FOREIGN when it is another's */
-    bool skip_walk;          /* tests: no start-up walk */
+    bool create;             /* create it if absent, instead of GW_NOT_FOUND */
+    const char *cluster_id;  /* GW_FOREIGN on a mismatch; NULL: not checked */
+    bool skip_walk;          /* tests: skip the start-up verification */
 };
 
-/* After an unclean end walks all tables in a forked child first, so that damage
- * (a wrong checksum, a page that kills LMDB) is one clear error: GW_DAMAGED
- * naming table and key, GW_LOCKED, GW_FOREIGN, GW_NEWER, GW_IO. */
+/* After an unclean shutdown, a forked child first verifies all tables. Damage, such as a
+ * wrong checksum or a page that crashes LMDB, then becomes GW_DAMAGED with the table and
+ * key. Also fails with GW_LOCKED, GW_FOREIGN, GW_NEWER or GW_IO. */
 enum result env_open(const struct env_options *options, struct env **ret_env,
                      struct error *err);
-/* Marks a clean end. NULL is fine. */
+/* Records a clean shutdown. Accepts NULL. */
 void env_close(struct env *env);
 
 /* One write transaction at a time, on one thread. Reads never wait. */
 enum result env_begin_read(struct env *env, struct txn **ret_txn);
 enum result env_begin_write(struct env *env, struct txn **ret_txn);
-/* Ends the transaction in any case. On an error nothing was written: GW_DISK_LOW where the
- * disk has no room for it, GW_MAP_FULL at the map's limit, else GW_IO. */
+/* Always ends the transaction. On an error nothing was written: GW_DISK_LOW if the disk is
+ * full, GW_MAP_FULL at the map's limit, otherwise GW_IO. */
 enum result txn_commit(struct txn *txn);
-/* Ends a read, or drops a write. NULL is fine. */
+/* Ends a read transaction or discards a write transaction. Accepts NULL. */
 void txn_abort(struct txn *txn);
-/* Commits what went well, drops the rest; tells which. */
+/* Commits if `result` is GW_OK, and aborts otherwise. Returns the final result. */
 static inline enum result txn_end(struct txn *txn, enum result result)
 {
     if (result == GW_OK)
@@ -69,8 +69,8 @@ static inline enum result txn_end(struct txn *txn, enum result result)
 }
 /* Makes the last commit durable. */
 enum result env_sync(struct env *env);
-/* After GW_DISK_LOW, with nobody else writing: whether the disk takes writes again. Then
- * all that readers see is durable. */
+/* After GW_DISK_LOW, tests whether the disk accepts writes again. No other thread may be
+ * writing. On success, everything that readers see is durable. */
 enum result env_prove(struct env *env);
 
 /* GW_OK, GW_NOT_FOUND, GW_DAMAGED (checksum), GW_IO. The value is borrowed
@@ -79,7 +79,7 @@ enum result txn_get(struct txn *txn, enum env_table table, struct slice key,
                     struct slice *ret_value);
 enum result txn_put(struct txn *txn, enum env_table table, struct slice key,
                     struct slice value);
-/* GW_OK also when there was none. */
+/* Also returns GW_OK if the key does not exist. */
 enum result txn_delete(struct txn *txn, enum env_table table, struct slice key);
 /* Tables keyed by u64 (LOG, CONF, HISTORY): native order is numeric order. */
 enum result txn_get_at(struct txn *txn, enum env_table table, uint64_t index,
@@ -92,10 +92,14 @@ enum result txn_delete_range(struct txn *txn, enum env_table table, uint64_t low
 enum result txn_clear(struct txn *txn, enum env_table table);
 enum result txn_count(struct txn *txn, enum env_table table, uint64_t *ret_count);
 
-/* A walk in key order. Usage:
- *   for (r = cursor_open(txn, table, start, &c); r == GW_OK; r = cursor_next(c)) …
- * cursor_key(c) … cursor_close(c); GW_NOT_FOUND at the end. `start` empty: from the first.
- * Key and value are borrowed until the next step. */
+/* Iterates in key order:
+ *
+ *     for (r = cursor_open(txn, table, start, &c); r == GW_OK; r = cursor_next(c))
+ *         ... cursor_key(c) ...
+ *     cursor_close(c);
+ *
+ * Returns GW_NOT_FOUND at the end. An empty `start` begins at the first key. The key and
+ * value are borrowed until the next step. */
 enum result cursor_open(struct txn *txn, enum env_table table, struct slice start,
                         struct cursor **ret_cursor);
 enum result cursor_open_at(struct txn *txn, enum env_table table, uint64_t start,

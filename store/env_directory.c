@@ -1,4 +1,4 @@
-/* The files beside LMDB's data: the lock, the mark of a clean end, the reader table. */
+/* The files next to LMDB's data: the lock, the clean shutdown mark and the reader table. */
 #include "store/env_internal.h"
 
 #include <errno.h>
@@ -37,8 +37,8 @@ enum result env_lock(struct env *env, struct error *err)
             "or give this one a directory of its own",
             text[0] != '\0' ? text : "unknown", env->dir);
     }
-    /* Over what stands there, which takes no room; a full disk keeps nobody from starting,
-     * the number is only for whoever finds the directory in use. */
+    /* Overwrite in place, which needs no disk space. A full disk must not prevent a start:
+     * the pid is only for the error message of a second process. */
     int size = snprintf(text, sizeof text, "%ld\n", (long)getpid());
     if ((pwrite(env->lock_fd, text, (size_t)size, 0) != size ||
          ftruncate(env->lock_fd, size) != 0) &&
@@ -47,8 +47,8 @@ enum result env_lock(struct env *env, struct error *err)
     return GW_OK;
 }
 
-/* The clean mark says which file it was about, so that a file that was changed
- * since is walked although its end was clean. */
+/* The clean mark identifies the file's version, so a file that was modified after a clean
+ * shutdown is still verified. */
 static bool mark_text(const char *dir, char *text, size_t size, uint64_t *ret_bytes)
 {
     char path[4096];
@@ -92,14 +92,14 @@ void env_mark_write(const char *dir)
     fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0)
         return;
-    /* Without it, or with half of it, the next start walks: nothing else. */
+    /* A missing or partial mark only makes the next start verify the file. */
     if (write(fd, text, strlen(text)) == (ssize_t)strlen(text))
         fsync(fd);
     close(fd);
 }
 
-/* LMDB writes to its reader table through memory: a page of it that the disk then has no
- * room for would be a signal, and the end of the process. */
+/* LMDB writes its reader table through a memory map. On a full disk, touching an
+ * unallocated page would kill the process with a signal. */
 void env_claim_reader_table(const struct env *env)
 {
     char path[4096];
@@ -110,7 +110,8 @@ void env_claim_reader_table(const struct env *env)
     int fd = open(path, O_RDWR | O_CLOEXEC);
     if (fd < 0)
         return;
-    /* Without room it stays as it is: few pages, most of them used before. */
+    /* On a full disk the table stays as it is. It has few pages, and most were used
+     * before. */
     if (fstat(fd, &st) == 0)
         (void)!posix_fallocate(fd, 0, st.st_size);
     close(fd);

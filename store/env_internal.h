@@ -1,4 +1,4 @@
-/* What the rooms of the env on LMDB share: env.c, env_directory.c, env_map.c,
+/* The LMDB environment's private state, shared by env.c, env_directory.c, env_map.c and
  * env_txn.c. */
 #ifndef GW_STORE_ENV_INTERNAL_H
 #define GW_STORE_ENV_INTERNAL_H
@@ -21,12 +21,12 @@ struct env {
     unsigned map_users;    /* under map_lock */
     uint64_t mapped_bytes; /* changes only while there are no users */
     bool is_unmapped;      /* likewise: a resize failed, and LMDB cannot be used */
-    bool failed;           /* a write failed: no clean mark */
+    bool failed;           /* a write failed: the shutdown is not clean */
 };
 
-/* A short value of ENV_META that a write transaction has read or put: every entry applied
- * reads and puts the same few, and one commit holds many entries. So LMDB is asked for
- * each once, and given what it has come to at the commit. */
+/* A write transaction's cache of short ENV_META values. Every applied entry reads and
+ * writes the same few, and a commit holds many entries. So each value is read from LMDB
+ * once, and written back at the commit. */
 #define KEPT_COUNT 6
 #define KEPT_KEY   8
 #define KEPT_VALUE 48
@@ -34,7 +34,7 @@ struct env {
 struct kept {
     char key[KEPT_KEY], value[KEPT_VALUE];
     uint8_t key_size, value_size; /* key_size 0: unused */
-    bool is_put;                  /* LMDB has not got it yet */
+    bool is_put;                  /* not written to LMDB yet */
 };
 
 struct txn {
@@ -45,16 +45,16 @@ struct txn {
     struct kept kept[KEPT_COUNT];
 };
 
-/* What LMDB's answer means; of a write, besides, that this is no clean end. */
+/* Converts an LMDB return code. A failed write also marks the shutdown as unclean. */
 enum result env_result(int rc);
 enum result env_write_result(struct env *env, int rc);
 
 /* env_directory.c. -1: the path is too long. */
 int env_path(char *out, size_t size, const char *dir, const char *name);
-/* GW_LOCKED by another process. */
+/* GW_LOCKED if another process holds the lock. */
 enum result env_lock(struct env *env, struct error *err);
-/* Whether the last end was clean, and nothing happened to the file since. Says how large
- * it is, too; untouched when there is none. */
+/* Whether the last shutdown was clean and the file has not changed since. Also stores the
+ * file's size in *ret_bytes, if the file exists. */
 bool env_mark_matches(const char *dir, uint64_t *ret_bytes);
 void env_mark_write(const char *dir);
 void env_claim_reader_table(const struct env *env);

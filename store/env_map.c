@@ -2,7 +2,7 @@
  *
  * mdb_env_set_mapsize() unmaps the file, so no transaction may be open in this process. The
  * writer resizes between two of its transactions, at a moment without readers. It begins to
- * try long before the room is needed, and it never makes a reader wait for another reader.
+ * try long before the space is needed, and it never makes a reader wait for another reader.
  *
  * No second process has the map open: the directory's lock excludes it, and during a hot
  * restart the old process closes the environment before the new one opens it. */
@@ -80,7 +80,7 @@ static bool has_address_space(uint64_t bytes)
 }
 
 /* A long reader, such as a backup, must not delay every write. After a wait that timed out,
- * the next one is due when a quarter of the remaining room is used. */
+ * the next one is due when a quarter of the remaining space is used. */
 static void wait_for_readers(struct env *env, uint64_t file_bytes)
 {
     struct timespec until;

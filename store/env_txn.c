@@ -1,4 +1,4 @@
-/* Transactions, values behind their checksums, and walks. */
+/* Transactions, checksummed values and cursors. */
 #include "store/env_internal.h"
 
 #include "store/env_verify.h"
@@ -62,8 +62,8 @@ enum result env_begin_write(struct env *env, struct txn **ret_txn)
     return result == GW_OK ? begin(env, true, ret_txn) : result;
 }
 
-/* Each state says which transaction wrote it. A meta page whose number had a bit
- * flipped may pass for the newer one; then the state behind it says otherwise. */
+/* Each state records the transaction that wrote it. If a bit flip makes the older meta page
+ * look newer, its state then shows the mismatch. */
 int env_sign(struct env *env, MDB_txn *txn)
 {
     uint64_t signature[2] = {0, mdb_txn_id(txn)};
@@ -174,7 +174,7 @@ static struct kept *kept_find(struct txn *txn, struct slice key)
     return NULL;
 }
 
-/* Its place, or an unused one; NULL: it is not kept. */
+/* Returns the key's cache slot, or an unused one. NULL: the value is not cached. */
 static struct kept *kept_set(struct txn *txn, struct slice key, struct slice value,
                              bool is_put)
 {
@@ -185,7 +185,7 @@ static struct kept *kept_set(struct txn *txn, struct slice key, struct slice val
     if (kept == NULL)
         return NULL;
     if (value.size > KEPT_VALUE) {
-        kept->key_size = 0; /* what it was before is over */
+        kept->key_size = 0; /* the cached value is stale */
         return NULL;
     }
     memcpy(kept->key, key.data, key.size);

@@ -1,13 +1,13 @@
-/* Walks a data file before this process trusts it.
+/* Verifies a data file before this process trusts it.
  *
- * A child process maps the file read-only and: compares the two meta pages (a
- * flipped bit there would silently fall back to an older state), follows every
- * table to its end, checks each checksum and the order of keys, finds each key
- * again from the root (branch pages), compares counts, and accounts for every
- * page as used or free. Whatever it finds it writes to a pipe; if it dies on
- * the way, by a signal or an assertion inside LMDB, that is the finding.
+ * A child process maps the file read-only. It compares the two meta pages, where a flipped
+ * bit would silently select an older state. It reads every table, checks each checksum and
+ * the key order, looks each key up from the root to test the branch pages, compares the
+ * counts, and accounts for every page as used or free.
  *
- * Costs reading the file once: 30 MB, 100,000 records, some 60 ms. */
+ * The child writes its finding to a pipe. If a signal or an LMDB assertion kills it, that
+ * is the finding. The cost is one read of the file: about 60 ms for 30 MB with 100,000
+ * records. */
 #include "store/env_verify.h"
 
 #include <errno.h>
@@ -24,8 +24,8 @@
 
 #define WALK_SECONDS 120
 
-/* LMDB's meta page: a page header of 16 bytes, then MDB_meta (lmdb.h says no
- * word of it; the layout has not changed since 0.9.0). */
+/* LMDB's meta page: a 16-byte page header, then MDB_meta. lmdb.h does not document the
+ * layout, but it has not changed since 0.9.0. */
 #define META_MAGIC    16
 #define META_VERSION  20
 #define META_PAGESIZE 40  /* mm_dbs[0].md_pad */
@@ -38,14 +38,14 @@ struct finding {
     char text[768];
 };
 
-/* What the free list says, and where the file is mapped: a row on a page that is
- * free is a row of an older state, reached by a damaged pointer. */
+/* The free list and the address of the map. A row on a free page belongs to an older state,
+ * and was reached through a damaged pointer. */
 struct pages {
     unsigned char *is_free; /* a bit each */
     uint64_t count, free_count;
     size_t size;
     uintptr_t base;      /* 0: not known yet */
-    uint64_t older_root; /* where the other meta page's state begins; UINT64_MAX: nowhere */
+    uint64_t older_root; /* the root in the other meta page; UINT64_MAX: none */
     bool has_older;      /* the last transaction freed that page */
 };
 
@@ -105,8 +105,9 @@ static bool check_metas(const char *path, struct pages *pages, struct finding *f
             at32(metas[i], META_PAGESIZE) != page_size)
             return found(finding, "meta page %u is invalid", i);
     }
-    /* Transactions write the two pages in turn. Whatever a power cut leaves, they
-     * are one apart; a flipped bit is not, and would roll the state back unseen. */
+    /* Transactions write the two meta pages alternately, so their numbers differ by one
+     * even after a power failure. A flipped bit breaks that, and would silently roll the
+     * state back. */
     uint64_t a = at64(metas[0], META_TXNID), b = at64(metas[1], META_TXNID);
     bool is_fresh = a == 0 && b <= 1;
     if (!is_fresh && ((a & 1) != 0 || (b & 1) != 1 || (a > b ? a - b : b - a) != 1))
@@ -122,7 +123,7 @@ static bool check_metas(const char *path, struct pages *pages, struct finding *f
     return true;
 }
 
-/* Whether the page that `data` is on says its own number, and is in use. */
+/* Whether the page that holds `data` has the right page number and is in use. */
 static bool page_is_right(struct pages *pages, const void *data)
 {
     uintptr_t address = (uintptr_t)data & ~(uintptr_t)(pages->size - 1);
@@ -173,7 +174,7 @@ static bool walk_table(MDB_txn *txn, MDB_dbi dbi, enum env_table table, struct p
         uint64_t sum = 0;
 
         if (++count > ret_stat->ms_entries)
-            break; /* pages that lead in a circle end here */
+            break; /* stops a cycle of pages */
         if (value.mv_size >= 8)
             memcpy(&sum, value.mv_data, 8);
         if (value.mv_size < 8 || (layout->is_indexed && key.mv_size != 8) ||
@@ -255,8 +256,8 @@ static bool read_free_list(MDB_env *env, MDB_txn *txn, struct pages *pages,
     }
     if (rc != MDB_NOTFOUND || entries != stat.ms_entries)
         return found(finding, "free list: malformed");
-    /* The last transaction freed the first page of the state before it. If not,
-     * the other meta page is no older one but the newest, its number damaged. */
+    /* The last transaction freed the root page of the previous state. If it did not, the
+     * other meta page is really the newest, and its number is damaged. */
     if (pages->older_root != UINT64_MAX && !pages->has_older)
         return found(finding, "the meta pages do not follow each other");
     /* Its own pages must be in use too. */
@@ -286,7 +287,7 @@ static bool check_names(MDB_txn *txn, MDB_dbi main_table, struct pages *pages,
     return true;
 }
 
-/* The state must say the number that its meta page says. */
+/* The state's transaction number must match that of its meta page. */
 static bool check_signature(MDB_txn *txn, MDB_dbi meta, struct finding *finding)
 {
     MDB_val key = {.mv_size = 3, .mv_data = (void *)(uintptr_t) "txn"}, value;
@@ -379,7 +380,7 @@ static void child(const char *dir, const char *path, uint64_t map_bytes, int fd)
     if (null >= 0)
         dup2(null, STDERR_FILENO); /* LMDB's assertions print there */
     for (int i = 1; i < 32; i++)
-        signal(i, SIG_DFL); /* a sanitizer's handlers too: dying is the finding */
+        signal(i, SIG_DFL); /* also a sanitizer's handlers: a crash is the finding */
     alarm(WALK_SECONDS);
     bool is_sound = walk(dir, path, map_bytes, &pages, &finding);
     free(pages.is_free);

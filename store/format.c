@@ -1,5 +1,5 @@
-/* The record is msgpack as the others are; the directory's mark is decimal text, as it
- * was from the beginning (store/env.c). */
+/* The format record is msgpack, like other records. The directory's mark is decimal text
+ * (store/env.c). */
 #include "store/format.h"
 
 #include "store/records.h"

@@ -1,4 +1,4 @@
-/* Alone in its file, so that a test program can put another in its place. */
+/* This is in a file of its own, so that a test program can link a different value. */
 #include "store/format.h"
 
 const uint64_t format_spoken = FORMAT_NEWEST;

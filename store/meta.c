@@ -154,8 +154,8 @@ enum result meta_base_get(struct txn *txn, struct store_label *ret_base)
     if (result != GW_OK)
         return result;
     if (state.applied > base.index) {
-        /* First in, first out: an entry is logged no later than it is applied, and
-         * the log is trimmed only below a label. So it is there. */
+        /* The entry must exist: it is logged no later than it is applied, and the log is
+         * trimmed only below a label. */
         result = txn_get_at(txn, ENV_LOG, state.applied, &stored);
         if (result == GW_OK)
             result = meta_entry_parse(stored, &entry);

@@ -1,5 +1,5 @@
-/* The small things in ENV_META that Raft must find again: term and vote, the
- * snapshot label, the cluster's id. One thread per transaction. */
+/* Raft's persistent metadata in ENV_META: term and vote, the snapshot label and the cluster
+ * ID. One thread per transaction. */
 #ifndef GW_STORE_META_H
 #define GW_STORE_META_H
 
@@ -18,20 +18,20 @@ enum result meta_lost_put(struct txn *txn, struct store_position lost);
  * borrows from the transaction. */
 enum result meta_label_get(struct txn *txn, struct store_label *ret_label);
 enum result meta_label_put(struct txn *txn, const struct store_label *label);
-/* What a start, or a dump, begins from: max(label, applied), with the term from
- * the log and the configuration in force there. conf borrows from the transaction. */
+/* The base of a start or a dump: max(label, applied), with the term from the log and the
+ * configuration at that index. conf borrows from the transaction. */
 enum result meta_base_get(struct txn *txn, struct store_label *ret_base);
 
 void meta_label_pack(struct buffer *out, const struct store_label *label);
 void meta_label_unpack(struct unpack *in, struct store_label *ret_label);
 
-/* store_load in a transaction of the caller's (boot.c). */
+/* store_load() within the caller's transaction (boot.c). */
 enum result store_boot_read(struct txn *txn, struct store_boot *ret_boot,
                             struct error *err);
 
-/* Which life of the cluster this directory belongs to: 1 at first, one more with each
- * `cluster recover`. Two recoveries of one epoch have the same number and different
- * lineages. Never recorded: epoch 1, lineage empty. */
+/* The cluster's epoch, which starts at 1 and increases with each `cluster recover`. Two
+ * recoveries from one epoch have the same number and different lineages. If none is
+ * recorded, the epoch is 1 and the lineage is empty. */
 #define META_LINEAGE_SIZE 17 /* 8 bytes as hex, NUL */
 struct meta_epoch {
     uint64_t number;

@@ -1,9 +1,7 @@
-/* Records and the state beside them.
- *
- * A stored record is createRevision and modRevision, 8 bytes each, little
- * endian, then the value. The digest is the sum modulo 2^64 of a hash of each
- * (key, stored record): a sum, so order does not matter and an update costs
- * two hashes. The price: it shows difference, it is no proof against forgery. */
+/* A stored record is createRevision and modRevision (8 bytes each, little-endian), then the
+ * value. The digest is the sum modulo 2^64 of the hashes of each (key, stored record), so
+ * order does not matter and an update costs two hashes. It detects divergence, but not
+ * forgery. */
 #include "store/records.h"
 
 #include "base/hash.h"
@@ -234,7 +232,7 @@ enum result record_last_change(struct txn *txn, struct slice key, uint64_t *ret_
     if (result != GW_NOT_FOUND)
         return result;
 
-    /* Not there: the newest entry that deleted it, if history reaches so far. */
+    /* The record does not exist: find the newest history entry that deleted it. */
     *ret_revision = 0;
     for (result = cursor_open_last(txn, ENV_HISTORY, &cursor); result == GW_OK;
          result = cursor_previous(cursor)) {

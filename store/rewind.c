@@ -1,7 +1,6 @@
-/* Both walks read the whole of the history behind their beginning, at most 64 MiB
- * of mapped pages, and copy nothing but keys' places. A replay goes backwards:
- * what a change left is what the next one replaced, and behind the last one the
- * record itself. */
+/* Both walks read all history after their start, at most 64 MiB of mapped pages, and copy
+ * only references to keys. A replay runs backwards: the result of a change is the value
+ * that the next change replaced, or the current record after the last change. */
 #include "store/rewind.h"
 
 #include "base/table.h"
@@ -19,8 +18,8 @@ enum result rewind_reaches(struct txn *txn, uint64_t revision, bool *ret_reaches
         result = txn_count(txn, ENV_HISTORY, &count);
     if (result != GW_OK)
         return result;
-    /* Before the oldest entry there was the state that it replaced, of one revision or
-     * another; where nothing was ever dropped, of none. */
+    /* The revision of the state before the oldest entry is not recorded. If no entry was
+     * ever dropped, that state was the empty one. */
     if (state.conf_sequence <= count)
         oldest = 0;
     else
@@ -39,7 +38,7 @@ static enum result check_reach(struct txn *txn, uint64_t revision)
     return result != GW_OK ? result : reaches ? GW_OK : GW_COMPACTED;
 }
 
-/* Each key of one entry that is not in `seen` yet. */
+/* Reports each key of one entry that is not in `seen` yet. */
 static enum result tell_first(struct slice packed, struct table *seen, rewind_fn fn,
                               void *owner, bool *ret_stop)
 {
@@ -83,7 +82,7 @@ enum result rewind_to(struct txn *txn, uint64_t revision, uint64_t until, rewind
 
 /* ---- replay ---- */
 
-/* What a key is behind the entries read so far; in the replay's arena. */
+/* A key's value before the later changes that were read so far; in the replay's arena. */
 struct later {
     struct record record;
     bool exists;

@@ -1,8 +1,8 @@
-/* Earlier states from the history: what records were, and what each change left.
+/* Reconstructs earlier states and changes from the history.
  *
- * The history keeps what a change replaced, so the value at an earlier revision is
- * the old value of the first change behind it, or the record where there is none.
- * Read transactions only; slices borrow from the transaction. */
+ * The history stores the value that each change replaced. A key's value at an earlier
+ * revision is therefore the old value of its first later change, or the current record if
+ * there is none. Read transactions only; slices borrow from the transaction. */
 #ifndef GW_STORE_REWIND_H
 #define GW_STORE_REWIND_H
 
@@ -10,19 +10,19 @@
 #include "store/history.h"
 #include "store/records.h"
 
-/* Whether the history still holds every change behind `revision`. *ret_oldest: the oldest
- * revision that can be asked for. */
+/* Whether the history still holds every change after `revision`. *ret_oldest is the oldest
+ * revision that can be reconstructed. */
 enum result rewind_reaches(struct txn *txn, uint64_t revision, bool *ret_reaches,
                            uint64_t *ret_oldest);
 
-/* Tells each key that changed in (revision, until] once, by the first of its changes: what
- * it was at `revision` is the item's old value, or nothing where it was created.
- * GW_COMPACTED: the history does not reach. Stop by returning false. */
+/* Receives each key that changed in (revision, until] once, with its first change. The
+ * item's old value is the value at `revision`, unless the change created the key. Return
+ * false to stop. The walk fails with GW_COMPACTED if the history is too short. */
 typedef bool (*rewind_fn)(void *owner, const struct history_item *item);
 enum result rewind_to(struct txn *txn, uint64_t revision, uint64_t until, rewind_fn fn,
                       void *owner);
 
-/* The changes in (since, until], oldest first, with what they left. */
+/* The changes in (since, until], oldest first, with their resulting records. */
 struct replay_item {
     struct slice key;
     enum history_action action;
@@ -38,8 +38,8 @@ struct replay {
     struct replay_entry *entries;
     size_t count;
 };
-/* GW_COMPACTED: some are gone. Else `ret_replay` is to be ended by replay_deinit, before
- * the transaction. */
+/* GW_COMPACTED if some changes are no longer in the history. On success, call
+ * replay_deinit() before the transaction ends. */
 enum result replay_read(struct txn *txn, uint64_t since, uint64_t until,
                         struct replay *ret_replay);
 void replay_deinit(struct replay *replay);

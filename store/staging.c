@@ -1,6 +1,7 @@
-/* The staging table: one row that says what is there, then the pieces by number, each
- * behind a byte that says whether its item goes on. What is damaged here is found when it
- * is read: each row has the env's checksum, each chunk its own, the dump one over all. */
+/* The staging table has one status row, then the pieces by number. Each piece is prefixed
+ * with a byte that marks whether its item continues. Damage is detected on reading: each
+ * row has the environment's checksum, each chunk has its own, and the dump has one over
+ * everything. */
 #include "store/staging.h"
 
 #include "base/hash.h"
@@ -111,8 +112,8 @@ static enum result piece_put(struct txn *txn, const struct staging_piece *piece)
     return result;
 }
 
-/* Gives all items to a reader, each from a copy: what a transaction gave is not ours any
- * more once it writes. */
+/* Passes a copy of each item to a reader, because a write invalidates the values that a
+ * transaction has returned. */
 static enum result read_all(struct txn *txn, const struct staging *staging,
                             struct dump_reader *reader)
 {
@@ -174,7 +175,7 @@ enum result staging_put(struct txn *txn, const struct staging_piece *piece,
             piece->count > COUNT_LIMIT ||
             dump_header_parse(piece->bytes, &header) != GW_OK) {
             *ret_outcome = STAGING_DAMAGED;
-            return GW_OK; /* and what there is of another one stays */
+            return GW_OK; /* another staged dump is kept */
         }
         result = staging_clear(txn);
         *staging = (struct staging){.id = piece->id,

@@ -1,16 +1,16 @@
-/* The queue and its group commits.
+/* The job queue and group commit.
  *
- * One step takes what is queued, runs it in order inside one write transaction,
- * and commits when somebody needs it: an append, a truncation, a vote or an
- * install at once; applied state after `linger_us` or `lazy_us`, or when a reader waits.
+ * A step runs the queued jobs in order in one write transaction. It commits immediately
+ * after an append, a truncation, a vote or an install. Applied state is committed after
+ * `linger_us` or `lazy_us`, or when a reader is waiting.
  *
- * Commits are pipelined. With MDB_NOMETASYNC a commit flushes the data, then
- * writes the meta page unflushed; the next commit's flush carries it. So what
- * transaction N promised completes after commit N+1, or after a sync when the
- * queue is empty. Two flushes per lone write, one under load.
+ * Commits are pipelined. With MDB_NOMETASYNC a commit flushes the data and then writes the
+ * meta page, which the next commit flushes. The jobs of transaction N therefore complete
+ * after commit N+1, or after a sync if the queue is empty. A lone write costs two flushes,
+ * and a write under load costs one.
  *
- * The price: an answer of APPLY goes out before this node's own disk has it. It
- * is committed by a quorum's disks, and this one runs it again after a crash. */
+ * The result of an APPLY job is returned before it is on this node's disk. That is safe: a
+ * quorum has committed the entry, and this node applies it again after a crash. */
 #include "store/digests.h"
 #include "store/dump.h"
 #include "store/meta.h"
@@ -33,15 +33,15 @@ struct store {
     uint64_t sequence;
     bool want_visible, stopping;
     bool is_running; /* a thread steps */
-    bool has_pushed; /* since the last kick; the pusher's own */
+    bool has_pushed; /* since the last kick; submitter's thread only */
     pthread_t thread;
 
-    /* The stepping thread's own. */
+    /* Used only by the thread that steps. */
     struct txn *txn; /* open write transaction, or NULL */
     uint64_t commit_by_us;
     bool needs_durable;     /* something in txn waits for the disk */
-    bool commit_wanted;     /* somebody waits for txn to be visible */
-    bool is_awaited;        /* txn changed the configuration: wanted soon, not at once */
+    bool commit_wanted;     /* a reader waits for txn to be visible */
+    bool is_awaited;        /* txn changed the configuration: commit after linger_us */
     bool has_news;          /* since the last wake */
     bool is_unsynced;       /* held waits for a sync or the next commit */
     struct list_link batch; /* run in txn, not committed */
@@ -252,7 +252,7 @@ static enum result run_apply(struct store *store, struct store_job *job)
 
     job->answer = (struct store_answer){.result = GW_OK, .revision = store->revision};
     if (job->index <= store->applied && !GW_PLANTED("applied-twice"))
-        return GW_OK; /* in the state already: a dump reached further */
+        return GW_OK; /* already in the state, from a newer dump */
     result = store->options.apply(store->options.owner, store->txn, job->index, job->bytes,
                                   &job->answer);
     if (result == GW_OK)
@@ -286,8 +286,8 @@ static enum result run_snapshot(struct store *store, struct store_job *job)
     return result;
 }
 
-/* A dump takes its room twice while it is installed. To run out of it then would halt the
- * member; so it is refused while there still is some. */
+/* A dump needs twice its size while it is installed. Running out of space then would halt
+ * the member, so the dump is rejected while some space is still left. */
 static bool has_room(struct store *store, uint64_t rest_bytes)
 {
     struct env_usage usage;
@@ -327,7 +327,7 @@ static enum result run_install(struct store *store, struct store_job *job)
 
     buffer_init(&staged_conf, 0);
     buffer_init(&recorded_conf, 0);
-    /* Whoever pushed this has seen it whole. */
+    /* The submitter has checked that the dump is complete. */
     if (result == GW_OK && (staging.id != job->piece.id || !staging.is_whole))
         result = GW_DAMAGED;
     if (result == GW_OK)
@@ -336,8 +336,8 @@ static enum result run_install(struct store *store, struct store_job *job)
         result = staged.state.applied > store->applied
                      ? staging_install(store->txn, &staging)
                      : staging_clear(store->txn);
-    /* What the dump holds may reach further than what the core knows it as, and an
-     * earlier dump further still; the start must not go behind the state. */
+    /* This dump, or an earlier one, may be ahead of the label that the Raft core has for
+     * it. The next start must not begin before the state. */
     if (result == GW_OK)
         result = meta_label_get(store->txn, &recorded);
     if (result == GW_OK && staged.label.index > label.index)
@@ -423,7 +423,7 @@ static void wake(struct store *store)
         store->options.wake(store->options.owner);
 }
 
-/* What the last durable commit promised is on disk now. */
+/* Completes the jobs of the last commit that has become durable. */
 static void release_held(struct store *store)
 {
     store->is_unsynced = false;
@@ -440,7 +440,7 @@ static void fail_all(struct list_link *jobs, enum result result)
     }
 }
 
-/* Nothing more is written or promised. Reading goes on. */
+/* Stops all writing and acknowledging. Reads continue. */
 static void halt(struct store *store, enum result cause, struct list_link *jobs)
 {
     if (!store_is_halted(store))
@@ -493,8 +493,8 @@ static bool is_commit_due(const struct store *store, uint64_t now_us, bool has_m
     if (store->needs_durable || now_us >= store->commit_by_us)
         return true;
     if (has_more)
-        return false; /* what comes is soon run, and goes along */
-    /* Where a flush is due anyway, it may as well be a commit's. */
+        return false; /* the queued jobs run soon and share the commit */
+    /* If a flush is due anyway, use a commit for it. */
     return store->commit_wanted || (store->is_awaited && store->is_unsynced);
 }
 
@@ -549,7 +549,7 @@ bool store_step(struct store *store, uint64_t now_us, uint64_t *ret_next_us)
     if (store->is_awaited && store->commit_by_us > now_us + store->options.linger_us)
         store->commit_by_us = now_us + store->options.linger_us;
     complete(store, &early);
-    wake(store); /* whoever waits for an answer need not wait for the commit */
+    wake(store); /* deliver APPLY results without waiting for the commit */
     if (result != GW_OK) {
         halt(store, result, &jobs);
         wake(store);
@@ -594,8 +594,8 @@ static bool is_stopping(struct store *store)
     return stopping;
 }
 
-/* Looks again every few milliseconds, so that neither the end of the fault nor that of
- * the node waits for the delay. */
+/* Checks every few milliseconds, so that neither the end of the fault nor a shutdown waits
+ * for the whole delay. */
 static void be_slow(struct store *store)
 {
     uint64_t begun_ms = time_monotonic_ms(), now_ms = begun_ms;
@@ -630,7 +630,7 @@ static void *store_main(void *owner)
                     break;
             }
         }
-        /* A wish with nothing open is granted already. */
+        /* Without an open transaction, everything is already visible. */
         if (store->want_visible && store->txn == NULL && list_is_empty(&store->queue))
             store->want_visible = false;
         bool stopping = store->stopping && list_is_empty(&store->queue);

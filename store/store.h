@@ -1,20 +1,19 @@
-/* The store thread's queue: what Raft wants written, in order, in group commits.
+/* The store thread's job queue, which writes Raft's data in order, with group commit.
  *
- * The member pushes jobs and never waits for a disk. One step takes the queue,
- * runs it in order inside one write transaction and commits; jobs come back
- * completed, with the highest sequence that is durable. Nothing may be sent to
- * a peer before what it promises is durable: that gate is the replica's, on
- * store_durable().
+ * The member pushes jobs and never waits for the disk. A step runs the queued jobs in order
+ * in one write transaction and commits it. The jobs are then returned as completed, with
+ * the highest durable sequence. No message may be sent to a peer before the data that it
+ * acknowledges is durable; the replica enforces that with store_durable().
  *
- * APPLY jobs run the state machine inside the write transaction: the state and
- * the applied index are one commit. They come back when run, before that commit. An
- * apply-only batch stays open for a while, so that state rides on the next append:
- * `linger_us` where it changed the configuration, else `lazy_us`; not at all when
- * somebody waits for it to be visible.
- * Order, pipelining and why: notes in docs/internals/architecture.md, "A write".
+ * APPLY jobs run the state machine inside the write transaction, so the state and the
+ * applied index commit atomically. They are returned once they have run, before that
+ * commit. A batch of only APPLY jobs stays open so that it can share the next append's
+ * commit: for `linger_us` if it changed the configuration, otherwise for `lazy_us`. It
+ * commits immediately if a reader is waiting for it. docs/internals/architecture.md
+ * describes the write path.
  *
- * Threads: push, take_completed, durable, visible: the member's. step: the store
- * thread's (or the simulator's only thread). */
+ * The member thread calls push, take_completed, durable and visible. The store thread, or
+ * the simulator's only thread, calls step. */
 #ifndef GW_STORE_STORE_H
 #define GW_STORE_STORE_H
 
@@ -23,8 +22,8 @@
 #include "store/env.h"
 #include "store/staging.h"
 
-/* What libraft calls an entry of type 1, 2, 3: named here so that the store needs
- * no libraft. */
+/* libraft's entry types 1, 2 and 3, repeated here so that the store does not need
+ * libraft. */
 enum store_entry_type { STORE_COMMAND = 1, STORE_BARRIER = 2, STORE_CHANGE = 3 };
 
 enum store_job_type {
@@ -32,9 +31,9 @@ enum store_job_type {
     STORE_TRUNCATE, /* drop the log from `index` on */
     STORE_VOTE,     /* term, vote and `lost` */
     STORE_APPLY,    /* one committed entry → state machine */
-    STORE_SNAPSHOT, /* take: record the label, trim the log to `trailing` before it */
-    STORE_STAGE,    /* a piece of a dump that is being received; id 0: drop what there is */
-    STORE_INSTALL   /* replace the state by the staged dump, clear the log */
+    STORE_SNAPSHOT, /* record the label, and trim the log to `trailing` entries before it */
+    STORE_STAGE,  /* a piece of a dump that is being received; ID 0 drops the staged dump */
+    STORE_INSTALL /* replace the state by the staged dump, clear the log */
 };
 
 struct store_entry { /* one log entry, as stored */
@@ -43,7 +42,7 @@ struct store_entry { /* one log entry, as stored */
     struct slice bytes;
 };
 
-/* What a snapshot is called: Raft's view of it. */
+/* A snapshot's Raft metadata. */
 struct store_label {
     uint64_t index, term, conf_index;
     struct slice conf; /* encoded configuration, as in ENV_CONF */
@@ -54,11 +53,11 @@ struct store_position {
     uint64_t index, term;
 };
 
-/* What applying an entry answered. Deterministic: the same on every node. */
+/* The result of applying an entry. It is deterministic: the same on every node. */
 struct store_answer {
     enum result result;
     uint64_t revision;  /* after this entry */
-    bool configuration; /* moved the revision */
+    bool configuration; /* the entry advanced the revision */
     uint64_t now_ms;    /* log time after this entry */
     struct slice
         detail; /* owned by the job: encoded by the command, see raft/fsm/command.h */
@@ -67,27 +66,27 @@ struct store_answer {
 struct store_job {
     struct list_link link;
     enum store_job_type type;
-    uint64_t sequence; /* by store_push */
+    uint64_t sequence; /* set by store_push */
     uint64_t index;    /* first index, index to truncate from, index applied */
     uint64_t term, vote;
     struct store_position lost;        /* VOTE: see store_boot */
     const struct store_entry *entries; /* APPEND: borrowed until completed */
     unsigned entry_count;
-    struct slice bytes; /* APPLY: entry, STAGE: piece; owned by whoever pushed */
+    struct slice bytes; /* APPLY: entry, STAGE: piece; owned by the submitter */
     unsigned trailing;
     struct store_label label;
     struct staging_piece piece; /* STAGE (but for its bytes), INSTALL: the id */
-    uint64_t rest_bytes;    /* STAGE: what is still to come of the dump, this included */
-    struct staging staging; /* STAGE, out: what is there now */
+    uint64_t rest_bytes;    /* STAGE: remaining bytes of the dump, including this piece */
+    struct staging staging; /* STAGE, out: the staging state */
     enum staging_outcome outcome; /* STAGE, out */
     struct store_answer answer;   /* APPLY, out */
-    enum result result;           /* out: GW_OK, GW_IO … : then the store is halted */
-    void *owner;                  /* the pusher's */
+    enum result result;           /* out: GW_OK, or an error that halted the store */
+    void *owner;                  /* for the submitter's use */
 };
 
-/* Runs one committed command inside the open write transaction, filling the
- * answer (detail: malloc'd, or empty). Never fails on business grounds; a
- * result other than GW_OK is a disk error and halts the store. */
+/* Applies one committed command in the open write transaction and fills its result, whose
+ * detail is empty or from malloc. A rejected command is not a failure: any return value
+ * other than GW_OK is a disk error and halts the store. */
 typedef enum result (*store_apply_fn)(void *owner, struct txn *txn, uint64_t index,
                                       struct slice entry, struct store_answer *answer);
 
@@ -98,9 +97,9 @@ struct store_options {
     void (*wake)(void *owner);  /* store thread: jobs completed, or visible moved */
     unsigned lazy_us;           /* how long an apply-only batch may stay open; 5,000 */
     unsigned linger_us;         /* and how long once it changed the configuration */
-    uint64_t stage_spare_bytes; /* of the disk, that a dump leaves free; 64 MiB */
-    /* The pusher calls store_kick once it has pushed what it has: the store's thread wakes
-     * for all of it, not for the first, which it would commit alone. */
+    uint64_t stage_spare_bytes; /* disk space that a dump must leave free; 64 MiB */
+    /* The submitter calls store_kick() after pushing a batch. The store thread then wakes
+     * once for the whole batch, instead of committing the first job alone. */
     bool is_kicked;
 };
 
@@ -109,26 +108,26 @@ struct store;
 enum result store_open(const struct store_options *options, struct store **ret_store,
                        struct error *err);
 void store_close(struct store *store);
-/* Starts and ends the thread that steps. The simulator never calls these.
- * store_stop commits what is open and makes it durable. */
+/* Start and stop the store thread. The simulator never calls these. store_stop() commits
+ * the open transaction and makes it durable. */
 enum result store_start(struct store *store, struct error *err);
 void store_stop(struct store *store);
-/* Gives back every job that was not completed, unexecuted or not yet durable.
- * Only when no thread steps; the open transaction is dropped. */
+/* Returns all incomplete jobs, whether not yet run or not yet durable, and discards the
+ * open transaction. No thread may be stepping. */
 void store_cancel(struct store *store, struct list_link *ret_jobs);
 
-/* A fault point, any thread: until `until_ms` of the monotonic clock the store's thread
- * waits so long before each batch. It ends by itself, and with store_stop. */
+/* Fault injection; any thread. The store thread sleeps `delay_ms` before each batch, until
+ * `until_ms` on the monotonic clock or until store_stop(). */
 void store_slow(struct store *store, uint64_t delay_ms, uint64_t until_ms);
 void store_push(struct store *store, struct store_job *job);
-/* The pusher's thread. */
+/* Wakes the store thread. Call it on the thread that pushes jobs. */
 void store_kick(struct store *store);
 /* Asks that what was applied is committed now rather than lazily. */
 void store_want_visible(struct store *store);
 /* Runs one batch. Returns false when there was nothing to do. *ret_next_us:
  * when to step again at the latest even without a push (UINT64_MAX: never). */
 bool store_step(struct store *store, uint64_t now_us, uint64_t *ret_next_us);
-/* Completed jobs, in order; APPLY jobs are given back at once when run. */
+/* Takes the completed jobs, in order. APPLY jobs complete as soon as they have run. */
 void store_take_completed(struct store *store, struct list_link *ret_jobs);
 uint64_t store_durable(const struct store *store); /* sequence */
 /* The last index, and the revision, committed to the env: what readers see. */
@@ -138,11 +137,11 @@ uint64_t store_revision(const struct store *store);
 bool store_digest_at(struct store *store, uint64_t index, uint64_t *ret_digest);
 /* An I/O error happened: nothing more is written, jobs complete with GW_HALTED. */
 bool store_is_halted(const struct store *store);
-/* Why: GW_DISK_LOW, once there is room a store opened over the same env goes on
- * (env_prove); GW_IO or another: for good. GW_OK: it is not. */
+/* Why the store halted, or GW_OK if it has not. After GW_DISK_LOW, a new store on the same
+ * environment can continue once there is space (env_prove). Other errors are permanent. */
 enum result store_halt_cause(const struct store *store);
 
-/* What a start finds: term, vote, label (from max(snapshot, applied)), the log. */
+/* The state loaded at start-up: term, vote, label (from max(snapshot, applied)) and log. */
 struct store_boot {
     uint64_t term, vote;
     /* The last entry that this node acknowledged before its data directory was restored

@@ -1,5 +1,5 @@
-/* Names may point back into the message; each pointer must go further back than the
- * last, so that none goes round. */
+/* Names may contain compression pointers. Each must point further back than the previous
+ * one, which rules out loops. */
 #include "net/dns/dns_answer.h"
 
 #include <string.h>
@@ -18,15 +18,15 @@ static uint32_t read_u32(const char *bytes)
     return (uint32_t)read_u16(bytes) << 16 | read_u16(bytes + 2);
 }
 
-/* What a host's name is made of, and the underscore of SRV names: the text goes into
- * further questions. */
+/* Host name characters, and the underscore of SRV names. The name is used in further
+ * queries. */
 static bool is_name_byte(char c)
 {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
            c == '-' || c == '_';
 }
 
-/* Moves *at behind the name. `out` (of DNS_NAME_SIZE) may be NULL. */
+/* Advances *at past the name. `out` holds DNS_NAME_SIZE bytes, or is NULL. */
 static bool read_name(struct slice bytes, size_t *at, char *out)
 {
     size_t place = *at, lowest = *at, used = 0;
@@ -86,7 +86,7 @@ bool dns_answer_open(struct dns_answer *answer, struct slice bytes)
     return true;
 }
 
-/* The part that its type says. False: malformed. */
+/* Reads the record's type-specific data. Returns false if it is malformed. */
 static bool read_data(struct slice bytes, size_t at, size_t size, struct dns_record *record)
 {
     switch (record->type) {
@@ -134,7 +134,7 @@ enum dns_answer_step dns_answer_next(struct dns_answer *answer,
         ret_record->type = type;
         if (answer->is_additional && !read_name(bytes, &owner_at, ret_record->target))
             continue;
-        /* RFC 2181 §8: with the highest bit set it is none. */
+        /* RFC 2181 §8: a TTL with the highest bit set counts as 0. */
         ret_record->ttl_s = ttl_s > INT32_MAX ? 0 : ttl_s;
         return read_data(bytes, at, size, ret_record) ? DNS_ANSWER_RECORD
                                                       : DNS_ANSWER_MALFORMED;

@@ -1,7 +1,5 @@
-/* Reads the answer section of a DNS message (RFC 1035 §4), record by record.
- *
- * Pure, and sure of nothing: the bytes come from a network. Records of types other
- * than those below are passed over. */
+/* Reads the answer section of a DNS message (RFC 1035 §4), record by record. The input is
+ * untrusted. Records of types other than those below are skipped. Any thread. */
 #ifndef GW_NET_DNS_DNS_ANSWER_H
 #define GW_NET_DNS_DNS_ANSWER_H
 
@@ -9,7 +7,7 @@
 
 #include <stdint.h>
 
-#define DNS_NAME_SIZE 256 /* a name as text, with its end */
+#define DNS_NAME_SIZE 256 /* a name as text, including the NUL */
 
 enum dns_record_type {
     DNS_RECORD_A = 1,
@@ -34,7 +32,7 @@ struct dns_answer {
     bool is_additional;
 };
 
-/* Passes over header and question. False: malformed. */
+/* Skips the header and the question. Returns false if they are malformed. */
 bool dns_answer_open(struct dns_answer *answer, struct slice bytes);
 
 enum dns_answer_step { DNS_ANSWER_RECORD, DNS_ANSWER_END, DNS_ANSWER_MALFORMED };

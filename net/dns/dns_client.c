@@ -12,7 +12,7 @@
 
 #define TRY_MS   1000
 #define TRIES    3
-#define DATAGRAM 1232 /* bytes: what passes everywhere, of DNS flag day 2020 */
+#define DATAGRAM 1232 /* EDNS payload bytes, from DNS Flag Day 2020 */
 #define CLASS_IN 1
 
 /* Since 1.32, c-ares shortens the first try to 250 ms for a server that has been fast.
@@ -113,7 +113,7 @@ static void on_socket(void *data, ares_socket_t fd, int readable, int writable)
     if (socket == NULL) {
         socket = calloc(1, sizeof *socket);
         if (socket == NULL)
-            return; /* nothing is heard of it: a timeout */
+            return; /* the socket is not polled, so the query times out */
         if (uv_poll_init(client->loop, &socket->poll, fd) != 0) {
             free(socket);
             return;
@@ -170,7 +170,7 @@ static ares_channel open_channel(struct dns_client *client)
     int mask = ARES_OPT_FLAGS | ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | ARES_OPT_EDNSPSZ |
                ARES_OPT_SOCK_STATE_CB | ARES_OPT_RESOLVCONF;
 #ifdef ARES_OPT_QUERY_CACHE
-    mask |= ARES_OPT_QUERY_CACHE; /* how long an answer holds is decided by us */
+    mask |= ARES_OPT_QUERY_CACHE; /* dns_cache.c does the caching */
     options.qcache_max_ttl = 0;
 #endif
 #if ARES_VERSION >= 0x012000

@@ -43,7 +43,7 @@ struct dns_sources {
 };
 
 /* Replaces the sources and empties the cache before the next lookup. Tests use it to stay
- * independent of the machine. The strings are borrowed for good. */
+ * independent of the machine. The strings are borrowed until exit. */
 void dns_resolver_configure(const struct dns_sources *sources);
 
 #endif

@@ -1,6 +1,5 @@
-/* One connection per call: a command makes one or two, and a fresh connection
- * has no state to go wrong. The price is a TLS handshake each, about a
- * millisecond. */
+/* Each request uses a new connection: a command sends only one or two, and a new connection
+ * has no stale state. This costs a TLS handshake each, about a millisecond. */
 #include "net/http/admin_call.h"
 
 #include "base/time.h"
@@ -44,7 +43,7 @@ static void copy_head(struct answer *answer, const struct http_message *head)
     copy_header(head, "gw-laggards", answer->laggards, sizeof answer->laggards);
 }
 
-/* Passes the body so far to the answer's taker. Returns false if the taker refuses it. */
+/* Passes the body so far to the body_taker. Returns false if the taker rejects it. */
 static bool deliver(struct answer *answer, struct buffer *body, struct error *err)
 {
     if (body->size == 0)

@@ -1,4 +1,5 @@
-/* One request to the admin API and its response, on a blocking connection of its own. */
+/* One request to the admin API and its response, on a new blocking connection. One
+ * thread. */
 #ifndef GW_NET_HTTP_ADMIN_CALL_H
 #define GW_NET_HTTP_ADMIN_CALL_H
 
@@ -11,9 +12,9 @@ struct value;
 
 #define ANSWER_MAX (256u << 20)
 
-/* Takes the body of a 200 piece by piece instead of keeping it. */
+/* Streams the body of a 200 response instead of buffering it. */
 struct body_taker {
-    void (*begin)(void *owner); /* from the start, perhaps not for the first time */
+    void (*begin)(void *owner); /* the body starts, or starts again */
     bool (*take)(void *owner, struct slice piece, struct error *err);
     void *owner;
 };
@@ -23,13 +24,13 @@ struct answer {
     const struct body_taker *taker; /* borrowed; NULL: none */
     bool is_refused;                /* by the taker */
     char etag[32], revision[24], lag[32];
-    char reason[32], request_id[160]; /* of a gateway's listener */
-    char quarantined[1024];           /* nodes whose state is wrong */
+    char reason[32], request_id[160]; /* from a gateway listener */
+    char quarantined[1024];           /* nodes whose state has diverged */
     char laggards[1024];              /* nodes that do not serve the change yet */
-    uint64_t elapsed_ms;              /* from question to answer, by send_ask */
+    uint64_t elapsed_ms;              /* from request to response; set by the caller */
     struct buffer body;
     struct arena arena;
-    struct value *root; /* the body as a tree; NULL when it is no JSON */
+    struct value *root; /* the parsed body; NULL if it is not JSON */
 };
 
 struct call {
@@ -37,23 +38,23 @@ struct call {
     struct slice target;
     struct slice body; /* JSON */
     const char *if_match;
-    struct slice token;       /* of an Admin; empty: none */
+    struct slice token;       /* an Admin's token; empty: none */
     const char *content_type; /* NULL: application/json */
-    const char *request_id;   /* NULL: one is drawn for writes */
+    const char *request_id;   /* NULL: a random one for writes */
     const struct body_taker *taker;
-    uint64_t hold_ms; /* the server may take so long before it answers, besides the usual */
-    uint64_t idle_ms; /* an answer without end: how long it may be silent; 0: a whole one */
-    const char *after; /* of events: the id of the last one that was taken, or "" */
+    uint64_t hold_ms;  /* extra time for which the server may delay its response */
+    uint64_t idle_ms;  /* idle timeout of a streamed response; 0: not streamed */
+    const char *after; /* for events: the ID of the last one received, or "" */
 };
 
-/* By when, on instant_monotonic_ms: each later than the one before, or the same. */
+/* Deadlines on time_monotonic_ms(), in non-decreasing order. */
 struct call_deadlines {
-    uint64_t connected_ms; /* and the handshake over */
-    uint64_t begun_ms;     /* the head of the answer is here */
+    uint64_t connected_ms; /* including the handshake */
+    uint64_t begun_ms;     /* the response head has arrived */
     uint64_t whole_ms;
 };
 
-/* Before each call_run. */
+/* Call it before each call_run(). */
 void answer_init(struct answer *answer);
 void answer_free(struct answer *answer);
 /* Sends any request on an open connection and reads the response's status and headers. */
@@ -61,9 +62,9 @@ enum result answer_request_head(struct answer *answer, struct blocking *connecti
                                 const struct http_request *request, uint64_t deadline_ms,
                                 struct error *err);
 
-/* Fills `answer`, up to the tree. `tls` may be NULL where the endpoint is a socket;
- * `request_id` NULL: none. *ret_was_sent: it may have been carried out, whatever comes
- * back. GW_UNREACHABLE, GW_UNAUTHORISED or GW_FORBIDDEN where it was not. */
+/* Fills `answer`, except for `root`. `tls` may be NULL for a UNIX socket, and `request_id`
+ * may be NULL. If *ret_was_sent is true, the request may have taken effect, whatever the
+ * result. Otherwise the error is GW_UNREACHABLE, GW_UNAUTHORISED or GW_FORBIDDEN. */
 enum result call_run(const struct call *call, struct slice endpoint,
                      struct tls_context *tls, const char *request_id,
                      const struct call_deadlines *by, struct answer *answer,

@@ -248,7 +248,7 @@ static enum result follow_redirect(struct http_transfer *transfer, struct error 
         buffer_deinit(&text);
         return error_wrap(err, "redirect not followed");
     }
-    /* For good: the other origin chooses where any further redirect leads. */
+    /* The secret headers stay dropped: the other origin controls any further redirect. */
     if (!http_url_is_same_origin(&transfer->url, &url))
         transfer->request.secret_headers = (struct slice){0};
     transfer->redirect_count++;

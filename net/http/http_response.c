@@ -56,7 +56,8 @@ static enum result store(struct http_response *response, struct slice piece,
     return GW_OK;
 }
 
-/* `extra` is what followed the response. Nothing may, so it spoils the connection. */
+/* `extra` is the data after the response. If there is any, the connection is not
+ * reusable. */
 static enum result end_body(struct http_response *response, struct slice extra,
                             struct error *err)
 {

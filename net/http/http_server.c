@@ -1,16 +1,17 @@
-/* HTTP/1.1 for the control side, over net/stream/stream.h and the strict parser of http/.
+/* The control plane's HTTP/1.1 server, on net/stream/stream.h and the strict parser in
+ * http/.
  *
- * A connection reads requests one after the other into calls of their own memory,
- * and keeps those calls in the order they came. An answer goes out at once when its
- * call is the first in line, else it waits in its call. So handlers may answer in
- * any order and at any time, and a pipelining client gets what it expects.
+ * A connection reads each request into its own struct call and queues these in order. A
+ * response is sent immediately if its request is first in the queue, and is buffered
+ * otherwise. Handlers may therefore respond at any time and in any order, even to a
+ * pipelining client.
  *
- * Limits stand on everything a client can make grow: heads, bodies, calls in line,
- * bytes that wait to be read by it, connections, time. The price of the simplicity:
- * a body is gathered whole, so this is nothing for uploads.
+ * Everything that a client can grow has a limit: heads, bodies, queued requests, unsent
+ * output, connections and time. Bodies are buffered whole, so the server is not suited to
+ * large uploads.
  *
- * A call lives until it is answered, the connection perhaps not so long: then
- * call->connection is NULL and the answer goes nowhere. */
+ * A struct call lives until its response ends. If the connection closes first,
+ * call->connection is NULL and the response is discarded. */
 #include "net/http/http_server_internal.h"
 
 #include <stdlib.h>
@@ -23,7 +24,7 @@
 #define HEADER_TIMEOUT_MS 10000
 #define IDLE_TIMEOUT_MS   60000
 #define LINGER_MS         2000
-/* For whole answers, whose size we chose. */
+/* The limit for complete responses, whose size the server chooses. */
 #define STREAM_WRITE_LIMIT (256u * 1024 * 1024)
 
 struct call *call_of(struct http_call *public)
@@ -31,7 +32,7 @@ struct call *call_of(struct http_call *public)
     return container_of(public, struct call, public);
 }
 
-/* --- the end of calls, connections, the server --- */
+/* --- closing requests, connections and the server --- */
 
 static void server_may_end(struct http_server *server)
 {
@@ -89,7 +90,7 @@ static void on_stream_closed(void *owner)
     handles_may_end(server);
 }
 
-/* No more of this connection. Calls without a whole answer are told. */
+/* Stops using the connection, and notifies the requests whose response is incomplete. */
 void connection_close(struct connection *connection, bool gently)
 {
     struct stream *stream = connection->stream;
@@ -110,7 +111,8 @@ void connection_close(struct connection *connection, bool gently)
         call_free(connection->reading);
         connection->reading = NULL;
     }
-    /* All are cut loose before the first is told, as telling may answer others. */
+    /* Detach all requests before notifying the first, because its callback may respond to
+     * others. */
     list_init(&gone);
     list_move_all(&gone, &connection->calls);
     list_each (&gone, each) {
@@ -127,7 +129,7 @@ void connection_close(struct connection *connection, bool gently)
     }
 }
 
-/* --- time --- */
+/* --- timeouts --- */
 
 static void set_phase(struct connection *connection, enum connection_phase phase)
 {
@@ -147,8 +149,8 @@ static void set_phase(struct connection *connection, enum connection_phase phase
                                          : config->header_timeout_ms);
 }
 
-/* Closes in the loop's next turn: inside an answer of the handler's the call it holds
- * must not be told that it is gone. */
+/* Closes in the next loop iteration, so that on_gone does not run while the handler is
+ * responding to that request. */
 void connection_break(struct connection *connection)
 {
     connection->last_read = true;
@@ -194,7 +196,7 @@ void connection_choose_phase(struct connection *connection)
         set_phase(connection, PHASE_NONE);
 }
 
-/* --- answers --- */
+/* --- responses --- */
 
 static void on_open(struct stream *stream, void *owner)
 {
@@ -208,7 +210,7 @@ static void on_data(struct stream *stream, struct slice data, void *owner)
     (void)stream;
 
     if (connection->stream == NULL || connection->last_read)
-        return; /* dropped: an answer and the end are on their way */
+        return; /* discarded: the last response is being sent */
     if (!buffer_append_slice(&connection->input, data)) {
         connection_close(connection, false);
         return;
@@ -227,8 +229,8 @@ static void on_end(struct stream *stream, void *owner)
         call_free(connection->reading);
         connection->reading = NULL;
     }
-    /* Whoever listens to a stream of events and ends has gone away; whoever asked
-     * and ended may still want the answer. */
+    /* After a half-close, a client of an event stream counts as disconnected. Any other
+     * client may still want its response. */
     list_each (&connection->calls, link) {
         struct call *call = container_of(link, struct call, link);
         if (call->begun && !call->ended) {

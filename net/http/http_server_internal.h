@@ -1,5 +1,5 @@
-/* Inside the HTTP server: shared by its rooms, http_server.c (listeners, connections,
- * time), http_server_read.c (requests) and http_server_write.c. */
+/* The HTTP server's private state, shared by http_server.c (listeners, connections,
+ * timeouts), http_server_read.c (requests) and http_server_write.c (responses). */
 #ifndef GW_NET_HTTP_HTTP_SERVER_INTERNAL_H
 #define GW_NET_HTTP_HTTP_SERVER_INTERNAL_H
 
@@ -12,7 +12,7 @@
 #include "net/socket/loop.h"
 
 #define LISTENERS_MAX 8
-#define QUEUE_HIGH    (1024 * 1024) /* above: no more requests, no more pieces */
+#define QUEUE_HIGH    (1024 * 1024) /* above this, reading and streaming pause */
 
 struct http_server {
     uv_loop_t *uv;
@@ -24,7 +24,7 @@ struct http_server {
     unsigned listeners_open;
     struct list_link connections;
     unsigned connections_held; /* until their streams are closed */
-    unsigned calls_held;       /* not answered yet */
+    unsigned calls_held;       /* requests without a complete response */
     struct http_server_counts counts;
     struct http_date date;
     http_server_close_cb closed;
@@ -44,7 +44,7 @@ struct connection {
     struct wheel_timer timer;
     enum connection_phase phase; /* what the timer waits for */
     size_t stalled_bytes;        /* queued when the idle timer was set */
-    struct buffer input; /* from the start of a head, or of what is left of a body */
+    struct buffer input;         /* from the start of a head, or the rest of a body */
     struct h1_parse parse;
     struct http_message message;
     struct http_header headers[H1_HEADERS_DEFAULT];
@@ -52,10 +52,10 @@ struct connection {
     struct chunked chunked;
     uint64_t body_left;
     bool body_chunked;
-    struct list_link calls; /* in line for answers */
+    struct list_link calls; /* in response order */
     unsigned call_count;
-    bool last_read;  /* reads no further request: an error, or a close was agreed */
-    bool peer_ended; /* the client sends no more */
+    bool last_read;  /* no further request is read, after an error or a close */
+    bool peer_ended; /* the client has closed its sending side */
     bool processing;
     bool paused;
 };
@@ -63,34 +63,35 @@ struct connection {
 struct call {
     struct http_call public;
     struct list_link link;
-    struct connection *connection; /* NULL: gone */
+    struct connection *connection; /* NULL: closed */
     struct identity identity;
     struct buffer body;
-    struct buffer answer; /* waits for its turn */
-    bool begun;           /* the head of the answer is written */
-    bool ended;           /* the answer is whole */
+    struct buffer answer; /* held until earlier responses are sent */
+    bool begun;           /* the response head is written */
+    bool ended;           /* the response is complete */
     bool chunked;
-    bool keep_alive; /* what the client wants */
+    bool keep_alive; /* as requested by the client */
     bool is_1_0;
-    bool continue_due; /* 100 Continue is awaited */
+    bool continue_due; /* the client expects 100 Continue */
     struct http_field fields[];
 };
 
 struct call *call_of(struct http_call *public);
 void call_free(struct call *call);
 
-/* After what stands in line has gone out, or with an answer cut off. */
+/* With `gently`, closes after the queued output is sent. Otherwise cuts the response
+ * off. */
 void connection_close(struct connection *connection, bool gently);
 void connection_break(struct connection *connection);
-/* Sets the timer to what is waited for now. */
+/* Sets the timer for the connection's current phase. */
 void connection_choose_phase(struct connection *connection);
 
-/* Reads requests out of the input, as far as it goes. */
+/* Parses as many requests from the input as possible. */
 void connection_process(struct connection *connection);
-/* Answers with an error that is not a handler's, and reads no further request. */
+/* Responds with an error of the server itself, and reads no further request. */
 void connection_refuse(struct connection *connection, unsigned status, const char *what);
 
-/* What may go out now, in order. */
+/* Sends the responses that are ready, in order. */
 void connection_send_answers(struct connection *connection);
 bool call_has_body(const struct call *call, unsigned status);
 void call_write_head(struct call *call, unsigned status, const struct http_field *fields,

@@ -1,10 +1,10 @@
-/* Requests of the HTTP server: heads and bodies, from the input into calls of their own
- * memory. */
+/* The HTTP server's input side: parses heads and bodies into separately allocated
+ * requests. */
 #include "net/http/http_server_internal.h"
 
 #include <stdlib.h>
 
-/* A place in line without a request, for what the server answers itself. */
+/* A queue entry without a request, for a response from the server itself. */
 static struct call *call_new(struct connection *connection, size_t field_count,
                              size_t extra)
 {
@@ -23,14 +23,14 @@ static struct call *call_new(struct connection *connection, size_t field_count,
     return call;
 }
 
-/* Into the line of answers. */
+/* Appends to the response queue. */
 static void line_up(struct call *call)
 {
     list_append(&call->connection->calls, &call->link);
     call->connection->call_count++;
 }
 
-/* Answers what was no fit request, and reads no more. The caller sends. */
+/* Queues an error response to an invalid request and stops reading. The caller sends it. */
 void connection_refuse(struct connection *connection, unsigned status, const char *what)
 {
     struct buffer text;
@@ -64,14 +64,15 @@ void connection_refuse(struct connection *connection, unsigned status, const cha
     call->ended = true;
 }
 
-/* A slice of the head, in its copy; one of elsewhere (a constant) as it is. */
+/* Points a slice of the head into the head's copy. Other slices (constants) are
+ * unchanged. */
 static struct slice moved(struct slice s, struct slice head, const char *to)
 {
     uintptr_t offset = (uintptr_t)s.data - (uintptr_t)head.data;
     return offset <= head.size ? slice_of(to + offset, s.size) : s;
 }
 
-/* The head is whole: gives it memory of its own. */
+/* Copies a complete head into a new request. */
 static void begin_call(struct connection *connection)
 {
     struct http_message *message = &connection->message;
@@ -124,7 +125,7 @@ static void begin_call(struct connection *connection)
     }
 }
 
-/* Takes of the body what is there. True: it is whole. */
+/* Consumes the available body bytes. Returns true once the body is complete. */
 static bool read_body(struct connection *connection)
 {
     struct call *call = connection->reading;
@@ -186,7 +187,7 @@ static const char *what_is_wrong(enum h1_result result)
     }
 }
 
-/* Tries to read one head. False: there is none yet, or none ever. */
+/* Tries to read one head. Returns false if it is incomplete or none will follow. */
 static bool read_head(struct connection *connection)
 {
     const struct h1_limits limits = {.head_bytes = connection->server->config.head_limit,
@@ -220,7 +221,7 @@ static void dispatch(struct connection *connection)
     server->config.handler(&call->public, server->config.owner);
 }
 
-/* Reads as many requests as there are and may be. */
+/* Reads as many requests as the input and the limits allow. */
 void connection_process(struct connection *connection)
 {
     const struct http_server_config *config = &connection->server->config;
@@ -259,4 +260,4 @@ void connection_process(struct connection *connection)
     connection_choose_phase(connection);
 }
 
-/* --- what streams tell --- */
+/* --- stream callbacks --- */

@@ -1,4 +1,4 @@
-/* Looking into a request: its fields and its query. */
+/* Accessors for a request's header fields and query. */
 #include "net/http/http_server_internal.h"
 
 struct slice http_call_field(const struct http_call *call, struct slice name)

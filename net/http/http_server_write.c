@@ -1,5 +1,5 @@
-/* Answers of the HTTP server: heads, bodies whole or in pieces, problems; in the order in
- * which the requests came. */
+/* The HTTP server's output side: heads, complete and streamed bodies, and problem
+ * documents, sent in request order. */
 #include "net/http/http_server_internal.h"
 
 #include "base/problem_head.h"
@@ -12,7 +12,7 @@ bool call_has_body(const struct call *call, unsigned status)
     return !call->public.is_head && status >= 200 && status != 204 && status != 304;
 }
 
-/* Appends the head of the answer. `size` SIZE_MAX: not known. */
+/* Appends the response head. `size` is SIZE_MAX if unknown. */
 void call_write_head(struct call *call, unsigned status, const struct http_field *fields,
                      size_t field_count, size_t size)
 {
@@ -22,7 +22,7 @@ void call_write_head(struct call *call, unsigned status, const struct http_field
 
     if (call->connection == NULL)
         return;
-    /* Calls in line behind this one still get their answers. */
+    /* The requests that are queued after this one still get their responses. */
     bool is_last = call->connection->calls.prev == &call->link;
     bool keep = call->keep_alive && !(server->draining && is_last);
     if (server->config.server_name != NULL)
@@ -65,7 +65,8 @@ void call_write_head(struct call *call, unsigned status, const struct http_field
     call->begun = true;
 }
 
-/* Sends what is due of the calls in line, and closes if that was agreed. */
+/* Sends the responses that are ready, and closes the connection after the last if
+ * needed. */
 void connection_send_answers(struct connection *connection)
 {
     while (connection->stream != NULL && !list_is_empty(&connection->calls)) {
@@ -73,7 +74,7 @@ void connection_send_answers(struct connection *connection)
         /* The analyser does not see that freed calls have left the list. */
         /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc) */
         if (call->answer.failed) {
-            connection_break(connection); /* better no answer than half of one */
+            connection_break(connection); /* do not send a partial response */
             return;
         }
         if (call->answer.size > 0) {
@@ -107,7 +108,7 @@ void connection_send_answers(struct connection *connection)
         connection_close(connection, true);
 }
 
-/* After an answer ended, from outside of process. */
+/* Runs after a response has ended outside connection_process(). */
 static void go_on(struct connection *connection)
 {
     connection_send_answers(connection);
@@ -197,8 +198,8 @@ void http_server_reply_end(struct http_call *public)
     go_on(connection);
 }
 
-/* A problem document has every key, always; this layer knows of no errors by field,
- * revisions or changed keys. */
+/* A problem document always has every key. This layer has no field errors, revisions or
+ * changed keys. */
 void http_write_problem(struct buffer *out, unsigned status, enum result code,
                         const char *detail)
 {

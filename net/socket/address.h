@@ -22,18 +22,19 @@ struct address {
         struct sockaddr_storage storage;
     };
     socklen_t size;
-    /* From ":7000": every address of the machine, both families where it has both. */
+    /* True for ":7000": all local addresses, in both families if the machine has both. */
     bool is_wildcard;
 };
 
-/* "host:port", "[::1]:80", ":7000" (empty host) into host and port. GW_MALFORMED.
- * Port 0 is let through: "any free port" when listening. */
+/* Splits "host:port", "[::1]:80" or ":7000" (empty host), or returns GW_MALFORMED. Port 0
+ * is accepted; for a listener it means any free port. */
 enum result address_split(struct slice text, struct slice *ret_host, uint16_t *ret_port,
                           struct error *err);
 /* The reverse: writes "host:port", with an IPv6 address in brackets. A `host` of the
  * form "unix:/PATH" is written without a port. Returns `out`. */
 const char *address_join(struct slice host, uint16_t port, char *out, size_t size);
-/* Numbers only, no name: "127.0.0.1:80", "[::1]:80", ":7000". GW_MALFORMED. */
+/* Parses a numeric address: "127.0.0.1:80", "[::1]:80" or ":7000". Otherwise
+ * GW_MALFORMED. */
 enum result address_parse(struct slice text, struct address *ret_address,
                           struct error *err);
 /* Converts an IP address without brackets; an empty `host` is the wildcard. Returns false
@@ -49,7 +50,7 @@ uint16_t address_port(const struct address *address);
 void address_set_port(struct address *address, uint16_t port);
 bool address_is_loopback(const struct address *address);
 bool address_equal(const struct address *a, const struct address *b);
-/* Of a socket: where it is bound, who is at the other end. False: not an IP socket. */
+/* A socket's local and remote address. They return false unless it is an IP socket. */
 bool address_of_socket(int fd, struct address *ret_address);
 bool address_of_peer(int fd, struct address *ret_address);
 

@@ -1,9 +1,9 @@
-/* Opens listening sockets and accepts from them on a loop.
+/* Opens listening sockets and accepts connections on a loop.
  *
- * Accepting is by uv_poll and accept4 rather than uv_listen: the callee gets a bare
- * descriptor, which it may hand to another thread or look into before TLS begins.
- * Out of descriptors, a spare one is given up to accept the connection and drop
- * it: left in the queue it would wake the loop without end. */
+ * It uses uv_poll and accept4 instead of uv_listen, so the callback gets a plain descriptor
+ * that it can pass to another thread or peek at before TLS begins. When descriptors run
+ * out, a spare one is closed in order to accept and drop the connection. Left in the queue,
+ * it would wake the loop forever. */
 #include "net/socket/listener.h"
 
 #include <errno.h>
@@ -14,8 +14,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-/* In a turn: few, so that a burst does not hold up who is there already; twice as many
- * after each turn that left some waiting. */
+/* Accepts per loop iteration. The number starts low, so that a burst does not delay
+ * existing connections, and doubles after each iteration that leaves some waiting. */
 #define ACCEPTS_LEAST   4u
 #define ACCEPTS_MOST    64u
 #define DIRECT_PATH_MAX 100
@@ -55,8 +55,8 @@ static int bind_socket(const struct address *address, int type, bool reuse_port)
     int fd = socket(address->any.sa_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return -errno;
-    /* Past connections in TIME_WAIT do not hinder; a listening socket still does. One of
-     * datagrams would take another's away. */
+    /* SO_REUSEADDR ignores connections in TIME_WAIT, but not a listening socket. On a UDP
+     * socket it would steal another socket's datagrams. */
     if ((type == SOCK_STREAM &&
          setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0) ||
         (reuse_port && setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on) != 0) ||
@@ -71,7 +71,7 @@ static int bind_socket(const struct address *address, int type, bool reuse_port)
     return fd;
 }
 
-/* A machine without IPv6 has the IPv4 half of the wildcard. */
+/* The wildcard address for a machine without IPv6. */
 static struct address ip4_wildcard(const struct address *address)
 {
     struct address ip4;
@@ -183,9 +183,9 @@ enum result listener_open_datagrams(struct slice text, int *ret_fd, struct error
     return GW_OK;
 }
 
-/* sun_path is short; a longer path is reached by way of its directory's descriptor,
- * which stays open for as long as the name is used. -errno, or that descriptor;
- * -1000: none was needed. */
+/* sun_path is short, so a longer path goes through its directory's descriptor, which must
+ * stay open while the name is in use. Returns that descriptor, -1000 if none was needed, or
+ * -errno. */
 static int unix_name(const char *path, struct sockaddr_un *name)
 {
     size_t size = strlen(path);
@@ -305,7 +305,7 @@ enum result listener_open_unix(const char *path, unsigned mode, int *ret_fd,
         unlink(path);
     }
     fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    /* Until listen nobody can connect, so the mode is right from the first. */
+    /* No client can connect before listen(), so the mode applies to every connection. */
     if (fd < 0 || bind(fd, (struct sockaddr *)&name, sizeof name) != 0 ||
         chmod(path, (mode_t)mode) != 0 || listen(fd, LISTENER_BACKLOG) != 0) {
         error_set(err, GW_IO, "listen on 'unix:%s': %s", path, strerror(errno));

@@ -1,9 +1,9 @@
-/* Listening sockets.
+/* Listening sockets. The open functions return descriptors, so the control thread can open
+ * sockets for the workers. A struct listener accepts from one descriptor on a loop.
  *
- * Opening works on descriptors, so that control can open what workers will
- * serve; a struct listener wraps one in a loop. A plain bind is probed first: a
- * second process of the same user would bind a reuse-port socket silently and
- * take half the connections. Errors are sentences with what to do next. */
+ * An exclusive bind is tried first. Otherwise a second process of the same user could
+ * silently bind a SO_REUSEPORT socket and take half of the connections. Error messages
+ * include what to do next. */
 #ifndef GW_NET_SOCKET_LISTENER_H
 #define GW_NET_SOCKET_LISTENER_H
 
@@ -11,22 +11,22 @@
 
 #define LISTENER_BACKLOG 1024
 
-/* `count` sockets on one address, with SO_REUSEPORT when count > 1, listening.
- * Port 0: one free port for all. All or none. GW_LOCKED when the address is in
- * use, GW_FORBIDDEN without the right, GW_IO. Blocking for microseconds. */
+/* Opens `count` listening sockets on one address, all or none, with SO_REUSEPORT if count >
+ * 1. Port 0 selects one free port for all. Fails with GW_LOCKED if the address is in use,
+ * GW_FORBIDDEN without permission, or GW_IO. Blocks for microseconds. */
 enum result listener_open_fds(const struct address *address, unsigned count, int *ret_fds,
                               struct error *err);
-/* One more beside those of listener_open_fds (which had count > 1): no probe. */
+/* Adds a socket to those from listener_open_fds() with count > 1. Skips the exclusive
+ * bind. */
 enum result listener_open_another(const struct address *address, int *ret_fd,
                                   struct error *err);
-/* Text form of the above for one socket: "127.0.0.1:0", ":7000". */
+/* Opens one socket for an address in text form: "127.0.0.1:0", ":7000". */
 enum result listener_open_fd(struct slice text, int *ret_fd, struct error *err);
 /* The same for datagrams (UDP). */
 enum result listener_open_datagrams(struct slice text, int *ret_fd, struct error *err);
-/* A UNIX socket with mode `mode`. A path over 100 bytes is bound through a short
- * one by way of its directory (/proc/self/fd), as sun_path holds 107. A stale
- * file is removed only when nobody answers there and it is a socket; somebody
- * answering is GW_LOCKED. */
+/* Opens a UNIX socket with permissions `mode`. sun_path holds 107 bytes, so a path over 100
+ * bytes is bound through its directory in /proc/self/fd. An existing file is removed only
+ * if it is a socket without a listener. GW_LOCKED if a process is listening there. */
 enum result listener_open_unix(const char *path, unsigned mode, int *ret_fd,
                                struct error *err);
 /* Connects to a UNIX socket of any path length: nonblocking descriptor. */
@@ -46,7 +46,7 @@ struct listener {
     void *owner;
     uint64_t accepted_count;
     uint64_t failed_count; /* accepts that failed: out of descriptors or memory */
-    unsigned accepts;      /* the most of the next turn */
+    unsigned accepts;      /* the most accepts in the next loop iteration */
     bool is_open;
     bool is_paused;
 };
@@ -57,7 +57,8 @@ enum result listener_open(struct listener *listener, uv_loop_t *loop, int fd,
 /* Leaves connections in the kernel's queue. */
 void listener_pause(struct listener *listener);
 void listener_resume(struct listener *listener);
-/* Closes the descriptor; `closed` may be NULL. Never called for one not open. */
+/* Closes the descriptor. If the listener is not open, `closed` does not run. It may be
+ * NULL. */
 void listener_close(struct listener *listener, listener_close_cb closed);
 
 #endif

@@ -1,6 +1,5 @@
-/* Drives a base/wheel by one uv_timer, set to when the wheel wants to run next.
- * Restarting a uv_timer costs a heap operation, so it is moved only when the new
- * timer is earlier than what it waits for; an early wake-up costs less. */
+/* Drives a timer wheel (base/wheel.h) with one uv_timer. Restarting a uv_timer costs a heap
+ * operation, so it is moved only for an earlier due time. An early wake-up is cheaper. */
 #include "net/socket/loop.h"
 
 static void arm(struct loop *loop);

@@ -1,10 +1,10 @@
-/* A Treiber stack of mail, taken whole by the loop and turned round: per sender the
- * order of posting is the order of delivery.
+/* A Treiber stack. The loop takes the whole stack and reverses it, which preserves each
+ * sender's order.
  *
- * Closing has one difficulty: a sender may have put its mail in and be about to ring
- * the bell just as the loop closes it. So senders count themselves in and
- * out, and close waits for the few instructions they need. The price: two atomic
- * additions a post, on a line that senders share. */
+ * A sender may have pushed its mail and be about to signal the wakeup just as the loop
+ * closes it. Senders are therefore counted, and closing waits the few instructions that
+ * they need. This costs two atomic additions per post, on a cache line that the senders
+ * share. */
 #include "net/socket/mailbox.h"
 
 #include "base/list.h"
@@ -70,7 +70,7 @@ bool mailbox_post(struct mailbox *mailbox, struct mail *mail)
         }
         mail->next = head;
     } while (!atomic_compare_exchange_weak(&mailbox->head, &head, mail));
-    /* Whoever found mail in the box need not ring: the bell for that rings yet. */
+    /* If the mailbox was not empty, a wakeup is already pending. */
     if (head == NULL)
         wakeup_ring(&mailbox->wakeup);
     atomic_fetch_sub(&mailbox->sender_count, 1);

@@ -1,15 +1,15 @@
-/* Mail to a loop: any thread posts, the loop's thread delivers.
+/* A message queue to an event loop: any thread posts, and the loop's thread delivers.
  *
- * A lock-free stack that the loop takes whole and turns round, and a bell to
- * wake it, rung only when the box was empty. Mail of one sender arrives in its
- * order. What post accepted is delivered, also when the box is closed. The box is
- * the caller's memory and must outlive its senders. */
+ * It is a lock-free stack that the loop takes as a whole and reverses. A sender wakes the
+ * loop only if the stack was empty. Each sender's messages arrive in order. Every accepted
+ * message is delivered, even if the mailbox is then closed. The caller owns the mailbox's
+ * memory, which must outlive all senders. */
 #ifndef GW_NET_SOCKET_MAILBOX_H
 #define GW_NET_SOCKET_MAILBOX_H
 
 #include "net/socket/wakeup.h"
 
-/* Embedded in what is sent; found again with container_of. */
+/* Embedded in the message; the receiver uses container_of. */
 struct mail {
     struct mail *next;
 };
@@ -32,14 +32,14 @@ struct mailbox {
 /* Loop's thread, before any post. */
 enum result mailbox_open(struct mailbox *mailbox, uv_loop_t *loop, mailbox_fn deliver,
                          void *owner, struct error *err);
-/* The loop does not turn on for its sake. */
+/* Keeps the mailbox from holding the loop alive. */
 void mailbox_unref(struct mailbox *mailbox);
-/* Any thread. Takes the mail, or returns false after close: then it stays the
- * caller's. */
+/* Any thread. Takes the mail. After close it returns false, and the caller keeps the
+ * mail. */
 bool mailbox_post(struct mailbox *mailbox, struct mail *mail);
-/* Loop's thread. Delivers what was posted before it returns; `closed` (may be
- * NULL) runs when the handle is gone. The memory must stay while anybody may
- * still post. Does nothing to a box that is not open (then `closed` runs never). */
+/* Loop's thread. Delivers all posted mail before it returns. `closed` (may be NULL) runs
+ * once the handle is closed. The memory must stay valid while any thread may still post. If
+ * the mailbox is not open, nothing happens and `closed` does not run. */
 void mailbox_close(struct mailbox *mailbox, mailbox_close_cb closed);
 
 #endif

@@ -20,6 +20,6 @@ uint64_t round_trip_us(int fd)
         return 0;
     if (size < offsetof(struct tcp_info, tcpi_min_rtt) + sizeof info.tcpi_min_rtt)
         return 0;
-    /* ~0 until there was one. */
+    /* The value is ~0 until the first measurement. */
     return info.tcpi_min_rtt == UINT32_MAX ? 0 : info.tcpi_min_rtt;
 }

@@ -1,5 +1,5 @@
-/* A bell is an eventfd and a flag: who finds the flag set need not write, since the loop
- * has not looked yet. The loop clears it before it looks. */
+/* A wakeup is an eventfd and a flag. A sender that finds the flag set skips the write,
+ * because the callback has not run yet. The loop clears the flag before the callback. */
 #include "net/socket/wakeup.h"
 
 #include "base/list.h"

@@ -1,9 +1,8 @@
-/* Wakes a loop from any thread, once for however often it was rung meanwhile.
+/* Wakes an event loop from any thread. Several signals may result in one callback.
  *
- * Not a uv_async: until libuv 1.45 a loop that wakes while the ringer is still inside of
- * uv_async_send spins until it has left, and where both share a core, as they do after a
- * wake-up, it spins for nothing. The memory is the caller's; nobody may ring any more when
- * it is closed. */
+ * This replaces uv_async. Until libuv 1.45, a woken loop spins until the sender has left
+ * uv_async_send(), which wastes time when both share a core, as they do after a wake-up.
+ * The caller owns the memory. No thread may signal a wakeup once it is closed. */
 #ifndef GW_NET_SOCKET_WAKEUP_H
 #define GW_NET_SOCKET_WAKEUP_H
 
@@ -27,10 +26,10 @@ struct wakeup {
 /* Loop's thread. */
 enum result wakeup_open(struct wakeup *wakeup, uv_loop_t *loop, wakeup_fn rung,
                         struct error *err);
-/* Any thread. What was written before is seen by the call of `rung` that follows. */
+/* Any thread. Writes before this call are visible to the callback that follows. */
 void wakeup_ring(struct wakeup *wakeup);
-/* Loop's thread. `closed` (may be NULL) runs when the handle is gone; never where the bell
- * is not open. */
+/* Loop's thread. `closed` (may be NULL) runs once the handle is closed. It does not run if
+ * the wakeup is not open. */
 void wakeup_close(struct wakeup *wakeup, wakeup_fn closed);
 
 #endif

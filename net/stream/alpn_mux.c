@@ -1,7 +1,7 @@
-/* The first message is looked at where it lies in the kernel (MSG_PEEK), and not parsed: a
- * client that offers one protocol sends the whole extension as one run of bytes (RFC 7301
- * §3.1), and who gets the connection checks all of it again. A message that comes in pieces
- * is waited for by SO_RCVLOWAT, so that each piece does not wake the loop. */
+/* The ClientHello is inspected with MSG_PEEK and is not parsed. A client that offers one
+ * protocol sends the extension as a fixed byte string (RFC 7301 §3.1), and the receiver of
+ * the connection validates everything again. SO_RCVLOWAT keeps each fragment of a split
+ * message from waking the loop. */
 #include "net/stream/alpn_mux.h"
 
 #include "base/slice.h"
@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #define RECORD_HEAD 5u
-#define PEEK_BYTES  4096u /* a first message that is longer is none of ours */
+#define PEEK_BYTES  4096u /* a longer ClientHello is not from a peer */
 
 struct guest {
     uv_poll_t poll;
@@ -33,14 +33,14 @@ void alpn_mux_init(struct alpn_mux *alpn_mux, struct loop *loop, const char *pro
     list_init(&alpn_mux->waiting);
     if (size + 7 > sizeof alpn_mux->mark)
         return;
-    /* Type 16, its length, that of the list, that of the one name in it. */
+    /* Extension type 16, then the lengths of the extension, the list and its only name. */
     const char head[] = {0, 16, 0, (char)(size + 3), 0, (char)(size + 1), (char)size};
     memcpy(alpn_mux->mark, head, sizeof head);
     memcpy(alpn_mux->mark + sizeof head, protocol, size);
     alpn_mux->mark_size = sizeof head + size;
 }
 
-/* Whether enough has come to tell. */
+/* Whether enough bytes have arrived to decide. */
 static bool look(const struct alpn_mux *alpn_mux, int fd, bool *ret_is_wanted)
 {
     unsigned char bytes[PEEK_BYTES];
@@ -50,7 +50,7 @@ static bool look(const struct alpn_mux *alpn_mux, int fd, bool *ret_is_wanted)
     *ret_is_wanted = false;
     if (size < 0)
         return errno != EAGAIN && errno != EINTR;
-    if (size == 0 || bytes[0] != 22) /* no handshake */
+    if (size == 0 || bytes[0] != 22) /* not a handshake record */
         return true;
     if ((size_t)size >= RECORD_HEAD)
         want += (size_t)bytes[3] << 8 | bytes[4];
@@ -101,7 +101,7 @@ static void on_readable(uv_poll_t *poll, int status, int events)
     struct guest *guest = poll->data;
     bool is_wanted = false;
 
-    /* Who has said all will not say enough; and its socket stays readable. */
+    /* After a half-close no more bytes will arrive, and the socket stays readable. */
     if (status != 0 || (events & UV_DISCONNECT) != 0 ||
         look(guest->alpn_mux, guest->fd, &is_wanted))
         leave(guest, is_wanted);

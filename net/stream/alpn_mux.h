@@ -1,10 +1,9 @@
-/* Where accepted connections wait until it is known whose they are: two kinds of TLS come
- * to one port, and what they ask for by ALPN tells them apart before anybody begins TLS
- * with them. Nothing is taken from a connection: whoever gets it reads it from its first
- * byte.
+/* Separates two kinds of TLS connections on one port by their ALPN offer, before the
+ * handshake. Loop's thread only.
  *
- * Who says nothing for ALPN_MUX_MS is not of the wanted kind, as is whoever waits longest
- * when there are more than ALPN_MUX_MAX. The loop's thread only. */
+ * The multiplexer holds accepted sockets and only peeks, so the receiver reads each
+ * connection from its first byte. A connection that is silent for ALPN_MUX_MS counts as not
+ * matching. So does the oldest one when more than ALPN_MUX_MAX are waiting. */
 #ifndef GW_NET_STREAM_ALPN_MUX_H
 #define GW_NET_STREAM_ALPN_MUX_H
 
@@ -18,20 +17,20 @@ typedef void (*alpn_mux_fn)(void *owner, int fd, bool is_wanted);
 
 struct alpn_mux {
     struct loop *loop;
-    char mark[32]; /* the extension as it stands in the first message */
+    char mark[32]; /* the ALPN extension as encoded in the ClientHello */
     size_t mark_size;
     alpn_mux_fn known;
     void *owner;
-    struct list_link waiting; /* who came first is first */
+    struct list_link waiting; /* oldest first */
     unsigned count;
 };
 
-/* `protocol` as in ALPN: who offers it, and no other, is of the wanted kind. */
+/* A connection matches (`is_wanted`) if it offers the ALPN `protocol` and no other. */
 void alpn_mux_init(struct alpn_mux *alpn_mux, struct loop *loop, const char *protocol,
                    alpn_mux_fn known, void *owner);
 /* Takes the descriptor; `known` may be called at once. */
 void alpn_mux_take(struct alpn_mux *alpn_mux, int fd);
-/* Who still waits is closed. Again is fine. */
+/* Closes the connections that are still waiting. May be called twice. */
 void alpn_mux_close(struct alpn_mux *alpn_mux);
 
 #endif

@@ -1,9 +1,6 @@
-/* Connections for a program that does one thing at a time.
- *
- * The socket is nonblocking all the same and each wait is a poll(2) with what is
- * left until the deadline. TLS goes through memory BIOs, as in net/stream/stream.c: so all
- * writing is by send with MSG_NOSIGNAL, and a server that hangs up is an error,
- * not a signal. */
+/* Blocking connections. The socket itself is non-blocking, and each wait is a poll(2) until
+ * the deadline. TLS uses memory BIOs, as in net/stream/stream.c. All writes therefore use
+ * send() with MSG_NOSIGNAL, so a closed connection causes an error and not a signal. */
 #include "net/stream/blocking.h"
 
 #include "base/time.h"
@@ -258,7 +255,7 @@ enum result blocking_connect(struct slice target, struct tls_context *tls,
         blocking_close(connection);
         return result;
     }
-    *err = ERROR_NONE; /* of an address that did not answer, before the one that did */
+    *err = ERROR_NONE; /* from an earlier address that failed */
     *ret_connection = connection;
     return GW_OK;
 }
@@ -407,7 +404,7 @@ void blocking_close(struct blocking *connection)
         SSL_is_init_finished(connection->ssl)) {
         ERR_clear_error();
         SSL_shutdown(connection->ssl);
-        flush_tls(connection, 0, &ignored); /* if it goes at once */
+        flush_tls(connection, 0, &ignored); /* only if it does not block */
     }
     tls_session_free(connection->ssl);
     if (connection->fd >= 0)

@@ -13,7 +13,8 @@ struct blocking;
 enum result blocking_connect(struct slice target, struct tls_context *tls,
                              const struct tls_expect *expect, uint64_t timeout_ms,
                              struct blocking **ret_connection, struct error *err);
-/* All of it, or an error. `deadline_ms` is instant_monotonic_ms time; UINT64_MAX: none. */
+/* Writes all the data, or fails. `deadline_ms` is on time_monotonic_ms(); UINT64_MAX:
+ * none. */
 enum result blocking_write(struct blocking *connection, struct slice data,
                            uint64_t deadline_ms, struct error *err);
 /* At least one byte; *ret_size 0 at the end of the stream. */
@@ -29,8 +30,8 @@ enum result blocking_write_and_read(struct blocking *connection, struct slice *u
 /* Kind NONE without a certificate. */
 const struct identity *blocking_identity(const struct blocking *connection);
 struct slice blocking_protocol(const struct blocking *connection);
-/* The root of the chain the other side sent, owned by the caller, or NULL: what a
- * pinned joiner learns the CA from. */
+/* Returns the root of the peer's chain, which the caller owns, or NULL. A joining node that
+ * pinned the CA's hash gets the CA this way. */
 X509 *blocking_peer_ca(const struct blocking *connection);
 void blocking_close(struct blocking *connection);
 

@@ -38,7 +38,8 @@ static void end(struct connector *connector)
     uv_close((uv_handle_t *)&connector->timer, on_closed);
 }
 
-/* A missing route for one address family says less than the other family's error. */
+/* A missing route for one address family is less informative than the other family's
+ * error. */
 static void note_error(struct connector *connector, int error)
 {
     if (connector->error == 0 ||

@@ -1,8 +1,6 @@
-/* Splits a stream into frames and joins frames into writes.
- *
- * A frame that lies whole in what was read is handed on in place; only one that
- * is cut is gathered, and its memory grows with what has arrived, not with what
- * its head promises. */
+/* Splits a stream into frames, and batches frames into writes. A frame that is complete in
+ * the read buffer is passed on in place. Only a split frame is copied, and its memory grows
+ * with the bytes received, not with the length in its header. */
 #include "net/stream/frames.h"
 
 #include "net/stream/stream.h"
@@ -37,7 +35,7 @@ static enum result stop(struct frame_reader *reader, enum result result)
     return result;
 }
 
-/* The whole size of the frame whose head stands here. */
+/* Reads a frame header and returns the frame's total size. */
 static enum result read_head(const struct frame_reader *reader, const char *head,
                              size_t *ret_size, struct error *err)
 {
@@ -64,7 +62,7 @@ static enum result give(struct frame_reader *reader, const char *frame, size_t s
               owner);
 }
 
-/* Moves bytes of `data` behind the partial frame until it holds `size`. */
+/* Moves bytes from `data` to the partial frame until it holds `size`. */
 static bool fill(struct frame_reader *reader, struct slice *data, size_t size)
 {
     if (reader->partial.size >= size)
@@ -139,7 +137,7 @@ static enum result flush(struct frame_writer *writer)
         return GW_OK;
     enum result result = stream_write(writer->stream, buffer_slice(&writer->out));
     if (result != GW_OK)
-        return result; /* nothing was taken: what is gathered stays */
+        return result; /* nothing was written; the buffered frames stay */
     if (writer->out.capacity > KEPT_CAPACITY) {
         buffer_deinit(&writer->out);
     } else {

@@ -1,10 +1,10 @@
-/* Frames on a peer link: length of the body as u32 big-endian, type as u8, body.
+/* Framing for peer links: the body's length (u32, big-endian), the type (u8), then the
+ * body. One thread.
  *
- * The reader splits what a stream gives; a whole frame is handed on without a
- * copy. Every type has its largest body; a longer one, or a type the table does
- * not know, is refused on sight of the head, before memory is taken for it. The
- * writer gathers small frames and writes them in one go. Sans I/O but for the
- * stream the writer is given. One thread. */
+ * The reader splits a byte stream and passes complete frames on without copying. Each type
+ * has a maximum body size. An oversized frame or an unknown type is rejected from its
+ * header, before memory is allocated. The writer batches small frames into one write. The
+ * only I/O is on the writer's stream. */
 #ifndef GW_NET_STREAM_FRAMES_H
 #define GW_NET_STREAM_FRAMES_H
 
@@ -20,50 +20,50 @@ struct frame_limits {
     uint32_t max[FRAME_TYPES];
 };
 
-/* GW_OK to go on. Anything else stops the reader, which hands it on. */
+/* Return GW_OK to continue. Any other result stops the reader, which returns it. */
 typedef enum result (*frame_fn)(uint8_t type, struct slice body, void *owner);
 
 struct frame_reader {
     const struct frame_limits *limits; /* borrowed */
-    struct buffer partial;             /* the frame that is not whole yet */
-    size_t wanted;                     /* its whole size, head too; 0: head not whole */
+    struct buffer partial;             /* the incomplete frame */
+    size_t wanted;                     /* its size with the header; 0: incomplete header */
     uint64_t frame_count;
     bool is_stopped;
 };
 
 void frame_reader_init(struct frame_reader *reader, const struct frame_limits *limits);
 void frame_reader_deinit(struct frame_reader *reader);
-/* Gives every whole frame in order. GW_MALFORMED: the link has to be closed;
- * later calls return GW_CLOSED. The reader must not be deinited inside `fn`: let
- * `fn` return GW_CLOSED and do it after. */
+/* Passes each complete frame to `fn`, in order. After GW_MALFORMED the link must be closed,
+ * and later calls return GW_CLOSED. Do not deinitialise the reader inside `fn`: return
+ * GW_CLOSED and do it afterwards. */
 enum result frame_reader_push(struct frame_reader *reader, struct slice data, frame_fn fn,
                               void *owner, struct error *err);
 
 struct stream;
 
 struct frame_writer {
-    struct stream *stream; /* borrowed; NULL: gather only (tests) */
+    struct stream *stream; /* borrowed; NULL: only buffer (tests) */
     struct buffer out;
     size_t begun; /* offset of the head of an open frame, SIZE_MAX: none */
     unsigned corks;
     uint64_t frame_count;
 };
 
-/* Bytes gathered by corks stay under `limit`. */
+/* `limit` bounds the bytes that are buffered while corked. */
 void frame_writer_init(struct frame_writer *writer, struct stream *stream, size_t limit);
 void frame_writer_deinit(struct frame_writer *writer);
-/* One frame. Goes out at once unless corked. GW_LIMIT: queue full, nothing of it
- * was taken; GW_CLOSED as stream_write. */
+/* Writes one frame, immediately unless corked. GW_LIMIT: the queue is full and nothing was
+ * written. GW_CLOSED: as for stream_write(). */
 enum result frame_write(struct frame_writer *writer, uint8_t type, struct slice body);
 /* A frame written in place: append the body to the buffer, then end. */
 struct buffer *frame_begin(struct frame_writer *writer, uint8_t type);
 /* GW_TOO_LARGE when the body did not fit: the frame is dropped. */
 enum result frame_end(struct frame_writer *writer);
-/* Corks nest; the last uncork flushes. When that fails (GW_LIMIT) what was gathered
- * stays and goes out before the next frame. */
+/* Corks nest, and the last uncork flushes. If that fails (GW_LIMIT), the buffered frames
+ * are kept and sent before the next frame. */
 void frame_cork(struct frame_writer *writer);
 enum result frame_uncork(struct frame_writer *writer);
-/* Bytes gathered and not given to the stream yet. */
+/* The bytes that are buffered and not yet passed to the stream. */
 size_t frame_writer_pending(const struct frame_writer *writer);
 
 void frame_head(char *out, uint8_t type, uint32_t body_size);

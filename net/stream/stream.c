@@ -1,17 +1,16 @@
 /* Streams over libuv, plain or TLS.
  *
- * Writing tries the socket first; what does not go is queued in one buffer, and
- * one uv_write at a time takes the whole of it away. So a stream costs no request
- * per write, and its memory is two buffers under one limit.
+ * A write tries the socket first. The rest is queued in one buffer, which a single uv_write
+ * at a time takes as a whole. A stream therefore needs no libuv request per write, and its
+ * memory is two buffers under one limit.
  *
- * What must not happen inside a caller's function (on_open of a plain accept, errors
- * met while writing, data kept while paused) is left to the stream's timer, set to
- * zero: it runs in the loop's next turn. The same timer is the time limit of opening
- * and the lingering at the end.
+ * Callbacks that must not run inside the owner's own call are deferred to the next loop
+ * iteration with the stream's timer: on_open of an accepted plain stream, write errors, and
+ * data kept while paused. The same timer enforces the open timeout and the linger time.
  *
- * Reading goes to buffers of the thread, not of the stream: an idle stream holds
- * none. That is why data may not be kept past on_data, and why TLS data is never
- * given from inside another stream's callback (resume waits for the timer). */
+ * Reads use per-thread buffers, so an idle stream holds none. That is why data must not be
+ * kept after on_data, and why TLS data is never delivered from inside another stream's
+ * callback (resuming waits for the timer). */
 #include "net/stream/stream_internal.h"
 
 #include "net/socket/round_trip.h"
@@ -75,7 +74,7 @@ void stream_close(struct stream *stream, stream_close_cb closed)
     uv_close((uv_handle_t *)&stream->timer, on_timer_closed);
 }
 
-/* --- errors and ends, told to the owner --- */
+/* --- reporting errors and EOF to the owner --- */
 
 void stream_stop_reading(struct stream *stream)
 {
@@ -271,7 +270,7 @@ void stream_pump(struct stream *stream)
             break;
         }
         if (!stream->closing && !stream->failed && !stream->shut_down)
-            stream_flush_tls(stream); /* answers to key updates */
+            stream_flush_tls(stream); /* responses to key updates */
     }
     stream->pumping = false;
 }
@@ -295,7 +294,7 @@ void stream_resume(struct stream *stream)
         stream_soon(stream);
 }
 
-/* --- about a stream --- */
+/* --- accessors --- */
 
 void stream_set_events(struct stream *stream, const struct stream_events *events,
                        void *owner)

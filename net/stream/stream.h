@@ -1,17 +1,14 @@
-/* A byte stream over TCP or a UNIX socket, plain or TLS, behind one interface:
- * for the control side and the peer links. Not for the proxy's request path.
+/* A byte stream over TCP or a UNIX socket, plain or TLS, for the control plane and the peer
+ * links. The proxy's request path does not use it.
  *
- * TLS runs over OpenSSL's memory BIOs. The price: each byte is copied twice more
- * than over a plain socket, and a buffer of 17 KiB stands per open TLS stream;
- * in return OpenSSL never touches a descriptor and libuv keeps all of the I/O.
+ * TLS uses OpenSSL's memory BIOs, so libuv does all I/O. This costs two extra copies of
+ * each byte and a 17 KiB buffer per open TLS stream. The process must ignore SIGPIPE,
+ * because libuv writes without MSG_NOSIGNAL.
  *
- * The process must ignore SIGPIPE: libuv writes without MSG_NOSIGNAL.
- *
- * A stream lives on one loop; every function and callback is on its thread. It is
- * on the heap, made by accept or connect, and frees itself once stream_close has
- * run its callback. After stream_close (from anywhere, also from inside a
- * callback) no other callback of it runs. on_end and on_error do not close:
- * the owner does. */
+ * A stream belongs to one loop, and all functions and callbacks run on that loop's thread.
+ * Accepting or connecting allocates it, and it frees itself after the callback of
+ * stream_close(). No other callback runs after stream_close(), which may be called from
+ * inside a callback. on_end and on_error do not close the stream: the owner must. */
 #ifndef GW_NET_STREAM_STREAM_H
 #define GW_NET_STREAM_STREAM_H
 
@@ -32,11 +29,11 @@ struct stream_events {
     void (*on_open)(struct stream *stream, void *owner);
     /* `data` is valid during the call. */
     void (*on_data)(struct stream *stream, struct slice data, void *owner);
-    /* The other side will send no more; writing may still work. */
+    /* The peer has finished sending. Writing may still work. */
     void (*on_end)(struct stream *stream, void *owner);
-    /* Once, and nothing after it: close the stream. */
+    /* Runs once, as the last event. The owner must close the stream. */
     void (*on_error)(struct stream *stream, const struct error *err, void *owner);
-    /* Everything written has left for the kernel, after some of it had to wait. */
+    /* The write queue was in use and is now empty. */
     void (*on_drain)(struct stream *stream, void *owner);
 };
 
@@ -61,41 +58,40 @@ struct stream_options {
 enum result stream_accept(uv_loop_t *loop, int fd, const struct stream_options *options,
                           const struct stream_events *events, void *owner,
                           struct stream **ret_stream, struct error *err);
-/* `target`: "host:port" or "unix:PATH". Looks names up, tries each address in
- * turn. Fails at once only for a malformed target or without memory; the rest is
- * told by on_error. */
+/* `target` is "host:port" or "unix:PATH". Resolves the name and tries each address in turn.
+ * Fails immediately only for a malformed target or when out of memory; on_error reports all
+ * other failures. */
 enum result stream_connect(uv_loop_t *loop, struct slice target,
                            const struct stream_options *options,
                            const struct stream_events *events, void *owner,
                            struct stream **ret_stream, struct error *err);
 
-/* Once open (before: GW_AGAIN). Tries the socket first, queues the rest.
- * GW_LIMIT: more than the limit would be queued, nothing was taken; GW_CLOSED:
- * ended, failed or closing. Failure of the socket comes by on_error, later. */
-enum result stream_write(struct stream *stream, struct slice data); /* copies what waits */
-/* Takes `data`, which is malloc's, also on failure. */
+/* Writes to the socket and queues the rest. GW_AGAIN: not open yet. GW_LIMIT: the queue
+ * would exceed its limit, and nothing was written. GW_CLOSED: ended, failed or closing.
+ * Socket errors are reported later, by on_error. */
+enum result stream_write(struct stream *stream, struct slice data); /* copies */
+/* Takes `data`, which comes from malloc, even on failure. */
 enum result stream_write_take(struct stream *stream, char *data, size_t size);
-/* Bytes that wait for the kernel, as they go over the wire. */
+/* The number of queued bytes, after encryption. */
 size_t stream_queued_bytes(const struct stream *stream);
 /* No more writes; what is queued goes out, then close_notify and FIN. */
 void stream_end(struct stream *stream);
 
-/* While paused no on_data; a little that was read already is kept. on_end waits
- * behind it. Both may be called inside callbacks. */
+/* While paused, on_data does not run. Data that was already read is kept, and on_end
+ * follows it. Both functions may be called inside callbacks. */
 void stream_pause(struct stream *stream);
 void stream_resume(struct stream *stream);
 
 typedef void (*stream_close_cb)(void *owner);
-/* Drops what is queued. `closed` (may be NULL) runs in a later turn, as the last
- * thing. A second call is ignored, its callback too. NULL is fine. */
+/* Drops the queued data. `closed` (may be NULL) is the last callback and runs in a later
+ * loop iteration. A second call is ignored, and so is its callback. Accepts NULL. */
 void stream_close(struct stream *stream, stream_close_cb closed);
-/* As stream_end, then waits for the other side to end, and closes; data that still
- * comes is dropped. It waits `linger_ms`, and again as long as what is queued gets
- * less meanwhile. No other callback runs. */
+/* Like stream_end(), then discards input until the peer ends, and closes. It waits
+ * `linger_ms`, and repeats the wait as long as the queue shrinks. No other callback
+ * runs. */
 void stream_close_gently(struct stream *stream, uint64_t linger_ms, stream_close_cb closed);
 
-/* For those who take a stream over (a protocol chosen by ALPN): from now on these
- * events and this owner. */
+/* Replaces the callbacks and the owner, for example once ALPN has selected a protocol. */
 void stream_set_events(struct stream *stream, const struct stream_events *events,
                        void *owner);
 
@@ -106,15 +102,16 @@ bool stream_is_connecting(const struct stream *stream);
 /* Whether it failed because this process or machine ran out of descriptors, ports or
  * memory. */
 bool stream_lacked_resources(const struct stream *stream);
-/* Who is there, by certificate; kind NONE without one. Never NULL once open. */
+/* The peer's certificate identity; kind NONE without a certificate. Never NULL once
+ * open. */
 const struct identity *stream_identity(const struct stream *stream);
-/* The subject of that certificate, appended (certificate_subject). False without one. */
+/* Appends that certificate's subject (certificate_subject). False without a certificate. */
 bool stream_subject(const struct stream *stream, struct buffer *out);
 /* The ALPN protocol, empty without. */
 struct slice stream_protocol(const struct stream *stream);
-/* "10.0.0.1:7000" or "unix": for logs and sentences. Never NULL. */
+/* "10.0.0.1:7000" or "unix", for logs and error messages. Never NULL. */
 const char *stream_peer_text(const struct stream *stream);
-/* The least round trip lately, by the kernel; 0: not known, or no TCP. */
+/* The recent minimum RTT, from the kernel; 0: unknown, or not TCP. */
 uint64_t stream_round_trip_us(const struct stream *stream);
 /* False for a UNIX socket. */
 bool stream_peer_address(const struct stream *stream, struct address *ret_address);

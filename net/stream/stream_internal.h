@@ -1,5 +1,5 @@
-/* Inside a stream: shared by its three rooms, stream.c (reading, errors, ends),
- * stream_write.c and stream_open.c. */
+/* A stream's private state, shared by stream.c (reading, errors, closing), stream_write.c
+ * and stream_open.c. */
 #ifndef GW_NET_STREAM_STREAM_INTERNAL_H
 #define GW_NET_STREAM_STREAM_INTERNAL_H
 
@@ -29,7 +29,7 @@ struct stream {
         uv_pipe_t pipe;
     } io;
     uv_timer_t timer;
-    unsigned pending; /* handles and lookups that will call back; 0 while closing: free */
+    unsigned pending; /* handles and lookups that will call back; freed at 0 when closing */
     enum stream_state state;
     enum stream_transport transport;
 
@@ -50,8 +50,8 @@ struct stream {
     uint64_t open_timeout_ms;
 
     uv_write_t write;
-    char *flight;          /* owned; what uv_write has, NULL: nothing */
-    struct buffer waiting; /* behind it */
+    char *flight;          /* owned; the data of the current uv_write, or NULL */
+    struct buffer waiting; /* queued after `flight` */
     size_t write_limit;
     struct buffer preamble;
     bool reads_after_write_error;
@@ -60,7 +60,7 @@ struct stream {
     uint64_t linger_ms;
     size_t linger_queued; /* when lingering began or was last prolonged */
 
-    struct error failure; /* to be told by the timer */
+    struct error failure; /* reported by the timer */
     int failure_status;   /* libuv's code for it; or 0 */
     struct address peer;
     bool has_peer;
@@ -71,15 +71,15 @@ struct stream {
     bool io_open; /* uv_close is due on io */
     bool looking_up;
     bool closing;
-    bool lingering; /* closes once the other side ended */
+    bool lingering; /* closes once the peer has ended */
     bool failed;    /* on_error was called or is due */
     bool ended;     /* no more writes */
     bool shut_down; /* uv_shutdown is under way or done */
     bool shutdown_done;
-    bool raw_eof; /* the socket gave its end */
+    bool raw_eof; /* the socket returned EOF */
     bool end_told;
     bool paused;
-    bool reading; /* uv_read_start is in force */
+    bool reading; /* uv_read_start is active */
     bool pumping;
     bool had_to_wait; /* on_drain is due when the queue is empty */
 };
@@ -89,22 +89,22 @@ void stream_part_done(struct stream *stream);
 void stream_on_io_closed(uv_handle_t *handle);
 void stream_stop_reading(struct stream *stream);
 void stream_fail(struct stream *stream, const struct error *failure);
-/* Told in the loop's next turn, for failures met inside the owner's own calls. */
+/* Reports a failure in the next loop iteration. For errors inside the owner's own calls. */
 void stream_fail_soon(struct stream *stream, enum result code, const char *what,
                       int status);
-/* The timer in the loop's next turn. */
+/* Runs the stream's timer in the next loop iteration. */
 void stream_soon(struct stream *stream);
 void stream_on_timer(uv_timer_t *timer);
 void stream_tell_end(struct stream *stream);
 
-/* Sends bytes as they go over the wire, or queues them. */
+/* Sends or queues bytes without encrypting them. */
 enum result stream_send_raw(struct stream *stream, struct slice data);
 /* Sends what the TLS session has produced. */
 enum result stream_flush_tls(struct stream *stream);
 
-/* Takes TLS data through handshake and decryption, as far as it goes. */
+/* Advances the handshake and decrypts as much input as possible. */
 void stream_pump(struct stream *stream);
 void stream_start_reading(struct stream *stream);
-void stream_open_now(struct stream *stream); /* tells the owner */
+void stream_open_now(struct stream *stream); /* calls on_open */
 
 #endif

@@ -1,5 +1,5 @@
-/* How a stream begins: accepted or dialled, address by address, up to its TLS session; and
- * its timer (see stream.c). */
+/* Opens a stream: accepting or connecting, and starting its TLS session. Also the stream's
+ * timer (see stream.c). */
 #include "net/stream/stream_internal.h"
 
 #include "base/path_denylist.h"
@@ -28,7 +28,7 @@ void stream_on_timer(uv_timer_t *timer)
     } else if (stream->lingering) {
         size_t queued = stream_queued_bytes(stream);
         if (queued > 0 && queued < stream->linger_queued) {
-            /* The other side still reads: its answer is not cut off. */
+            /* The peer is still reading, so do not cut off its response. */
             stream->linger_queued = queued;
             uv_timer_start(timer, stream_on_timer, stream->linger_ms, 0);
             return;
@@ -79,11 +79,11 @@ static void begin_session(struct stream *stream)
     stream->state = STATE_HANDSHAKE;
     uv_timer_start(&stream->timer, stream_on_timer, stream->open_timeout_ms, 0);
     bool was_paused = stream->paused;
-    stream->paused = false; /* the handshake reads all the same */
+    stream->paused = false; /* the handshake must read even while paused */
     stream_start_reading(stream);
     stream->paused = was_paused;
     if (!SSL_is_server(stream->ssl))
-        stream_pump(stream); /* says hello; nothing can come of it that calls the owner */
+        stream_pump(stream); /* sends the ClientHello; cannot call the owner */
 }
 
 static enum result stream_new(uv_loop_t *loop, const struct stream_options *options,

@@ -83,7 +83,7 @@ static void on_written(uv_write_t *request, int status)
     }
 }
 
-/* Tries the socket, if nothing waits before this. Returns how much it took, or a
+/* Writes directly to the socket if the queue is empty. Returns the bytes written, or a
  * libuv error. */
 static int try_socket(struct stream *stream, struct slice data)
 {
@@ -240,8 +240,8 @@ void stream_close_gently(struct stream *stream, uint64_t linger_ms, stream_close
     }
     stream->linger_ms = linger_ms;
     stream->linger_queued = stream_queued_bytes(stream);
-    /* Making a big answer may have taken longer than linger_ms; that time is not the
-     * other side's, which nobody has let read yet. */
+    /* Building a large response may have taken longer than linger_ms. The peer could not
+     * read during that time, so it does not count. */
     uv_update_time(stream->loop);
     uv_timer_start(&stream->timer, stream_on_timer, linger_ms, 0);
     stream->paused = false;

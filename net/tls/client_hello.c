@@ -1,10 +1,8 @@
-/* A message of nested lengths, read field by field as its bytes come: each field says
- * how many it takes, and its end says which is next. Since every inner length must equal
- * what the outer one leaves, two counters do for all of them: what is left of the
- * message, and what the field under way still takes.
- *
- * Costs a few nanoseconds a byte where fields are looked at and nothing where they are
- * passed over; whoever sends it byte by byte causes no more work than that. */
+/* The ClientHello is a message of nested lengths, parsed field by field as bytes arrive.
+ * Every inner length must equal what the outer one leaves, so two counters suffice: the
+ * bytes left in the message and in the current field. Inspected fields cost a few
+ * nanoseconds per byte and skipped ones nothing, even if the client sends one byte at a
+ * time. */
 #include "net/tls/client_hello.h"
 
 #define RECORD_HANDSHAKE 22u
@@ -14,7 +12,7 @@
 #define SERVER_NAME      0u
 #define HOST_NAME        0u
 
-/* In the order they come. */
+/* In wire order. */
 enum step {
     STEP_TYPE,
     STEP_SIZE,
@@ -113,7 +111,7 @@ static void begin_extension(struct client_hello *hello)
     }
 }
 
-/* The field is whole: what it says, and which is next. */
+/* Handles a complete field and selects the next one. */
 static void end_field(struct client_hello *hello)
 {
     const uint32_t number = hello->number;
@@ -191,13 +189,13 @@ static void end_field(struct client_hello *hello)
         else
             expect(hello, STEP_NAME_TYPE, 1);
         break;
-    case STEP_NAME_TYPE: /* no other was ever defined, nor could it be passed over */
+    case STEP_NAME_TYPE: /* the only defined type; others cannot be skipped */
         if (number != HOST_NAME)
             refuse(hello, ALERT_DECODE_ERROR);
         else
             expect(hello, STEP_NAME_SIZE, 2);
         break;
-    case STEP_NAME_SIZE: /* one name, and so all that is left */
+    case STEP_NAME_SIZE: /* the only name must fill the list */
         if (number + 5 != hello->extension_size || number > CLIENT_HELLO_NAME_MAX)
             refuse(hello, ALERT_DECODE_ERROR);
         else
@@ -257,7 +255,7 @@ static void take_head_byte(struct client_hello *hello, uint8_t byte)
         else
             refuse(hello, ALERT_UNEXPECTED_MESSAGE);
         break;
-    case 2: /* the other half is to be ignored (RFC 8446 §5.1) */
+    case 2: /* the minor version is ignored (RFC 8446 §5.1) */
         if (byte == 3)
             break;
         if (is_first)
@@ -302,7 +300,7 @@ enum client_hello_result client_hello_read(struct client_hello *hello, struct sl
 
 void tls_alert_write(uint8_t alert, char out[TLS_ALERT_BYTES])
 {
-    /* alert, TLS 1.2, two bytes: fatal, and which */
+    /* Alert record, TLS 1.2, length 2, level fatal. The description follows. */
     static const char head[] = {21, 3, 3, 0, 2, 2};
     memcpy(out, head, sizeof head);
     out[6] = (char)alert;

@@ -1,13 +1,12 @@
-/* TLS contexts and the decision whom to believe.
+/* TLS contexts and peer verification.
  *
- * One verify callback decides everything inside the handshake: the chain (or the
- * pin), then the identity for the protocol that ALPN chose. A refusal there goes
- * out as an alert. A client that shows no certificate is refused by asking for one
- * as that protocol requires, which is set in the ALPN callback: in TLS 1.3 it runs
- * before the server's request for a certificate is written.
+ * One verify callback makes all checks during the handshake: the chain or the pin, then the
+ * identity that the ALPN protocol requires. A failure is sent as an alert. The ALPN
+ * callback sets whether the protocol requires a client certificate; in TLS 1.3 it runs
+ * before the server writes its CertificateRequest.
  *
- * In TLS 1.3 a client counts the handshake as done before the server has looked at
- * its certificate: a refused client opens, then fails on its first read. */
+ * A TLS 1.3 client considers the handshake complete before the server has checked its
+ * certificate. A rejected client therefore opens, then fails on its first read. */
 #include "net/tls/tls.h"
 
 #include "net/tls/tls_trust.h"
@@ -28,15 +27,15 @@ struct tls_context {
     bool verify_none;
     bool has_pin;
     uint8_t pin[CERTIFICATE_SHA256_SIZE];
-    char cluster_id[IDENTITY_CLUSTER_SIZE]; /* "" : none asked */
+    char cluster_id[IDENTITY_CLUSTER_SIZE]; /* "": not checked */
     struct tls_protocol protocols[TLS_PROTOCOLS_MAX + 1];
 };
 
-/* Beside each SSL. */
+/* The state attached to each SSL. */
 struct session {
     struct tls_context *tls;  /* shared */
     struct tls_expect expect; /* its strings are not kept */
-    struct error refusal;     /* what our own callbacks refused */
+    struct error refusal;     /* set when one of our callbacks rejects the peer */
 };
 
 static int session_index = -1;
@@ -65,7 +64,7 @@ static int verify_mode(const struct tls_protocol *protocol)
     return SSL_VERIFY_NONE;
 }
 
-/* The rule of the protocol this connection speaks; the first one without ALPN. */
+/* The rule of the negotiated protocol, or of the first one without ALPN. */
 static const struct tls_protocol *protocol_of(const struct session *session, const SSL *ssl)
 {
     const unsigned char *name = NULL;
@@ -85,7 +84,7 @@ static const char *kind_text(enum identity_kind kind)
     return kind == IDENTITY_NODE ? "a node's" : "an admin's";
 }
 
-/* Is the owner of this certificate, whose chain is fine, who it must be? */
+/* Checks the identity in a certificate whose chain has been verified. */
 static enum result check_identity(const struct session *session, const SSL *ssl,
                                   X509 *certificate, struct identity *ret_identity,
                                   struct error *err)
@@ -125,7 +124,7 @@ static enum result check_identity(const struct session *session, const SSL *ssl,
     return GW_OK;
 }
 
-/* Believes the certificate in the chain sent whose SHA-256 is the pin. */
+/* Trusts the certificate in the peer's chain whose SHA-256 equals the pin. */
 static bool trust_pin(const struct tls_context *tls, X509_STORE_CTX *store,
                       STACK_OF(X509) * trusted)
 {
@@ -235,7 +234,7 @@ static bool offer_protocols(struct tls_context *tls)
     return size == 0 || SSL_CTX_set_alpn_protos(tls->ssl, list, size) == 0;
 }
 
-/* NULL is fine: nobody. */
+/* Accepts NULL, which adds no trust. */
 static bool believe(const struct tls_context *tls, const struct tls_config *config,
                     X509 *ca)
 {

@@ -1,5 +1,5 @@
-/* A request needs three or four sizes, so a short array is searched. What is of no use any
- * more gives way in turn. */
+/* A request needs three or four sizes, so the cache is a short array. Entries are evicted
+ * in turn. */
 #include "net/tls/tls_alloc_cache.h"
 
 #include <malloc.h>
@@ -8,7 +8,7 @@
 
 #define SPARES         16u
 #define SPARE_BYTES    ((size_t)32 << 10)
-#define ROUNDING_BYTES 48u /* malloc gives less than this more than it is asked for */
+#define ROUNDING_BYTES 48u /* malloc rounds a size up by less than this */
 
 static _Thread_local struct {
     bool is_on;
@@ -56,7 +56,7 @@ static void give(void *memory, const char *file, int line)
 
 void tls_alloc_cache_install(void)
 {
-#ifdef GW_SANITIZED /* it is to see each use of what was freed */
+#ifdef GW_SANITIZED /* the sanitizer must see every use after free */
     (void)resize, (void)give;
 #else
     CRYPTO_set_mem_functions(take, resize, give);

@@ -1,20 +1,19 @@
-/* Keeps the last few pieces of memory that OpenSSL freed on a thread, for its next use
- * there.
+/* A per-thread cache of the memory blocks that OpenSSL freed most recently.
  *
- * So that an idle connection holds no buffer, OpenSSL gives back 17 KB behind each record
- * and asks for them again. With spares that never reaches malloc. They are malloc's pieces
- * all the same: any thread may free what another got. A thread holds 512 KiB of them at
- * most. */
+ * To keep idle connections small, OpenSSL frees a 17 KB buffer after each record and
+ * allocates it again for the next. The cache keeps that away from malloc. The blocks are
+ * ordinary malloc blocks, so any thread may free them. A thread caches at most 512 KiB. */
 #ifndef GW_NET_TLS_TLS_ALLOC_CACHE_H
 #define GW_NET_TLS_TLS_ALLOC_CACHE_H
 
 #include <stdbool.h>
 
-/* Before the process uses OpenSSL; later, and under a sanitizer, it does nothing. */
+/* Call it before the process uses OpenSSL. Later, or under a sanitizer, it does nothing. */
 void tls_alloc_cache_install(void);
-/* For the calling thread; off at first. Returns what it was. */
+/* Turns the calling thread's cache on or off (the default). Returns the previous
+ * setting. */
 bool tls_alloc_cache_use(bool is_on);
-/* Frees those of the calling thread, and turns them off. */
+/* Frees the calling thread's cache and turns it off. */
 void tls_alloc_cache_end(void);
 
 #endif

@@ -1,5 +1,5 @@
-/* The context carries the cluster's id; OpenSSL asks about each certificate of a chain that
- * it has found fine, and the last is the other end's own. */
+/* The context stores the cluster ID. OpenSSL calls back for each certificate of a verified
+ * chain, and the last one is the peer's own. */
 #include "net/tls/tls_peer_verify.h"
 
 #include "pki/certificate.h"

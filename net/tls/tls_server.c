@@ -1,10 +1,11 @@
-/* The first context is the listener's: sessions begin with it, and tickets, protocols and
- * rules are taken from it. The name in the hello then changes a session over to the context
- * of its certificates; each holds one of a key type, between which OpenSSL chooses by
- * the client's signature algorithms.
+/* Every session starts with the listener's first context, which supplies the tickets,
+ * protocols and settings. SNI then switches the session to the context for that name. Each
+ * context holds one certificate per key type, and OpenSSL selects among them by the
+ * client's signature algorithms.
  *
- * The struct is freed with that first context, by OpenSSL's count: so a handshake under way
- * keeps everything that its callbacks look at, with no count of our own per session. */
+ * The struct is freed with the first context, through OpenSSL's reference count. A
+ * handshake in progress thus keeps everything that its callbacks use, without a second
+ * count per session. */
 #include "net/tls/tls_server.h"
 
 #include "base/arena.h"
@@ -24,7 +25,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-#define SET_MAX              4 /* certificates behind a name: one of a key type */
+#define SET_MAX              4 /* certificates per name: one per key type */
 #define TICKET_LIFE_S        (12 * 3600)
 #define CLIENT_CA_LIST_BYTES 16000 /* fits one TLS record */
 
@@ -46,13 +47,13 @@ struct known {
 };
 
 struct set {
-    size_t members[SET_MAX]; /* places in the configuration */
+    size_t members[SET_MAX]; /* indices in the configuration */
     size_t count;
-    SSL_CTX *ssl; /* owned, but for the first */
+    SSL_CTX *ssl; /* owned, except in the first set */
 };
 
 struct tls_server {
-    SSL_CTX *ssl; /* of the first set: its count is this one's */
+    SSL_CTX *ssl; /* of the first set; its reference count covers this struct */
     struct arena arena;
     struct set *sets;
     size_t set_count, set_capacity;
@@ -66,12 +67,12 @@ struct tls_server {
     struct known *known; /* the certificates, in the configuration's order */
     size_t known_count;
     bool rejects_unknown;
-    unsigned char protocols[64]; /* as ALPN has it on the wire */
+    unsigned char protocols[64]; /* in ALPN wire format */
     unsigned protocols_size;
     struct tls_tickets tickets;
 };
 
-static int serve_index = -1; /* on every context: whose it is */
+static int serve_index = -1; /* on every context: its tls_server */
 static int owner_index = -1; /* on the first one: frees it */
 static pthread_once_t serve_once = PTHREAD_ONCE_INIT;
 
@@ -129,7 +130,7 @@ static int on_name(SSL *ssl, int *alert, void *argument)
     const char *name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
 
     if (name == NULL)
-        return SSL_TLSEXT_ERR_NOACK; /* no name is not an unknown one: RFC 6066 3 */
+        return SSL_TLSEXT_ERR_NOACK; /* a missing name is not unknown: RFC 6066 §3 */
     const struct set *set = find_set(serve, slice_from_string(name));
     if (set == NULL && serve->rejects_unknown) {
         *alert = SSL_AD_UNRECOGNIZED_NAME;
@@ -141,8 +142,8 @@ static int on_name(SSL *ssl, int *alert, void *argument)
                                                   : SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
-/* The listener's order decides; a client that offers nothing of it is refused (RFC 7301).
- */
+/* Uses the listener's order of preference, and rejects a client that offers none of its
+ * protocols (RFC 7301). */
 static int on_alpn(SSL *ssl, const unsigned char **out, unsigned char *out_size,
                    const unsigned char *offered, unsigned offered_size, void *argument)
 {
@@ -188,16 +189,16 @@ static int on_ticket(SSL *ssl, unsigned char *name, unsigned char *iv,
     const struct tls_server *serve = SSL_CTX_get_ex_data(SSL_get_SSL_CTX(ssl), serve_index);
     int result = tls_ticket_use(&serve->tickets, name, iv, cipher, mac, seals);
 
-    /* RFC 8446 C.4: a client shows a ticket once. Without a new one, every second of its
-     * connections would be a full handshake. */
+    /* RFC 8446 C.4: a client uses a ticket once. Without a new ticket, every second
+     * connection would need a full handshake. */
     return result == 1 && !seals && SSL_version(ssl) == TLS1_3_VERSION ? 2 : result;
 }
 
-/* --- making one ----------------------------------------------------------- */
+/* --- construction --------------------------------------------------------- */
 
-/* Of the rules about clients: a session of a listener without them, or with another
- * authority, must not be resumed here. Nor must one whose ticket lacks the client's chain.
- */
+/* Derives the session ID context from the client certificate settings. A session from a
+ * listener without them, or with another CA, must not be resumed here. Nor must one whose
+ * ticket lacks the client's chain. */
 static bool set_session_id(struct tls_server *serve, SSL_CTX *ssl,
                            const struct tls_server_config *config)
 {
@@ -262,7 +263,7 @@ static bool set_rules(struct tls_server *serve, SSL_CTX *ssl,
     SSL_CTX_set_options(ssl, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
                                  SSL_OP_IGNORE_UNEXPECTED_EOF |
                                  (has_tickets ? 0 : SSL_OP_NO_TICKET));
-    /* Among AEADs the client knows what its machine is fast at. */
+    /* The client knows best which AEAD is fast on its hardware. */
     if (config->is_compatible)
         SSL_CTX_set_options(ssl,
                             SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
@@ -332,7 +333,7 @@ static bool has_host(const struct tls_server_certificate *certificate, struct sl
     return certificate->host_count == 0 && chain_has(certificate->chain, host);
 }
 
-/* The certificates of a name: of each key type the first. */
+/* Selects the certificates for a name: the first of each key type. */
 static struct set members_of(const struct tls_server_config *config, struct slice host,
                              size_t first)
 {
@@ -350,7 +351,7 @@ static struct set members_of(const struct tls_server_config *config, struct slic
     return set;
 }
 
-/* NULL: more of them than names were counted. */
+/* Returns NULL if there would be more sets than the names that were counted. */
 static struct set *add_set(struct tls_server *serve, const struct set *wanted)
 {
     for (size_t i = 0; i < serve->set_count; i++)
@@ -371,7 +372,7 @@ struct naming {
     bool failed;
 };
 
-/* The first certificate that has a name takes it, with those of other key types. */
+/* A name maps to the first certificate that has it, and to those of other key types. */
 static void name(void *owner, struct slice host)
 {
     struct naming *naming = owner;
@@ -422,7 +423,7 @@ static enum result make_sets(struct tls_server *serve,
             name(&naming, one->hosts[j]);
         if (one->host_count == 0)
             certificate_each_name(one->chain->items[0], name, &naming);
-        if (i == 0 && serve->set_count == 0) { /* no names: it answers unknown ones */
+        if (i == 0 && serve->set_count == 0) { /* no names: it serves unknown ones */
             serve->sets[0] = (struct set){.members = {0}, .count = 1};
             serve->set_count = 1;
         }

@@ -1,9 +1,10 @@
-/* What a listener's TLS is: its certificates and rules, as contexts of OpenSSL.
+/* A listener's TLS configuration: its certificates and settings, as OpenSSL contexts.
  *
- * Made once, on the pool; immutable then, shared by workers and counted. A session keeps
- * what it came from, so connections outlive the configuration that they began under.
- * The certificate is chosen by name (exact, then wildcard), then by what the client
- * can verify (ECDSA or RSA). The price: a context for each set of names, some 10 KiB. */
+ * It is built once on the thread pool, and is then immutable, reference-counted and shared
+ * by the workers. A session holds a reference, so connections survive configuration
+ * changes. The certificate is selected by name (exact, then wildcard), then by the key type
+ * that the client supports (ECDSA or RSA). Each set of names costs one context, about 10
+ * KiB. */
 #ifndef GW_NET_TLS_TLS_SERVER_H
 #define GW_NET_TLS_TLS_SERVER_H
 
@@ -35,24 +36,24 @@ enum tls_server_client {
 struct tls_server_config {
     const struct tls_server_certificate *certificates; /* at least one */
     size_t certificate_count;
-    bool rejects_unknown; /* names without certificate; else the first one answers */
+    bool rejects_unknown; /* reject names without a certificate, instead of using the first
+                           */
     bool needs_1_3;       /* else 1.2 too */
     bool is_compatible;   /* CBC with SHA-2 as well */
     enum tls_server_client client;
     struct slice client_ca; /* PEM */
-    const char
-        *fellows_of; /* clients must be nodes of this cluster, too; NULL: no matter */
+    const char *fellows_of; /* if not NULL, clients must also be nodes of this cluster */
     const char *protocols[TLS_SERVER_PROTOCOLS_MAX + 1]; /* static, in order; NULL ends */
     struct tls_tickets tickets;                          /* copied */
 };
 
-/* GW_INVALID, with a sentence. */
+/* Fails with GW_INVALID and a message. */
 enum result tls_server_new(const struct tls_server_config *config,
                            struct tls_server **ret_serve, struct error *err);
-/* Any thread; NULL is fine. */
+/* Any thread. Accepts NULL. */
 struct tls_server *tls_server_ref(struct tls_server *serve);
 void tls_server_unref(struct tls_server *serve);
-/* Tells each certificate by its name, and when it runs out. */
+/* Receives each certificate's name and expiry time. */
 typedef void (*tls_certificate_fn)(void *owner, struct slice name, uint64_t until_ms);
 void tls_server_each(const struct tls_server *serve, tls_certificate_fn told, void *owner);
 /* Calls `visit` for each certificate with the validity of its chain. */
@@ -67,11 +68,11 @@ struct validity tls_server_client_ca_validity(const struct tls_server *serve);
 enum tls_server_client tls_server_client_mode(const struct tls_server *serve);
 /* Identifies the client mode and the client CAs; never 0. */
 uint64_t tls_server_trust_id(const struct tls_server *serve);
-/* The same of the configuration that a session began under. */
+/* The same for the configuration with which a session began. */
 uint64_t tls_server_session_trust_id(const SSL *session);
 /* Whether the client CAs verify the certificate of a session (tls_recheck.h). */
 bool tls_server_trusts(const struct tls_server *serve, const SSL *session);
-/* A server's side of a connection, without BIOs; SSL_free ends it. NULL: out of memory. */
+/* Creates a server session without BIOs; free it with SSL_free(). NULL: out of memory. */
 SSL *tls_server_session(struct tls_server *serve);
 
 #endif

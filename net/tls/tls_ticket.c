@@ -1,5 +1,5 @@
-/* A full handshake costs ten times what deriving keys does; even so the thread keeps those
- * that it used last, as a busy listener seals some thousand tickets a second. */
+/* Deriving keys costs a tenth of a full handshake. Each thread still caches its recent
+ * keys, because a busy listener issues thousands of tickets a second. */
 #include "net/tls/tls_ticket.h"
 
 #include "base/time.h"
@@ -68,7 +68,7 @@ static bool begin(const struct tls_ticket_keys *keys, unsigned char *iv,
     union {
         const void *in;
         void *out;
-    } key = {keys->mac}; /* a parameter is never written to, but has no const */
+    } key = {keys->mac}; /* OpenSSL only reads it, but the field is not const */
     char digest[] = "SHA256";
     OSSL_PARAM params[] = {
         OSSL_PARAM_construct_octet_string(OSSL_MAC_PARAM_KEY, key.out, sizeof keys->mac),
@@ -94,7 +94,7 @@ int tls_ticket_use(const struct tls_tickets *tickets, unsigned char *name,
         return begin(keys, iv, cipher, mac, seals) ? 1 : -1;
     }
     for (unsigned i = 0; i < tickets->count; i++) {
-        /* The newest first: most tickets are of it. */
+        /* Try the current period first: most tickets belong to it. */
         const uint64_t taken[] = {period, period - 1, period + 1};
         for (unsigned j = 0; j < 3; j++) {
             const struct tls_ticket_keys *keys = keys_of(&tickets->secrets[i], taken[j]);

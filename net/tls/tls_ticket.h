@@ -1,7 +1,7 @@
-/* Session tickets whose keys nobody stores: each period of twelve hours has its own,
- * derived from a secret that all nodes have. A ticket of one node is good at every other,
- * and keys change without a message. Those of the period before are still taken, and
- * those of the next one, as clocks differ. Any thread. */
+/* TLS session tickets with derived keys. Each 12-hour period has its own keys, derived from
+ * a secret that all nodes share. A ticket is therefore valid on every node, and keys rotate
+ * without being stored or sent. The keys of the previous period are accepted too, and so
+ * are those of the next one, to allow for clock skew. Any thread. */
 #ifndef GW_NET_TLS_TLS_TICKET_H
 #define GW_NET_TLS_TLS_TICKET_H
 
@@ -13,7 +13,8 @@
 #define TLS_TICKET_SECRETS_MAX 2
 
 struct tls_tickets {
-    /* The first one seals; the other one, while the cluster key is rotated, opens too. */
+    /* The first secret encrypts. During a cluster key rotation the second one also
+     * decrypts. */
     struct seal_key secrets[TLS_TICKET_SECRETS_MAX];
     unsigned count;            /* 0: there are no tickets */
     uint64_t (*wall_ms)(void); /* NULL: the machine's clock */
@@ -21,16 +22,17 @@ struct tls_tickets {
 
 #define TLS_TICKET_NAME_SIZE 16
 struct tls_ticket_keys {
-    uint8_t name[TLS_TICKET_NAME_SIZE]; /* tells which keys a ticket is of; no secret */
+    uint8_t name[TLS_TICKET_NAME_SIZE]; /* identifies a ticket's keys; not secret */
     uint8_t cipher[32];
     uint8_t mac[32];
 };
 
-/* What tickets are derived from, by the cluster key. */
+/* Derives the ticket secret from the cluster key. */
 void tls_ticket_secret(const struct seal_key *cluster_key, struct seal_key *ret_secret);
 void tls_ticket_keys(const struct seal_key *secret, uint64_t period,
                      struct tls_ticket_keys *ret_keys);
-/* As OpenSSL's callback wants it: 1 fine, 2 fine but of an older key, 0 not ours, -1. */
+/* Returns what OpenSSL's ticket callback expects: 1 valid, 2 valid with an older key, 0
+ * unknown key, -1 error. */
 int tls_ticket_use(const struct tls_tickets *tickets, unsigned char *name,
                    unsigned char *iv, EVP_CIPHER_CTX *cipher, EVP_MAC_CTX *mac, int seals);
 

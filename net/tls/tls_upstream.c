@@ -1,5 +1,5 @@
-/* The system's authorities are read once and shared by all: reading them takes as long as
- * some hundred handshakes, and a megabyte. They are read anew when the process starts. */
+/* The system's CAs are loaded once per process and shared, because loading them costs a
+ * megabyte and as much time as hundreds of handshakes. A change needs a restart. */
 #include "net/tls/tls_upstream.h"
 
 #include "base/hash.h"
@@ -23,7 +23,7 @@ struct tls_upstream {
     uint64_t key;
     char sni[256]; /* empty: the endpoint's host */
     char why[256];
-    char certificate[64]; /* name of what we show; empty: nothing */
+    char certificate[64]; /* the client certificate's name; empty: none */
     uint64_t until_ms;
     struct validity validity, ca_validity;
 };
