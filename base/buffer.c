@@ -10,7 +10,7 @@
 
 #define CAPACITY_FIRST 256u
 
-static bool make_room(struct buffer *buffer, size_t size)
+static bool ensure_capacity(struct buffer *buffer, size_t size)
 {
     size_t wanted;
 
@@ -59,7 +59,7 @@ void buffer_reset(struct buffer *buffer)
 
 bool buffer_append(struct buffer *buffer, const void *data, size_t size)
 {
-    if (!make_room(buffer, size))
+    if (!ensure_capacity(buffer, size))
         return false;
     if (size > 0)
         memcpy(buffer->data + buffer->size, data, size);
@@ -74,7 +74,7 @@ bool buffer_append_slice(struct buffer *buffer, struct slice s)
 
 bool buffer_append_byte(struct buffer *buffer, char byte)
 {
-    if (!make_room(buffer, 1))
+    if (!ensure_capacity(buffer, 1))
         return false;
     buffer->data[buffer->size++] = byte;
     return true;
@@ -103,14 +103,14 @@ bool buffer_vprintf(struct buffer *buffer, const char *format, va_list args)
     }
     /* vsnprintf writes a NUL after the text. It needs a byte of memory, but does not count
      * against the limit. */
-    if (!make_room(buffer, (size_t)size))
+    if (!ensure_capacity(buffer, (size_t)size))
         return false;
     if (buffer->capacity - buffer->size == (size_t)size) {
         size_t limit = buffer->limit;
         buffer->limit = 0;
-        bool roomy = make_room(buffer, (size_t)size + 1);
+        bool has_capacity = ensure_capacity(buffer, (size_t)size + 1);
         buffer->limit = limit;
-        if (!roomy)
+        if (!has_capacity)
             return false;
     }
     vsnprintf(buffer->data + buffer->size, (size_t)size + 1, format, args);
@@ -120,7 +120,7 @@ bool buffer_vprintf(struct buffer *buffer, const char *format, va_list args)
 
 char *buffer_reserve(struct buffer *buffer, size_t size)
 {
-    return make_room(buffer, size) ? buffer->data + buffer->size : NULL;
+    return ensure_capacity(buffer, size) ? buffer->data + buffer->size : NULL;
 }
 
 void buffer_commit(struct buffer *buffer, size_t size)

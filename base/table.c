@@ -32,7 +32,7 @@ static struct table_slot *find(const struct table *table, struct slice key, uint
 }
 
 /* The first empty slot in the key's probe sequence. */
-static struct table_slot *find_place(struct table *table, uint64_t hash)
+static struct table_slot *find_empty_slot(struct table *table, uint64_t hash)
 {
     size_t mask = table->capacity - 1;
     for (size_t i = hash & mask;; i = (i + 1) & mask)
@@ -54,7 +54,7 @@ static bool rebuild(struct table *table)
     for (size_t i = 0; i < table->capacity; i++) {
         struct table_slot *slot = &table->slots[i];
         if (slot->value != NULL)
-            *find_place(&grown, slot->hash) = *slot;
+            *find_empty_slot(&grown, slot->hash) = *slot;
     }
     grown.count = grown.used = table->count;
     free(table->slots);
@@ -96,7 +96,7 @@ bool table_put(struct table *table, struct slice key, void *value)
     }
     if ((table->used + 1) * 4 > table->capacity * 3 && !rebuild(table))
         return false;
-    slot = find_place(table, hash);
+    slot = find_empty_slot(table, hash);
     if (slot->key.data == NULL)
         table->used++;
     *slot = (struct table_slot){.key = stored_key(key), .value = value, .hash = hash};

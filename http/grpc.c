@@ -64,7 +64,7 @@ bool grpc_timeout(struct slice value, uint64_t *ret_ms)
     }
 }
 
-struct slice grpc_timeout_text(uint64_t ms, char room[GRPC_TIMEOUT_SIZE])
+struct slice grpc_timeout_text(uint64_t ms, char out[GRPC_TIMEOUT_SIZE])
 {
     static const struct {
         uint64_t ms;
@@ -76,9 +76,9 @@ struct slice grpc_timeout_text(uint64_t ms, char room[GRPC_TIMEOUT_SIZE])
     while (i < 2 && ms > most * units[i].ms)
         i++;
     uint64_t count = ms / units[i].ms + (ms % units[i].ms != 0);
-    int size = snprintf(room, GRPC_TIMEOUT_SIZE, "%u%c",
+    int size = snprintf(out, GRPC_TIMEOUT_SIZE, "%u%c",
                         (unsigned)(count < most ? count : most), units[i].unit);
-    return slice_of(room, (size_t)size);
+    return slice_of(out, (size_t)size);
 }
 
 /* PROTOCOL-HTTP2.md, Length-Prefixed-Message: a flag of 0 or 1, then four bytes of length.

@@ -19,7 +19,7 @@ unsigned grpc_status_of(unsigned http_status);
 bool grpc_timeout(struct slice value, uint64_t *ret_ms);
 /* Formats a grpc-timeout value, rounding up. */
 #define GRPC_TIMEOUT_SIZE 10
-struct slice grpc_timeout_text(uint64_t ms, char room[GRPC_TIMEOUT_SIZE]);
+struct slice grpc_timeout_text(uint64_t ms, char out[GRPC_TIMEOUT_SIZE]);
 
 /* The position in a stream of length-prefixed messages. Starts as zeros. */
 struct grpc_messages {

@@ -46,9 +46,9 @@ bool h2_fields_add(struct h2_fields *fields, struct slice name, struct slice val
         value = slice_trim(value);
     if (is_cookie && fields->cookie > 0)
         return join_cookie(fields, value);
-    size_t room = fields->capacity - fields->size;
-    if (name.size > room || value.size > room ||
-        H2_FIELD_OVERHEAD + name.size + value.size > room)
+    size_t available = fields->capacity - fields->size;
+    if (name.size > available || value.size > available ||
+        H2_FIELD_OVERHEAD + name.size + value.size > available)
         return false;
     if (is_cookie)
         fields->cookie = fields->size + 1;

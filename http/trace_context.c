@@ -117,16 +117,16 @@ bool trace_state_is_valid(struct slice list)
 
 uint64_t trace_context_chance(const struct trace_context *context)
 {
-    uint64_t chance = 0;
+    uint64_t randomness = 0;
 
     for (size_t i = TRACE_ID_SIZE - 14; i < TRACE_ID_SIZE; i++)
-        chance = chance << 4 | (uint64_t)digit_of(context->trace[i]);
-    return chance;
+        randomness = randomness << 4 | (uint64_t)digit_of(context->trace[i]);
+    return randomness;
 }
 
 /* As in OpenTelemetry's samplers, the upper part of the range is sampled. */
-bool trace_chance_is_within(uint64_t chance, uint32_t share)
+bool trace_chance_is_within(uint64_t randomness, uint32_t share)
 {
     const uint64_t least = (UINT64_C(1) << 56) / ALL * (ALL - (share > ALL ? ALL : share));
-    return share > 0 && chance >= least;
+    return share > 0 && randomness >= least;
 }

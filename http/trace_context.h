@@ -29,6 +29,6 @@ void trace_id_write(uint64_t id, char out[TRACE_SPAN_SIZE]);
  * the same decision. */
 uint64_t trace_context_chance(const struct trace_context *context);
 /* Whether a 56-bit random value falls within `share`, which is in units of 1/10,000. */
-bool trace_chance_is_within(uint64_t chance, uint32_t share);
+bool trace_chance_is_within(uint64_t randomness, uint32_t share);
 
 #endif

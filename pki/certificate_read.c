@@ -83,7 +83,7 @@ bool certificate_subject(X509 *certificate, struct buffer *out)
     return fine;
 }
 
-static void tell_name(const GENERAL_NAME *name, certificate_name_fn fn, void *owner)
+static void visit_name(const GENERAL_NAME *name, certificate_name_fn fn, void *owner)
 {
     char text[INET6_ADDRSTRLEN];
     int type;
@@ -105,7 +105,7 @@ void certificate_each_name(X509 *certificate, certificate_name_fn fn, void *owne
     GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
 
     for (int i = 0; names != NULL && i < sk_GENERAL_NAME_num(names); i++)
-        tell_name(sk_GENERAL_NAME_value(names, i), fn, owner);
+        visit_name(sk_GENERAL_NAME_value(names, i), fn, owner);
     GENERAL_NAMES_free(names);
 }
 

@@ -37,12 +37,12 @@ static int sync_directory_of(const char *path)
 enum result keyfile_write(const char *path, struct slice bytes, mode_t mode,
                           struct error *err)
 {
-    char *temporary = NULL, chance[2 * 6 + 1];
+    char *temporary = NULL, suffix[2 * 6 + 1];
 
     /* Avoids mkostemp: the thread sanitizer sees neither its open nor libuv's close, and
      * would report a race with a loop that had used the same descriptor number. */
-    random_hex(chance, 6);
-    if (asprintf(&temporary, "%s.%s", path, chance) < 0)
+    random_hex(suffix, 6);
+    if (asprintf(&temporary, "%s.%s", path, suffix) < 0)
         return error_set(err, GW_NO_MEMORY, "write '%s'", path);
 
     int fd = open(temporary, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);

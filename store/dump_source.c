@@ -20,7 +20,7 @@ struct dump_source {
     int fd; /* -1: in `bytes` */
     struct buffer bytes;
     struct piece *pieces;
-    size_t count, room;
+    size_t count, capacity;
     uint64_t id;
     size_t piece_bytes;
     struct error *err; /* while it is made */
@@ -54,14 +54,14 @@ static enum result add_piece(struct dump_source *source, struct slice bytes, boo
 {
     enum result result;
 
-    if (source->count == source->room) {
-        size_t room = source->room == 0 ? 64 : source->room * 2;
-        struct piece *grown = realloc(source->pieces, room * sizeof *grown);
+    if (source->count == source->capacity) {
+        size_t capacity = source->capacity == 0 ? 64 : source->capacity * 2;
+        struct piece *grown = realloc(source->pieces, capacity * sizeof *grown);
 
         if (grown == NULL)
             return GW_NO_MEMORY;
         source->pieces = grown;
-        source->room = room;
+        source->capacity = capacity;
     }
     result = write_at_end(source, bytes);
     if (result == GW_OK) {
@@ -89,7 +89,8 @@ static enum result add_item(void *owner, struct slice item)
 
 /* A dump for a peer must not use the disk space that this node's log needs. Its size is not
  * known in advance, but is at most that of the environment's data. */
-static enum result check_room(const struct dump_source_options *options, struct error *err)
+static enum result check_disk_space(const struct dump_source_options *options,
+                                    struct error *err)
 {
     uint64_t spare = options->spare_bytes == 0 ? SPARE_BYTES : options->spare_bytes;
     struct env_usage usage;
@@ -121,7 +122,7 @@ enum result dump_source_open(const struct dump_source_options *options,
         options->piece_bytes == 0 ? DUMP_PIECE_BYTES : options->piece_bytes;
     buffer_init(&source->bytes, 0);
     if (options->dir != NULL) {
-        if (check_room(options, err) != GW_OK) {
+        if (check_disk_space(options, err) != GW_OK) {
             dump_source_close(source);
             return err->code;
         }

@@ -39,8 +39,8 @@ static enum result check_reach(struct txn *txn, uint64_t revision)
 }
 
 /* Reports each key of one entry that is not in `seen` yet. */
-static enum result tell_first(struct slice packed, struct table *seen, rewind_fn fn,
-                              void *owner, bool *ret_stop)
+static enum result report_first_changes(struct slice packed, struct table *seen,
+                                        rewind_fn fn, void *owner, bool *ret_stop)
 {
     struct unpack in;
     struct history_header header;
@@ -74,7 +74,7 @@ enum result rewind_to(struct txn *txn, uint64_t revision, uint64_t until, rewind
     for (result = cursor_open_at(txn, ENV_HISTORY, revision + 1, &cursor);
          result == GW_OK && cursor_index(cursor) <= until && !stop;
          result = result == GW_OK ? cursor_next(cursor) : result)
-        result = tell_first(cursor_value(cursor), &seen, fn, owner, &stop);
+        result = report_first_changes(cursor_value(cursor), &seen, fn, owner, &stop);
     cursor_close(cursor);
     table_deinit(&seen);
     return result == GW_NOT_FOUND ? GW_OK : result;

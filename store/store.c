@@ -288,7 +288,7 @@ static enum result run_snapshot(struct store *store, struct store_job *job)
 
 /* A dump needs twice its size while it is installed. Running out of space then would halt
  * the member, so the dump is rejected while some space is still left. */
-static bool has_room(struct store *store, uint64_t rest_bytes)
+static bool has_disk_space(struct store *store, uint64_t rest_bytes)
 {
     struct env_usage usage;
     uint64_t wanted = 2 * rest_bytes + store->options.stage_spare_bytes;
@@ -307,7 +307,7 @@ static enum result run_stage(struct store *store, struct store_job *job)
         job->staging = (struct staging){0};
         return staging_clear(store->txn);
     }
-    if (!has_room(store, job->rest_bytes)) {
+    if (!has_disk_space(store, job->rest_bytes)) {
         job->outcome = STAGING_FULL;
         result = staging_get(store->txn, &job->staging);
         return result == GW_DAMAGED ? staging_clear(store->txn) : result;

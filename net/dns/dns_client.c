@@ -139,11 +139,11 @@ static void on_timer(uv_timer_t *timer)
 
 static void follow_timer(struct dns_client *client)
 {
-    struct timeval room, *next;
+    struct timeval timeout_storage, *next;
 
     if (client->is_closing || client->channel == NULL)
         return;
-    next = ares_timeout(client->channel, NULL, &room);
+    next = ares_timeout(client->channel, NULL, &timeout_storage);
     if (next == NULL) {
         uv_timer_stop(&client->timer);
         return;

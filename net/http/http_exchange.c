@@ -107,11 +107,11 @@ static int on_stream_close(nghttp2_session *session, int32_t stream_id, uint32_t
 /* ---- HTTP/2: request ---- */
 
 static ssize_t read_request_body(nghttp2_session *session, int32_t stream_id, uint8_t *out,
-                                 size_t room, uint32_t *flags, nghttp2_data_source *source,
-                                 void *owner)
+                                 size_t out_size, uint32_t *flags,
+                                 nghttp2_data_source *source, void *owner)
 {
     struct http_exchange_h2 *h2 = source->ptr;
-    const struct slice piece = slice_sub(h2->unsent, 0, room);
+    const struct slice piece = slice_sub(h2->unsent, 0, out_size);
 
     (void)session, (void)stream_id, (void)owner;
     memcpy(out, piece.data, piece.size);

@@ -72,7 +72,7 @@ void call_free(struct call *call)
 
     list_remove(&call->link);
     buffer_deinit(&call->body);
-    buffer_deinit(&call->answer);
+    buffer_deinit(&call->response);
     free(call);
     server->calls_held--;
     server_may_end(server);
@@ -180,7 +180,7 @@ static void on_timeout(struct wheel_timer *timer, uint64_t now_ms)
     }
     connection->server->counts.timeouts++;
     connection_refuse(connection, 408, "timed out before the request was complete");
-    connection_send_answers(connection);
+    connection_send_responses(connection);
 }
 
 void connection_choose_phase(struct connection *connection)
@@ -238,7 +238,7 @@ static void on_end(struct stream *stream, void *owner)
             return;
         }
     }
-    connection_send_answers(connection);
+    connection_send_responses(connection);
     connection_choose_phase(connection);
 }
 

@@ -66,9 +66,9 @@ struct call {
     struct connection *connection; /* NULL: closed */
     struct identity identity;
     struct buffer body;
-    struct buffer answer; /* held until earlier responses are sent */
-    bool begun;           /* the response head is written */
-    bool ended;           /* the response is complete */
+    struct buffer response; /* held until earlier responses are sent */
+    bool begun;             /* the response head is written */
+    bool ended;             /* the response is complete */
     bool chunked;
     bool keep_alive; /* as requested by the client */
     bool is_1_0;
@@ -92,7 +92,7 @@ void connection_process(struct connection *connection);
 void connection_refuse(struct connection *connection, unsigned status, const char *what);
 
 /* Sends the responses that are ready, in order. */
-void connection_send_answers(struct connection *connection);
+void connection_send_responses(struct connection *connection);
 bool call_has_body(const struct call *call, unsigned status);
 void call_write_head(struct call *call, unsigned status, const struct http_field *fields,
                      size_t field_count, size_t size);

@@ -19,7 +19,7 @@ static struct call *call_new(struct connection *connection, size_t field_count,
     call->connection = connection;
     connection->server->calls_held++;
     buffer_init(&call->body, connection->server->config.body_limit);
-    buffer_init(&call->answer, 0);
+    buffer_init(&call->response, 0);
     return call;
 }
 
@@ -59,7 +59,7 @@ void connection_refuse(struct connection *connection, unsigned status, const cha
                        what);
     call_write_head(call, status, &type, 1, text.size);
     if (call_has_body(call, status))
-        buffer_append_slice(&call->answer, buffer_slice(&text));
+        buffer_append_slice(&call->response, buffer_slice(&text));
     buffer_deinit(&text);
     call->ended = true;
 }
@@ -121,7 +121,7 @@ static void begin_call(struct connection *connection)
     if (expects && connection->input.size == 0) {
         call->continue_due = true;
         if (connection->call_count == 0)
-            connection_send_answers(connection);
+            connection_send_responses(connection);
     }
 }
 
@@ -248,7 +248,7 @@ void connection_process(struct connection *connection)
         return;
     if (connection->last_read)
         buffer_reset(&connection->input);
-    connection_send_answers(connection);
+    connection_send_responses(connection);
     if (connection->stream == NULL)
         return;
     if (connection->paused && (connection->last_read ||

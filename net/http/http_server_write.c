@@ -18,7 +18,7 @@ void call_write_head(struct call *call, unsigned status, const struct http_field
 {
     struct http_server *server = call->public.server;
     struct h1_write out;
-    size_t room = 512;
+    size_t capacity = 512;
 
     if (call->connection == NULL)
         return;
@@ -26,10 +26,10 @@ void call_write_head(struct call *call, unsigned status, const struct http_field
     bool is_last = call->connection->calls.prev == &call->link;
     bool keep = call->keep_alive && !(server->draining && is_last);
     if (server->config.server_name != NULL)
-        room += strlen(server->config.server_name);
+        capacity += strlen(server->config.server_name);
     for (size_t i = 0; i < field_count; i++)
-        room += fields[i].name.size + fields[i].value.size + 4;
-    char *place = buffer_reserve(&call->answer, room);
+        capacity += fields[i].name.size + fields[i].value.size + 4;
+    char *place = buffer_reserve(&call->response, capacity);
     if (place == NULL) {
         call->keep_alive = false;
         return;
@@ -37,7 +37,7 @@ void call_write_head(struct call *call, unsigned status, const struct http_field
     call->chunked = size == SIZE_MAX && !call->is_1_0 && call_has_body(call, status);
     if (size == SIZE_MAX && call->is_1_0)
         keep = false; /* only the end of the connection ends the body */
-    h1_write_init(&out, place, room);
+    h1_write_init(&out, place, capacity);
     h1_write_status_line(&out, status, (struct slice){0});
     if (server->config.server_name != NULL)
         h1_write_header(&out, SLICE("server"),
@@ -59,27 +59,27 @@ void call_write_head(struct call *call, unsigned status, const struct http_field
         h1_write_header(&out, SLICE("connection"), SLICE("keep-alive"));
     h1_write_end(&out);
     if (out.failed)
-        call->answer.failed = true;
-    buffer_commit(&call->answer, out.size);
+        call->response.failed = true;
+    buffer_commit(&call->response, out.size);
     call->keep_alive = keep;
     call->begun = true;
 }
 
 /* Sends the responses that are ready, and closes the connection after the last if
  * needed. */
-void connection_send_answers(struct connection *connection)
+void connection_send_responses(struct connection *connection)
 {
     while (connection->stream != NULL && !list_is_empty(&connection->calls)) {
         struct call *call = container_of(connection->calls.next, struct call, link);
         /* The analyser does not see that freed calls have left the list. */
         /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc) */
-        if (call->answer.failed) {
+        if (call->response.failed) {
             connection_break(connection); /* do not send a partial response */
             return;
         }
-        if (call->answer.size > 0) {
+        if (call->response.size > 0) {
             size_t size = 0;
-            char *data = buffer_take(&call->answer, &size);
+            char *data = buffer_take(&call->response, &size);
             if (stream_write_take(connection->stream, data, size) != GW_OK) {
                 connection_break(connection);
                 return;
@@ -111,7 +111,7 @@ void connection_send_answers(struct connection *connection)
 /* Runs after a response has ended outside connection_process(). */
 static void go_on(struct connection *connection)
 {
-    connection_send_answers(connection);
+    connection_send_responses(connection);
     if (connection->stream != NULL && !connection->processing)
         connection_process(connection);
 }
@@ -129,7 +129,7 @@ void http_server_reply(struct http_call *public, unsigned status,
     }
     call_write_head(call, status, fields, field_count, body.size);
     if (call_has_body(call, status))
-        buffer_append_slice(&call->answer, body);
+        buffer_append_slice(&call->response, body);
     call->ended = true;
     go_on(connection);
 }
@@ -144,7 +144,7 @@ void http_server_reply_begin(struct http_call *public, unsigned status,
     call_write_head(call, status, fields, field_count, SIZE_MAX);
     if (!call_has_body(call, status))
         call->public.is_head = true; /* pieces are dropped */
-    connection_send_answers(call->connection);
+    connection_send_responses(call->connection);
 }
 
 static bool is_first(const struct call *call)
@@ -165,12 +165,13 @@ enum result http_server_reply_write(struct http_call *public, struct slice data)
     if (queued > 0 && queued + data.size > QUEUE_HIGH)
         return GW_LIMIT;
     if (call->chunked)
-        buffer_append(&call->answer, head, chunked_head(data.size, head));
-    buffer_append_slice(&call->answer, data);
+        buffer_append(&call->response, head, chunked_head(data.size, head));
+    buffer_append_slice(&call->response, data);
     if (call->chunked)
-        buffer_append_slice(&call->answer, CHUNKED_TAIL);
-    connection_send_answers(call->connection);
-    /* send_answers keeps a call that has not ended, unless the connection broke. */
+        buffer_append_slice(&call->response, CHUNKED_TAIL);
+    connection_send_responses(call->connection);
+    /* connection_send_responses() keeps a call that has not ended, unless the connection
+     * broke. */
     return call->connection == NULL ? GW_CLOSED : GW_OK;
 }
 
@@ -179,7 +180,7 @@ size_t http_server_reply_queued(struct http_call *public)
     const struct call *call = call_of(public);
     if (call->connection == NULL)
         return 0;
-    return call->answer.size +
+    return call->response.size +
            (is_first(call) ? stream_queued_bytes(call->connection->stream) : 0);
 }
 
@@ -193,7 +194,7 @@ void http_server_reply_end(struct http_call *public)
         return;
     }
     if (call->chunked)
-        buffer_append_slice(&call->answer, CHUNKED_LAST);
+        buffer_append_slice(&call->response, CHUNKED_LAST);
     call->ended = true;
     go_on(connection);
 }

@@ -223,7 +223,7 @@ static void unix_name_done(int fd)
 }
 
 /* A connected descriptor or -errno. */
-static int unix_dial(const struct sockaddr_un *name)
+static int unix_connect(const struct sockaddr_un *name)
 {
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
@@ -244,7 +244,7 @@ enum result listener_connect_unix(const char *path, int *ret_fd, struct error *e
     if (directory < 0 && directory != -1000)
         return error_set(err, GW_UNREACHABLE, "connect to 'unix:%s': %s", path,
                          strerror(-directory));
-    int fd = unix_dial(&name);
+    int fd = unix_connect(&name);
     unix_name_done(directory);
     if (fd == -EACCES || fd == -EPERM)
         return error_set(
@@ -284,7 +284,7 @@ enum result listener_open_unix(const char *path, unsigned mode, int *ret_fd,
                       path);
             goto fail;
         }
-        int other = unix_dial(&name);
+        int other = unix_connect(&name);
         if (other >= 0)
             close(other);
         if (other == -EACCES || other == -EPERM) {

@@ -31,7 +31,7 @@ static void deliver_all(struct mailbox *mailbox, struct mail *newest)
     }
 }
 
-static void on_rung(struct wakeup *wakeup)
+static void on_wakeup(struct wakeup *wakeup)
 {
     struct mailbox *mailbox = container_of(wakeup, struct mailbox, wakeup);
 
@@ -43,7 +43,7 @@ static void on_rung(struct wakeup *wakeup)
 enum result mailbox_open(struct mailbox *mailbox, uv_loop_t *loop, mailbox_fn deliver,
                          void *owner, struct error *err)
 {
-    if (wakeup_open(&mailbox->wakeup, loop, on_rung, err) != GW_OK)
+    if (wakeup_open(&mailbox->wakeup, loop, on_wakeup, err) != GW_OK)
         return error_wrap(err, "open a mailbox");
     atomic_init(&mailbox->head, NULL);
     atomic_init(&mailbox->sender_count, 0);

@@ -17,11 +17,11 @@ static void on_poll(uv_poll_t *poll, int status, int events)
     (void)events;
     while (read(wakeup->fd, &count, sizeof count) < 0 && errno == EINTR) {
     }
-    atomic_store(&wakeup->is_rung, false);
-    wakeup->rung(wakeup);
+    atomic_store(&wakeup->is_pending, false);
+    wakeup->callback(wakeup);
 }
 
-enum result wakeup_open(struct wakeup *wakeup, uv_loop_t *loop, wakeup_fn rung,
+enum result wakeup_open(struct wakeup *wakeup, uv_loop_t *loop, wakeup_fn callback,
                         struct error *err)
 {
     int fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
@@ -37,9 +37,9 @@ enum result wakeup_open(struct wakeup *wakeup, uv_loop_t *loop, wakeup_fn rung,
     }
     wakeup->fd = fd;
     wakeup->is_open = true;
-    wakeup->rung = rung;
+    wakeup->callback = callback;
     wakeup->closed = NULL;
-    atomic_init(&wakeup->is_rung, false);
+    atomic_init(&wakeup->is_pending, false);
     return GW_OK;
 }
 
@@ -47,7 +47,7 @@ void wakeup_ring(struct wakeup *wakeup)
 {
     const uint64_t one = 1;
 
-    if (atomic_exchange(&wakeup->is_rung, true))
+    if (atomic_exchange(&wakeup->is_pending, true))
         return;
     while (write(wakeup->fd, &one, sizeof one) < 0 && errno == EINTR) {
     }

@@ -18,13 +18,13 @@ typedef void (*wakeup_fn)(struct wakeup *wakeup);
 struct wakeup {
     uv_poll_t poll;
     int fd; /* an eventfd, owned */
-    atomic_bool is_rung;
-    wakeup_fn rung, closed;
+    atomic_bool is_pending;
+    wakeup_fn callback, closed;
     bool is_open; /* loop's thread only */
 };
 
 /* Loop's thread. */
-enum result wakeup_open(struct wakeup *wakeup, uv_loop_t *loop, wakeup_fn rung,
+enum result wakeup_open(struct wakeup *wakeup, uv_loop_t *loop, wakeup_fn callback,
                         struct error *err);
 /* Any thread. Writes before this call are visible to the callback that follows. */
 void wakeup_ring(struct wakeup *wakeup);

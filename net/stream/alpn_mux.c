@@ -15,7 +15,7 @@
 #define RECORD_HEAD 5u
 #define PEEK_BYTES  4096u /* a longer ClientHello is not from a peer */
 
-struct guest {
+struct pending_connection {
     uv_poll_t poll;
     struct alpn_mux *alpn_mux; /* NULL: it is closed */
     struct list_link link;
@@ -76,50 +76,51 @@ static void hand_on(struct alpn_mux *alpn_mux, int fd, bool is_wanted)
 /* Only now may another handle have the descriptor. */
 static void on_closed(uv_handle_t *handle)
 {
-    struct guest *guest = handle->data;
+    struct pending_connection *pending = handle->data;
 
-    list_remove(&guest->link);
-    if (guest->alpn_mux == NULL)
-        close(guest->fd);
+    list_remove(&pending->link);
+    if (pending->alpn_mux == NULL)
+        close(pending->fd);
     else
-        hand_on(guest->alpn_mux, guest->fd, guest->is_wanted);
-    free(guest);
+        hand_on(pending->alpn_mux, pending->fd, pending->is_wanted);
+    free(pending);
 }
 
-static void leave(struct guest *guest, bool is_wanted)
+static void leave(struct pending_connection *pending, bool is_wanted)
 {
-    if (uv_is_closing((uv_handle_t *)&guest->poll))
+    if (uv_is_closing((uv_handle_t *)&pending->poll))
         return;
-    guest->is_wanted = is_wanted;
-    guest->alpn_mux->count--;
-    loop_stop_timer(guest->alpn_mux->loop, &guest->timer);
-    uv_close((uv_handle_t *)&guest->poll, on_closed);
+    pending->is_wanted = is_wanted;
+    pending->alpn_mux->count--;
+    loop_stop_timer(pending->alpn_mux->loop, &pending->timer);
+    uv_close((uv_handle_t *)&pending->poll, on_closed);
 }
 
 static void on_readable(uv_poll_t *poll, int status, int events)
 {
-    struct guest *guest = poll->data;
+    struct pending_connection *pending = poll->data;
     bool is_wanted = false;
 
     /* After a half-close no more bytes will arrive, and the socket stays readable. */
     if (status != 0 || (events & UV_DISCONNECT) != 0 ||
-        look(guest->alpn_mux, guest->fd, &is_wanted))
-        leave(guest, is_wanted);
+        look(pending->alpn_mux, pending->fd, &is_wanted))
+        leave(pending, is_wanted);
 }
 
 static void on_late(struct wheel_timer *timer, uint64_t now_ms)
 {
     (void)now_ms;
-    leave(container_of(timer, struct guest, timer), false);
+    leave(container_of(timer, struct pending_connection, timer), false);
 }
 
 static void evict(struct alpn_mux *alpn_mux)
 {
     list_each (&alpn_mux->waiting, link) {
-        struct guest *guest = container_of(link, struct guest, link);
-        if (uv_is_closing((uv_handle_t *)&guest->poll))
+        struct pending_connection *pending =
+            container_of(link, struct pending_connection, link);
+        if (uv_is_closing((uv_handle_t *)&pending->poll))
             continue;
-        leave(guest, false);
+        leave(pending, false);
         return;
     }
 }
@@ -127,7 +128,7 @@ static void evict(struct alpn_mux *alpn_mux)
 void alpn_mux_take(struct alpn_mux *alpn_mux, int fd)
 {
     bool is_wanted;
-    struct guest *guest;
+    struct pending_connection *pending;
 
     if (look(alpn_mux, fd, &is_wanted)) {
         hand_on(alpn_mux, fd, is_wanted);
@@ -135,20 +136,20 @@ void alpn_mux_take(struct alpn_mux *alpn_mux, int fd)
     }
     if (alpn_mux->count >= ALPN_MUX_MAX)
         evict(alpn_mux);
-    guest = calloc(1, sizeof *guest);
-    if (guest == NULL || uv_poll_init(alpn_mux->loop->uv, &guest->poll, fd) != 0) {
-        free(guest);
+    pending = calloc(1, sizeof *pending);
+    if (pending == NULL || uv_poll_init(alpn_mux->loop->uv, &pending->poll, fd) != 0) {
+        free(pending);
         close(fd);
         return;
     }
-    guest->poll.data = guest;
-    guest->alpn_mux = alpn_mux;
-    guest->fd = fd;
-    guest->timer.fire = on_late;
-    list_append(&alpn_mux->waiting, &guest->link);
+    pending->poll.data = pending;
+    pending->alpn_mux = alpn_mux;
+    pending->fd = fd;
+    pending->timer.fire = on_late;
+    list_append(&alpn_mux->waiting, &pending->link);
     alpn_mux->count++;
-    loop_start_timer(alpn_mux->loop, &guest->timer, ALPN_MUX_MS);
-    uv_poll_start(&guest->poll, UV_READABLE | UV_DISCONNECT, on_readable);
+    loop_start_timer(alpn_mux->loop, &pending->timer, ALPN_MUX_MS);
+    uv_poll_start(&pending->poll, UV_READABLE | UV_DISCONNECT, on_readable);
 }
 
 void alpn_mux_close(struct alpn_mux *alpn_mux)
@@ -158,11 +159,12 @@ void alpn_mux_close(struct alpn_mux *alpn_mux)
     if (alpn_mux->loop == NULL)
         return;
     while ((link = list_take_first(&alpn_mux->waiting)) != NULL) {
-        struct guest *guest = container_of(link, struct guest, link);
-        loop_stop_timer(alpn_mux->loop, &guest->timer);
-        guest->alpn_mux = NULL;
-        if (!uv_is_closing((uv_handle_t *)&guest->poll))
-            uv_close((uv_handle_t *)&guest->poll, on_closed);
+        struct pending_connection *pending =
+            container_of(link, struct pending_connection, link);
+        loop_stop_timer(alpn_mux->loop, &pending->timer);
+        pending->alpn_mux = NULL;
+        if (!uv_is_closing((uv_handle_t *)&pending->poll))
+            uv_close((uv_handle_t *)&pending->poll, on_closed);
     }
     alpn_mux->count = 0;
 }

@@ -99,7 +99,7 @@ static int open_attempt(struct connector *connector, struct connector_attempt *a
 
 /* Closes the second oldest socket: the oldest is the preferred address, and the nearest to
  * a retransmission of its SYN. */
-static void make_room(struct connector *connector)
+static void evict_attempt(struct connector *connector)
 {
     size_t seen = 0;
 
@@ -116,7 +116,7 @@ static void on_delay(uv_timer_t *timer)
 static void try_next(struct connector *connector)
 {
     while (connector->next < connector->count) {
-        make_room(connector);
+        evict_attempt(connector);
         const int error = open_attempt(connector, &connector->attempts[connector->next++]);
         if (error == 0) {
             uv_timer_start(&connector->timer, on_delay, connector->delay_ms, 0);

@@ -120,11 +120,11 @@ void stream_fail_soon(struct stream *stream, enum result code, const char *what,
     stream_soon(stream);
 }
 
-void stream_tell_end(struct stream *stream)
+void stream_report_end(struct stream *stream)
 {
-    if (stream->closing || stream->failed || stream->end_told)
+    if (stream->closing || stream->failed || stream->end_reported)
         return;
-    stream->end_told = true;
+    stream->end_reported = true;
     if (stream->lingering) {
         /* What we still have to send goes first; then on_shutdown closes. */
         if (stream->shutdown_done)
@@ -163,7 +163,7 @@ static void on_read(uv_stream_t *io, ssize_t n, const uv_buf_t *buffer)
         if (stream->ssl != NULL)
             stream_pump(stream);
         else
-            stream_tell_end(stream);
+            stream_report_end(stream);
     } else if (n < 0) {
         error_set(&err, GW_CLOSED, "read: %s", uv_strerror((int)n));
         stream_fail(stream, &err);
@@ -259,9 +259,9 @@ void stream_pump(struct stream *stream)
             int reason = SSL_get_error(stream->ssl, rc);
             if (reason == SSL_ERROR_WANT_READ) {
                 if (stream->raw_eof)
-                    stream_tell_end(stream);
+                    stream_report_end(stream);
             } else if (reason == SSL_ERROR_ZERO_RETURN) {
-                stream_tell_end(stream);
+                stream_report_end(stream);
             } else {
                 tls_session_failure(stream->ssl, &err);
                 stream_flush_tls(stream);
@@ -290,7 +290,8 @@ void stream_resume(struct stream *stream)
     if (stream->state != STATE_OPEN || stream->closing || stream->failed)
         return;
     stream_start_reading(stream);
-    if (stream->ssl != NULL && !stream->pumping && !stream->lingering && !stream->end_told)
+    if (stream->ssl != NULL && !stream->pumping && !stream->lingering &&
+        !stream->end_reported)
         stream_soon(stream);
 }
 

@@ -77,7 +77,7 @@ struct stream {
     bool shut_down; /* uv_shutdown is under way or done */
     bool shutdown_done;
     bool raw_eof; /* the socket returned EOF */
-    bool end_told;
+    bool end_reported;
     bool paused;
     bool reading; /* uv_read_start is active */
     bool pumping;
@@ -95,7 +95,7 @@ void stream_fail_soon(struct stream *stream, enum result code, const char *what,
 /* Runs the stream's timer in the next loop iteration. */
 void stream_soon(struct stream *stream);
 void stream_on_timer(uv_timer_t *timer);
-void stream_tell_end(struct stream *stream);
+void stream_report_end(struct stream *stream);
 
 /* Sends or queues bytes without encrypting them. */
 enum result stream_send_raw(struct stream *stream, struct slice data);

@@ -41,7 +41,7 @@ static void on_shutdown(uv_shutdown_t *request, int status)
     (void)status;
 
     stream->shutdown_done = true;
-    if (!stream->closing && stream->lingering && stream->end_told)
+    if (!stream->closing && stream->lingering && stream->end_reported)
         stream_close(stream, stream->closed);
 }
 
@@ -234,7 +234,7 @@ void stream_close_gently(struct stream *stream, uint64_t linger_ms, stream_close
     stream->closed = closed;
     stream_end(stream);
     stream->lingering = true;
-    if (stream->end_told && stream->shutdown_done) {
+    if (stream->end_reported && stream->shutdown_done) {
         stream_close(stream, closed);
         return;
     }

@@ -235,8 +235,8 @@ static bool offer_protocols(struct tls_context *tls)
 }
 
 /* Accepts NULL, which adds no trust. */
-static bool believe(const struct tls_context *tls, const struct tls_config *config,
-                    X509 *ca)
+static bool trust_ca(const struct tls_context *tls, const struct tls_config *config,
+                     X509 *ca)
 {
     if (ca == NULL)
         return true;
@@ -268,7 +268,7 @@ static bool configure(struct tls_context *tls, const struct tls_config *config)
          SSL_CTX_check_private_key(ssl) != 1))
         return false;
     if (config->ca != NULL) {
-        if (!believe(tls, config, config->ca) || !believe(tls, config, config->other_ca))
+        if (!trust_ca(tls, config, config->ca) || !trust_ca(tls, config, config->other_ca))
             return false;
         /* The CA may be an intermediate one, given to `cluster init`. */
         X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ssl), X509_V_FLAG_PARTIAL_CHAIN);

@@ -72,20 +72,20 @@ struct tls_server {
     struct tls_tickets tickets;
 };
 
-static int serve_index = -1; /* on every context: its tls_server */
-static int owner_index = -1; /* on the first one: frees it */
-static pthread_once_t serve_once = PTHREAD_ONCE_INIT;
+static int server_index = -1; /* on every context: its tls_server */
+static int owner_index = -1;  /* on the first one: frees it */
+static pthread_once_t server_once = PTHREAD_ONCE_INIT;
 
-static void serve_deinit(struct tls_server *serve)
+static void server_deinit(struct tls_server *server)
 {
-    for (size_t i = 1; i < serve->set_count; i++)
-        SSL_CTX_free(serve->sets[i].ssl);
-    for (size_t i = 0; i < serve->tickets.count; i++)
-        seal_key_wipe(&serve->tickets.secrets[i]);
-    table_deinit(&serve->exact);
-    table_deinit(&serve->wildcards);
-    arena_deinit(&serve->arena);
-    free(serve);
+    for (size_t i = 1; i < server->set_count; i++)
+        SSL_CTX_free(server->sets[i].ssl);
+    for (size_t i = 0; i < server->tickets.count; i++)
+        seal_key_wipe(&server->tickets.secrets[i]);
+    table_deinit(&server->exact);
+    table_deinit(&server->wildcards);
+    arena_deinit(&server->arena);
+    free(server);
 }
 
 /* The last session or reference of the first context is gone. */
@@ -94,18 +94,18 @@ static void on_free(void *parent, void *value, CRYPTO_EX_DATA *data, int index,
 {
     (void)parent, (void)data, (void)index, (void)argument, (void)pointer;
     if (value != NULL)
-        serve_deinit(value);
+        server_deinit(value);
 }
 
 static void make_index(void)
 {
-    serve_index = SSL_CTX_get_ex_new_index(0, NULL, NULL, NULL, NULL);
+    server_index = SSL_CTX_get_ex_new_index(0, NULL, NULL, NULL, NULL);
     owner_index = SSL_CTX_get_ex_new_index(0, NULL, NULL, NULL, on_free);
 }
 
 /* --- inside the handshake ------------------------------------------------- */
 
-static const struct set *find_set(const struct tls_server *serve, struct slice host)
+static const struct set *find_set(const struct tls_server *server, struct slice host)
 {
     char lower[256];
 
@@ -117,22 +117,22 @@ static const struct set *find_set(const struct tls_server *serve, struct slice h
         lower[i] = host.data[i] >= 'A' && host.data[i] <= 'Z' ? (char)(host.data[i] | 0x20)
                                                               : host.data[i];
     host = slice_of(lower, host.size);
-    const struct set *set = table_get(&serve->exact, host);
+    const struct set *set = table_get(&server->exact, host);
     size_t dot = slice_find_byte(host, '.');
     if (set == NULL && dot != SIZE_MAX && dot > 0)
-        set = table_get(&serve->wildcards, slice_from(host, dot));
+        set = table_get(&server->wildcards, slice_from(host, dot));
     return set;
 }
 
 static int on_name(SSL *ssl, int *alert, void *argument)
 {
-    const struct tls_server *serve = argument;
+    const struct tls_server *server = argument;
     const char *name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
 
     if (name == NULL)
         return SSL_TLSEXT_ERR_NOACK; /* a missing name is not unknown: RFC 6066 §3 */
-    const struct set *set = find_set(serve, slice_from_string(name));
-    if (set == NULL && serve->rejects_unknown) {
+    const struct set *set = find_set(server, slice_from_string(name));
+    if (set == NULL && server->rejects_unknown) {
         *alert = SSL_AD_UNRECOGNIZED_NAME;
         return SSL_TLSEXT_ERR_ALERT_FATAL;
     }
@@ -147,11 +147,11 @@ static int on_name(SSL *ssl, int *alert, void *argument)
 static int on_alpn(SSL *ssl, const unsigned char **out, unsigned char *out_size,
                    const unsigned char *offered, unsigned offered_size, void *argument)
 {
-    const struct tls_server *serve = argument;
+    const struct tls_server *server = argument;
 
     (void)ssl;
-    for (unsigned i = 0; i < serve->protocols_size; i += 1u + serve->protocols[i]) {
-        struct slice own = slice_of(serve->protocols + i + 1, serve->protocols[i]);
+    for (unsigned i = 0; i < server->protocols_size; i += 1u + server->protocols[i]) {
+        struct slice own = slice_of(server->protocols + i + 1, server->protocols[i]);
         for (unsigned j = 0; j < offered_size; j += 1u + offered[j]) {
             if (j + 1 + offered[j] > offered_size)
                 break;
@@ -167,11 +167,11 @@ static int on_alpn(SSL *ssl, const unsigned char **out, unsigned char *out_size,
 
 static int on_status(SSL *ssl, void *argument)
 {
-    const struct tls_server *serve = argument;
+    const struct tls_server *server = argument;
     X509 *leaf = SSL_get_certificate(ssl);
 
-    for (size_t i = 0; i < serve->staple_count; i++) {
-        const struct staple *staple = &serve->staples[i];
+    for (size_t i = 0; i < server->staple_count; i++) {
+        const struct staple *staple = &server->staples[i];
         if (staple->leaf != leaf)
             continue;
         unsigned char *copy = OPENSSL_memdup(staple->der.data, staple->der.size);
@@ -186,8 +186,9 @@ static int on_status(SSL *ssl, void *argument)
 static int on_ticket(SSL *ssl, unsigned char *name, unsigned char *iv,
                      EVP_CIPHER_CTX *cipher, EVP_MAC_CTX *mac, int seals)
 {
-    const struct tls_server *serve = SSL_CTX_get_ex_data(SSL_get_SSL_CTX(ssl), serve_index);
-    int result = tls_ticket_use(&serve->tickets, name, iv, cipher, mac, seals);
+    const struct tls_server *server =
+        SSL_CTX_get_ex_data(SSL_get_SSL_CTX(ssl), server_index);
+    int result = tls_ticket_use(&server->tickets, name, iv, cipher, mac, seals);
 
     /* RFC 8446 C.4: a client uses a ticket once. Without a new ticket, every second
      * connection would need a full handshake. */
@@ -199,7 +200,7 @@ static int on_ticket(SSL *ssl, unsigned char *name, unsigned char *iv,
 /* Derives the session ID context from the client certificate settings. A session from a
  * listener without them, or with another CA, must not be resumed here. Nor must one whose
  * ticket lacks the client's chain. */
-static bool set_session_id(struct tls_server *serve, SSL_CTX *ssl,
+static bool set_session_id(struct tls_server *server, SSL_CTX *ssl,
                            const struct tls_server_config *config)
 {
     unsigned char digest[SHA256_DIGEST_LENGTH];
@@ -211,8 +212,8 @@ static bool set_session_id(struct tls_server *serve, SSL_CTX *ssl,
         buffer_append_slice(&text, SLICE("chain/"));
     buffer_append_slice(&text, config->client_ca);
     SHA256((const unsigned char *)text.data, text.size, digest);
-    memcpy(&serve->trust_id, digest, sizeof serve->trust_id);
-    serve->trust_id |= 1;
+    memcpy(&server->trust_id, digest, sizeof server->trust_id);
+    server->trust_id |= 1;
     bool fine = !text.failed && SSL_CTX_set_session_id_context(ssl, digest, 32) == 1;
     buffer_deinit(&text);
     return fine;
@@ -237,8 +238,8 @@ static bool list_client_cas(SSL_CTX *ssl)
     return true;
 }
 
-static enum result believe_clients(SSL_CTX *ssl, const struct tls_server_config *config,
-                                   struct error *err)
+static enum result trust_client_cas(SSL_CTX *ssl, const struct tls_server_config *config,
+                                    struct error *err)
 {
     if (config->client == TLS_SERVER_CLIENT_NONE)
         return GW_OK;
@@ -255,7 +256,7 @@ static enum result believe_clients(SSL_CTX *ssl, const struct tls_server_config 
     return GW_OK;
 }
 
-static bool set_rules(struct tls_server *serve, SSL_CTX *ssl,
+static bool set_rules(struct tls_server *server, SSL_CTX *ssl,
                       const struct tls_server_config *config)
 {
     bool has_tickets = config->tickets.count > 0;
@@ -271,13 +272,13 @@ static bool set_rules(struct tls_server *serve, SSL_CTX *ssl,
                               SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_timeout(ssl, TICKET_LIFE_S);
-    if (serve->protocols_size > 0)
-        SSL_CTX_set_alpn_select_cb(ssl, on_alpn, serve);
+    if (server->protocols_size > 0)
+        SSL_CTX_set_alpn_select_cb(ssl, on_alpn, server);
     SSL_CTX_set_tlsext_servername_callback(ssl, on_name);
-    SSL_CTX_set_tlsext_servername_arg(ssl, serve);
+    SSL_CTX_set_tlsext_servername_arg(ssl, server);
     SSL_CTX_set_tlsext_status_cb(ssl, on_status);
-    SSL_CTX_set_tlsext_status_arg(ssl, serve);
-    return SSL_CTX_set_ex_data(ssl, serve_index, serve) == 1 &&
+    SSL_CTX_set_tlsext_status_arg(ssl, server);
+    return SSL_CTX_set_ex_data(ssl, server_index, server) == 1 &&
            SSL_CTX_set_min_proto_version(ssl, config->needs_1_3 ? TLS1_3_VERSION
                                                                 : TLS1_2_VERSION) == 1 &&
            SSL_CTX_set_cipher_list(ssl, config->is_compatible ? CIPHERS_COMPATIBLE
@@ -286,7 +287,7 @@ static bool set_rules(struct tls_server *serve, SSL_CTX *ssl,
            /* One is enough: a client that wants more connections has them resumed. */
            SSL_CTX_set_num_tickets(ssl, has_tickets ? 1 : 0) == 1 &&
            (!has_tickets || SSL_CTX_set_tlsext_ticket_key_evp_cb(ssl, on_ticket) == 1) &&
-           set_session_id(serve, ssl, config);
+           set_session_id(server, ssl, config);
 }
 
 static bool use_certificate(SSL_CTX *ssl, const struct tls_server_certificate *certificate)
@@ -303,12 +304,12 @@ static bool use_certificate(SSL_CTX *ssl, const struct tls_server_certificate *c
     return fine;
 }
 
-static enum result make_context(struct tls_server *serve, struct set *set,
+static enum result make_context(struct tls_server *server, struct set *set,
                                 const struct tls_server_config *config, struct error *err)
 {
     ERR_clear_error();
     set->ssl = SSL_CTX_new(TLS_server_method());
-    if (set->ssl == NULL || !set_rules(serve, set->ssl, config))
+    if (set->ssl == NULL || !set_rules(server, set->ssl, config))
         return error_set(err, GW_INVALID, "create a TLS context: %s", key_openssl_error());
     for (size_t i = 0; i < set->count; i++) {
         size_t place = set->members[i];
@@ -316,7 +317,7 @@ static enum result make_context(struct tls_server *serve, struct set *set,
             return error_set(err, GW_INVALID, "certificate %zu cannot be used: %s",
                              place + 1, key_openssl_error());
     }
-    enum result result = believe_clients(set->ssl, config, err);
+    enum result result = trust_client_cas(set->ssl, config, err);
     if (result != GW_OK)
         return result;
     return config->fellows_of == NULL ||
@@ -352,21 +353,21 @@ static struct set members_of(const struct tls_server_config *config, struct slic
 }
 
 /* Returns NULL if there would be more sets than the names that were counted. */
-static struct set *add_set(struct tls_server *serve, const struct set *wanted)
+static struct set *add_set(struct tls_server *server, const struct set *wanted)
 {
-    for (size_t i = 0; i < serve->set_count; i++)
-        if (serve->sets[i].count == wanted->count &&
-            memcmp(serve->sets[i].members, wanted->members,
+    for (size_t i = 0; i < server->set_count; i++)
+        if (server->sets[i].count == wanted->count &&
+            memcmp(server->sets[i].members, wanted->members,
                    wanted->count * sizeof *wanted->members) == 0)
-            return &serve->sets[i];
-    if (serve->set_count == serve->set_capacity)
+            return &server->sets[i];
+    if (server->set_count == server->set_capacity)
         return NULL;
-    serve->sets[serve->set_count] = *wanted;
-    return &serve->sets[serve->set_count++];
+    server->sets[server->set_count] = *wanted;
+    return &server->sets[server->set_count++];
 }
 
 struct naming {
-    struct tls_server *serve;
+    struct tls_server *server;
     const struct tls_server_config *config;
     size_t place;
     bool failed;
@@ -376,10 +377,10 @@ struct naming {
 static void name(void *owner, struct slice host)
 {
     struct naming *naming = owner;
-    struct tls_server *serve = naming->serve;
+    struct tls_server *server = naming->server;
     bool is_wildcard = slice_starts_with(host, SLICE("*."));
-    struct table *table = is_wildcard ? &serve->wildcards : &serve->exact;
-    char *lower = arena_string(&serve->arena, host);
+    struct table *table = is_wildcard ? &server->wildcards : &server->exact;
+    char *lower = arena_string(&server->arena, host);
 
     for (size_t i = 0; lower != NULL && i < host.size; i++)
         if (lower[i] >= 'A' && lower[i] <= 'Z')
@@ -393,7 +394,7 @@ static void name(void *owner, struct slice host)
     if (table_get(table, key) != NULL)
         return;
     struct set wanted = members_of(naming->config, full, naming->place);
-    struct set *set = add_set(serve, &wanted);
+    struct set *set = add_set(server, &wanted);
     naming->failed |= set == NULL || !table_put(table, key, set);
 }
 
@@ -407,14 +408,15 @@ static size_t count_names(const struct tls_server_config *config)
     return count;
 }
 
-static enum result make_sets(struct tls_server *serve,
+static enum result make_sets(struct tls_server *server,
                              const struct tls_server_config *config, struct error *err)
 {
-    struct naming naming = {.serve = serve, .config = config};
+    struct naming naming = {.server = server, .config = config};
 
-    serve->set_capacity = count_names(config);
-    serve->sets = arena_zalloc(&serve->arena, serve->set_capacity * sizeof *serve->sets);
-    if (serve->sets == NULL)
+    server->set_capacity = count_names(config);
+    server->sets =
+        arena_zalloc(&server->arena, server->set_capacity * sizeof *server->sets);
+    if (server->sets == NULL)
         return error_set(err, GW_NO_MEMORY, "create a TLS context");
     for (size_t i = 0; i < config->certificate_count; i++) {
         const struct tls_server_certificate *one = &config->certificates[i];
@@ -423,169 +425,171 @@ static enum result make_sets(struct tls_server *serve,
             name(&naming, one->hosts[j]);
         if (one->host_count == 0)
             certificate_each_name(one->chain->items[0], name, &naming);
-        if (i == 0 && serve->set_count == 0) { /* no names: it serves unknown ones */
-            serve->sets[0] = (struct set){.members = {0}, .count = 1};
-            serve->set_count = 1;
+        if (i == 0 && server->set_count == 0) { /* no names: it serves unknown ones */
+            server->sets[0] = (struct set){.members = {0}, .count = 1};
+            server->set_count = 1;
         }
     }
-    for (size_t i = 0; i < serve->set_count && !naming.failed; i++) {
-        enum result result = make_context(serve, &serve->sets[i], config, err);
+    for (size_t i = 0; i < server->set_count && !naming.failed; i++) {
+        enum result result = make_context(server, &server->sets[i], config, err);
         if (result != GW_OK)
             return result;
     }
     return naming.failed ? error_set(err, GW_NO_MEMORY, "create a TLS context") : GW_OK;
 }
 
-static enum result keep_staples(struct tls_server *serve,
+static enum result keep_staples(struct tls_server *server,
                                 const struct tls_server_config *config, struct error *err)
 {
-    serve->staples = arena_zalloc(&serve->arena,
-                                  (config->certificate_count + 1) * sizeof *serve->staples);
-    for (size_t i = 0; serve->staples != NULL && i < config->certificate_count; i++) {
+    server->staples = arena_zalloc(&server->arena, (config->certificate_count + 1) *
+                                                       sizeof *server->staples);
+    for (size_t i = 0; server->staples != NULL && i < config->certificate_count; i++) {
         const struct tls_server_certificate *one = &config->certificates[i];
         if (one->ocsp.size == 0)
             continue;
-        struct slice der = arena_copy(&serve->arena, one->ocsp);
+        struct slice der = arena_copy(&server->arena, one->ocsp);
         if (der.data == NULL)
             return error_set(err, GW_NO_MEMORY, "store an OCSP response");
-        serve->staples[serve->staple_count++] = (struct staple){one->chain->items[0], der};
+        server->staples[server->staple_count++] =
+            (struct staple){one->chain->items[0], der};
     }
-    return serve->staples == NULL ? error_set(err, GW_NO_MEMORY, "store an OCSP response")
-                                  : GW_OK;
+    return server->staples == NULL ? error_set(err, GW_NO_MEMORY, "store an OCSP response")
+                                   : GW_OK;
 }
 
-static enum result keep_names(struct tls_server *serve,
+static enum result keep_names(struct tls_server *server,
                               const struct tls_server_config *config, struct error *err)
 {
     uint64_t from_ms;
 
-    serve->known =
-        arena_zalloc(&serve->arena, config->certificate_count * sizeof *serve->known);
-    if (serve->known == NULL)
+    server->known =
+        arena_zalloc(&server->arena, config->certificate_count * sizeof *server->known);
+    if (server->known == NULL)
         return error_set(err, GW_NO_MEMORY, "create a TLS context");
     for (size_t i = 0; i < config->certificate_count; i++) {
-        struct known *known = &serve->known[serve->known_count++];
-        known->name = arena_copy(&serve->arena, config->certificates[i].name);
+        struct known *known = &server->known[server->known_count++];
+        known->name = arena_copy(&server->arena, config->certificates[i].name);
         certificate_validity(config->certificates[i].chain->items[0], &from_ms,
                              &known->until_ms);
         known->validity = validity_of_chain(config->certificates[i].chain);
     }
-    serve->client_ca_validity = validity_of_authorities(config->client_ca);
+    server->client_ca_validity = validity_of_authorities(config->client_ca);
     return GW_OK;
 }
 
-static void keep_protocols(struct tls_server *serve, const struct tls_server_config *config)
+static void keep_protocols(struct tls_server *server,
+                           const struct tls_server_config *config)
 {
     for (size_t i = 0; config->protocols[i] != NULL; i++) {
         size_t size = strlen(config->protocols[i]);
-        if (serve->protocols_size + size + 1 > sizeof serve->protocols)
+        if (server->protocols_size + size + 1 > sizeof server->protocols)
             break;
-        serve->protocols[serve->protocols_size++] = (unsigned char)size;
-        memcpy(serve->protocols + serve->protocols_size, config->protocols[i], size);
-        serve->protocols_size += (unsigned)size;
+        server->protocols[server->protocols_size++] = (unsigned char)size;
+        memcpy(server->protocols + server->protocols_size, config->protocols[i], size);
+        server->protocols_size += (unsigned)size;
     }
 }
 
 enum result tls_server_new(const struct tls_server_config *config,
-                           struct tls_server **ret_serve, struct error *err)
+                           struct tls_server **ret_server, struct error *err)
 {
-    struct tls_server *serve = calloc(1, sizeof *serve);
+    struct tls_server *server = calloc(1, sizeof *server);
 
-    pthread_once(&serve_once, make_index);
-    if (serve == NULL)
+    pthread_once(&server_once, make_index);
+    if (server == NULL)
         return error_set(err, GW_NO_MEMORY, "create a TLS context");
-    arena_init(&serve->arena, 0, 0);
-    table_init(&serve->exact);
-    table_init(&serve->wildcards);
-    serve->rejects_unknown = config->rejects_unknown;
-    serve->client = config->client;
-    serve->tickets = config->tickets;
-    keep_protocols(serve, config);
-    enum result result = make_sets(serve, config, err);
+    arena_init(&server->arena, 0, 0);
+    table_init(&server->exact);
+    table_init(&server->wildcards);
+    server->rejects_unknown = config->rejects_unknown;
+    server->client = config->client;
+    server->tickets = config->tickets;
+    keep_protocols(server, config);
+    enum result result = make_sets(server, config, err);
     if (result == GW_OK)
-        result = keep_staples(serve, config, err);
+        result = keep_staples(server, config, err);
     if (result == GW_OK)
-        result = keep_names(serve, config, err);
-    SSL_CTX *first = serve->set_count > 0 ? serve->sets[0].ssl : NULL;
-    if (result == GW_OK && SSL_CTX_set_ex_data(first, owner_index, serve) != 1)
+        result = keep_names(server, config, err);
+    SSL_CTX *first = server->set_count > 0 ? server->sets[0].ssl : NULL;
+    if (result == GW_OK && SSL_CTX_set_ex_data(first, owner_index, server) != 1)
         result = error_set(err, GW_NO_MEMORY, "create a TLS context");
     if (result != GW_OK) {
-        serve_deinit(serve);
+        server_deinit(server);
         SSL_CTX_free(first);
         return result;
     }
-    serve->ssl = first;
-    *ret_serve = serve;
+    server->ssl = first;
+    *ret_server = server;
     return GW_OK;
 }
 
-struct tls_server *tls_server_ref(struct tls_server *serve)
+struct tls_server *tls_server_ref(struct tls_server *server)
 {
-    if (serve != NULL)
-        SSL_CTX_up_ref(serve->ssl);
-    return serve;
+    if (server != NULL)
+        SSL_CTX_up_ref(server->ssl);
+    return server;
 }
 
-void tls_server_unref(struct tls_server *serve)
+void tls_server_unref(struct tls_server *server)
 {
-    if (serve != NULL)
-        SSL_CTX_free(serve->ssl);
+    if (server != NULL)
+        SSL_CTX_free(server->ssl);
 }
 
-void tls_server_each(const struct tls_server *serve, tls_certificate_fn told, void *owner)
+void tls_server_each(const struct tls_server *server, tls_certificate_fn visit, void *owner)
 {
-    for (size_t i = 0; i < serve->known_count; i++)
-        told(owner, serve->known[i].name, serve->known[i].until_ms);
+    for (size_t i = 0; i < server->known_count; i++)
+        visit(owner, server->known[i].name, server->known[i].until_ms);
 }
 
-void tls_server_each_validity(const struct tls_server *serve, tls_validity_fn visit,
+void tls_server_each_validity(const struct tls_server *server, tls_validity_fn visit,
                               void *owner)
 {
-    for (size_t i = 0; i < serve->known_count; i++)
-        visit(owner, serve->known[i].name, serve->known[i].validity);
+    for (size_t i = 0; i < server->known_count; i++)
+        visit(owner, server->known[i].name, server->known[i].validity);
 }
 
-struct slice tls_server_invalid_certificate(const struct tls_server *serve,
+struct slice tls_server_invalid_certificate(const struct tls_server *server,
                                             struct slice host, uint64_t wall_ms)
 {
-    const struct set *set = find_set(serve, host);
+    const struct set *set = find_set(server, host);
 
     if (set == NULL)
-        set = &serve->sets[0];
+        set = &server->sets[0];
     for (size_t i = 0; i < set->count; i++)
-        if (validity_at(serve->known[set->members[i]].validity, wall_ms) == VALIDITY_VALID)
+        if (validity_at(server->known[set->members[i]].validity, wall_ms) == VALIDITY_VALID)
             return SLICE("");
-    return serve->known[set->members[0]].name;
+    return server->known[set->members[0]].name;
 }
 
-struct validity tls_server_client_ca_validity(const struct tls_server *serve)
+struct validity tls_server_client_ca_validity(const struct tls_server *server)
 {
-    return serve->client_ca_validity;
+    return server->client_ca_validity;
 }
 
-enum tls_server_client tls_server_client_mode(const struct tls_server *serve)
+enum tls_server_client tls_server_client_mode(const struct tls_server *server)
 {
-    return serve->client;
+    return server->client;
 }
 
-uint64_t tls_server_trust_id(const struct tls_server *serve)
+uint64_t tls_server_trust_id(const struct tls_server *server)
 {
-    return serve->trust_id;
+    return server->trust_id;
 }
 
 uint64_t tls_server_session_trust_id(const SSL *session)
 {
-    return tls_server_trust_id(SSL_CTX_get_ex_data(SSL_get_SSL_CTX(session), serve_index));
+    return tls_server_trust_id(SSL_CTX_get_ex_data(SSL_get_SSL_CTX(session), server_index));
 }
 
-bool tls_server_trusts(const struct tls_server *serve, const SSL *session)
+bool tls_server_trusts(const struct tls_server *server, const SSL *session)
 {
-    return tls_recheck_client(serve->ssl, session);
+    return tls_recheck_client(server->ssl, session);
 }
 
-SSL *tls_server_session(struct tls_server *serve)
+SSL *tls_server_session(struct tls_server *server)
 {
-    SSL *ssl = SSL_new(serve->ssl);
+    SSL *ssl = SSL_new(server->ssl);
 
     if (ssl != NULL)
         SSL_set_accept_state(ssl);

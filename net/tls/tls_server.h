@@ -49,30 +49,31 @@ struct tls_server_config {
 
 /* Fails with GW_INVALID and a message. */
 enum result tls_server_new(const struct tls_server_config *config,
-                           struct tls_server **ret_serve, struct error *err);
+                           struct tls_server **ret_server, struct error *err);
 /* Any thread. Accepts NULL. */
-struct tls_server *tls_server_ref(struct tls_server *serve);
-void tls_server_unref(struct tls_server *serve);
+struct tls_server *tls_server_ref(struct tls_server *server);
+void tls_server_unref(struct tls_server *server);
 /* Receives each certificate's name and expiry time. */
 typedef void (*tls_certificate_fn)(void *owner, struct slice name, uint64_t until_ms);
-void tls_server_each(const struct tls_server *serve, tls_certificate_fn told, void *owner);
+void tls_server_each(const struct tls_server *server, tls_certificate_fn visit,
+                     void *owner);
 /* Calls `visit` for each certificate with the validity of its chain. */
 typedef void (*tls_validity_fn)(void *owner, struct slice name, struct validity validity);
-void tls_server_each_validity(const struct tls_server *serve, tls_validity_fn visit,
+void tls_server_each_validity(const struct tls_server *server, tls_validity_fn visit,
                               void *owner);
 /* If no certificate that a client asking for `host` can get is valid, returns the name of
  * one of them. Otherwise returns an empty slice. */
-struct slice tls_server_invalid_certificate(const struct tls_server *serve,
+struct slice tls_server_invalid_certificate(const struct tls_server *server,
                                             struct slice host, uint64_t wall_ms);
-struct validity tls_server_client_ca_validity(const struct tls_server *serve);
-enum tls_server_client tls_server_client_mode(const struct tls_server *serve);
+struct validity tls_server_client_ca_validity(const struct tls_server *server);
+enum tls_server_client tls_server_client_mode(const struct tls_server *server);
 /* Identifies the client mode and the client CAs; never 0. */
-uint64_t tls_server_trust_id(const struct tls_server *serve);
+uint64_t tls_server_trust_id(const struct tls_server *server);
 /* The same for the configuration with which a session began. */
 uint64_t tls_server_session_trust_id(const SSL *session);
 /* Whether the client CAs verify the certificate of a session (tls_recheck.h). */
-bool tls_server_trusts(const struct tls_server *serve, const SSL *session);
+bool tls_server_trusts(const struct tls_server *server, const SSL *session);
 /* Creates a server session without BIOs; free it with SSL_free(). NULL: out of memory. */
-SSL *tls_server_session(struct tls_server *serve);
+SSL *tls_server_session(struct tls_server *server);
 
 #endif

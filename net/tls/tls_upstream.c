@@ -39,8 +39,8 @@ static void read_system(void)
     ERR_clear_error();
 }
 
-static enum result believe(SSL_CTX *ssl, const struct tls_upstream_config *config,
-                           struct error *err)
+static enum result configure_trust(SSL_CTX *ssl, const struct tls_upstream_config *config,
+                                   struct error *err)
 {
     if (config->verify == TLS_UPSTREAM_NONE) {
         SSL_CTX_set_verify(ssl, SSL_VERIFY_NONE, NULL);
@@ -97,11 +97,11 @@ static bool show(SSL_CTX *ssl, const struct tls_upstream_config *config)
 
 /* Ciphers, groups and signature algorithms are the defaults of the system's OpenSSL, which
  * curl uses too. */
-static enum result configure(struct tls_upstream *dial,
+static enum result configure(struct tls_upstream *upstream,
                              const struct tls_upstream_config *config, struct error *err)
 {
     ERR_clear_error();
-    SSL_CTX *ssl = dial->ssl = SSL_CTX_new(TLS_client_method());
+    SSL_CTX *ssl = upstream->ssl = SSL_CTX_new(TLS_client_method());
     if (ssl == NULL ||
         SSL_CTX_set_min_proto_version(ssl, config->needs_1_3 ? TLS1_3_VERSION
                                                              : TLS1_2_VERSION) != 1 ||
@@ -115,7 +115,7 @@ static enum result configure(struct tls_upstream *dial,
     if (!show(ssl, config))
         return error_set(err, GW_INVALID, "the client certificate cannot be used: %s",
                          key_openssl_error());
-    enum result result = believe(ssl, config, err);
+    enum result result = configure_trust(ssl, config, err);
     if (result != GW_OK)
         return result;
     return config->fellows_of == NULL || tls_peer_verify_require(ssl, config->fellows_of)
@@ -141,101 +141,102 @@ static uint64_t key_of(const struct tls_upstream_config *config)
 }
 
 enum result tls_upstream_new(const struct tls_upstream_config *config,
-                             struct tls_upstream **ret_dial, struct error *err)
+                             struct tls_upstream **ret_upstream, struct error *err)
 {
-    struct tls_upstream *dial = calloc(1, sizeof *dial);
+    struct tls_upstream *upstream = calloc(1, sizeof *upstream);
 
-    if (dial == NULL)
+    if (upstream == NULL)
         return error_set(err, GW_NO_MEMORY, "create a TLS context");
-    atomic_init(&dial->references, 1);
-    dial->verify = config->verify;
-    dial->key = key_of(config);
-    if (config->sni.size < sizeof dial->sni)
-        memcpy(dial->sni, config->sni.data == NULL ? "" : config->sni.data,
+    atomic_init(&upstream->references, 1);
+    upstream->verify = config->verify;
+    upstream->key = key_of(config);
+    if (config->sni.size < sizeof upstream->sni)
+        memcpy(upstream->sni, config->sni.data == NULL ? "" : config->sni.data,
                config->sni.size);
     if (config->chain != NULL) {
         uint64_t from_ms;
-        snprintf(dial->certificate, sizeof dial->certificate, "%.*s",
+        snprintf(upstream->certificate, sizeof upstream->certificate, "%.*s",
                  SLICE_ARG(config->certificate));
-        certificate_validity(config->chain->items[0], &from_ms, &dial->until_ms);
-        dial->validity = validity_of_chain(config->chain);
+        certificate_validity(config->chain->items[0], &from_ms, &upstream->until_ms);
+        upstream->validity = validity_of_chain(config->chain);
     }
     if (config->verify != TLS_UPSTREAM_NONE)
-        dial->ca_validity = validity_of_authorities(config->ca);
-    enum result result = configure(dial, config, err);
+        upstream->ca_validity = validity_of_authorities(config->ca);
+    enum result result = configure(upstream, config, err);
     if (result != GW_OK) {
-        tls_upstream_unref(dial);
+        tls_upstream_unref(upstream);
         return result;
     }
-    *ret_dial = dial;
+    *ret_upstream = upstream;
     return GW_OK;
 }
 
 struct tls_upstream *tls_upstream_new_failed(const char *why)
 {
-    struct tls_upstream *dial = calloc(1, sizeof *dial);
+    struct tls_upstream *upstream = calloc(1, sizeof *upstream);
 
-    if (dial == NULL)
+    if (upstream == NULL)
         return NULL;
-    atomic_init(&dial->references, 1);
-    dial->key = 1;
-    snprintf(dial->why, sizeof dial->why, "%s", why);
-    return dial;
+    atomic_init(&upstream->references, 1);
+    upstream->key = 1;
+    snprintf(upstream->why, sizeof upstream->why, "%s", why);
+    return upstream;
 }
 
-uint64_t tls_upstream_key(const struct tls_upstream *dial)
+uint64_t tls_upstream_key(const struct tls_upstream *upstream)
 {
-    return dial->key;
+    return upstream->key;
 }
 
-const char *tls_upstream_failure(const struct tls_upstream *dial)
+const char *tls_upstream_failure(const struct tls_upstream *upstream)
 {
-    return dial->ssl == NULL ? dial->why : NULL;
+    return upstream->ssl == NULL ? upstream->why : NULL;
 }
 
-struct slice tls_upstream_certificate(const struct tls_upstream *dial,
+struct slice tls_upstream_certificate(const struct tls_upstream *upstream,
                                       uint64_t *ret_until_ms)
 {
-    *ret_until_ms = dial->until_ms;
-    return slice_from_string(dial->certificate);
+    *ret_until_ms = upstream->until_ms;
+    return slice_from_string(upstream->certificate);
 }
 
-struct validity tls_upstream_validity(const struct tls_upstream *dial)
+struct validity tls_upstream_validity(const struct tls_upstream *upstream)
 {
-    return dial->validity;
+    return upstream->validity;
 }
 
-struct validity tls_upstream_ca_validity(const struct tls_upstream *dial)
+struct validity tls_upstream_ca_validity(const struct tls_upstream *upstream)
 {
-    return dial->ca_validity;
+    return upstream->ca_validity;
 }
 
-struct tls_upstream *tls_upstream_ref(struct tls_upstream *dial)
+struct tls_upstream *tls_upstream_ref(struct tls_upstream *upstream)
 {
-    if (dial != NULL)
-        atomic_fetch_add_explicit(&dial->references, 1, memory_order_relaxed);
-    return dial;
+    if (upstream != NULL)
+        atomic_fetch_add_explicit(&upstream->references, 1, memory_order_relaxed);
+    return upstream;
 }
 
-void tls_upstream_unref(struct tls_upstream *dial)
+void tls_upstream_unref(struct tls_upstream *upstream)
 {
-    if (dial == NULL ||
-        atomic_fetch_sub_explicit(&dial->references, 1, memory_order_acq_rel) != 1)
+    if (upstream == NULL ||
+        atomic_fetch_sub_explicit(&upstream->references, 1, memory_order_acq_rel) != 1)
         return;
-    SSL_CTX_free(dial->ssl);
-    free(dial);
+    SSL_CTX_free(upstream->ssl);
+    free(upstream);
 }
 
-SSL *tls_upstream_session(struct tls_upstream *dial, struct slice host)
+SSL *tls_upstream_session(struct tls_upstream *upstream, struct slice host)
 {
-    const struct slice name = dial->sni[0] != '\0' ? slice_from_string(dial->sni) : host;
-    SSL *ssl = dial->ssl == NULL ? NULL : SSL_new(dial->ssl);
+    const struct slice name =
+        upstream->sni[0] != '\0' ? slice_from_string(upstream->sni) : host;
+    SSL *ssl = upstream->ssl == NULL ? NULL : SSL_new(upstream->ssl);
 
     if (ssl == NULL)
         return NULL;
     SSL_set_connect_state(ssl);
     if (!tls_trust_send_name(ssl, name) ||
-        (dial->verify == TLS_UPSTREAM_FULL && !tls_trust_require_name(ssl, name))) {
+        (upstream->verify == TLS_UPSTREAM_FULL && !tls_trust_require_name(ssl, name))) {
         SSL_free(ssl);
         ERR_clear_error();
         return NULL;

@@ -28,29 +28,29 @@ struct tls_upstream_config {
 
 /* Fails with GW_INVALID and a message. */
 enum result tls_upstream_new(const struct tls_upstream_config *config,
-                             struct tls_upstream **ret_dial, struct error *err);
+                             struct tls_upstream **ret_upstream, struct error *err);
 /* Creates a placeholder for an incomplete configuration. It never creates a session, so
  * connections fail instead of falling back to plain text. */
 struct tls_upstream *tls_upstream_new_failed(const char *why);
 /* A key that is equal for equal configurations, and never 0. It lets connections and
  * sessions survive a configuration change. */
-uint64_t tls_upstream_key(const struct tls_upstream *dial);
+uint64_t tls_upstream_key(const struct tls_upstream *upstream);
 /* Returns why the configuration is unusable, or NULL if it is usable. */
-const char *tls_upstream_failure(const struct tls_upstream *dial);
+const char *tls_upstream_failure(const struct tls_upstream *upstream);
 /* The client certificate's name and expiry time. The name is empty if there is none. */
-struct slice tls_upstream_certificate(const struct tls_upstream *dial,
+struct slice tls_upstream_certificate(const struct tls_upstream *upstream,
                                       uint64_t *ret_until_ms);
 /* The validity of the client certificate's chain, and of the configured CAs if upstreams
  * are verified against them. */
-struct validity tls_upstream_validity(const struct tls_upstream *dial);
-struct validity tls_upstream_ca_validity(const struct tls_upstream *dial);
+struct validity tls_upstream_validity(const struct tls_upstream *upstream);
+struct validity tls_upstream_ca_validity(const struct tls_upstream *upstream);
 /* Any thread. Accepts NULL. */
-struct tls_upstream *tls_upstream_ref(struct tls_upstream *dial);
-void tls_upstream_unref(struct tls_upstream *dial);
+struct tls_upstream *tls_upstream_ref(struct tls_upstream *upstream);
+void tls_upstream_unref(struct tls_upstream *upstream);
 /* Creates a client session without BIOs; free it with SSL_free(). Unless the configuration
  * sets a server name, the endpoint's `host` is sent as SNI and checked in the certificate.
  * NULL: out of memory, or see tls_upstream_failure(). */
-SSL *tls_upstream_session(struct tls_upstream *dial, struct slice host);
+SSL *tls_upstream_session(struct tls_upstream *upstream, struct slice host);
 /* Call after the handshake. Lets the upstream renegotiate securely (RFC 5746), as it does
  * to ask for a client certificate for some paths. Returns false for HTTP/2, which forbids
  * that and post-handshake authentication (RFC 9113 §9.2). */
