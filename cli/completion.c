@@ -10,7 +10,8 @@ static void next_words(const char *prefix, char separator)
     struct slice seen[64];
     size_t count = 0, skip = strlen(prefix);
 
-    for (const struct command *command = commands; command->words != NULL; command++) {
+    for (const struct command *command = command_list(); command->words != NULL;
+         command++) {
         struct slice rest = slice_from_string(command->words), word;
         if (!slice_starts_with(rest, slice_from_string(prefix)))
             continue;
@@ -65,7 +66,8 @@ static void bash(void)
            "'*|'rollback '*) list=$(gwctl get \"${words##* }\" -o name "
            "--timeout 300ms "
            "2>/dev/null | sed 's,.*/,,') ;;\n");
-    for (const struct command *command = commands; command->words != NULL; command++) {
+    for (const struct command *command = command_list(); command->words != NULL;
+         command++) {
         if (command->options == NULL)
             continue;
         printf("  '%s') [[ $cur == -* ]] && list='", command->words);
@@ -87,7 +89,8 @@ static void zsh(void)
 static void fish(void)
 {
     printf("complete -c gwctl -f\n");
-    for (const struct command *command = commands; command->words != NULL; command++) {
+    for (const struct command *command = command_list(); command->words != NULL;
+         command++) {
         struct slice rest = slice_from_string(command->words), first, second;
         slice_next(&rest, ' ', &first);
         if (!slice_next(&rest, ' ', &second)) {
@@ -102,7 +105,7 @@ static void fish(void)
         printf("complete -c gwctl -l %s -d '%s'\n", option->name + 2, option->help);
 }
 
-int run_completion(struct invocation *invocation)
+static int run_completion(struct invocation *invocation)
 {
     const char *shell = invocation->arguments[0];
 
@@ -116,3 +119,13 @@ int run_completion(struct invocation *invocation)
         return fail(GW_USAGE, "gwctl completion bash", "unknown shell '%s'", shell);
     return EXIT_OK;
 }
+
+static const struct command commands[] = {
+    {.words = "completion",
+     .arguments = "bash|zsh|fish",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Print a completion script for a shell.",
+     .run = run_completion},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CLIENT, 30);

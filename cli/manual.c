@@ -55,7 +55,7 @@ static struct slice group_of(const struct command *command)
 
 static bool is_first_of_group(const struct command *command)
 {
-    const struct command *first = commands;
+    const struct command *first = command_list();
 
     while (!slice_equal(group_of(first), group_of(command)))
         first++;
@@ -66,7 +66,8 @@ static void put_group(struct buffer *page, struct slice group)
 {
     buffer_printf(page, "the %.*s commands of Quorumgate\n.SH COMMANDS\n",
                   SLICE_ARG(group));
-    for (const struct command *command = commands; command->words != NULL; command++) {
+    for (const struct command *command = command_list(); command->words != NULL;
+         command++) {
         char name[80];
         if (!slice_equal(group_of(command), group))
             continue;
@@ -83,7 +84,7 @@ static void put_overview(struct buffer *page)
 {
     buffer_printf(page, "run a Quorumgate cluster\n.SH SYNOPSIS\n.B gwctl\n.I "
                         "COMMAND\n[options]\n.SH COMMANDS\n");
-    for (const struct command *command = commands; command->words != NULL; command++)
+    for (const struct command *command = command_list(); command->words != NULL; command++)
         put_item(page, command->words, command->arguments, command->summary);
     buffer_printf(page, ".SH OPTIONS\n");
     put_options(page, global_options);
@@ -100,7 +101,7 @@ static void put_overview(struct buffer *page)
              "Contexts are kept in its folder gwctl (default: ~/.config).");
     put_item(page, "VISUAL, EDITOR", NULL, "The editor for gwctl edit (default: vi).");
     buffer_printf(page, ".SH EXIT STATUS\n" EXIT_CODES_TEXT ".SH SEE ALSO\n");
-    for (const struct command *command = commands; command->words != NULL; command++)
+    for (const struct command *command = command_list(); command->words != NULL; command++)
         if (is_first_of_group(command))
             buffer_printf(page, ".BR gwctl\\-%.*s (1)\n", SLICE_ARG(group_of(command)));
 }
@@ -127,14 +128,24 @@ static int write_page(const char *dir, struct slice group)
     return result == GW_OK ? EXIT_OK : fail_error(&err, "gwctl man DIR, with another one");
 }
 
-int run_man(struct invocation *invocation)
+static int run_man(struct invocation *invocation)
 {
     const char *dir = invocation->arguments[0];
 
     mkdir(dir, 0755); /* where it cannot be had, the first page says so */
     int exit_code = write_page(dir, SLICE(""));
-    for (const struct command *command = commands; command->words != NULL; command++)
+    for (const struct command *command = command_list(); command->words != NULL; command++)
         if (exit_code == EXIT_OK && is_first_of_group(command))
             exit_code = write_page(dir, group_of(command));
     return exit_code;
 }
+
+static const struct command commands[] = {
+    {.words = "man",
+     .arguments = "DIR",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Write manual pages, as into /usr/local/share/man/man1.",
+     .run = run_man},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CLIENT, 20);

@@ -29,7 +29,7 @@ static struct slice last_expiry(const struct value *tokens)
     return last;
 }
 
-int run_admins_list(struct invocation *invocation)
+static int run_admins_list(struct invocation *invocation)
 {
     static const char *const headings[] = {"NAME",         "ROLE",    "TOKENS", "EXPIRES",
                                            "CERTIFICATES", "SOURCES", "KINDS"};
@@ -124,7 +124,7 @@ static bool can_hand_over(const struct invocation *invocation, const char *name,
     return *ret_exit == EXIT_OK;
 }
 
-int run_admins_create(struct invocation *invocation)
+static int run_admins_create(struct invocation *invocation)
 {
     const char *name = invocation->arguments[0], *role = option_value(invocation, "--role");
     struct credential_made made;
@@ -155,7 +155,7 @@ int run_admins_create(struct invocation *invocation)
     return exit_code;
 }
 
-int run_admins_rotate(struct invocation *invocation)
+static int run_admins_rotate(struct invocation *invocation)
 {
     const char *name = invocation->arguments[0];
     struct credential_made made;
@@ -189,7 +189,7 @@ int run_admins_rotate(struct invocation *invocation)
 
 /* He stays, without anything to come by: so nobody else takes his name, and the cluster's
  * first certificate, which no Admin made, can be ended too. */
-int run_admins_revoke(struct invocation *invocation)
+static int run_admins_revoke(struct invocation *invocation)
 {
     const char *name = invocation->arguments[0];
     struct answer before;
@@ -210,3 +210,48 @@ int run_admins_revoke(struct invocation *invocation)
         printf("admin/%s has no valid credentials any more\n", name);
     return exit_code;
 }
+
+#define OPTIONS_NEW_TOKEN                                                   \
+    {"--ttl", 0, "DURATION", "How long the token is good for; 90d."},       \
+    {                                                                       \
+        "--out", 0, "FILE", "Write a context with it instead of the token." \
+    }
+
+static const struct option admins_create_options[] = {
+    {"--role", 0, "ROLE", "viewer, operator or admin."},
+    OPTIONS_NEW_TOKEN,
+    {0},
+};
+
+static const struct option admins_rotate_options[] = {
+    OPTIONS_NEW_TOKEN,
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "admins list",
+     .alias = "admins",
+     .summary = "List Admins and their permissions.",
+     .run = run_admins_list},
+    {.words = "admins create",
+     .arguments = "NAME",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Create an Admin, and print its token once.",
+     .options = admins_create_options,
+     .run = run_admins_create},
+    {.words = "admins rotate",
+     .arguments = "NAME",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Replace an Admin's tokens with a new one.",
+     .options = admins_rotate_options,
+     .run = run_admins_rotate},
+    {.words = "admins revoke",
+     .arguments = "NAME",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Revoke all tokens and certificates of an Admin.",
+     .run = run_admins_revoke},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_ACCESS, 30);

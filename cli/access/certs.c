@@ -3,6 +3,7 @@
 #include "base/time.h"
 #include "cli/core/client.h"
 #include "cli/core/files.h"
+#include "cli/core/options.h"
 #include "cli/core/output.h"
 #include "cli/core/submit.h"
 #include "model/formats/units.h"
@@ -46,7 +47,7 @@ static bool read_input(const char *path, struct buffer *out, int *ret_exit)
     return size == 0;
 }
 
-int run_seal(struct invocation *invocation)
+static int run_seal(struct invocation *invocation)
 {
     const char *path = invocation->argument_count > 0 ? invocation->arguments[0] : NULL;
     const char *owner = option_value(invocation, "--for");
@@ -319,12 +320,12 @@ static int list(struct invocation *invocation, uint64_t within_ms, bool is_check
     return due == 0 ? EXIT_OK : EXIT_DEGRADED;
 }
 
-int run_certificates_list(struct invocation *invocation)
+static int run_certificates_list(struct invocation *invocation)
 {
     return list(invocation, 0, false);
 }
 
-int run_certificates_check(struct invocation *invocation)
+static int run_certificates_check(struct invocation *invocation)
 {
     const char *within = option_value(invocation, "--within");
     uint64_t within_ms = 0;
@@ -446,7 +447,7 @@ static int send_pair(struct invocation *invocation, const char *name, struct sli
     return exit_code;
 }
 
-int run_certificates_set(struct invocation *invocation)
+static int run_certificates_set(struct invocation *invocation)
 {
     const char *name = invocation->arguments[0];
     const char *chain_path = option_value(invocation, "--chain");
@@ -480,3 +481,45 @@ int run_certificates_set(struct invocation *invocation)
     buffer_deinit(&sealed);
     return exit_code;
 }
+
+static const struct option seal_options[] = {
+    {"--for", 0, "ADMIN", "Let this operator use the secret (default: the caller)."},
+    {0},
+};
+
+static const struct option certificates_check_options[] = {
+    {"--within", 0, "DURATION", "Runs out so soon; each one's warnBefore."},
+    {0},
+};
+
+static const struct option certificates_set_options[] = {
+    {"--chain", 0, "FILE", "PEM, the leaf first."},
+    {"--key", 0, "FILE", "Its private key, PEM: sealed before it is sent."},
+    OPTIONS_CHANGE,
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "seal",
+     .arguments = "[FILE|-]",
+     .max_arguments = 1,
+     .summary = "Seal a secret to the cluster, fit for git: {sealed: …}.",
+     .options = seal_options,
+     .run = run_seal},
+    {.words = "certs list",
+     .alias = "certs",
+     .summary = "List the certificates of listeners and services.",
+     .run = run_certificates_list},
+    {.words = "certs check",
+     .summary = "Say which run out soon; exit 3 if any does.",
+     .options = certificates_check_options,
+     .run = run_certificates_check},
+    {.words = "certs set",
+     .arguments = "NAME",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Give a certificate another chain and key.",
+     .options = certificates_set_options,
+     .run = run_certificates_set},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_ACCESS, 10);

@@ -23,7 +23,7 @@ static void write_keys(struct buffer *out, const struct value *keys)
     }
 }
 
-int run_consumers_list(struct invocation *invocation)
+static int run_consumers_list(struct invocation *invocation)
 {
     static const char *const headings[] = {"NAME", "STATE", "GROUPS", "KEYS"};
     struct output_table table;
@@ -59,7 +59,7 @@ int run_consumers_list(struct invocation *invocation)
 
 /* ---- keys ---- */
 
-int run_consumers_create(struct invocation *invocation)
+static int run_consumers_create(struct invocation *invocation)
 {
     const char *name = invocation->arguments[0];
     struct credential_made made;
@@ -111,7 +111,7 @@ static bool is_over(const struct value *key)
     return time_parse(value_text(key, "expires"), &until_ms) && until_ms <= time_wall_ms();
 }
 
-int run_consumers_rotate(struct invocation *invocation)
+static int run_consumers_rotate(struct invocation *invocation)
 {
     const char *name = invocation->arguments[0];
     char until[TIME_TEXT_SIZE];
@@ -154,7 +154,7 @@ int run_consumers_rotate(struct invocation *invocation)
     return exit_code;
 }
 
-int run_consumers_revoke(struct invocation *invocation)
+static int run_consumers_revoke(struct invocation *invocation)
 {
     const char *name = invocation->arguments[0];
     const struct slice id = slice_from_string(invocation->arguments[1]);
@@ -211,12 +211,56 @@ static int set_disabled(struct invocation *invocation, bool is_disabled)
     return exit_code;
 }
 
-int run_consumers_disable(struct invocation *invocation)
+static int run_consumers_disable(struct invocation *invocation)
 {
     return set_disabled(invocation, true);
 }
 
-int run_consumers_enable(struct invocation *invocation)
+static int run_consumers_enable(struct invocation *invocation)
 {
     return set_disabled(invocation, false);
 }
+
+static const struct option consumers_rotate_options[] = {
+    {"--overlap", 0, "DURATION", "Keep the other keys valid for this long (default: 24h)."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "consumers list",
+     .alias = "consumers",
+     .summary = "List Consumers and the IDs of their API keys.",
+     .run = run_consumers_list},
+    {.words = "consumers create",
+     .arguments = "NAME",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Create a Consumer, and print its API key once.",
+     .run = run_consumers_create},
+    {.words = "consumers rotate-key",
+     .arguments = "NAME",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Add a new API key; the others expire after --overlap.",
+     .options = consumers_rotate_options,
+     .run = run_consumers_rotate},
+    {.words = "consumers revoke-key",
+     .arguments = "NAME ID",
+     .min_arguments = 2,
+     .max_arguments = 2,
+     .summary = "Revoke one API key of a Consumer at once.",
+     .run = run_consumers_revoke},
+    {.words = "consumers disable",
+     .arguments = "NAME",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Disable all credentials of a Consumer.",
+     .run = run_consumers_disable},
+    {.words = "consumers enable",
+     .arguments = "NAME",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Re-enable a Consumer's credentials.",
+     .run = run_consumers_enable},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_ACCESS, 40);

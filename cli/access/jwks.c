@@ -13,7 +13,7 @@ static void write_ids(struct buffer *out, const struct value *keys)
                       SLICE_ARG(key->text.size > 0 ? key->text : SLICE("(unnamed)")));
 }
 
-int run_jwks_list(struct invocation *invocation)
+static int run_jwks_list(struct invocation *invocation)
 {
     static const char *const headings[] = {"NAME", "STATE", "FETCHED", "KEYS", "ISSUER"};
     struct output_table table;
@@ -49,7 +49,7 @@ int run_jwks_list(struct invocation *invocation)
     return EXIT_OK;
 }
 
-int run_jwks_refresh(struct invocation *invocation)
+static int run_jwks_refresh(struct invocation *invocation)
 {
     struct buffer target;
     struct answer answer;
@@ -67,3 +67,17 @@ int run_jwks_refresh(struct invocation *invocation)
     answer_free(&answer);
     return EXIT_OK;
 }
+
+static const struct command commands[] = {
+    {.words = "jwks list",
+     .alias = "jwks",
+     .summary = "List JWT issuers and the keys that a node has for them.",
+     .run = run_jwks_list},
+    {.words = "jwks refresh",
+     .arguments = "NAME",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Have the node fetch an issuer's keys now.",
+     .run = run_jwks_refresh},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_ACCESS, 50);

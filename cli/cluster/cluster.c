@@ -83,7 +83,7 @@ static int exit_of_health(const struct value *root)
     return slice_equal(value_text(root, "health"), SLICE("ok")) ? EXIT_OK : EXIT_DEGRADED;
 }
 
-int run_cluster_status(struct invocation *invocation)
+static int run_cluster_status(struct invocation *invocation)
 {
     struct answer answer;
     int exit_code = client_get(invocation, SLICE("/v1/cluster/status"), &answer);
@@ -122,7 +122,7 @@ static bool is_alive(const struct value *member)
     return slice_equal(state, SLICE("leader")) || slice_equal(state, SLICE("follower"));
 }
 
-int run_cluster_members(struct invocation *invocation)
+static int run_cluster_members(struct invocation *invocation)
 {
     struct answer answer;
     int exit_code = client_get(invocation, SLICE("/v1/cluster/members"), &answer);
@@ -148,7 +148,7 @@ int run_cluster_members(struct invocation *invocation)
     return exit_code;
 }
 
-int run_cluster_leader(struct invocation *invocation)
+static int run_cluster_leader(struct invocation *invocation)
 {
     struct answer answer;
     int exit_code = client_get(invocation, SLICE("/v1/cluster/leader"), &answer);
@@ -198,7 +198,7 @@ static const char *missing(const struct value *root, bool healthy, uint64_t vote
     return NULL;
 }
 
-int run_cluster_wait(struct invocation *invocation)
+static int run_cluster_wait(struct invocation *invocation)
 {
     const char *voters_text = option_value(invocation, "--voters");
     const char *revision_text = option_value(invocation, "--revision");
@@ -276,7 +276,7 @@ static void warn_if_loopback(struct slice text)
     token_wipe(&token);
 }
 
-int run_token_create(struct invocation *invocation)
+static int run_token_create(struct invocation *invocation)
 {
     const char *role = option_value(invocation, "--role"),
                *ttl = option_value(invocation, "--ttl");
@@ -312,7 +312,7 @@ int run_token_create(struct invocation *invocation)
     return EXIT_OK;
 }
 
-int run_token_list(struct invocation *invocation)
+static int run_token_list(struct invocation *invocation)
 {
     static const char *const headings[] = {"ID", "ROLE", "USES-LEFT", "EXPIRES"};
     struct output_table table;
@@ -337,7 +337,7 @@ int run_token_list(struct invocation *invocation)
     return EXIT_OK;
 }
 
-int run_token_revoke(struct invocation *invocation)
+static int run_token_revoke(struct invocation *invocation)
 {
     int exit_code =
         client_delete(invocation, "/v1/cluster/tokens/", invocation->arguments[0]);
@@ -426,7 +426,7 @@ static bool confirms_ready(struct client *client, const char *name, bool shows_f
     return is_ready;
 }
 
-int run_ready(struct invocation *invocation)
+static int run_ready(struct invocation *invocation)
 {
     const char *node = invocation->argument_count > 0 ? invocation->arguments[0] : NULL;
     bool waits = option_value(invocation, "--wait") != NULL;
@@ -478,3 +478,54 @@ int run_ready(struct invocation *invocation)
     client_close(client);
     return exit_code;
 }
+
+static const struct option token_options[] = {
+    {"--role", 0, "ROLE", "auto, voter, standby or witness."},
+    {"--ttl", 0, "DURATION", "How long it is good for; 1h."},
+    {"--uses", 0, "N", "How many nodes may join with it; 1."},
+    {0},
+};
+
+static const struct option wait_options[] = {
+    {"--healthy", 0, NULL, "Until there is a leader and every member is reached."},
+    {"--voters", 0, "N", "Until there are so many voters."},
+    {"--revision", 0, "R", "Until every node serves this revision."},
+    {0},
+};
+
+static const struct option ready_options[] = {
+    {"--wait", 0, NULL, "Wait until it is."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "cluster token create",
+     .summary = "Make a token that lets nodes join.",
+     .options = token_options,
+     .run = run_token_create},
+    {.words = "cluster token list",
+     .summary = "List join tokens, without their secrets.",
+     .run = run_token_list},
+    {.words = "cluster token revoke",
+     .arguments = "ID",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Make a join token useless.",
+     .run = run_token_revoke},
+    {.words = "cluster status",
+     .summary = "Quorum, leader and members at a glance.",
+     .run = run_cluster_status},
+    {.words = "cluster members", .summary = "List the nodes.", .run = run_cluster_members},
+    {.words = "cluster leader", .summary = "Print the leader.", .run = run_cluster_leader},
+    {.words = "cluster wait",
+     .summary = "Wait until the cluster is in a state.",
+     .options = wait_options,
+     .run = run_cluster_wait},
+    {.words = "ready",
+     .arguments = "[NODE]",
+     .max_arguments = 1,
+     .summary = "Say whether this node, or another, is ready.",
+     .options = ready_options,
+     .run = run_ready},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CLUSTER, 20);

@@ -62,7 +62,7 @@ static void print_certs(const struct invocation *invocation, const struct value 
         output_table_print(&table);
 }
 
-int run_certs_list(struct invocation *invocation)
+static int run_certs_list(struct invocation *invocation)
 {
     struct answer answer;
     int exit_code = client_get(invocation, SLICE("/v1/cluster/certs"), &answer);
@@ -334,7 +334,7 @@ static int rotate_authority(struct invocation *invocation, uint64_t wait_ms)
     return exit_code;
 }
 
-int run_certs_rotate(struct invocation *invocation)
+static int run_certs_rotate(struct invocation *invocation)
 {
     uint64_t wait_ms =
         invocation->has_timeout ? invocation->timeout_ms : (uint64_t)ROTATE_WAIT_MS;
@@ -343,3 +343,20 @@ int run_certs_rotate(struct invocation *invocation)
                ? rotate_authority(invocation, wait_ms)
                : rotate_certificates(invocation, wait_ms);
 }
+
+static const struct option certs_options[] = {
+    {"--ca", 0, NULL, "By a new authority; the old one is believed no more."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "cluster certs list",
+     .alias = "cluster certs",
+     .summary = "List the cluster's own certificates.",
+     .run = run_certs_list},
+    {.words = "cluster certs rotate",
+     .summary = "Give every node a new key and certificate.",
+     .options = certs_options,
+     .run = run_certs_rotate},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CLUSTER, 60);

@@ -91,12 +91,38 @@ static int order(struct invocation *invocation, bool is_drain)
     return EXIT_OK;
 }
 
-int run_drain(struct invocation *invocation)
+static int run_drain(struct invocation *invocation)
 {
     return order(invocation, true);
 }
 
-int run_undrain(struct invocation *invocation)
+static int run_undrain(struct invocation *invocation)
 {
     return order(invocation, false);
 }
+
+static const struct option drain_options[] = {
+    {"--wait", 0, NULL, "Until clients have gone elsewhere; 2m at most."},
+    {0},
+};
+
+static const struct option ready_options[] = {
+    {"--wait", 0, NULL, "Wait until it is."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "drain",
+     .arguments = "[NODE]",
+     .max_arguments = 1,
+     .summary = "Send no more clients to this node, or another; it keeps serving.",
+     .options = drain_options,
+     .run = run_drain},
+    {.words = "undrain",
+     .arguments = "[NODE]",
+     .max_arguments = 1,
+     .summary = "Let a drained node be ready again.",
+     .options = ready_options,
+     .run = run_undrain},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CLUSTER, 90);

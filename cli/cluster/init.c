@@ -2,8 +2,8 @@
  * on a running node. */
 #include "base/data_dir.h"
 #include "base/text.h"
+#include "cli/cluster/node_options.h"
 #include "cli/core/command.h"
-#include "cli/core/node_options.h"
 
 #include "cli/core/passphrase.h"
 #include "cli/core/progress.h"
@@ -93,7 +93,7 @@ static void say_made(const struct invocation *invocation,
                options->data_dir);
 }
 
-int run_cluster_init(struct invocation *invocation)
+static int run_cluster_init(struct invocation *invocation)
 {
     const char *key_file = option_value(invocation, "--keys");
     struct seal_key key;
@@ -177,7 +177,7 @@ static const char *next_of_join(enum result code)
     }
 }
 
-int run_cluster_join(struct invocation *invocation)
+static int run_cluster_join(struct invocation *invocation)
 {
     const char *wait = option_value(invocation, "--wait");
     struct offline_options options;
@@ -203,3 +203,46 @@ int run_cluster_join(struct invocation *invocation)
     buffer_deinit(&token);
     return exit_code;
 }
+
+#define OPTION_DATA_DIR                                                                \
+    {                                                                                  \
+        "--data-dir", 0, "DIR",                                                        \
+            "The node's data directory (default: $GW_DATA_DIR, else " DATA_DIR_DEFAULT \
+            ")."                                                                       \
+    }
+
+static const struct option init_options[] = {
+    OPTION_DATA_DIR,
+    OPTIONS_NODE,
+    {"--cluster", 0, "NAME", "The cluster's name."},
+    {"--ca-cert", 0, "FILE", "An authority of your own instead of a new one."},
+    {"--ca-key", 0, "FILE", "Its key."},
+    {"--keys", 0, "FILE", "Use the cluster key from keys export (default: a new key)."},
+    {"--passphrase-file", 0, "FILE", "For --keys. Its first line; - is standard input."},
+    {"--token-out", 0, "FILE", "Write a join token for 8 uses."},
+    {0},
+};
+
+static const struct option join_options[] = {
+    OPTION_DATA_DIR,
+    OPTIONS_NODE,
+    {"--token-file", 0, "FILE", "Read the token from a file."},
+    {"--wait", 0, "DURATION", "Keep trying for this long."},
+    {"--replace", 0, NULL,
+     "Take the place of the node of this name; its old data is put aside."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "cluster init",
+     .summary = "Make the first node of a new cluster.",
+     .options = init_options,
+     .run = run_cluster_init},
+    {.words = "cluster join",
+     .arguments = "[TOKEN|-]",
+     .max_arguments = 1,
+     .summary = "Make a node that joins a cluster.",
+     .options = join_options,
+     .run = run_cluster_join},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CLUSTER, 10);

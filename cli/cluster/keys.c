@@ -76,7 +76,7 @@ static void say(const struct invocation *invocation, const char *what, const cha
         printf("%s: key %s of cluster %s %s\n", file, key_name, cluster_id, what);
 }
 
-int run_keys_export(struct invocation *invocation)
+static int run_keys_export(struct invocation *invocation)
 {
     const char *file = invocation->arguments[0];
     const char *data_dir = option_value(invocation, "--data-dir");
@@ -126,7 +126,7 @@ static const char *next_of_import(enum result code)
            "cluster, run gwctl cluster init --keys FILE with an empty --data-dir";
 }
 
-int run_keys_import(struct invocation *invocation)
+static int run_keys_import(struct invocation *invocation)
 {
     const char *file = invocation->arguments[0];
     const char *data_dir = option_value(invocation, "--data-dir");
@@ -174,7 +174,7 @@ static size_t name_down(const struct value *root, char *out, size_t size)
     return count;
 }
 
-int run_keys_rotate(struct invocation *invocation)
+static int run_keys_rotate(struct invocation *invocation)
 {
     const uint64_t wait_ms =
         invocation->has_timeout ? invocation->timeout_ms : (uint64_t)ROTATE_WAIT_MS;
@@ -216,3 +216,31 @@ int run_keys_rotate(struct invocation *invocation)
     }
     return exit_code;
 }
+
+static const struct option keys_options[] = {
+    {"--passphrase-file", 0, "FILE",
+     "Its first line; - is standard input. Else asked for."},
+    {"--data-dir", 0, "DIR", "The directory of a node; for export instead of a cluster."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "cluster keys export",
+     .arguments = "FILE",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Save the cluster key under a passphrase.",
+     .options = keys_options,
+     .run = run_keys_export},
+    {.words = "cluster keys rotate",
+     .summary = "Put a new cluster key in force on every node.",
+     .run = run_keys_rotate},
+    {.words = "cluster keys import",
+     .arguments = "FILE",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Put a saved cluster key into a data directory.",
+     .options = keys_options,
+     .run = run_keys_import},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CLUSTER, 70);

@@ -1,5 +1,7 @@
 /* cluster role, promote, demote, transfer, remove: each says what shall be, and asks
  * again until it is, or until the time is over. */
+#include "cli/cluster/membership.h"
+
 #include "base/time.h"
 #include "cli/core/client.h"
 #include "cli/core/confirm.h"
@@ -88,7 +90,7 @@ static int set_role(struct invocation *invocation, const char *node, const char 
     return EXIT_OK;
 }
 
-int run_cluster_role(struct invocation *invocation)
+static int run_cluster_role(struct invocation *invocation)
 {
     static const char *const roles[] = {"auto", "voter", "standby", "witness"};
     const char *wanted = invocation->arguments[1], *best = NULL;
@@ -109,12 +111,12 @@ int run_cluster_role(struct invocation *invocation)
                 best == NULL ? "" : best, best == NULL ? "" : "'?)");
 }
 
-int run_cluster_promote(struct invocation *invocation)
+static int run_cluster_promote(struct invocation *invocation)
 {
     return set_role(invocation, invocation->arguments[0], "voter");
 }
 
-int run_cluster_demote(struct invocation *invocation)
+static int run_cluster_demote(struct invocation *invocation)
 {
     return set_role(invocation, invocation->arguments[0], "standby");
 }
@@ -132,7 +134,7 @@ static int current_leader(struct invocation *invocation, char out[128])
     return EXIT_OK;
 }
 
-int run_cluster_transfer(struct invocation *invocation)
+int membership_transfer(struct invocation *invocation)
 {
     bool has_target = invocation->argument_count > 0;
     char from[128] = "";
@@ -170,7 +172,7 @@ int run_cluster_transfer(struct invocation *invocation)
     return exit_code;
 }
 
-int run_cluster_remove(struct invocation *invocation)
+static int run_cluster_remove(struct invocation *invocation)
 {
     const char *node = invocation->arguments[0];
     bool is_forced = option_value(invocation, "--force") != NULL;
@@ -205,3 +207,42 @@ int run_cluster_remove(struct invocation *invocation)
     answer_free(&answer);
     return exit_code;
 }
+
+static const struct option remove_options[] = {
+    {"--force", 0, NULL, "Though too few voters for a quorum may be left."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "cluster role",
+     .arguments = "NODE auto|voter|standby|witness",
+     .min_arguments = 2,
+     .max_arguments = 2,
+     .summary = "Say what a node shall be.",
+     .run = run_cluster_role},
+    {.words = "cluster promote",
+     .arguments = "NODE",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Give a node a vote: role voter.",
+     .run = run_cluster_promote},
+    {.words = "cluster demote",
+     .arguments = "NODE",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Take a node's vote: role standby.",
+     .run = run_cluster_demote},
+    {.words = "cluster transfer",
+     .arguments = "[NODE]",
+     .max_arguments = 1,
+     .summary = "Hand leadership to a node, or to the best.",
+     .run = membership_transfer},
+    {.words = "cluster remove",
+     .arguments = "NODE",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Take a node out of the cluster for good.",
+     .options = remove_options,
+     .run = run_cluster_remove},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CLUSTER, 30);

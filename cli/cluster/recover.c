@@ -106,7 +106,7 @@ static int inspect(const struct invocation *invocation, const char *data_dir)
     return EXIT_OK;
 }
 
-int run_cluster_recover(struct invocation *invocation)
+static int run_cluster_recover(struct invocation *invocation)
 {
     const char *data_dir = option_value(invocation, "--data-dir");
     struct recover_facts facts;
@@ -150,3 +150,17 @@ int run_cluster_recover(struct invocation *invocation)
            data_dir);
     return EXIT_OK;
 }
+
+static const struct option recover_options[] = {
+    {"--data-dir", 0, "DIR", "The directory of a node that does not run."},
+    {"--inspect", 0, NULL, "Only say how far its log goes."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "cluster recover",
+     .summary = "Make a survivor the only voter, when a quorum is gone for good.",
+     .options = recover_options,
+     .run = run_cluster_recover},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CLUSTER, 40);

@@ -3,9 +3,9 @@
 
 #include "base/fd.h"
 #include "base/time.h"
+#include "cli/cluster/node_options.h"
 #include "cli/core/client.h"
 #include "cli/core/credential_file.h"
-#include "cli/core/node_options.h"
 #include "cli/core/output.h"
 #include "cli/core/passphrase.h"
 #include "cli/core/progress.h"
@@ -146,7 +146,7 @@ static int take_in(const struct invocation *invocation, struct saving *saving,
     return EXIT_OK;
 }
 
-int run_snapshot_save(struct invocation *invocation)
+static int run_snapshot_save(struct invocation *invocation)
 {
     const char *file = invocation->arguments[0];
     struct saving saving = {.fd = -1};
@@ -207,7 +207,7 @@ static const char *next_of_file(enum result code)
     }
 }
 
-int run_snapshot_inspect(struct invocation *invocation)
+static int run_snapshot_inspect(struct invocation *invocation)
 {
     const char *file = invocation->arguments[0];
     struct snapshot_facts facts;
@@ -270,7 +270,7 @@ static void say_restored(const struct invocation *invocation,
         options->data_dir, options->data_dir);
 }
 
-int run_snapshot_restore(struct invocation *invocation)
+static int run_snapshot_restore(struct invocation *invocation)
 {
     struct offline_options options;
     struct restored restored;
@@ -307,3 +307,36 @@ int run_snapshot_restore(struct invocation *invocation)
     say_restored(invocation, &options, &restored, keys != NULL);
     return EXIT_OK;
 }
+
+static const struct option restore_options[] = {
+    {"--data-dir", 0, "DIR", "The node's data directory."},
+    OPTIONS_NODE,
+    {"--keys", 0, "FILE", "The old cluster's key, as keys export wrote it: it is kept."},
+    {"--passphrase-file", 0, "FILE", "For --keys. Its first line; - is standard input."},
+    {"--cluster", 0, "NAME", "The cluster's name; as in the snapshot."},
+    {"--token-out", 0, "FILE", "Write a join token for 8 uses."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "snapshot save",
+     .arguments = "FILE",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Save the whole state to a file.",
+     .run = run_snapshot_save},
+    {.words = "snapshot inspect",
+     .arguments = "FILE",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Check a snapshot file and say what is in it.",
+     .run = run_snapshot_inspect},
+    {.words = "snapshot restore",
+     .arguments = "FILE",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Make the first node of a new cluster from a snapshot file.",
+     .options = restore_options,
+     .run = run_snapshot_restore},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CLUSTER, 80);

@@ -56,7 +56,7 @@ static void print_outlook(const struct value *root)
             "\nready          every member reads it: gwctl cluster upgrade finalize\n\n");
 }
 
-int run_upgrade_status(struct invocation *invocation)
+static int run_upgrade_status(struct invocation *invocation)
 {
     struct answer answer;
     int exit_code = client_get(invocation, SLICE("/v1/cluster/upgrade"), &answer);
@@ -88,7 +88,7 @@ static int finalize(struct invocation *invocation)
 
 /* Asked only where something would change: a script that runs it after every upgrade
  * needs no terminal for nothing. */
-int run_upgrade_finalize(struct invocation *invocation)
+static int run_upgrade_finalize(struct invocation *invocation)
 {
     struct answer answer;
     int exit_code = client_get(invocation, SLICE("/v1/cluster/upgrade"), &answer);
@@ -107,3 +107,14 @@ int run_upgrade_finalize(struct invocation *invocation)
     answer_free(&answer);
     return exit_code == EXIT_OK ? finalize(invocation) : exit_code;
 }
+
+static const struct command commands[] = {
+    {.words = "cluster upgrade status",
+     .alias = "cluster upgrade",
+     .summary = "Show which formats the nodes read, and what is stored.",
+     .run = run_upgrade_status},
+    {.words = "cluster upgrade finalize",
+     .summary = "Raise the stored format, once every node runs the new version.",
+     .run = run_upgrade_finalize},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CLUSTER, 50);

@@ -1,6 +1,7 @@
 /* validate, apply: what is in files against what is in the cluster. */
 #include "cli/config/apply_parts.h"
 #include "cli/config/prune.h"
+#include "cli/core/options.h"
 #include "cli/core/pages.h"
 #include "cli/core/progress.h"
 #include "cli/core/submit.h"
@@ -10,7 +11,7 @@
 #define LARGE_BODY_BYTES       (1u << 20)
 #define HTTP_CONTENT_TOO_LARGE 413
 
-int run_validate(struct invocation *invocation)
+static int run_validate(struct invocation *invocation)
 {
     struct files files;
     struct catalog known = {0};
@@ -85,7 +86,7 @@ static bool apply_whole(const struct invocation *invocation, struct files *files
     return fits;
 }
 
-int run_apply(struct invocation *invocation)
+static int run_apply(struct invocation *invocation)
 {
     struct files files;
     const char *selector;
@@ -109,3 +110,31 @@ int run_apply(struct invocation *invocation)
         exit_code = apply_parts(invocation, &files, selector);
     return files_finish(&files, exit_code);
 }
+
+static const struct option validate_options[] = {
+    OPTIONS_FILES, {"--server", 0, NULL, "Check against the cluster too."},
+    OPTION_STRICT, OPTIONS_VARIABLES,
+    {0},
+};
+
+static const struct option apply_options[] = {
+    OPTIONS_FILES,
+    OPTION_SELECTOR,
+    {"--prune", 0, NULL, "Delete what the selector matches and the files do not hold."},
+    OPTION_STRICT,
+    OPTIONS_CHANGE,
+    OPTIONS_VARIABLES,
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "validate",
+     .summary = "Check files without applying them.",
+     .options = validate_options,
+     .run = run_validate},
+    {.words = "apply",
+     .summary = "Apply files as one transaction.",
+     .options = apply_options,
+     .run = run_apply},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CONFIG, 10);

@@ -2,6 +2,7 @@
  * above 1 on failure. */
 #include "model/catalog/diff.h"
 #include "cli/config/prune.h"
+#include "cli/core/options.h"
 #include "cli/core/pages.h"
 
 #include <stdio.h>
@@ -155,7 +156,7 @@ static bool print_differences(const struct change *change)
     return differs;
 }
 
-int run_diff(struct invocation *invocation)
+static int run_diff(struct invocation *invocation)
 {
     struct files files;
     const char *selector;
@@ -176,3 +177,20 @@ int run_diff(struct invocation *invocation)
     files_finish(&files, EXIT_OK);
     return differs ? 1 : EXIT_OK;
 }
+
+static const struct option diff_options[] = {
+    OPTIONS_FILES,
+    OPTION_SELECTOR,
+    {"--prune", 0, NULL, "Show what apply --prune would delete."},
+    OPTIONS_VARIABLES,
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "diff",
+     .failure_exit_code = EXIT_USAGE, /* 1 means differences, as in diff(1) */
+     .summary = "Show what apply would change.",
+     .options = diff_options,
+     .run = run_diff},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CONFIG, 20);

@@ -4,6 +4,7 @@
  * send it back on condition that nobody changed it meanwhile; set then simply does
  * it again, since a field means the same on the newer object, an edit is kept for
  * the person who made it. */
+#include "cli/core/options.h"
 #include "cli/core/output.h"
 #include "cli/core/submit.h"
 #include "model/schema/spelling.h"
@@ -95,7 +96,7 @@ static int set_once(const struct invocation *invocation, enum kind kind, bool is
     return exit_code;
 }
 
-int run_set(struct invocation *invocation)
+static int run_set(struct invocation *invocation)
 {
     enum kind kind = kind_by_name(slice_from_string(invocation->arguments[0]));
     int exit_code =
@@ -109,7 +110,7 @@ int run_set(struct invocation *invocation)
 
 /* ---- patch ---- */
 
-int run_patch(struct invocation *invocation)
+static int run_patch(struct invocation *invocation)
 {
     enum kind kind = kind_by_name(slice_from_string(invocation->arguments[0]));
     const char *patch = option_value(invocation, "--patch");
@@ -234,7 +235,7 @@ static int send_edited(const struct invocation *invocation, struct files *files,
     return exit_code;
 }
 
-int run_edit(struct invocation *invocation)
+static int run_edit(struct invocation *invocation)
 {
     enum kind kind = kind_by_name(slice_from_string(invocation->arguments[0]));
     struct answer answer;
@@ -273,3 +274,43 @@ int run_edit(struct invocation *invocation)
         fprintf(stderr, "what you wrote is kept: gwctl apply -f %s\n", path);
     return exit_code;
 }
+
+static const struct option change_options[] = {
+    OPTIONS_CHANGE,
+    {0},
+};
+
+static const struct option patch_options[] = {
+    {"--patch", 'p', "JSON", "A merge patch, as {\"spec\": {\"timeout\": \"2s\"}}."},
+    OPTION_STRICT,
+    OPTIONS_CHANGE,
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "set",
+     .arguments = "KIND NAME FIELD=VALUE…",
+     .min_arguments = 3,
+     .max_arguments = COMMAND_ARGUMENTS_ANY,
+     .accepts_kind_slash_name = true,
+     .summary = "Change fields of an object.",
+     .options = change_options,
+     .run = run_set},
+    {.words = "patch",
+     .arguments = "KIND NAME",
+     .min_arguments = 2,
+     .max_arguments = 2,
+     .accepts_kind_slash_name = true,
+     .summary = "Merge JSON into an object.",
+     .options = patch_options,
+     .run = run_patch},
+    {.words = "edit",
+     .arguments = "KIND NAME",
+     .min_arguments = 2,
+     .max_arguments = 2,
+     .accepts_kind_slash_name = true,
+     .summary = "Change an object in your editor.",
+     .options = change_options,
+     .run = run_edit},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CONFIG, 60);

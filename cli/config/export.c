@@ -1,6 +1,7 @@
 /* export: the cluster's objects as YAML that apply accepts. Nothing is written until the
  * last page has arrived, so a failed read leaves no partial export to apply with --prune.
  */
+#include "cli/core/options.h"
 #include "cli/core/output.h"
 #include "cli/core/pages.h"
 
@@ -86,7 +87,7 @@ static int write_records(const char *dir, struct slice rest)
     return exit_code;
 }
 
-int run_export(struct invocation *invocation)
+static int run_export(struct invocation *invocation)
 {
     const char *dir = option_value(invocation, "--dir");
     const struct pages_query query = {.kind = KIND_NONE,
@@ -110,3 +111,19 @@ int run_export(struct invocation *invocation)
     buffer_deinit(&records);
     return exit_code;
 }
+
+static const struct option export_options[] = {
+    OPTION_SELECTOR,
+    {"--dir", 0, "DIR", "One file per object instead of standard output."},
+    {"--revision", 0, "R",
+     "Export the objects of this revision (default: the current one)."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "export",
+     .summary = "Print everything as files to apply again.",
+     .options = export_options,
+     .run = run_export},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CONFIG, 90);

@@ -1,4 +1,5 @@
 /* history, rollback: what was changed, and back again. */
+#include "cli/core/options.h"
 #include "cli/core/output.h"
 #include "cli/core/pages.h"
 #include "cli/core/submit.h"
@@ -99,7 +100,7 @@ static int fetch_page(const struct invocation *invocation, enum kind kind, uint6
     return EXIT_OK;
 }
 
-int run_history(struct invocation *invocation)
+static int run_history(struct invocation *invocation)
 {
     const char *limit = option_value(invocation, "--limit");
     uint64_t left = LIMIT_DEFAULT;
@@ -162,7 +163,7 @@ static void write_request(struct buffer *body, const struct invocation *invocati
     emit_object_end(&emit);
 }
 
-int run_rollback(struct invocation *invocation)
+static int run_rollback(struct invocation *invocation)
 {
     const char *to = option_value(invocation, "--to");
     uint64_t revision;
@@ -185,3 +186,32 @@ int run_rollback(struct invocation *invocation)
     send_deinit(&send);
     return exit_code;
 }
+
+static const struct option history_options[] = {
+    {"--limit", 0, "N", "List at most N revisions, or all with 0 (default: 100)."},
+    {0},
+};
+
+static const struct option rollback_options[] = {
+    {"--to", 0, "R", "The state as of this revision; else that before the last change."},
+    OPTIONS_CHANGE,
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "history",
+     .arguments = "[KIND [NAME]]",
+     .max_arguments = 2,
+     .accepts_kind_slash_name = true,
+     .summary = "List what was changed, newest first.",
+     .options = history_options,
+     .run = run_history},
+    {.words = "rollback",
+     .arguments = "[KIND NAME]",
+     .max_arguments = 2,
+     .accepts_kind_slash_name = true,
+     .summary = "Undo the last change, or go back to an earlier revision.",
+     .options = rollback_options,
+     .run = run_rollback},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CONFIG, 70);

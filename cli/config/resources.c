@@ -1,5 +1,6 @@
 /* get, describe, delete: objects one by one and all together. */
 #include "cli/config/describe.h"
+#include "cli/core/options.h"
 #include "cli/core/output.h"
 #include "cli/core/pages.h"
 #include "cli/core/submit.h"
@@ -234,7 +235,7 @@ static int fetch_named(const struct invocation *invocation, struct answer *ret_a
     return EXIT_OK;
 }
 
-int run_get(struct invocation *invocation)
+static int run_get(struct invocation *invocation)
 {
     const int name_count = invocation->argument_count - first_name(invocation);
     struct answer answer;
@@ -257,7 +258,7 @@ int run_get(struct invocation *invocation)
     return exit_code;
 }
 
-int run_describe(struct invocation *invocation)
+static int run_describe(struct invocation *invocation)
 {
     enum kind kind = kind_by_name(slice_from_string(invocation->arguments[0]));
     struct answer answer;
@@ -319,7 +320,7 @@ static int write_deletes(struct buffer *body, const struct invocation *invocatio
     return EXIT_OK;
 }
 
-int run_delete(struct invocation *invocation)
+static int run_delete(struct invocation *invocation)
 {
     struct send send;
 
@@ -336,3 +337,40 @@ int run_delete(struct invocation *invocation)
     send_deinit(&send);
     return exit_code;
 }
+
+static const struct option get_options[] = {
+    OPTION_SELECTOR,
+    {"--effective", 0, NULL, "With every default, and for a Route the policy in force."},
+    {"--revision", 0, "R", "As it was at this revision."},
+    {0},
+};
+
+static const struct option change_options[] = {
+    OPTIONS_CHANGE,
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "get",
+     .arguments = "KIND|all [NAME…]",
+     .min_arguments = 1,
+     .max_arguments = COMMAND_ARGUMENTS_ANY,
+     .summary = "Print objects.",
+     .options = get_options,
+     .run = run_get},
+    {.words = "describe",
+     .arguments = "KIND NAME",
+     .min_arguments = 2,
+     .max_arguments = 2,
+     .accepts_kind_slash_name = true,
+     .summary = "Print one object with its live state.",
+     .run = run_describe},
+    {.words = "delete",
+     .arguments = "KIND NAME…",
+     .min_arguments = 1,
+     .max_arguments = COMMAND_ARGUMENTS_ANY,
+     .summary = "Delete objects.",
+     .options = change_options,
+     .run = run_delete},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CONFIG, 50);

@@ -36,7 +36,7 @@ static enum result print_json_schema(const struct invocation *invocation, enum k
     return err->code;
 }
 
-int run_schema(struct invocation *invocation)
+static int run_schema(struct invocation *invocation)
 {
     const bool is_document =
         invocation->output == OUTPUT_JSON || invocation->output == OUTPUT_YAML;
@@ -60,3 +60,12 @@ int run_schema(struct invocation *invocation)
                                            : print_text(kind, path, &err);
     return result == GW_OK ? EXIT_OK : fail_error(&err, "gwctl schema KIND");
 }
+
+static const struct command commands[] = {
+    {.words = "schema",
+     .arguments = "[KIND[.PATH]]",
+     .max_arguments = 1,
+     .summary = "Explain the fields of a kind, or print a JSON Schema.",
+     .run = run_schema},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CONFIG, 100);

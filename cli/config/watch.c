@@ -164,7 +164,7 @@ static int follow(struct watching *watching, struct client *client, const struct
     }
 }
 
-int run_watch(struct invocation *invocation)
+static int run_watch(struct invocation *invocation)
 {
     const char *since = option_value(invocation, "--since");
     struct watching watching = {.invocation = invocation};
@@ -204,3 +204,19 @@ int run_watch(struct invocation *invocation)
     buffer_deinit(&watching.events);
     return exit_code;
 }
+
+static const struct option watch_options[] = {
+    {"--since", 0, "R", "What changed after this revision first; else from now on."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "watch",
+     .arguments = "KIND|all",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Print changes as they are made, until interrupted.",
+     .options = watch_options,
+     .run = run_watch},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CONFIG, 80);

@@ -14,6 +14,21 @@
 #include <strings.h>
 #include <unistd.h>
 
+const struct option global_options[] = {
+    {"--context", 0, "NAME", "Use this context of the configuration file."},
+    {"--endpoint", 'e', "ENDPOINTS",
+     "unix:PATH or https://HOST:PORT, several with commas."},
+    {"--output", 'o', "FORMAT", "table, wide, json, yaml or name."},
+    {"--timeout", 0, "DURATION", "Give up after this long; 10s."},
+    {"--stale", 0, NULL, "Answer from this node alone, even if it lags."},
+    {"--quiet", 'q', NULL, "Only what was asked for."},
+    {"--verbose", 'v', NULL, "Say what is done."},
+    {"--no-color", 0, NULL, "No colours."},
+    {"--yes", 0, NULL, "Do not ask before destructive commands."},
+    {"--help", 'h', NULL, "Explain the command."},
+    {0},
+};
+
 /* What people type who come from elsewhere. */
 static const struct {
     const char *typed, *meant;
@@ -96,7 +111,7 @@ void command_help(const struct command *command)
     } else {
         printf(
             "usage: gwctl COMMAND [options]\n\nRuns a Quorumgate cluster.\n\nCommands:\n");
-        for (command = commands; command->words != NULL; command++) {
+        for (command = command_list(); command->words != NULL; command++) {
             char left[64];
             snprintf(left, sizeof left, "%s%s%s", command->words,
                      command->arguments[0] ? " " : "", command->arguments);
@@ -119,7 +134,8 @@ static bool begins_with(const char *typed, const char *words)
 /* "cluster keys": the beginning of commands, none by itself. */
 static bool is_group(const char *typed)
 {
-    for (const struct command *command = commands; command->words != NULL; command++) {
+    for (const struct command *command = command_list(); command->words != NULL;
+         command++) {
         if (begins_with(command->words, typed))
             return true;
     }
@@ -129,7 +145,8 @@ static bool is_group(const char *typed)
 static void group_help(FILE *out, const char *typed)
 {
     fprintf(out, "usage: gwctl %s COMMAND [options]\n\nCommands:\n", typed);
-    for (const struct command *command = commands; command->words != NULL; command++) {
+    for (const struct command *command = command_list(); command->words != NULL;
+         command++) {
         char left[64];
         if (!begins_with(command->words, typed))
             continue;
@@ -167,7 +184,8 @@ static int unknown_command(const char *typed)
             return fail(GW_USAGE, next, "there is no command '%s' here", habits[i].typed);
         }
     }
-    for (const struct command *command = commands; command->words != NULL; command++) {
+    for (const struct command *command = command_list(); command->words != NULL;
+         command++) {
         size_t distance = slice_distance(slice_from_string(typed),
                                          slice_from_string(command->words), best_distance);
         if (distance < best_distance) {
@@ -185,7 +203,8 @@ static const struct command *match(char *const *words, int count, int *ret_used)
     const struct command *best = NULL;
 
     *ret_used = 0;
-    for (const struct command *command = commands; command->words != NULL; command++) {
+    for (const struct command *command = command_list(); command->words != NULL;
+         command++) {
         struct slice rest = slice_from_string(command->words), word;
         int used = 0;
         bool is_match = true;
@@ -332,13 +351,6 @@ static const char *variable(const char *name)
     return value != NULL && value[0] != '\0' ? value : NULL;
 }
 
-static bool names_one_object(const struct command *command)
-{
-    return command->run == run_describe || command->run == run_set ||
-           command->run == run_patch || command->run == run_edit ||
-           command->run == run_history || command->run == run_rollback;
-}
-
 static bool takes_duration(const struct given_option *given)
 {
     const struct option *option = given->option;
@@ -410,7 +422,7 @@ int command_parse(int argc, char **argv, struct invocation *ret_invocation, bool
     for (int i = used; i < count; i++) {
         const char *word = words[i], *slash = strchr(word, '/');
         /* What -o name prints, "route/shop", stands for two arguments. */
-        if (i == used && slash != NULL && names_one_object(invocation.command)) {
+        if (i == used && slash != NULL && invocation.command->accepts_kind_slash_name) {
             invocation.arguments[invocation.argument_count++] =
                 arena_string(&arena, slice_of(word, (size_t)(slash - word)));
             word = slash + 1;
@@ -418,7 +430,7 @@ int command_parse(int argc, char **argv, struct invocation *ret_invocation, bool
         invocation.arguments[invocation.argument_count++] = word;
     }
     if (invocation.argument_count < invocation.command->min_arguments ||
-        (invocation.command->max_arguments >= 0 &&
+        (invocation.command->max_arguments != COMMAND_ARGUMENTS_ANY &&
          invocation.argument_count > invocation.command->max_arguments)) {
         return fail_help(invocation.command, "usage: gwctl %s %s",
                          invocation.command->words, invocation.command->arguments);

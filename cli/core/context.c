@@ -361,7 +361,7 @@ static enum result check_imported_endpoints(const struct invocation *invocation,
     return GW_OK;
 }
 
-int run_context_import(struct invocation *invocation)
+static int run_context_import(struct invocation *invocation)
 {
     const char *file = invocation->arguments[0];
     const char *name = option_value(invocation, "--name");
@@ -411,7 +411,7 @@ int run_context_import(struct invocation *invocation)
     return EXIT_OK;
 }
 
-int run_context_list(struct invocation *invocation)
+static int run_context_list(struct invocation *invocation)
 {
     char path[PATH_SIZE], current[128] = "";
     struct dirent *entry;
@@ -433,7 +433,7 @@ int run_context_list(struct invocation *invocation)
     return EXIT_OK;
 }
 
-int run_context_use(struct invocation *invocation)
+static int run_context_use(struct invocation *invocation)
 {
     struct error err = ERROR_NONE;
     char path[PATH_SIZE];
@@ -446,7 +446,7 @@ int run_context_use(struct invocation *invocation)
     return EXIT_OK;
 }
 
-int run_context_rm(struct invocation *invocation)
+static int run_context_rm(struct invocation *invocation)
 {
     const char *name = invocation->arguments[0];
     char path[PATH_SIZE], current[128] = "";
@@ -459,3 +459,32 @@ int run_context_rm(struct invocation *invocation)
                 name);
     return EXIT_OK;
 }
+
+static const struct option context_import_options[] = {
+    {"--name", 0, "NAME", "What to call it; the cluster's name."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "context import",
+     .arguments = "FILE",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Add the context of an admin.yaml, with the endpoints of -e if given.",
+     .options = context_import_options,
+     .run = run_context_import},
+    {.words = "context list", .summary = "List contexts.", .run = run_context_list},
+    {.words = "context use",
+     .arguments = "NAME",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Make a context the default.",
+     .run = run_context_use},
+    {.words = "context rm",
+     .arguments = "NAME",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Forget a context.",
+     .run = run_context_rm},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CLIENT, 10);

@@ -41,7 +41,7 @@ static int fetch_root(const struct invocation *invocation, struct buffer *pem)
     return exit_code;
 }
 
-int run_certificates_root(struct invocation *invocation)
+static int run_certificates_root(struct invocation *invocation)
 {
     struct buffer pem;
 
@@ -117,3 +117,10 @@ int internal_root_save(const struct invocation *invocation, struct buffer *path)
     buffer_deinit(&pem);
     return exit_code;
 }
+
+static const struct command commands[] = {
+    {.words = "certs root",
+     .summary = "Print the root certificate of the internal CA as PEM.",
+     .run = run_certificates_root},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_ACCESS, 20);

@@ -344,7 +344,7 @@ static int carry_out(const struct invocation *invocation, const struct expose_pl
     return apply(invocation, plan, opened, false, may_retry, ret_should_retry);
 }
 
-int run_expose(struct invocation *invocation)
+static int run_expose(struct invocation *invocation)
 {
     struct error err = ERROR_NONE;
     struct expose_args args;
@@ -378,3 +378,26 @@ int run_expose(struct invocation *invocation)
     arena_deinit(&arena);
     return exit_code;
 }
+
+static const struct option expose_options[] = {
+    {"--listen", 0, "ADDR", "Listen on this address (default: :80, or :443 with TLS)."},
+    {"--tls", 0, "MODE", "Serve with none or internal (default: as before; none if new)."},
+    {"--http-listen", 0, "ADDR",
+     "With TLS, redirect plain HTTP from here, or none (default: :80)."},
+    {"--strip-prefix", 0, NULL, "Remove PREFIX from the path that is sent upstream."},
+    {"--region", 0, "REGION", "Place the upstreams in this Region."},
+    {"--dry-run", 0, NULL, "Change nothing; with -o yaml, print the resources."},
+    {"--message", 'm', "TEXT", "Record this message in the history."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "expose",
+     .arguments = "HOST[/PREFIX] UPSTREAM…",
+     .min_arguments = 2,
+     .max_arguments = COMMAND_ARGUMENTS_ANY,
+     .summary = "Route a host to upstreams, without YAML.",
+     .options = expose_options,
+     .run = run_expose},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CONFIG, 30);

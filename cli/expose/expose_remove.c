@@ -146,7 +146,7 @@ static int remove_host(const struct invocation *invocation, struct expose_plan *
     return exit_code;
 }
 
-int run_unexpose(struct invocation *invocation)
+static int run_unexpose(struct invocation *invocation)
 {
     struct error err = ERROR_NONE;
     struct expose_args args;
@@ -162,3 +162,20 @@ int run_unexpose(struct invocation *invocation)
     draft_deinit(&draft);
     return exit_code;
 }
+
+static const struct option unexpose_options[] = {
+    {"--dry-run", 0, NULL, "Change nothing; list what would change."},
+    {"--message", 'm', "TEXT", "Record this message in the history."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "unexpose",
+     .arguments = "HOST[/PREFIX]",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Remove what expose created for a host.",
+     .options = unexpose_options,
+     .run = run_unexpose},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CONFIG, 40);

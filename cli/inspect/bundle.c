@@ -103,7 +103,7 @@ static void emit_bundle(struct buffer *out, struct client *client)
     progress_clear();
 }
 
-int run_debug_bundle(struct invocation *invocation)
+static int run_debug_bundle(struct invocation *invocation)
 {
     const char *file = option_value(invocation, "--out");
     struct error err = ERROR_NONE;
@@ -142,3 +142,16 @@ int run_debug_bundle(struct invocation *invocation)
     client_close(client);
     return exit_code;
 }
+
+static const struct option bundle_options[] = {
+    {"--out", 0, "FILE", "Where it goes, as JSON."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "debug bundle",
+     .summary = "Save a node's state, without secrets, for support.",
+     .options = bundle_options,
+     .run = run_debug_bundle},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_INSPECT, 80);

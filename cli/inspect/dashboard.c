@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-int run_dashboard(struct invocation *invocation)
+static int run_dashboard(struct invocation *invocation)
 {
     struct answer answer;
     int exit_code = client_post(invocation, SLICE("/v1/dashboard"), SLICE("{}"), &answer);
@@ -24,3 +24,10 @@ int run_dashboard(struct invocation *invocation)
     answer_free(&answer);
     return EXIT_OK;
 }
+
+static const struct command commands[] = {
+    {.words = "dashboard",
+     .summary = "Print an address that shows the node's dashboard, once.",
+     .run = run_dashboard},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_INSPECT, 30);

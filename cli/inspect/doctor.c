@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-int run_doctor(struct invocation *invocation)
+static int run_doctor(struct invocation *invocation)
 {
     struct answer answer;
     int exit_code = client_get(invocation, SLICE("/v1/doctor"), &answer);
@@ -26,3 +26,10 @@ int run_doctor(struct invocation *invocation)
     answer_free(&answer);
     return ails ? EXIT_DEGRADED : EXIT_OK;
 }
+
+static const struct command commands[] = {
+    {.words = "doctor",
+     .summary = "List what somebody should look at, worst first.",
+     .run = run_doctor},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_INSPECT, 40);

@@ -90,7 +90,7 @@ static int print_document(struct invocation *invocation, const char *since)
     return exit_code;
 }
 
-int run_events(struct invocation *invocation)
+static int run_events(struct invocation *invocation)
 {
     const bool follows = option_value(invocation, "--follow") != NULL;
     const char *since = option_value(invocation, "--since");
@@ -125,3 +125,17 @@ int run_events(struct invocation *invocation)
         usleep(PAUSE_US);
     }
 }
+
+static const struct option events_options[] = {
+    {"--since", 0, "T", "From then on: 10m ago, a time, or behind an event's id."},
+    {"--follow", 0, NULL, "Go on with what happens, until interrupted."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "events",
+     .summary = "List what happened in the cluster, oldest first.",
+     .options = events_options,
+     .run = run_events},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_INSPECT, 50);

@@ -157,7 +157,7 @@ static void print_explained(const struct value *root)
     printf("at revision %.*s\n", SLICE_ARG(value_text(root, "revision")));
 }
 
-int run_explain(struct invocation *invocation)
+static int run_explain(struct invocation *invocation)
 {
     struct client *client;
     struct buffer body;
@@ -196,3 +196,25 @@ int run_explain(struct invocation *invocation)
     client_close(client);
     return exit_code;
 }
+
+static const struct option explain_options[] = {
+    {"--header", 'H', "NAME: VALUE", "A header of the request. May be repeated."},
+    {"--send", 0, NULL, "Also send it to the URL, without a body, and say what came back."},
+    {"--from", 0, "IP", "The client's address."},
+    {"--region", 0, "REGION", "As seen by a node of this region."},
+    {"--listener", 0, "NAME",
+     "Where it comes in; else that for HTTP which fits the URL. With mode tls-passthrough "
+     "the URL's host is the name asked for."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "explain",
+     .arguments = "METHOD URL",
+     .min_arguments = 2,
+     .max_arguments = 2,
+     .summary = "Say what would happen to a request, and why.",
+     .options = explain_options,
+     .run = run_explain},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_INSPECT, 10);

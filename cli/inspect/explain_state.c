@@ -45,12 +45,12 @@ static int explain_key(struct invocation *invocation, struct slice path)
     return EXIT_OK;
 }
 
-int run_explain_breaker(struct invocation *invocation)
+static int run_explain_breaker(struct invocation *invocation)
 {
     return explain_key(invocation, SLICE("/v1/breakers/"));
 }
 
-int run_explain_endpoint(struct invocation *invocation)
+static int run_explain_endpoint(struct invocation *invocation)
 {
     if (slice_find_byte(slice_from_string(invocation->arguments[0]), '/') == SIZE_MAX)
         return fail_help(invocation->command, "'%s' is no SERVICE/NAME",
@@ -58,7 +58,7 @@ int run_explain_endpoint(struct invocation *invocation)
     return explain_key(invocation, SLICE("/v1/breakers/"));
 }
 
-int run_explain_node(struct invocation *invocation)
+static int run_explain_node(struct invocation *invocation)
 {
     struct slice name = slice_from_string(invocation->arguments[0]);
     struct answer answer;
@@ -80,7 +80,7 @@ int run_explain_node(struct invocation *invocation)
     return exit_code;
 }
 
-int run_explain_region(struct invocation *invocation)
+static int run_explain_region(struct invocation *invocation)
 {
     return explain_key(invocation, SLICE("/v1/regions/"));
 }
@@ -107,7 +107,7 @@ static void print_next(const struct value *root)
                SLICE_ARG(value_text(root, "path")));
 }
 
-int run_explain_request(struct invocation *invocation)
+static int run_explain_request(struct invocation *invocation)
 {
     struct buffer target;
     struct answer answer;
@@ -126,3 +126,38 @@ int run_explain_request(struct invocation *invocation)
     answer_free(&answer);
     return EXIT_OK;
 }
+
+static const struct command commands[] = {
+    {.words = "explain request",
+     .arguments = "ID",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Say what a request that failed was answered, and why.",
+     .run = run_explain_request},
+    {.words = "explain breaker",
+     .arguments = "SERVICE[@REGION]",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary =
+         "Say why a service is let alone, by which evidence, and what would change it.",
+     .run = run_explain_breaker},
+    {.words = "explain endpoint",
+     .arguments = "SERVICE/NAME[@REGION]",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "The same of one endpoint.",
+     .run = run_explain_endpoint},
+    {.words = "explain region",
+     .arguments = "REGION",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Say why a region takes traffic or none.",
+     .run = run_explain_region},
+    {.words = "explain node",
+     .arguments = "NODE",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Say how a node stands with the others.",
+     .run = run_explain_node},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_INSPECT, 20);

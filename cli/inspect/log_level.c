@@ -99,7 +99,7 @@ static void print(const struct invocation *invocation, const struct answer *answ
     output_table_print(&table);
 }
 
-int run_log_level(struct invocation *invocation)
+static int run_log_level(struct invocation *invocation)
 {
     const char *node = option_value(invocation, "--node");
     const bool is_all = node != NULL && strcmp(node, "all") == 0;
@@ -115,3 +115,19 @@ int run_log_level(struct invocation *invocation)
     answer_free(&answer);
     return exit_code;
 }
+
+static const struct option log_options[] = {
+    {"--node", 0, "NODE", "Another node, or all."},
+    {"--for", 0, "DURATION", "How long; then as gwd.yaml says; 10m."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "log level",
+     .arguments = "[MODULE=LEVEL]",
+     .max_arguments = 1,
+     .summary = "Show how much a node logs, or change it for a while.",
+     .options = log_options,
+     .run = run_log_level},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_INSPECT, 70);

@@ -332,7 +332,7 @@ static int look(const struct invocation *invocation, struct source *sources, siz
     return there > 0 ? EXIT_OK : fail_error(&err, "gwctl cluster status");
 }
 
-int run_top(struct invocation *invocation)
+static int run_top(struct invocation *invocation)
 {
     const bool is_once = option_value(invocation, "--once") != NULL;
     struct source sources[NODES_MAX] = {{0}};
@@ -365,3 +365,16 @@ int run_top(struct invocation *invocation)
     }
     return exit_code;
 }
+
+static const struct option top_options[] = {
+    {"--once", 0, NULL, "Of one second, and no more."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "top",
+     .summary = "Show what goes through each gateway given, by route and service.",
+     .options = top_options,
+     .run = run_top},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_INSPECT, 60);

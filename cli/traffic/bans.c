@@ -46,7 +46,7 @@ static void print_list(const struct answer *answer)
     output_table_print(&table);
 }
 
-int run_bans_list(struct invocation *invocation)
+static int run_bans_list(struct invocation *invocation)
 {
     struct answer answer;
     int exit_code = client_get(invocation, SLICE("/v1/bans"), &answer);
@@ -62,7 +62,7 @@ int run_bans_list(struct invocation *invocation)
     return EXIT_OK;
 }
 
-int run_bans_add(struct invocation *invocation)
+static int run_bans_add(struct invocation *invocation)
 {
     const char *reason = option_value(invocation, "--reason"),
                *time = option_value(invocation, "--for");
@@ -96,7 +96,7 @@ int run_bans_add(struct invocation *invocation)
     return EXIT_OK;
 }
 
-int run_bans_remove(struct invocation *invocation)
+static int run_bans_remove(struct invocation *invocation)
 {
     int exit_code = client_delete(invocation, "/v1/bans/", invocation->arguments[0]);
 
@@ -104,3 +104,30 @@ int run_bans_remove(struct invocation *invocation)
         printf("%s is banned no more\n", invocation->arguments[0]);
     return exit_code;
 }
+
+static const struct option ban_options[] = {
+    {"--reason", 0, "TEXT", "Why; everybody can read it."},
+    {"--for", 0, "DURATION", "How long; then it ends by itself; 30d."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "bans list",
+     .alias = "bans",
+     .summary = "List the addresses that are shut out.",
+     .run = run_bans_list},
+    {.words = "bans add",
+     .arguments = "CIDR",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Shut an address or a network out, for a while.",
+     .options = ban_options,
+     .run = run_bans_add},
+    {.words = "bans rm",
+     .arguments = "CIDR",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Let it in again.",
+     .run = run_bans_remove},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_TRAFFIC, 20);

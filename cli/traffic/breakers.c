@@ -1,6 +1,7 @@
 /* breakers and health: what the cluster has decided of services and endpoints, why, and
  * what an operator wants instead. */
 #include "cli/core/client.h"
+#include "cli/core/options.h"
 #include "cli/core/output.h"
 
 #include <stdio.h>
@@ -134,12 +135,12 @@ static int list(struct invocation *invocation, bool is_health)
     return EXIT_OK;
 }
 
-int run_breakers_list(struct invocation *invocation)
+static int run_breakers_list(struct invocation *invocation)
 {
     return list(invocation, false);
 }
 
-int run_health_list(struct invocation *invocation)
+static int run_health_list(struct invocation *invocation)
 {
     return list(invocation, true);
 }
@@ -198,23 +199,23 @@ static int order(struct invocation *invocation, const char *verb, const char *do
     return send_order(invocation, &target, &body, done);
 }
 
-int run_breakers_trip(struct invocation *invocation)
+static int run_breakers_trip(struct invocation *invocation)
 {
     return order(invocation, "trip", "is held open");
 }
 
-int run_breakers_close(struct invocation *invocation)
+static int run_breakers_close(struct invocation *invocation)
 {
     return order(invocation, "close", "is held closed");
 }
 
-int run_breakers_reset(struct invocation *invocation)
+static int run_breakers_reset(struct invocation *invocation)
 {
     return order(invocation, "reset",
                  "is left to itself; the next probe may be sent at once");
 }
 
-int run_health_set(struct invocation *invocation)
+static int run_health_set(struct invocation *invocation)
 {
     struct slice service, name = slice_from_string(invocation->arguments[0]);
     bool is_auto = slice_equal(slice_from_string(invocation->arguments[1]), SLICE("auto"));
@@ -246,3 +247,59 @@ int run_health_set(struct invocation *invocation)
              invocation->arguments[1]);
     return send_order(invocation, &target, &body, done);
 }
+
+#define OPTIONS_HOLD                                                        \
+    {"--reason", 0, "TEXT", "Why: everybody sees it."},                     \
+    {                                                                       \
+        "--for", 0, "DURATION", "How long; then it is left to itself; 24h." \
+    }
+
+static const struct option hold_options[] = {
+    OPTIONS_HOLD,
+    {0},
+};
+
+static const struct option health_options[] = {
+    OPTION_SELECTOR,
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "breakers list",
+     .alias = "breakers",
+     .summary = "List what was decided of each service, in each region.",
+     .run = run_breakers_list},
+    {.words = "breakers trip",
+     .arguments = "SERVICE[@REGION]",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Hold a breaker open.",
+     .options = hold_options,
+     .run = run_breakers_trip},
+    {.words = "breakers close",
+     .arguments = "SERVICE[@REGION]",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Hold a breaker closed.",
+     .options = hold_options,
+     .run = run_breakers_close},
+    {.words = "breakers reset",
+     .arguments = "SERVICE[@REGION]",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "End what is held, and forget earlier failures.",
+     .run = run_breakers_reset},
+    {.words = "health list",
+     .alias = "health",
+     .summary = "List the endpoints, and what was decided of them.",
+     .options = health_options,
+     .run = run_health_list},
+    {.words = "health set",
+     .arguments = "SERVICE/NAME up|down|drain|auto",
+     .min_arguments = 2,
+     .max_arguments = 2,
+     .summary = "Say what an endpoint shall count as, for a while.",
+     .options = hold_options,
+     .run = run_health_set},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_TRAFFIC, 10);

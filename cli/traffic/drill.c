@@ -1,6 +1,7 @@
 /* drill list, run, abort, report. Who runs one waits for it, and the node that runs it
  * notices when they are gone: then everything is taken back. --detach lets it be. */
 #include "base/time.h"
+#include "cli/cluster/membership.h"
 #include "cli/core/client.h"
 #include "cli/core/output.h"
 #include "cli/core/progress.h"
@@ -30,7 +31,7 @@ static const struct value *report_of(const struct value *drill)
     return report == NULL || report->type == VALUE_NULL ? NULL : report;
 }
 
-int run_drill_list(struct invocation *invocation)
+static int run_drill_list(struct invocation *invocation)
 {
     static const char *const headings[] = {"ID",  "TARGET", "AT",   "STATE", "END",
                                            "RTO", "RPO",    "LOST", "RESULT"};
@@ -135,7 +136,7 @@ static int get(struct invocation *invocation, const char *id, bool waits,
     return exit_code;
 }
 
-int run_drill_report(struct invocation *invocation)
+static int run_drill_report(struct invocation *invocation)
 {
     struct answer answer;
     int exit_code = get(invocation, invocation->arguments[0], false, &answer);
@@ -214,10 +215,10 @@ static int hand_over(const struct invocation *invocation)
     transfer.argument_count = transfer.option_count = 0;
     transfer.output = OUTPUT_TABLE;
     transfer.quiet = true;
-    return run_cluster_transfer(&transfer);
+    return membership_transfer(&transfer);
 }
 
-int run_drill_run(struct invocation *invocation)
+static int run_drill_run(struct invocation *invocation)
 {
     struct answer answer;
     char id[64], target[128];
@@ -259,7 +260,7 @@ int run_drill_run(struct invocation *invocation)
     return wait_for(invocation, id);
 }
 
-int run_drill_abort(struct invocation *invocation)
+static int run_drill_abort(struct invocation *invocation)
 {
     struct buffer target;
     struct answer answer;
@@ -277,3 +278,40 @@ int run_drill_abort(struct invocation *invocation)
     answer_free(&answer);
     return EXIT_OK;
 }
+
+static const struct option drill_options[] = {
+    {"--region", 0, "REGION",
+     "Of evacuate, partition, oneway and blackhole; the smallest."},
+    {"--for", 0, "DURATION", "How long at most; 1m."},
+    {"--dry-run", 0, NULL, "Say whether it would be safe, and stop."},
+    {"--detach", 0, NULL, "Print its id and do not wait for it."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "drill list",
+     .alias = "drill",
+     .summary = "List what was rehearsed, and what it showed.",
+     .run = run_drill_list},
+    {.words = "drill run",
+     .arguments = "KIND",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Break something for a while and measure: evacuate, partition, oneway, "
+                "kill-leader, disk-stall, blackhole or restore.",
+     .options = drill_options,
+     .run = run_drill_run},
+    {.words = "drill abort",
+     .arguments = "ID",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Take back at once what a drill has broken.",
+     .run = run_drill_abort},
+    {.words = "drill report",
+     .arguments = "ID",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Print what a drill has shown; exit 3 if it missed.",
+     .run = run_drill_report},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_TRAFFIC, 50);

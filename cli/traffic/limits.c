@@ -87,7 +87,7 @@ static void print_list(const struct answer *answer, bool has_key)
         printf("there are more; next: gwctl limits --policy NAME\n");
 }
 
-int run_limits_list(struct invocation *invocation)
+static int run_limits_list(struct invocation *invocation)
 {
     const char *policy = option_value(invocation, "--policy"),
                *key = option_value(invocation, "--key");
@@ -110,3 +110,18 @@ int run_limits_list(struct invocation *invocation)
     answer_free(&answer);
     return EXIT_OK;
 }
+
+static const struct option limit_options[] = {
+    {"--policy", 0, "NAME", "Show only this Policy, Route or Consumer."},
+    {"--key", 0, "KEY", "Show one client: an address, consumer, header value or route."},
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "limits list",
+     .alias = "limits",
+     .summary = "List the rate limits and quotas, with their usage.",
+     .options = limit_options,
+     .run = run_limits_list},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_TRAFFIC, 30);

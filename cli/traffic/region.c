@@ -52,7 +52,7 @@ static void print_regions(const struct value *regions)
     output_table_print(&table);
 }
 
-int run_region_list(struct invocation *invocation)
+static int run_region_list(struct invocation *invocation)
 {
     struct answer answer;
     int exit_code = client_get(invocation, SLICE("/v1/regions"), &answer);
@@ -181,17 +181,65 @@ static int run_verb(struct invocation *invocation, const char *verb, const char 
     return exit_code;
 }
 
-int run_region_drain(struct invocation *invocation)
+static int run_region_drain(struct invocation *invocation)
 {
     return run_verb(invocation, "drain", "evacuated");
 }
 
-int run_region_evacuate(struct invocation *invocation)
+static int run_region_evacuate(struct invocation *invocation)
 {
     return run_verb(invocation, "evacuate", "evacuated");
 }
 
-int run_region_restore(struct invocation *invocation)
+static int run_region_restore(struct invocation *invocation)
 {
     return run_verb(invocation, "restore", "active");
 }
+
+#define OPTIONS_REGION                                                                   \
+    {"--dry-run", 0, NULL, "Say what the other regions would have to bear, and stop."},  \
+        {"--force", 0, NULL,                                                             \
+         "Whatever the others can take; restore: whatever it looks like, and at once."}, \
+    {                                                                                    \
+        "--wait", 0, NULL, "Until it is so."                                             \
+    }
+
+static const struct option region_drain_options[] = {
+    {"--over", 0, "DURATION", "How long its share takes to fall to nothing; 5m."},
+    OPTIONS_REGION,
+    {0},
+};
+
+static const struct option region_options[] = {
+    OPTIONS_REGION,
+    {0},
+};
+
+static const struct command commands[] = {
+    {.words = "region list",
+     .alias = "region",
+     .summary = "List the regions and which of them take traffic.",
+     .run = run_region_list},
+    {.words = "region drain",
+     .arguments = "REGION",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Move a region's traffic away bit by bit.",
+     .options = region_drain_options,
+     .run = run_region_drain},
+    {.words = "region evacuate",
+     .arguments = "REGION",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Move a region's traffic away at once.",
+     .options = region_options,
+     .run = run_region_evacuate},
+    {.words = "region restore",
+     .arguments = "REGION",
+     .min_arguments = 1,
+     .max_arguments = 1,
+     .summary = "Give a region its traffic back, step by step.",
+     .options = region_options,
+     .run = run_region_restore},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_TRAFFIC, 40);

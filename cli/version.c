@@ -1,0 +1,38 @@
+/* gwctl version: prints the version of gwctl, and that of a node if one is named. */
+#include "cli/core/client.h"
+
+#include <stdio.h>
+
+#ifndef GW_VERSION
+#define GW_VERSION "0.0.0"
+#endif
+
+static int run_version(struct invocation *invocation)
+{
+    struct answer answer;
+    struct client *client;
+    struct call call = {.method = "GET", .target = SLICE("/v1/version")};
+    struct error err = ERROR_NONE;
+    bool is_json = invocation->output == OUTPUT_JSON;
+
+    printf(is_json ? "{\"client\":\"%s\"" : "gwctl %s\n", GW_VERSION);
+    /* The server's too where one is named; that there is none is no failure. */
+    bool has_server = (invocation->endpoints != NULL || invocation->context != NULL) &&
+                      client_open(invocation, &client) == EXIT_OK;
+    if (has_server) {
+        if (client_call(client, &call, &answer, &err) == GW_OK) {
+            printf(is_json ? ",\"server\":\"%.*s\"" : "gwd   %.*s\n",
+                   SLICE_ARG(value_text(answer.root, "version")));
+            answer_free(&answer);
+        }
+        client_close(client);
+    }
+    if (is_json)
+        printf("}\n");
+    return EXIT_OK;
+}
+
+static const struct command commands[] = {
+    {.words = "version", .summary = "Print versions.", .run = run_version},
+};
+COMMANDS_REGISTER(commands, COMMAND_SECTION_CLIENT, 40);
