@@ -82,7 +82,7 @@ static void put_group(struct buffer *page, struct slice group)
 
 static void put_overview(struct buffer *page)
 {
-    buffer_printf(page, "run a Quorumgate cluster\n.SH SYNOPSIS\n.B gwctl\n.I "
+    buffer_printf(page, "manage a Quorumgate cluster\n.SH SYNOPSIS\n.B gwctl\n.I "
                         "COMMAND\n[options]\n.SH COMMANDS\n");
     for (const struct command *command = command_list(); command->words != NULL; command++)
         put_item(page, command->words, command->arguments, command->summary);
@@ -90,7 +90,7 @@ static void put_overview(struct buffer *page)
     put_options(page, global_options);
     buffer_printf(page, ".SH ENVIRONMENT\n");
     put_item(page, "GWCTL_CONTEXT, GWCTL_ENDPOINTS, GWCTL_OUTPUT, NO_COLOR", NULL,
-             "As --context, --endpoint, --output and --no-color.");
+             "The same as --context, --endpoint, --output and --no-color.");
     put_item(page, "GW_DATA_DIR", NULL,
              "The data directory of the local node, which is used when there is no "
              "endpoint and no context (default: " DATA_DIR_DEFAULT ").");
@@ -145,7 +145,7 @@ static const struct command commands[] = {
      .arguments = "DIR",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Write manual pages, as into /usr/local/share/man/man1.",
+     .summary = "Write the manual pages into DIR, such as /usr/local/share/man/man1.",
      .run = run_man},
 };
 COMMANDS_REGISTER(commands, COMMAND_SECTION_CLIENT, 20);

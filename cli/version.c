@@ -33,6 +33,8 @@ static int run_version(struct invocation *invocation)
 }
 
 static const struct command commands[] = {
-    {.words = "version", .summary = "Print versions.", .run = run_version},
+    {.words = "version",
+     .summary = "Print the version of gwctl, and of the node if one is named.",
+     .run = run_version},
 };
 COMMANDS_REGISTER(commands, COMMAND_SECTION_CLIENT, 40);

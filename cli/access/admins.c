@@ -211,14 +211,15 @@ static int run_admins_revoke(struct invocation *invocation)
     return exit_code;
 }
 
-#define OPTIONS_NEW_TOKEN                                                   \
-    {"--ttl", 0, "DURATION", "How long the token is good for; 90d."},       \
-    {                                                                       \
-        "--out", 0, "FILE", "Write a context with it instead of the token." \
+#define OPTIONS_NEW_TOKEN                                                         \
+    {"--ttl", 0, "DURATION", "Expire the token after this long (default: 90d)."}, \
+    {                                                                             \
+        "--out", 0, "FILE",                                                       \
+            "Write a context file that holds the token, instead of printing it."  \
     }
 
 static const struct option admins_create_options[] = {
-    {"--role", 0, "ROLE", "viewer, operator or admin."},
+    {"--role", 0, "ROLE", "Give this role: viewer, operator or admin (required)."},
     OPTIONS_NEW_TOKEN,
     {0},
 };

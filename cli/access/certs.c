@@ -483,18 +483,21 @@ static int run_certificates_set(struct invocation *invocation)
 }
 
 static const struct option seal_options[] = {
-    {"--for", 0, "ADMIN", "Let this operator use the secret (default: the caller)."},
+    {"--for", 0, "ADMIN",
+     "Let this operator use the secret (default: the Admin that runs the command)."},
     {0},
 };
 
 static const struct option certificates_check_options[] = {
-    {"--within", 0, "DURATION", "Runs out so soon; each one's warnBefore."},
+    {"--within", 0, "DURATION",
+     "Report certificates that expire within this time (default: each one's warnBefore)."},
     {0},
 };
 
 static const struct option certificates_set_options[] = {
-    {"--chain", 0, "FILE", "PEM, the leaf first."},
-    {"--key", 0, "FILE", "Its private key, PEM: sealed before it is sent."},
+    {"--chain", 0, "FILE", "Read the PEM chain, leaf first, from this file (required)."},
+    {"--key", 0, "FILE",
+     "Read the PEM private key from this file, and seal it before sending (required)."},
     OPTIONS_CHANGE,
     {0},
 };
@@ -503,7 +506,7 @@ static const struct command commands[] = {
     {.words = "seal",
      .arguments = "[FILE|-]",
      .max_arguments = 1,
-     .summary = "Seal a secret to the cluster, fit for git: {sealed: …}.",
+     .summary = "Encrypt a secret for the cluster, to store in git as {sealed: …}.",
      .options = seal_options,
      .run = run_seal},
     {.words = "certs list",
@@ -511,14 +514,14 @@ static const struct command commands[] = {
      .summary = "List the certificates of listeners and services.",
      .run = run_certificates_list},
     {.words = "certs check",
-     .summary = "Say which run out soon; exit 3 if any does.",
+     .summary = "List the certificates that expire soon; exit 3 if there are any.",
      .options = certificates_check_options,
      .run = run_certificates_check},
     {.words = "certs set",
      .arguments = "NAME",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Give a certificate another chain and key.",
+     .summary = "Set the chain and key of a Certificate.",
      .options = certificates_set_options,
      .run = run_certificates_set},
 };

@@ -77,7 +77,7 @@ static const struct command commands[] = {
      .arguments = "NAME",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Have the node fetch an issuer's keys now.",
+     .summary = "Fetch an issuer's keys now.",
      .run = run_jwks_refresh},
 };
 COMMANDS_REGISTER(commands, COMMAND_SECTION_ACCESS, 50);

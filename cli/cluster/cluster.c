@@ -480,27 +480,29 @@ static int run_ready(struct invocation *invocation)
 }
 
 static const struct option token_options[] = {
-    {"--role", 0, "ROLE", "auto, voter, standby or witness."},
-    {"--ttl", 0, "DURATION", "How long it is good for; 1h."},
-    {"--uses", 0, "N", "How many nodes may join with it; 1."},
+    {"--role", 0, "ROLE",
+     "Give the nodes this role: auto, voter, standby or witness (default: auto)."},
+    {"--ttl", 0, "DURATION", "Expire the token after this long (default: 1h)."},
+    {"--uses", 0, "N", "Allow this many nodes to join (default: 1)."},
     {0},
 };
 
 static const struct option wait_options[] = {
-    {"--healthy", 0, NULL, "Until there is a leader and every member is reached."},
-    {"--voters", 0, "N", "Until there are so many voters."},
-    {"--revision", 0, "R", "Until every node serves this revision."},
+    {"--healthy", 0, NULL,
+     "Wait until there is a leader and every member is reachable (the default)."},
+    {"--voters", 0, "N", "Wait until at least N voters are up."},
+    {"--revision", 0, "R", "Wait until every live node serves this revision."},
     {0},
 };
 
 static const struct option ready_options[] = {
-    {"--wait", 0, NULL, "Wait until it is."},
+    {"--wait", 0, NULL, "Wait until the node is ready."},
     {0},
 };
 
 static const struct command commands[] = {
     {.words = "cluster token create",
-     .summary = "Make a token that lets nodes join.",
+     .summary = "Create a token that lets nodes join.",
      .options = token_options,
      .run = run_token_create},
     {.words = "cluster token list",
@@ -510,21 +512,22 @@ static const struct command commands[] = {
      .arguments = "ID",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Make a join token useless.",
+     .summary = "Revoke a join token.",
      .run = run_token_revoke},
     {.words = "cluster status",
-     .summary = "Quorum, leader and members at a glance.",
+     .summary = "Show the quorum, the leader and the members.",
      .run = run_cluster_status},
     {.words = "cluster members", .summary = "List the nodes.", .run = run_cluster_members},
     {.words = "cluster leader", .summary = "Print the leader.", .run = run_cluster_leader},
     {.words = "cluster wait",
-     .summary = "Wait until the cluster is in a state.",
+     .summary =
+         "Wait until the cluster is healthy, has enough voters or serves a revision.",
      .options = wait_options,
      .run = run_cluster_wait},
     {.words = "ready",
      .arguments = "[NODE]",
      .max_arguments = 1,
-     .summary = "Say whether this node, or another, is ready.",
+     .summary = "Check whether a node is ready (default: the contacted node).",
      .options = ready_options,
      .run = run_ready},
 };

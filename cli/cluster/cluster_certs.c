@@ -345,7 +345,7 @@ static int run_certs_rotate(struct invocation *invocation)
 }
 
 static const struct option certs_options[] = {
-    {"--ca", 0, NULL, "By a new authority; the old one is believed no more."},
+    {"--ca", 0, NULL, "Replace the cluster CA too, and stop trusting the old one."},
     {0},
 };
 
@@ -355,7 +355,7 @@ static const struct command commands[] = {
      .summary = "List the cluster's own certificates.",
      .run = run_certs_list},
     {.words = "cluster certs rotate",
-     .summary = "Give every node a new key and certificate.",
+     .summary = "Issue a new key and certificate to every node.",
      .options = certs_options,
      .run = run_certs_rotate},
 };

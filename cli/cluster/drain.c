@@ -102,12 +102,13 @@ static int run_undrain(struct invocation *invocation)
 }
 
 static const struct option drain_options[] = {
-    {"--wait", 0, NULL, "Until clients have gone elsewhere; 2m at most."},
+    {"--wait", 0, NULL,
+     "Wait until the node is drained, for up to --timeout (default: 2m)."},
     {0},
 };
 
 static const struct option ready_options[] = {
-    {"--wait", 0, NULL, "Wait until it is."},
+    {"--wait", 0, NULL, "Wait until the node is ready."},
     {0},
 };
 
@@ -115,13 +116,14 @@ static const struct command commands[] = {
     {.words = "drain",
      .arguments = "[NODE]",
      .max_arguments = 1,
-     .summary = "Send no more clients to this node, or another; it keeps serving.",
+     .summary = "Take a node out of load balancing; it keeps serving (default: the "
+                "contacted node).",
      .options = drain_options,
      .run = run_drain},
     {.words = "undrain",
      .arguments = "[NODE]",
      .max_arguments = 1,
-     .summary = "Let a drained node be ready again.",
+     .summary = "Put a drained node back into load balancing.",
      .options = ready_options,
      .run = run_undrain},
 };

@@ -204,22 +204,22 @@ static int run_cluster_join(struct invocation *invocation)
     return exit_code;
 }
 
-#define OPTION_DATA_DIR                                                                \
-    {                                                                                  \
-        "--data-dir", 0, "DIR",                                                        \
-            "The node's data directory (default: $GW_DATA_DIR, else " DATA_DIR_DEFAULT \
-            ")."                                                                       \
+#define OPTION_DATA_DIR                                                                   \
+    {                                                                                     \
+        "--data-dir", 0, "DIR",                                                           \
+            "Use this data directory (default: $GW_DATA_DIR, else " DATA_DIR_DEFAULT ")." \
     }
 
 static const struct option init_options[] = {
     OPTION_DATA_DIR,
     OPTIONS_NODE,
-    {"--cluster", 0, "NAME", "The cluster's name."},
-    {"--ca-cert", 0, "FILE", "An authority of your own instead of a new one."},
-    {"--ca-key", 0, "FILE", "Its key."},
+    {"--cluster", 0, "NAME", "Set the cluster's name (default: quorumgate)."},
+    {"--ca-cert", 0, "FILE", "Use this CA certificate (default: a new CA)."},
+    {"--ca-key", 0, "FILE", "Use this private key for --ca-cert."},
     {"--keys", 0, "FILE", "Use the cluster key from keys export (default: a new key)."},
-    {"--passphrase-file", 0, "FILE", "For --keys. Its first line; - is standard input."},
-    {"--token-out", 0, "FILE", "Write a join token for 8 uses."},
+    {"--passphrase-file", 0, "FILE",
+     "Read the passphrase for --keys from the first line of FILE; - is standard input."},
+    {"--token-out", 0, "FILE", "Write a join token that is valid for 8 uses."},
     {0},
 };
 
@@ -227,21 +227,20 @@ static const struct option join_options[] = {
     OPTION_DATA_DIR,
     OPTIONS_NODE,
     {"--token-file", 0, "FILE", "Read the token from a file."},
-    {"--wait", 0, "DURATION", "Keep trying for this long."},
-    {"--replace", 0, NULL,
-     "Take the place of the node of this name; its old data is put aside."},
+    {"--wait", 0, "DURATION", "Retry for this long."},
+    {"--replace", 0, NULL, "Replace the node of this name, and move its old data aside."},
     {0},
 };
 
 static const struct command commands[] = {
     {.words = "cluster init",
-     .summary = "Make the first node of a new cluster.",
+     .summary = "Create the first node of a new cluster.",
      .options = init_options,
      .run = run_cluster_init},
     {.words = "cluster join",
      .arguments = "[TOKEN|-]",
      .max_arguments = 1,
-     .summary = "Make a node that joins a cluster.",
+     .summary = "Create a node that joins an existing cluster.",
      .options = join_options,
      .run = run_cluster_join},
 };

@@ -219,8 +219,10 @@ static int run_keys_rotate(struct invocation *invocation)
 
 static const struct option keys_options[] = {
     {"--passphrase-file", 0, "FILE",
-     "Its first line; - is standard input. Else asked for."},
-    {"--data-dir", 0, "DIR", "The directory of a node; for export instead of a cluster."},
+     "Read the passphrase from the first line of FILE; - is standard input (default: "
+     "prompt)."},
+    {"--data-dir", 0, "DIR",
+     "Use this data directory: required for import; export then needs no running cluster."},
     {0},
 };
 
@@ -229,17 +231,17 @@ static const struct command commands[] = {
      .arguments = "FILE",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Save the cluster key under a passphrase.",
+     .summary = "Export the cluster key, encrypted with a passphrase.",
      .options = keys_options,
      .run = run_keys_export},
     {.words = "cluster keys rotate",
-     .summary = "Put a new cluster key in force on every node.",
+     .summary = "Replace the cluster key on every node.",
      .run = run_keys_rotate},
     {.words = "cluster keys import",
      .arguments = "FILE",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Put a saved cluster key into a data directory.",
+     .summary = "Import an exported cluster key into a data directory.",
      .options = keys_options,
      .run = run_keys_import},
 };

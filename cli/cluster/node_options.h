@@ -5,17 +5,22 @@
 #include "cli/core/command.h"
 #include "node/setup/offline.h"
 
-#define OPTIONS_NODE                                                                     \
-    {"--name", 0, "NAME", "The node's name."}, {"--region", 0, "REGION", "Its region."}, \
-        {"--zone", 0, "ZONE", "Its zone."},                                              \
-        {"--peer", 0, "HOST:PORT", "Where other nodes reach it."},                       \
-        {"--peer-listen", 0, "HOST:PORT", "Where it listens for them; as --peer."},      \
-        {"--admin", 0, "HOST:PORT", "The admin API; 127.0.0.1:7001."},                   \
-        {"--health", 0, "HOST:PORT", "Health and metrics; 127.0.0.1:7002."},             \
-        {"--listener", 0, "NAME=BIND",                                                   \
-         "Bind a Listener elsewhere on this node. May be repeated."},                    \
-    {                                                                                    \
-        "--if-needed", 0, NULL, "Succeed when the directory already is that node."       \
+#define OPTIONS_NODE                                                                \
+    {"--name", 0, "NAME", "Set the node's name."},                                  \
+        {"--region", 0, "REGION", "Set the node's region."},                        \
+        {"--zone", 0, "ZONE", "Set the node's zone."},                              \
+        {"--peer", 0, "HOST:PORT",                                                  \
+         "Advertise this address to other nodes (default: 127.0.0.1:7000)."},       \
+        {"--peer-listen", 0, "HOST:PORT",                                           \
+         "Listen for other nodes here (default: the --peer address)."},             \
+        {"--admin", 0, "HOST:PORT",                                                 \
+         "Serve the admin API here (default: 127.0.0.1:7001)."},                    \
+        {"--health", 0, "HOST:PORT",                                                \
+         "Serve health checks and metrics here (default: 127.0.0.1:7002)."},        \
+        {"--listener", 0, "NAME=BIND",                                              \
+         "Override a Listener's bind address on this node. May be repeated."},      \
+    {                                                                               \
+        "--if-needed", 0, NULL, "Succeed if the directory already holds this node." \
     }
 
 /* What was given; none of it is asked for. The listeners' array lives as long as the

@@ -152,14 +152,14 @@ static int run_cluster_recover(struct invocation *invocation)
 }
 
 static const struct option recover_options[] = {
-    {"--data-dir", 0, "DIR", "The directory of a node that does not run."},
-    {"--inspect", 0, NULL, "Only say how far its log goes."},
+    {"--data-dir", 0, "DIR", "Use this data directory of a stopped node (required)."},
+    {"--inspect", 0, NULL, "Print the node's last term and log index, and change nothing."},
     {0},
 };
 
 static const struct command commands[] = {
     {.words = "cluster recover",
-     .summary = "Make a survivor the only voter, when a quorum is gone for good.",
+     .summary = "Make a surviving node the only voter, after quorum is lost permanently.",
      .options = recover_options,
      .run = run_cluster_recover},
 };

@@ -309,12 +309,14 @@ static int run_snapshot_restore(struct invocation *invocation)
 }
 
 static const struct option restore_options[] = {
-    {"--data-dir", 0, "DIR", "The node's data directory."},
+    {"--data-dir", 0, "DIR", "Create the node in this empty directory (required)."},
     OPTIONS_NODE,
-    {"--keys", 0, "FILE", "The old cluster's key, as keys export wrote it: it is kept."},
-    {"--passphrase-file", 0, "FILE", "For --keys. Its first line; - is standard input."},
-    {"--cluster", 0, "NAME", "The cluster's name; as in the snapshot."},
-    {"--token-out", 0, "FILE", "Write a join token for 8 uses."},
+    {"--keys", 0, "FILE",
+     "Keep the old cluster's key, from a file of keys export (default: a new key)."},
+    {"--passphrase-file", 0, "FILE",
+     "Read the passphrase for --keys from the first line of FILE; - is standard input."},
+    {"--cluster", 0, "NAME", "Set the cluster's name (default: the name in the snapshot)."},
+    {"--token-out", 0, "FILE", "Write a join token that is valid for 8 uses."},
     {0},
 };
 
@@ -323,19 +325,19 @@ static const struct command commands[] = {
      .arguments = "FILE",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Save the whole state to a file.",
+     .summary = "Save a snapshot of the cluster's state to a file.",
      .run = run_snapshot_save},
     {.words = "snapshot inspect",
      .arguments = "FILE",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Check a snapshot file and say what is in it.",
+     .summary = "Verify a snapshot file and summarize its contents.",
      .run = run_snapshot_inspect},
     {.words = "snapshot restore",
      .arguments = "FILE",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Make the first node of a new cluster from a snapshot file.",
+     .summary = "Create the first node of a new cluster from a snapshot file.",
      .options = restore_options,
      .run = run_snapshot_restore},
 };

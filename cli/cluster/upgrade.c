@@ -111,7 +111,7 @@ static int run_upgrade_finalize(struct invocation *invocation)
 static const struct command commands[] = {
     {.words = "cluster upgrade status",
      .alias = "cluster upgrade",
-     .summary = "Show which formats the nodes read, and what is stored.",
+     .summary = "Show the stored format and the formats that each node supports.",
      .run = run_upgrade_status},
     {.words = "cluster upgrade finalize",
      .summary = "Raise the stored format, once every node runs the new version.",

@@ -120,7 +120,8 @@ static const struct option validate_options[] = {
 static const struct option apply_options[] = {
     OPTIONS_FILES,
     OPTION_SELECTOR,
-    {"--prune", 0, NULL, "Delete what the selector matches and the files do not hold."},
+    {"--prune", 0, NULL,
+     "Delete the objects that match the selector and are not in the files."},
     OPTION_STRICT,
     OPTIONS_CHANGE,
     OPTIONS_VARIABLES,

@@ -281,7 +281,8 @@ static const struct option change_options[] = {
 };
 
 static const struct option patch_options[] = {
-    {"--patch", 'p', "JSON", "A merge patch, as {\"spec\": {\"timeout\": \"2s\"}}."},
+    {"--patch", 'p', "JSON",
+     "Apply this merge patch, such as {\"spec\": {\"timeout\": \"2s\"}}."},
     OPTION_STRICT,
     OPTIONS_CHANGE,
     {0},
@@ -309,7 +310,7 @@ static const struct command commands[] = {
      .min_arguments = 2,
      .max_arguments = 2,
      .accepts_kind_slash_name = true,
-     .summary = "Change an object in your editor.",
+     .summary = "Edit an object in your editor.",
      .options = change_options,
      .run = run_edit},
 };

@@ -114,7 +114,7 @@ static int run_export(struct invocation *invocation)
 
 static const struct option export_options[] = {
     OPTION_SELECTOR,
-    {"--dir", 0, "DIR", "One file per object instead of standard output."},
+    {"--dir", 0, "DIR", "Write one file per object into DIR (default: standard output)."},
     {"--revision", 0, "R",
      "Export the objects of this revision (default: the current one)."},
     {0},
@@ -122,7 +122,7 @@ static const struct option export_options[] = {
 
 static const struct command commands[] = {
     {.words = "export",
-     .summary = "Print everything as files to apply again.",
+     .summary = "Export objects as YAML that apply accepts.",
      .options = export_options,
      .run = run_export},
 };

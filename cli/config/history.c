@@ -193,7 +193,7 @@ static const struct option history_options[] = {
 };
 
 static const struct option rollback_options[] = {
-    {"--to", 0, "R", "The state as of this revision; else that before the last change."},
+    {"--to", 0, "R", "Restore this revision (default: the one before the last change)."},
     OPTIONS_CHANGE,
     {0},
 };
@@ -203,14 +203,14 @@ static const struct command commands[] = {
      .arguments = "[KIND [NAME]]",
      .max_arguments = 2,
      .accepts_kind_slash_name = true,
-     .summary = "List what was changed, newest first.",
+     .summary = "List configuration changes, newest first.",
      .options = history_options,
      .run = run_history},
     {.words = "rollback",
      .arguments = "[KIND NAME]",
      .max_arguments = 2,
      .accepts_kind_slash_name = true,
-     .summary = "Undo the last change, or go back to an earlier revision.",
+     .summary = "Undo the last change, or return to an earlier revision.",
      .options = rollback_options,
      .run = run_rollback},
 };

@@ -340,8 +340,8 @@ static int run_delete(struct invocation *invocation)
 
 static const struct option get_options[] = {
     OPTION_SELECTOR,
-    {"--effective", 0, NULL, "With every default, and for a Route the policy in force."},
-    {"--revision", 0, "R", "As it was at this revision."},
+    {"--effective", 0, NULL, "Include all defaults, and the effective policy of a Route."},
+    {"--revision", 0, "R", "Read the objects of this revision (default: the current one)."},
     {0},
 };
 

@@ -206,7 +206,8 @@ static int run_watch(struct invocation *invocation)
 }
 
 static const struct option watch_options[] = {
-    {"--since", 0, "R", "What changed after this revision first; else from now on."},
+    {"--since", 0, "R",
+     "Start with the changes after this revision (default: the current one)."},
     {0},
 };
 

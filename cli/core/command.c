@@ -15,17 +15,19 @@
 #include <unistd.h>
 
 const struct option global_options[] = {
-    {"--context", 0, "NAME", "Use this context of the configuration file."},
+    {"--context", 0, "NAME", "Use this context (default: the current one)."},
     {"--endpoint", 'e', "ENDPOINTS",
-     "unix:PATH or https://HOST:PORT, several with commas."},
-    {"--output", 'o', "FORMAT", "table, wide, json, yaml or name."},
-    {"--timeout", 0, "DURATION", "Give up after this long; 10s."},
-    {"--stale", 0, NULL, "Answer from this node alone, even if it lags."},
-    {"--quiet", 'q', NULL, "Only what was asked for."},
-    {"--verbose", 'v', NULL, "Say what is done."},
-    {"--no-color", 0, NULL, "No colours."},
-    {"--yes", 0, NULL, "Do not ask before destructive commands."},
-    {"--help", 'h', NULL, "Explain the command."},
+     "Connect to unix:PATH or https://HOST:PORT. Separate several with commas."},
+    {"--output", 'o', "FORMAT",
+     "Print as table, wide, json, yaml or name (default: table)."},
+    {"--timeout", 0, "DURATION",
+     "Give up after this long (default: 10s; more for commands that wait)."},
+    {"--stale", 0, NULL, "Read from the contacted node alone, even if it lags."},
+    {"--quiet", 'q', NULL, "Print only results and errors."},
+    {"--verbose", 'v', NULL, "Print each request to the admin API."},
+    {"--no-color", 0, NULL, "Disable colours."},
+    {"--yes", 0, NULL, "Skip the confirmation of destructive commands."},
+    {"--help", 'h', NULL, "Show help."},
     {0},
 };
 
@@ -109,8 +111,8 @@ void command_help(const struct command *command)
             printf("\nOptions:\n");
         print_options(command->options);
     } else {
-        printf(
-            "usage: gwctl COMMAND [options]\n\nRuns a Quorumgate cluster.\n\nCommands:\n");
+        printf("usage: gwctl COMMAND [options]\n\nManage a Quorumgate "
+               "cluster.\n\nCommands:\n");
         for (command = command_list(); command->words != NULL; command++) {
             char left[64];
             snprintf(left, sizeof left, "%s%s%s", command->words,
@@ -118,7 +120,7 @@ void command_help(const struct command *command)
             printf("  %-34s %s\n", left, command->summary);
         }
     }
-    printf("\nEverywhere:\n");
+    printf("\nGlobal options:\n");
     print_options(global_options);
     printf("\nExit codes: " EXIT_CODES_TEXT);
 }

@@ -461,7 +461,7 @@ static int run_context_rm(struct invocation *invocation)
 }
 
 static const struct option context_import_options[] = {
-    {"--name", 0, "NAME", "What to call it; the cluster's name."},
+    {"--name", 0, "NAME", "Name the context (default: the cluster's name)."},
     {0},
 };
 
@@ -470,7 +470,7 @@ static const struct command commands[] = {
      .arguments = "FILE",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Add the context of an admin.yaml, with the endpoints of -e if given.",
+     .summary = "Import an admin.yaml as a context, with the endpoints of -e if given.",
      .options = context_import_options,
      .run = run_context_import},
     {.words = "context list", .summary = "List contexts.", .run = run_context_list},
@@ -478,13 +478,13 @@ static const struct command commands[] = {
      .arguments = "NAME",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Make a context the default.",
+     .summary = "Make a context the current one.",
      .run = run_context_use},
     {.words = "context rm",
      .arguments = "NAME",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Forget a context.",
+     .summary = "Remove a context.",
      .run = run_context_rm},
 };
 COMMANDS_REGISTER(commands, COMMAND_SECTION_CLIENT, 10);

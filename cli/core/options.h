@@ -5,12 +5,12 @@
 
 #include "cli/core/command.h"
 
-#define OPTIONS_FILES                                                     \
-    {"--file", 'f', "PATH",                                               \
-     "A file, a directory, or - for standard input. May be repeated."},   \
-    {                                                                     \
-        "--recursive", 'R', NULL,                                         \
-            "Read the subdirectories of each -f too, except hidden ones." \
+#define OPTIONS_FILES                                                           \
+    {"--file", 'f', "PATH",                                                     \
+     "Read this file or directory, or - for standard input. May be repeated."}, \
+    {                                                                           \
+        "--recursive", 'R', NULL,                                               \
+            "Read the subdirectories of each -f too, except hidden ones."       \
     }
 
 #define OPTION_SELECTOR                                                           \
@@ -19,10 +19,11 @@
             "Match all of these labels, as team=apps,tier!=web. May be repeated." \
     }
 
-#define OPTIONS_VARIABLES                                                                \
-    {"--env", 0, "NAMES", "Environment variables to fill in beside GW_*, with commas."}, \
-    {                                                                                    \
-        "--no-env", 0, NULL, "Fill in no environment variables."                         \
+#define OPTIONS_VARIABLES                                                        \
+    {"--env", 0, "NAMES",                                                        \
+     "Substitute these comma-separated environment variables as well as GW_*."}, \
+    {                                                                            \
+        "--no-env", 0, NULL, "Substitute no environment variables."              \
     }
 
 #define OPTION_STRICT                                    \
@@ -30,16 +31,17 @@
         "--strict", 0, NULL, "Treat warnings as errors." \
     }
 
-#define OPTIONS_CHANGE                                                        \
-    {"--dry-run", 0, NULL, "Check and say what would change."},               \
-        {"--if-revision", 0, "R",                                             \
-         "Only if nothing touched here changed after this revision."},        \
-        {"--wait", 0, "WHOM",                                                 \
-         "quorum: committed; region, all: every live node there serves it."}, \
-        {"--request-id", 0, "ID",                                             \
-         "The same id is carried out once, however often it is sent."},       \
-    {                                                                         \
-        "--message", 'm', "TEXT", "Why, for the history."                     \
+#define OPTIONS_CHANGE                                                                     \
+    {"--dry-run", 0, NULL, "Check the change and print it, without applying it."},         \
+        {"--if-revision", 0, "R",                                                          \
+         "Fail if an affected object changed after this revision."},                       \
+        {"--wait", 0, "WHOM",                                                              \
+         "Wait for quorum (committed), or region or all (served by every live node "       \
+         "there) (default: quorum)."},                                                     \
+        {"--request-id", 0, "ID",                                                          \
+         "Set an idempotency key: the change is applied once, however often it is sent."}, \
+    {                                                                                      \
+        "--message", 'm', "TEXT", "Record this message in the history."                    \
     }
 
 #endif

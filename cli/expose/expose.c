@@ -383,7 +383,7 @@ static const struct option expose_options[] = {
     {"--listen", 0, "ADDR", "Listen on this address (default: :80, or :443 with TLS)."},
     {"--tls", 0, "MODE", "Serve with none or internal (default: as before; none if new)."},
     {"--http-listen", 0, "ADDR",
-     "With TLS, redirect plain HTTP from here, or none (default: :80)."},
+     "Redirect plain HTTP from here if TLS is on, or none (default: :80)."},
     {"--strip-prefix", 0, NULL, "Remove PREFIX from the path that is sent upstream."},
     {"--region", 0, "REGION", "Place the upstreams in this Region."},
     {"--dry-run", 0, NULL, "Change nothing; with -o yaml, print the resources."},

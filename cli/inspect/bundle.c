@@ -144,13 +144,13 @@ static int run_debug_bundle(struct invocation *invocation)
 }
 
 static const struct option bundle_options[] = {
-    {"--out", 0, "FILE", "Where it goes, as JSON."},
+    {"--out", 0, "FILE", "Write the bundle to this JSON file (required)."},
     {0},
 };
 
 static const struct command commands[] = {
     {.words = "debug bundle",
-     .summary = "Save a node's state, without secrets, for support.",
+     .summary = "Write a support bundle with secrets removed.",
      .options = bundle_options,
      .run = run_debug_bundle},
 };

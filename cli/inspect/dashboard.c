@@ -27,7 +27,7 @@ static int run_dashboard(struct invocation *invocation)
 
 static const struct command commands[] = {
     {.words = "dashboard",
-     .summary = "Print an address that shows the node's dashboard, once.",
+     .summary = "Print a single-use login URL for the dashboard.",
      .run = run_dashboard},
 };
 COMMANDS_REGISTER(commands, COMMAND_SECTION_INSPECT, 30);

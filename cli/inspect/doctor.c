@@ -29,7 +29,7 @@ static int run_doctor(struct invocation *invocation)
 
 static const struct command commands[] = {
     {.words = "doctor",
-     .summary = "List what somebody should look at, worst first.",
+     .summary = "List the problems in the cluster, most severe first.",
      .run = run_doctor},
 };
 COMMANDS_REGISTER(commands, COMMAND_SECTION_INSPECT, 40);

@@ -127,14 +127,14 @@ static int run_events(struct invocation *invocation)
 }
 
 static const struct option events_options[] = {
-    {"--since", 0, "T", "From then on: 10m ago, a time, or behind an event's id."},
-    {"--follow", 0, NULL, "Go on with what happens, until interrupted."},
+    {"--since", 0, "T", "Start this long ago (10m), at this time, or after this event ID."},
+    {"--follow", 0, NULL, "Print new events until interrupted."},
     {0},
 };
 
 static const struct command commands[] = {
     {.words = "events",
-     .summary = "List what happened in the cluster, oldest first.",
+     .summary = "List cluster events, oldest first.",
      .options = events_options,
      .run = run_events},
 };

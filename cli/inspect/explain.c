@@ -198,13 +198,15 @@ static int run_explain(struct invocation *invocation)
 }
 
 static const struct option explain_options[] = {
-    {"--header", 'H', "NAME: VALUE", "A header of the request. May be repeated."},
-    {"--send", 0, NULL, "Also send it to the URL, without a body, and say what came back."},
-    {"--from", 0, "IP", "The client's address."},
-    {"--region", 0, "REGION", "As seen by a node of this region."},
+    {"--header", 'H', "NAME: VALUE", "Add this request header. May be repeated."},
+    {"--send", 0, NULL,
+     "Send the request to the URL too, without a body, and print the status."},
+    {"--from", 0, "IP", "Assume this client address."},
+    {"--region", 0, "REGION",
+     "Explain the request as a node in this region would handle it."},
     {"--listener", 0, "NAME",
-     "Where it comes in; else that for HTTP which fits the URL. With mode tls-passthrough "
-     "the URL's host is the name asked for."},
+     "Assume this Listener (default: the HTTP Listener that fits the URL). With mode "
+     "tls-passthrough, the URL's host is the SNI name."},
     {0},
 };
 
@@ -213,7 +215,7 @@ static const struct command commands[] = {
      .arguments = "METHOD URL",
      .min_arguments = 2,
      .max_arguments = 2,
-     .summary = "Say what would happen to a request, and why.",
+     .summary = "Show how a request would be handled, and why.",
      .options = explain_options,
      .run = run_explain},
 };

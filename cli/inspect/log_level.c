@@ -117,8 +117,9 @@ static int run_log_level(struct invocation *invocation)
 }
 
 static const struct option log_options[] = {
-    {"--node", 0, "NODE", "Another node, or all."},
-    {"--for", 0, "DURATION", "How long; then as gwd.yaml says; 10m."},
+    {"--node", 0, "NODE", "Select this node, or all (default: the contacted node)."},
+    {"--for", 0, "DURATION",
+     "Return to the level in gwd.yaml after this long (default: 10m)."},
     {0},
 };
 
@@ -126,7 +127,7 @@ static const struct command commands[] = {
     {.words = "log level",
      .arguments = "[MODULE=LEVEL]",
      .max_arguments = 1,
-     .summary = "Show how much a node logs, or change it for a while.",
+     .summary = "Show a node's log levels, or change one for a limited time.",
      .options = log_options,
      .run = run_log_level},
 };

@@ -367,13 +367,13 @@ static int run_top(struct invocation *invocation)
 }
 
 static const struct option top_options[] = {
-    {"--once", 0, NULL, "Of one second, and no more."},
+    {"--once", 0, NULL, "Measure for one second, print and exit."},
     {0},
 };
 
 static const struct command commands[] = {
     {.words = "top",
-     .summary = "Show what goes through each gateway given, by route and service.",
+     .summary = "Show the live traffic of the given nodes, by route and service.",
      .options = top_options,
      .run = run_top},
 };

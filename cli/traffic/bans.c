@@ -106,28 +106,28 @@ static int run_bans_remove(struct invocation *invocation)
 }
 
 static const struct option ban_options[] = {
-    {"--reason", 0, "TEXT", "Why; everybody can read it."},
-    {"--for", 0, "DURATION", "How long; then it ends by itself; 30d."},
+    {"--reason", 0, "TEXT", "Record this reason, which every Admin can read (required)."},
+    {"--for", 0, "DURATION", "End the ban after this long, 30d at most (required)."},
     {0},
 };
 
 static const struct command commands[] = {
     {.words = "bans list",
      .alias = "bans",
-     .summary = "List the addresses that are shut out.",
+     .summary = "List the banned addresses.",
      .run = run_bans_list},
     {.words = "bans add",
      .arguments = "CIDR",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Shut an address or a network out, for a while.",
+     .summary = "Ban an address or a network for a limited time.",
      .options = ban_options,
      .run = run_bans_add},
     {.words = "bans rm",
      .arguments = "CIDR",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Let it in again.",
+     .summary = "Remove a ban.",
      .run = run_bans_remove},
 };
 COMMANDS_REGISTER(commands, COMMAND_SECTION_TRAFFIC, 20);

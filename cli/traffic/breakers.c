@@ -248,10 +248,13 @@ static int run_health_set(struct invocation *invocation)
     return send_order(invocation, &target, &body, done);
 }
 
-#define OPTIONS_HOLD                                                        \
-    {"--reason", 0, "TEXT", "Why: everybody sees it."},                     \
-    {                                                                       \
-        "--for", 0, "DURATION", "How long; then it is left to itself; 24h." \
+#define OPTIONS_HOLD                                                                 \
+    {"--reason", 0, "TEXT",                                                          \
+     "Record this reason, which every Admin can read (required to override)."},      \
+    {                                                                                \
+        "--for", 0, "DURATION",                                                      \
+            "End the override after this long, 24h at most (required for breakers; " \
+            "default for health: 24h)."                                              \
     }
 
 static const struct option hold_options[] = {
@@ -267,38 +270,38 @@ static const struct option health_options[] = {
 static const struct command commands[] = {
     {.words = "breakers list",
      .alias = "breakers",
-     .summary = "List what was decided of each service, in each region.",
+     .summary = "List the circuit breakers of each service, by region.",
      .run = run_breakers_list},
     {.words = "breakers trip",
      .arguments = "SERVICE[@REGION]",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Hold a breaker open.",
+     .summary = "Force a circuit breaker open.",
      .options = hold_options,
      .run = run_breakers_trip},
     {.words = "breakers close",
      .arguments = "SERVICE[@REGION]",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Hold a breaker closed.",
+     .summary = "Force a circuit breaker closed.",
      .options = hold_options,
      .run = run_breakers_close},
     {.words = "breakers reset",
      .arguments = "SERVICE[@REGION]",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "End what is held, and forget earlier failures.",
+     .summary = "End a breaker's override, and clear its failure history.",
      .run = run_breakers_reset},
     {.words = "health list",
      .alias = "health",
-     .summary = "List the endpoints, and what was decided of them.",
+     .summary = "List the endpoints and their health.",
      .options = health_options,
      .run = run_health_list},
     {.words = "health set",
      .arguments = "SERVICE/NAME up|down|drain|auto",
      .min_arguments = 2,
      .max_arguments = 2,
-     .summary = "Say what an endpoint shall count as, for a while.",
+     .summary = "Override the health of an endpoint for a limited time.",
      .options = hold_options,
      .run = run_health_set},
 };

@@ -281,37 +281,38 @@ static int run_drill_abort(struct invocation *invocation)
 
 static const struct option drill_options[] = {
     {"--region", 0, "REGION",
-     "Of evacuate, partition, oneway and blackhole; the smallest."},
-    {"--for", 0, "DURATION", "How long at most; 1m."},
-    {"--dry-run", 0, NULL, "Say whether it would be safe, and stop."},
-    {"--detach", 0, NULL, "Print its id and do not wait for it."},
+     "Target this region with evacuate, partition, oneway or blackhole (default: the "
+     "smallest)."},
+    {"--for", 0, "DURATION", "End the drill after this long at most (default: 1m)."},
+    {"--dry-run", 0, NULL, "Check that the drill is safe, without running it."},
+    {"--detach", 0, NULL, "Print the drill's ID and exit without waiting."},
     {0},
 };
 
 static const struct command commands[] = {
     {.words = "drill list",
      .alias = "drill",
-     .summary = "List what was rehearsed, and what it showed.",
+     .summary = "List failure drills and their results.",
      .run = run_drill_list},
     {.words = "drill run",
      .arguments = "KIND",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Break something for a while and measure: evacuate, partition, oneway, "
-                "kill-leader, disk-stall, blackhole or restore.",
+     .summary = "Run a failure drill: evacuate, partition, oneway, kill-leader, "
+                "disk-stall, blackhole or restore.",
      .options = drill_options,
      .run = run_drill_run},
     {.words = "drill abort",
      .arguments = "ID",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Take back at once what a drill has broken.",
+     .summary = "Stop a drill and undo its faults at once.",
      .run = run_drill_abort},
     {.words = "drill report",
      .arguments = "ID",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Print what a drill has shown; exit 3 if it missed.",
+     .summary = "Print a drill's report; exit 3 if it missed an objective.",
      .run = run_drill_report},
 };
 COMMANDS_REGISTER(commands, COMMAND_SECTION_TRAFFIC, 50);

@@ -196,16 +196,19 @@ static int run_region_restore(struct invocation *invocation)
     return run_verb(invocation, "restore", "active");
 }
 
-#define OPTIONS_REGION                                                                   \
-    {"--dry-run", 0, NULL, "Say what the other regions would have to bear, and stop."},  \
-        {"--force", 0, NULL,                                                             \
-         "Whatever the others can take; restore: whatever it looks like, and at once."}, \
-    {                                                                                    \
-        "--wait", 0, NULL, "Until it is so."                                             \
+#define OPTIONS_REGION                                                                    \
+    {"--dry-run", 0, NULL,                                                                \
+     "Print the load and capacity of the other regions, and change nothing."},            \
+        {"--force", 0, NULL,                                                              \
+         "Skip the capacity check. For restore: ignore the region's health, and restore " \
+         "it at once."},                                                                  \
+    {                                                                                     \
+        "--wait", 0, NULL, "Wait until the region has reached the new state."             \
     }
 
 static const struct option region_drain_options[] = {
-    {"--over", 0, "DURATION", "How long its share takes to fall to nothing; 5m."},
+    {"--over", 0, "DURATION",
+     "Lower the region's share to zero over this time (default: 5m)."},
     OPTIONS_REGION,
     {0},
 };
@@ -218,27 +221,27 @@ static const struct option region_options[] = {
 static const struct command commands[] = {
     {.words = "region list",
      .alias = "region",
-     .summary = "List the regions and which of them take traffic.",
+     .summary = "List the regions and their shares of the traffic.",
      .run = run_region_list},
     {.words = "region drain",
      .arguments = "REGION",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Move a region's traffic away bit by bit.",
+     .summary = "Move traffic away from a region gradually.",
      .options = region_drain_options,
      .run = run_region_drain},
     {.words = "region evacuate",
      .arguments = "REGION",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Move a region's traffic away at once.",
+     .summary = "Move traffic away from a region at once.",
      .options = region_options,
      .run = run_region_evacuate},
     {.words = "region restore",
      .arguments = "REGION",
      .min_arguments = 1,
      .max_arguments = 1,
-     .summary = "Give a region its traffic back, step by step.",
+     .summary = "Return traffic to a region in steps.",
      .options = region_options,
      .run = run_region_restore},
 };

@@ -91,7 +91,7 @@ next_is "cluster move-leader" "cluster transfer"
 next_is "cluster list-peers" "cluster members"
 next_is "aply" "apply"
 next_is "cluster" "cluster --help"
-says "beside its commands" 'cluster status +Quorum' 'cluster token create'
+says "beside its commands" 'cluster status +Show the quorum' 'cluster token create'
 next_is "cluster keys" "cluster keys --help"
 says "beside its commands alone" 'cluster keys export FILE' 'cluster keys rotate'
 check "of others nothing" [ -z "$(grep 'cluster certs' err)" ]
