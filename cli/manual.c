@@ -125,7 +125,7 @@ static int write_page(const char *dir, struct slice group)
     enum result result = page.failed ? error_set(&err, GW_NO_MEMORY, "write '%s'", path)
                                      : keyfile_write(path, buffer_slice(&page), 0644, &err);
     buffer_deinit(&page);
-    return result == GW_OK ? EXIT_OK : fail_error(&err, "gwctl man DIR, with another one");
+    return result == GW_OK ? EXIT_OK : fail_error(&err, "choose another directory");
 }
 
 static int run_man(struct invocation *invocation)

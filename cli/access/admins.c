@@ -116,7 +116,7 @@ static bool can_hand_over(const struct invocation *invocation, const char *name,
     if (*ret_exit == EXIT_OK &&
         (err.code != GW_OK || context_check_endpoints(&context, &err) != GW_OK)) {
         error_wrap(&err, "--out copies the endpoints and the CA of a context");
-        *ret_exit = fail_error(&err, "gwctl context import D/admin.yaml");
+        *ret_exit = fail_error(&err, "gwctl context import DATA_DIR/admin.yaml");
     }
     if (*ret_exit == EXIT_OK)
         *ret_exit = credential_file_check(invocation, path, &context, name);
@@ -135,7 +135,7 @@ static int run_admins_create(struct invocation *invocation)
 
     if (role == NULL || (strcmp(role, "viewer") != 0 && strcmp(role, "operator") != 0 &&
                          strcmp(role, "admin") != 0))
-        return fail_help(invocation->command, "--role takes viewer, operator or admin");
+        return fail_help(invocation->command, "--role must be viewer, operator or admin");
     if (!credential_duration(invocation, "--ttl", TTL_MS, &ttl_ms, &exit_code) ||
         !can_hand_over(invocation, name, &exit_code))
         return exit_code;

@@ -43,7 +43,7 @@ static bool read_input(const char *path, struct buffer *out, int *ret_exit)
         buffer_commit(out, (size_t)size);
     }
     *ret_exit =
-        size == 0 ? EXIT_OK : fail(GW_INVALID, NULL, "standard input: larger than 1 MiB");
+        size == 0 ? EXIT_OK : fail(GW_INVALID, NULL, "standard input is larger than 1 MiB");
     return size == 0;
 }
 
@@ -313,10 +313,11 @@ static int list(struct invocation *invocation, uint64_t within_ms, bool is_check
     if (!is_check)
         return EXIT_OK;
     if (due == 0 && !invocation->quiet && invocation->output == OUTPUT_TABLE)
-        printf("no certificate runs out soon\n");
+        printf("no certificate expires soon\n");
     if (due > 0 && invocation->output != OUTPUT_JSON)
         fail(GW_FAILED, "gwctl certs set NAME --chain FILE --key FILE",
-             "%zu certificate%s out soon, or did", due, due == 1 ? " runs" : "s run");
+             "%zu certificate%s expired or will expire soon", due,
+             due == 1 ? " has" : "s have");
     return due == 0 ? EXIT_OK : EXIT_DEGRADED;
 }
 
@@ -332,7 +333,7 @@ static int run_certificates_check(struct invocation *invocation)
 
     if (within != NULL && !duration_parse(slice_from_string(within), &within_ms))
         return fail(GW_USAGE, "gwctl certs check --within 14d",
-                    "--within takes a duration, not '%s'", within);
+                    "invalid --within '%s': expected a duration such as 14d", within);
     return list(invocation, within_ms, true);
 }
 
@@ -386,7 +387,8 @@ static enum result check_pair(struct slice chain_pem, struct slice key_pem,
     if (chain_from_pem(chain_pem, &chain, err) == GW_OK &&
         key_from_pem(key_pem, &key, err) == GW_OK &&
         !certificate_key_matches(chain.items[0], key))
-        error_set(err, GW_INVALID, "the key is not that of the chain's first certificate");
+        error_set(err, GW_INVALID,
+                  "the key does not match the first certificate of the chain");
     chain_deinit(&chain);
     key_free(key);
     if (err->code != GW_OK)
@@ -461,9 +463,9 @@ static int run_certificates_set(struct invocation *invocation)
         return exit_code;
     if (chain_path == NULL || key_path == NULL)
         return fail(GW_USAGE, "gwctl certs set NAME --chain FILE --key FILE",
-                    "--chain and --key are needed: they change together");
+                    "--chain and --key are both required");
     if (!name_is_valid(slice_from_string(name)))
-        return fail(GW_INVALID, NULL, "'%s' is no name of an object", name);
+        return fail(GW_INVALID, NULL, "invalid object name '%s'", name);
     buffer_init(&chain, FILE_MAX);
     buffer_init(&key, FILE_MAX);
     buffer_init(&sealed, 0);

@@ -73,8 +73,8 @@ static void say_quarantined(const struct invocation *invocation,
 {
     if (answer->quarantined[0] != '\0' && !invocation->quiet)
         fprintf(stderr,
-                "quarantined: %s: the state is not that of the majority\n"
-                "next: stop it and gwctl cluster join --replace, or restore\n",
+                "quarantined: %s: the state differs from that of the majority\nnext: stop "
+                "the node and run gwctl cluster join --replace, or restore a snapshot\n",
                 answer->quarantined);
 }
 
@@ -206,7 +206,7 @@ static int run_cluster_wait(struct invocation *invocation)
     uint64_t voters = 0, revision = 0;
     uint64_t deadline_ms =
         time_monotonic_ms() + (invocation->has_timeout ? invocation->timeout_ms : 60000);
-    char why[160] = "no answer";
+    char why[160] = "no response";
     bool was_reached = false;
     struct client *client;
 
@@ -215,7 +215,7 @@ static int run_cluster_wait(struct invocation *invocation)
         (revision_text != NULL &&
          !slice_parse_u64(slice_from_string(revision_text), &revision)))
         return fail(GW_USAGE, "gwctl cluster wait --help",
-                    "--voters and --revision take numbers");
+                    "--voters and --revision must be numbers");
     healthy = healthy || (voters_text == NULL && revision_text == NULL);
     invocation->timeout_ms = 2000;
     int exit_code = client_open(invocation, &client);
@@ -245,8 +245,8 @@ static int run_cluster_wait(struct invocation *invocation)
         }
         if (time_monotonic_ms() >= deadline_ms) {
             /* Seen, and not as wished: degraded. Never seen: unreachable. */
-            exit_code =
-                fail(GW_UNREACHABLE, "gwctl cluster status", "still not there: %s", why);
+            exit_code = fail(GW_UNREACHABLE, "gwctl cluster status",
+                             "timed out waiting for the cluster: %s", why);
             if (was_reached)
                 exit_code = EXIT_DEGRADED;
             break;
@@ -288,7 +288,7 @@ static int run_token_create(struct invocation *invocation)
 
     if (uses != NULL && (!slice_parse_u64(slice_from_string(uses), &count) || count == 0))
         return fail(GW_USAGE, "gwctl cluster token create --uses 3",
-                    "--uses '%s' is no number", uses);
+                    "invalid --uses '%s': expected a positive number", uses);
     buffer_init(&body, 4096);
     emit_init(&emit, &body, false);
     emit_object(&emit);

@@ -107,10 +107,11 @@ static void say(const struct invocation *invocation, const struct value *root, b
     if (output_tree(invocation, root))
         return;
     if (!invocation->quiet && !changed)
-        printf("a rotation was under way: it is done\n");
+        printf("a rotation was already in progress, and is now complete\n");
     print_certs(invocation, root);
     if (name_old(root, false, names) != 0 && !invocation->quiet)
-        printf("not reached, and to renew by themselves when they are back: %s\n", names);
+        printf("unreachable, and will renew their certificates when they return: %s\n",
+               names);
 }
 
 static int rotate_certificates(struct invocation *invocation, uint64_t wait_ms)
@@ -132,9 +133,10 @@ static int rotate_certificates(struct invocation *invocation, uint64_t wait_ms)
         if (left == 0)
             say(invocation, answer.root, changed);
         else if (time_monotonic_ms() >= deadline_ms)
-            exit_code = fail(GW_TIMEOUT, "gwctl cluster certs list",
-                             "the rotation goes on, but not yet done within %llu ms: %s",
-                             (unsigned long long)wait_ms, names);
+            exit_code =
+                fail(GW_TIMEOUT, "gwctl cluster certs list",
+                     "the rotation continues, but did not finish within %llu ms: %s",
+                     (unsigned long long)wait_ms, names);
         answer_free(&answer);
         if (left == 0)
             break;
@@ -277,18 +279,17 @@ static int await_authority(struct invocation *invocation, uint64_t wait_ms)
                 return EXIT_OK;
             blocked_ms = left != 0 || away == 0 ? 0 : blocked_ms == 0 ? now_ms : blocked_ms;
             if (blocked_ms != 0 && now_ms - blocked_ms >= BLOCKED_MS)
-                return fail(
-                    GW_TIMEOUT,
-                    "start it, or gwctl cluster remove NODE if it is gone for good; "
-                    "the rotation goes on by itself",
-                    "the old authority is believed until every member has let go "
-                    "of it, and %s is not reached",
-                    down);
-            snprintf(err.text, sizeof err.text, "not so far: %s", up);
+                return fail(GW_TIMEOUT,
+                            "start the node, or gwctl cluster remove NODE if it is lost "
+                            "permanently; the rotation continues automatically",
+                            "the old CA stays trusted until every member has stopped using "
+                            "it, and %s is unreachable",
+                            down);
+            snprintf(err.text, sizeof err.text, "waiting for: %s", up);
         }
         if (now_ms >= deadline_ms)
             return fail(GW_TIMEOUT, "gwctl cluster certs list",
-                        "the rotation goes on, but not yet done within %llu ms: %s",
+                        "the rotation continues, but did not finish within %llu ms: %s",
                         (unsigned long long)wait_ms, err.text);
         progress_pause(PAUSE_US, "%s", err.text);
     }
@@ -302,8 +303,8 @@ static int rotate_authority(struct invocation *invocation, uint64_t wait_ms)
     struct error err = ERROR_NONE;
     int exit_code = confirm(
         invocation,
-        "every node will come to believe a new authority, and then that one alone: join "
-        "tokens made before, and administrators' contexts but this one, end with the old");
+        "every node will switch to a new CA and stop trusting the old one: existing join "
+        "tokens, and all admin contexts except this one, will stop working");
 
     if (exit_code != EXIT_OK)
         return exit_code;
@@ -323,11 +324,10 @@ static int rotate_authority(struct invocation *invocation, uint64_t wait_ms)
             renew_context(&own, true);
         if (exit_code == EXIT_OK && !invocation->quiet &&
             invocation->output == OUTPUT_TABLE)
-            printf(
-                "%s; other administrators import an admin.yaml anew, and join tokens are "
-                "made anew\n",
-                own.certificate.size > 0 ? "this context is renewed"
-                                         : "no context was in use");
+            printf("%s; other administrators must import a new admin.yaml, and join tokens "
+                   "must be created again\n",
+                   own.certificate.size > 0 ? "this context is renewed"
+                                            : "no context was in use");
     }
     buffer_deinit(&body);
     own_deinit(&own);

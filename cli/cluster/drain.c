@@ -28,8 +28,8 @@ static int await(const struct invocation *invocation, bool is_drain, struct answ
     while (exit_code == EXIT_OK && !is_done(answer->root, is_drain)) {
         if (is_drain)
             snprintf(why, sizeof why,
-                     "clients may still come to %s, %.*s calls are under way", node,
-                     SLICE_ARG(value_text(answer->root, "inFlight")));
+                     "clients may still connect to %s, and %.*s requests are in flight",
+                     node, SLICE_ARG(value_text(answer->root, "inFlight")));
         else
             snprintf(why, sizeof why, "%s is not ready", node);
         bool is_reversed =
@@ -37,10 +37,10 @@ static int await(const struct invocation *invocation, bool is_drain, struct answ
         answer_free(answer);
         if (is_reversed) {
             exit_code = fail(GW_CONFLICT, "gwctl events",
-                             "somebody has taken the order for %s back", node);
+                             "another command reversed the drain state of %s", node);
         } else if (time_monotonic_ms() >= deadline_ms) {
             exit_code = fail(GW_TIMEOUT, is_drain ? "gwctl top" : "gwctl doctor",
-                             "%s; the order stands", why);
+                             "%s; the change remains in effect", why);
         } else {
             progress_pause(PAUSE_US, "%s", why);
             exit_code = client_get(invocation, buffer_slice(&target), answer);

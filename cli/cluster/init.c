@@ -45,7 +45,7 @@ int node_options_read(const struct invocation *invocation,
                         "--listener may be given at most %d times", OFFLINE_LISTENERS_MAX);
         if (equals == SIZE_MAX || equals == 0)
             return fail(GW_USAGE, "--listener http=127.0.0.1:8080",
-                        "--listener '%s' is not NAME=BIND", text);
+                        "invalid --listener '%s': expected NAME=BIND", text);
         name = slice_sub(rest, 0, equals);
         listeners[options.listener_count++] =
             (struct offline_listener){name, slice_from(rest, equals + 1)};
@@ -66,8 +66,8 @@ static int read_options(const struct invocation *invocation,
         return EXIT_OK; /* the rest is as the node was that it replaces */
     if (exit_code == EXIT_OK && (ret_options->name == NULL || ret_options->region == NULL))
         return fail(GW_USAGE,
-                    "gwctl cluster init|join … --data-dir D --name eu-1 --region eu",
-                    "--name and --region are needed");
+                    "gwctl cluster init|join … --data-dir DIR --name eu-1 --region eu",
+                    "--name and --region are required");
     return exit_code;
 }
 
@@ -132,8 +132,8 @@ static int read_token(const struct invocation *invocation, struct buffer *token)
 
     if ((file == NULL) == (argument == NULL))
         return fail(GW_USAGE, "gwctl cluster token create, on a node of the cluster",
-                    "a token is needed: as an argument, as - for standard input, or by "
-                    "--token-file");
+                    "a token is required: give it as an argument, as - for standard input, "
+                    "or with --token-file");
     if (file != NULL && keyfile_read_text(file, TOKEN_MAX, token, &err) != GW_OK)
         return fail_error(&err, "gwctl cluster token create > FILE");
     if (argument != NULL && strcmp(argument, "-") != 0)
@@ -166,12 +166,12 @@ static const char *next_of_join(enum result code)
     case GW_NOT_FOUND:
         return "gwctl cluster token create, on a node of the cluster";
     case GW_CONFLICT:
-        return "choose what nobody has yet; gwctl cluster members, on a node of the "
-               "cluster";
+        return "choose a name and an address that are not in use; gwctl cluster members, "
+               "on a node of the cluster";
     case GW_UNREACHABLE:
     case GW_TIMEOUT:
     case GW_NO_QUORUM:
-        return "gwctl cluster status, on a node of the cluster; then the same again";
+        return "gwctl cluster status, on a node of the cluster; then run the command again";
     default:
         return "gwctl cluster join --help";
     }
@@ -189,7 +189,8 @@ static int run_cluster_join(struct invocation *invocation)
     if (exit_code != EXIT_OK)
         return exit_code;
     if (wait != NULL && !duration_parse(slice_from_string(wait), &options.wait_ms))
-        return fail(GW_USAGE, "--wait 60s", "--wait '%s' is no duration", wait);
+        return fail(GW_USAGE, "--wait 60s",
+                    "invalid --wait '%s': expected a duration such as 60s", wait);
     await_token_file(invocation, options.wait_ms);
     buffer_init(&token, TOKEN_MAX);
     exit_code = read_token(invocation, &token);

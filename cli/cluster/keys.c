@@ -40,9 +40,8 @@ static int fetch(const struct invocation *invocation, struct seal_key *ret_key,
     buffer_append_slice(&body, SLICE("\"}"));
     call.body = buffer_slice(&body);
     if (client_call(client, &call, &answer, &err) != GW_OK) {
-        exit_code =
-            fail_error(&err, "gwctl cluster status; without a quorum: gwctl cluster "
-                             "keys export F --data-dir D on a node");
+        exit_code = fail_error(&err, "gwctl cluster status; without a quorum: gwctl "
+                                     "cluster keys export FILE --data-dir DIR on a node");
     } else {
         if (answer.status >= 300) {
             exit_code = answer_fail(invocation, &answer);
@@ -50,7 +49,8 @@ static int fetch(const struct invocation *invocation, struct seal_key *ret_key,
                    unseal_from_public(&once, SLICE("keys/export"), buffer_slice(&blob),
                                       &plain, &err) != GW_OK ||
                    plain.size != sizeof ret_key->bytes) {
-            exit_code = fail(GW_FAILED, "the same again", "the answer cannot be opened");
+            exit_code = fail(GW_FAILED, "run the command again",
+                             "cannot decrypt the key in the response");
         } else {
             memcpy(ret_key->bytes, plain.data, sizeof ret_key->bytes);
             snprintf(ret_cluster_id, IDENTITY_CLUSTER_SIZE, "%.*s",
@@ -87,19 +87,19 @@ static int run_keys_export(struct invocation *invocation)
 
     if (access(file, F_OK) == 0)
         return fail(GW_CONFLICT, "choose another file, or remove it",
-                    "'%s' exists: a key is not written over", file);
+                    "'%s' exists: refusing to overwrite it with a key", file);
     buffer_init(&passphrase, 1024);
     buffer_init(&text, PASSPHRASE_FILE_MAX);
     int exit_code = passphrase_read(invocation, true, &passphrase);
     if (exit_code == EXIT_OK && passphrase.size < PASSPHRASE_MIN)
-        exit_code = fail(GW_INVALID, "choose a longer one",
-                         "the passphrase is too short: %d bytes at least", PASSPHRASE_MIN);
+        exit_code =
+            fail(GW_INVALID, "choose a longer passphrase",
+                 "the passphrase is too short: expected at least %d bytes", PASSPHRASE_MIN);
     if (exit_code == EXIT_OK && data_dir == NULL)
         exit_code = fetch(invocation, &key, cluster_id);
     else if (exit_code == EXIT_OK &&
              offline_key_read(data_dir, &key, cluster_id, &err) != GW_OK)
-        exit_code = fail_error(&err, "gwctl cluster keys export F --data-dir a node's "
-                                     "directory");
+        exit_code = fail_error(&err, "give a node's data directory as --data-dir");
     if (exit_code == EXIT_OK) {
         seal_key_name(&key, name);
         if (passphrase_wrap(buffer_slice(&passphrase), &key, cluster_id, time_wall_ms(),
@@ -108,8 +108,8 @@ static int run_keys_export(struct invocation *invocation)
             exit_code = fail_error(&err, "choose another file");
         else
             say(invocation,
-                "exported; keep it apart from the snapshots, and the passphrase "
-                "apart from it",
+                "exported; store the file, its passphrase and the snapshots in separate "
+                "places",
                 file, cluster_id, name);
     }
     seal_key_wipe(&key);
@@ -121,7 +121,7 @@ static int run_keys_export(struct invocation *invocation)
 static const char *next_of_import(enum result code)
 {
     if (code == GW_LOCKED)
-        return "stop gwd, then the same again";
+        return "stop gwd, then run the command again";
     return "import only restores a node's own, current key; to give this key to a new "
            "cluster, run gwctl cluster init --keys FILE with an empty --data-dir";
 }
@@ -135,8 +135,8 @@ static int run_keys_import(struct invocation *invocation)
     struct error err = ERROR_NONE;
 
     if (data_dir == NULL)
-        return fail(GW_USAGE, "gwctl cluster keys import F --data-dir D",
-                    "--data-dir is needed: a key is imported while gwd is stopped");
+        return fail(GW_USAGE, "gwctl cluster keys import FILE --data-dir DIR",
+                    "--data-dir is required: a key is imported while gwd is stopped");
     int exit_code = passphrase_open(invocation, file, &key, &about);
     if (exit_code != EXIT_OK)
         return exit_code;
@@ -196,19 +196,20 @@ static int run_keys_rotate(struct invocation *invocation)
         size_t away = name_down(answer.root, down, sizeof down);
         blocked_ms = away == 0 ? 0 : blocked_ms == 0 ? now_ms : blocked_ms;
         if (is_done && !output_tree(invocation, answer.root) && !invocation->quiet)
-            printf("cluster key %.*s is in force; exports made before open snapshots made "
-                   "before: keep them, and export this one: gwctl cluster keys export F\n",
+            printf("cluster key %.*s is in force; keep earlier exports for earlier "
+                   "snapshots, and export this key: gwctl cluster keys export FILE\n",
                    SLICE_ARG(value_text(answer.root, "key")));
         else if (!is_done && blocked_ms != 0 && now_ms - blocked_ms >= BLOCKED_MS)
             exit_code =
                 fail(GW_TIMEOUT,
-                     "start it, or gwctl cluster remove NODE if it is gone for good; "
-                     "the rotation goes on by itself",
-                     "every member must have the new key, and %s is not reached", down);
+                     "start the node, or gwctl cluster remove NODE if it is lost "
+                     "permanently; the rotation continues automatically",
+                     "every member must have the new key, and %s is unreachable", down);
         else if (!is_done && now_ms >= deadline_ms)
-            exit_code = fail(GW_TIMEOUT, "the same again: it waits for this rotation",
-                             "the rotation goes on, but is not done within %llu ms",
-                             (unsigned long long)wait_ms);
+            exit_code =
+                fail(GW_TIMEOUT, "run the command again: it waits for this rotation",
+                     "the rotation continues, but did not finish within %llu ms",
+                     (unsigned long long)wait_ms);
         answer_free(&answer);
         if (is_done)
             break;

@@ -46,7 +46,7 @@ static int insist(struct invocation *invocation, const struct call *call, uint64
         if (is_true(ret_answer->root, "done") || time_monotonic_ms() >= deadline_ms)
             break;
         answer_free(ret_answer);
-        progress_pause(PAUSE_US, "waiting for the members to follow");
+        progress_pause(PAUSE_US, "waiting for the membership change");
     }
     client_close(client);
     return exit_code;
@@ -182,10 +182,9 @@ static int run_cluster_remove(struct invocation *invocation)
     bool changed;
 
     snprintf(consequence, sizeof consequence,
-             "'%s' will be cut off from the cluster for good: to come back it must join "
-             "anew, under a new id%s",
-             node,
-             is_forced ? ". With --force nobody makes sure that a quorum is left" : "");
+             "'%s' will be removed from the cluster permanently: to return, it must join "
+             "again under a new id%s",
+             node, is_forced ? ". With --force, nothing checks that a quorum remains" : "");
     int exit_code = confirm(invocation, "%s", consequence);
     if (exit_code != EXIT_OK)
         return exit_code;
@@ -203,7 +202,7 @@ static int run_cluster_remove(struct invocation *invocation)
                  "not removed yet: %.*s", SLICE_ARG(value_text(answer.root, "why")));
     else if (!output_tree(invocation, answer.root) && !invocation->quiet)
         printf("%.*s %s\n", SLICE_ARG(value_text(answer.root, "name")),
-               changed ? "removed" : "was removed before");
+               changed ? "removed" : "was already removed");
     answer_free(&answer);
     return exit_code;
 }

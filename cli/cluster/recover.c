@@ -64,7 +64,7 @@ static void list_others(const struct recover_facts *facts, FILE *out)
 {
     for (size_t i = 0; i < facts->member_count; i++)
         fprintf(out, "%s%s%s", i == 0 ? "" : ", ", facts->members[i].name,
-                facts->members[i].is_voter ? "" : " (no voter)");
+                facts->members[i].is_voter ? "" : " (not a voter)");
     if (facts->member_count == 0)
         fputs("none", out);
 }
@@ -73,13 +73,13 @@ static const char *next_of(enum result code)
 {
     switch (code) {
     case GW_LOCKED:
-        return "stop its gwd, then the same again; gwctl cluster status, if it may have a "
-               "quorum";
+        return "stop its gwd, then run the command again; first check with gwctl cluster "
+               "status that it has no quorum";
     case GW_NOT_FOUND:
-        return "gwctl cluster recover --inspect --data-dir the directory of a node";
+        return "give a node's data directory as --data-dir";
     default:
-        return "gwctl cluster recover on another survivor, or gwctl snapshot restore F "
-               "--data-dir D";
+        return "gwctl cluster recover on another survivor, or gwctl snapshot restore FILE "
+               "--data-dir DIR";
     }
 }
 
@@ -100,9 +100,8 @@ static int inspect(const struct invocation *invocation, const char *data_dir)
     printf("applied   index %llu, revision %llu\nothers    ",
            (unsigned long long)facts.applied, (unsigned long long)facts.revision);
     list_others(&facts, stdout);
-    printf(
-        "\nnext: compare term, then last index, on every survivor; on the highest: gwctl "
-        "cluster recover --data-dir D\n");
+    printf("\nnext: compare term, then last index, on every survivor; on the highest: "
+           "gwctl cluster recover --data-dir DIR\n");
     return EXIT_OK;
 }
 
@@ -113,8 +112,8 @@ static int run_cluster_recover(struct invocation *invocation)
     struct error err = ERROR_NONE;
 
     if (data_dir == NULL)
-        return fail(GW_USAGE, "gwctl cluster recover --inspect --data-dir D",
-                    "--data-dir is needed");
+        return fail(GW_USAGE, "gwctl cluster recover --inspect --data-dir DIR",
+                    "--data-dir is required");
     if (option_value(invocation, "--inspect") != NULL)
         return inspect(invocation, data_dir);
     if (offline_recover_inspect(data_dir, &facts, &err) != GW_OK)
@@ -122,9 +121,8 @@ static int run_cluster_recover(struct invocation *invocation)
     int exit_code = confirm(
         invocation,
         "%s becomes the only voter of cluster %s, in epoch %llu, as of term %llu, index "
-        "%llu.\n"
-        "What was acknowledged after that is lost. The other nodes are shut out: they have "
-        "to join again.\nDo this on one node only, the one that is furthest.",
+        "%llu.\nWrites acknowledged after that are lost. The other nodes are excluded and "
+        "must join again.\nDo this on one node only: the one with the most recent log.",
         facts.name, facts.cluster_id, (unsigned long long)facts.epoch + 1,
         (unsigned long long)facts.last_term, (unsigned long long)facts.last);
     if (exit_code != EXIT_OK)
@@ -135,18 +133,18 @@ static int run_cluster_recover(struct invocation *invocation)
         return EXIT_OK;
     printf("%s is the only voter of cluster %s, epoch %llu\n", facts.name, facts.cluster_id,
            (unsigned long long)facts.epoch);
-    printf("kept: all up to index %llu of term %llu, revision %llu",
+    printf("kept: all entries up to index %llu of term %llu, revision %llu",
            (unsigned long long)facts.last, (unsigned long long)facts.last_term,
            (unsigned long long)facts.revision);
     if (facts.last > facts.applied)
         printf("; the last %llu entries were not known to be committed",
                (unsigned long long)(facts.last - facts.applied));
-    printf("\nmay be lost: what was acknowledged after index %llu without this node; other "
+    printf("\nmay be lost: writes acknowledged after index %llu without this node; other "
            "members: ",
            (unsigned long long)facts.last);
     list_others(&facts, stdout);
     printf("\nnext: gwd --data-dir %s; gwctl cluster token create; on each of the others: "
-           "gwctl cluster join --replace TOKEN --data-dir D\n",
+           "gwctl cluster join --replace TOKEN --data-dir DIR\n",
            data_dir);
     return EXIT_OK;
 }

@@ -128,11 +128,11 @@ static int take_in(const struct invocation *invocation, struct saving *saving,
     struct error err = ERROR_NONE;
 
     if (fsync(saving->fd) != 0)
-        return fail(GW_IO, "make room, then the same again", "write '%s': %s", saving->part,
-                    strerror(errno));
+        return fail(GW_IO, "free some disk space, then run the command again",
+                    "write '%s': %s", saving->part, strerror(errno));
     if (offline_snapshot_inspect(saving->part, &facts, &err) != GW_OK) {
-        error_wrap(&err, "what came is no whole snapshot");
-        return fail_error(&err, "the same again");
+        error_wrap(&err, "the response is not a complete snapshot");
+        return fail_error(&err, "run the command again");
     }
     bool is_replaced = access(file, F_OK) == 0;
     if (rename(saving->part, file) != 0)
@@ -142,7 +142,7 @@ static int take_in(const struct invocation *invocation, struct saving *saving,
         printf("%s: revision %llu of cluster %s, %llu bytes, checksum %016llx%s\n", file,
                (unsigned long long)facts.revision, facts.cluster_id,
                (unsigned long long)facts.size_bytes, (unsigned long long)facts.checksum,
-               is_replaced ? "; it replaces the file that was there" : "");
+               is_replaced ? "; it replaces the existing file" : "");
     return EXIT_OK;
 }
 
@@ -162,10 +162,10 @@ static int run_snapshot_save(struct invocation *invocation)
 
     if (strcmp(file, "-") == 0)
         return fail(GW_USAGE, "gwctl snapshot save FILE",
-                    "a snapshot is checked before it stands under its name, so it goes to "
-                    "a file, not to standard output");
+                    "cannot save a snapshot to standard output: it is verified in a file "
+                    "before it gets its final name");
     if (strlen(file) > sizeof saving.part - 16)
-        return fail(GW_USAGE, "gwctl snapshot save F", "the path is too long");
+        return fail(GW_USAGE, "gwctl snapshot save FILE", "the path is too long");
     if (!invocation->has_timeout)
         invocation->timeout_ms = SAVE_TIMEOUT_MS;
     int exit_code = credential_file_protect(file);
@@ -199,9 +199,9 @@ static const char *next_of_file(enum result code)
 {
     switch (code) {
     case GW_DAMAGED:
-        return "use another snapshot; gwctl snapshot save F takes a new one";
+        return "use another snapshot; gwctl snapshot save FILE takes a new one";
     case GW_NOT_FOUND:
-        return "gwctl snapshot save F";
+        return "gwctl snapshot save FILE";
     default:
         return "gwctl snapshot --help";
     }
@@ -230,7 +230,7 @@ static int run_snapshot_inspect(struct invocation *invocation)
     printf("%s\nmembers  ", facts.kind_count == 0 ? " none" : "");
     for (size_t i = 0; i < facts.member_count; i++)
         printf("%s %s", i == 0 ? "" : ",", facts.members[i]);
-    printf("\nfile      %llu bytes, format %llu, checksum %016llx: whole\n",
+    printf("\nfile      %llu bytes, format %llu, checksum %016llx: intact\n",
            (unsigned long long)facts.size_bytes, (unsigned long long)facts.format,
            (unsigned long long)facts.checksum);
     return EXIT_OK;
@@ -255,15 +255,15 @@ static void say_restored(const struct invocation *invocation,
     }
     if (invocation->quiet)
         return;
-    printf("restored revision %llu of cluster %s as cluster %s, revision %llu\n"
-           "node %llu '%s' is its only member; credentials of the old cluster are void\n",
+    printf("restored revision %llu of cluster %s as cluster %s, revision %llu\nnode %llu "
+           "'%s' is its only member; credentials of the old cluster are no longer valid\n",
            (unsigned long long)restored->from_revision, restored->from_cluster,
            made->cluster_id, (unsigned long long)restored->revision,
            (unsigned long long)made->node_id, made->name);
-    printf("the cluster key is %s\n",
-           has_key ? "the old one: sealed secrets stay readable"
-                   : "new: secrets sealed in the old cluster are not readable (--keys F "
-                     "keeps the old one)");
+    printf("the cluster key is %s\n", has_key
+                                          ? "the old one: sealed secrets stay readable"
+                                          : "new: secrets sealed in the old cluster are "
+                                            "not readable (--keys FILE keeps the old one)");
     printf(
         "next: gwd --data-dir %s; gwctl context import %s/admin.yaml; gwctl cluster token "
         "create, and join the others in empty directories\n",
@@ -282,8 +282,8 @@ static int run_snapshot_restore(struct invocation *invocation)
     if (exit_code != EXIT_OK)
         return exit_code;
     if (options.data_dir == NULL)
-        return fail(GW_USAGE, "gwctl snapshot restore F --data-dir D",
-                    "--data-dir is needed");
+        return fail(GW_USAGE, "gwctl snapshot restore FILE --data-dir DIR",
+                    "--data-dir is required");
     if (keys != NULL)
         exit_code = passphrase_open(invocation, keys, &key, NULL);
     if (exit_code != EXIT_OK)
@@ -300,10 +300,9 @@ static int run_snapshot_restore(struct invocation *invocation)
     buffer_deinit(&warnings);
     seal_key_wipe(&key);
     if (result != GW_OK)
-        return fail_error(&err,
-                          err.code == GW_CONFLICT
-                              ? "gwctl snapshot restore F --data-dir an empty directory"
-                              : next_of_file(err.code));
+        return fail_error(&err, err.code == GW_CONFLICT
+                                    ? "give an empty directory as --data-dir"
+                                    : next_of_file(err.code));
     say_restored(invocation, &options, &restored, keys != NULL);
     return EXIT_OK;
 }

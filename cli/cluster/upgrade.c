@@ -100,8 +100,8 @@ static int run_upgrade_finalize(struct invocation *invocation)
     if (is_due)
         exit_code = confirm(
             invocation,
-            "the stored format will be %.*s for good: an older gwd will not start on this "
-            "cluster's data, nor join it. Upgrade every gwctl first: the export of an "
+            "the stored format will be %.*s permanently: an older gwd will not start on "
+            "this cluster's data, nor join it. Upgrade every gwctl first: the export of an "
             "older one silently omits the objects that use newer fields",
             SLICE_ARG(value_text(answer.root, "targetFormat")));
     answer_free(&answer);

@@ -126,14 +126,15 @@ static int run_patch(struct invocation *invocation)
     if (exit_code != EXIT_OK)
         return exit_code;
     if (patch == NULL)
-        return fail_help(invocation->command, "-p is needed: a JSON merge patch");
+        return fail_help(invocation->command, "-p is required: a JSON merge patch");
     arena_init(&arena, 0, 0);
     const struct value *value = json_read(&arena, slice_from_string(patch), &err);
     if (value == NULL || value->type != VALUE_MAP) {
         arena_deinit(&arena);
         return fail(GW_USAGE,
                     "gwctl patch route NAME -p '{\"spec\": {\"timeout\": \"2s\"}}'",
-                    "-p is no JSON object%s%s", err.text[0] != '\0' ? ": " : "", err.text);
+                    "invalid -p: expected a JSON object%s%s",
+                    err.text[0] != '\0' ? ": " : "", err.text);
     }
     spelling_canonicalize(&arena, kind_schema(kind), value_get(value, "spec"));
     buffer_init(&path, 4096);
@@ -184,7 +185,7 @@ static int run_editor(const char *path)
     if (status == 0)
         return EXIT_OK;
     return fail(GW_FAILED, "set EDITOR to an editor, or: gwctl set KIND NAME FIELD=VALUE",
-                "the editor '%s' ended with an error; nothing is changed", editor);
+                "the editor '%s' failed; nothing was changed", editor);
 }
 
 static bool is_untouched(const struct files *files, enum kind kind,
@@ -218,9 +219,9 @@ static int send_edited(const struct invocation *invocation, struct files *files,
     }
     if (files->change.count != 1 || files->change.items[0].kind != kind ||
         !slice_equal(files->change.items[0].name, slice_from_string(name)))
-        return fail(GW_INVALID, "gwctl apply -f FILE makes other objects",
-                    "an edit keeps the kind and the name of its one object, %s/%s",
-                    kind_name(kind), name);
+        return fail(GW_INVALID, "use gwctl apply -f FILE to create other objects",
+                    "the edited file must hold exactly one object, %s/%s", kind_name(kind),
+                    name);
     send_init(&send, invocation, "POST", SLICE("/v1/apply"));
     emit_init(&emit, &send.body, false);
     source_emit_objects(&emit, &files->source);
@@ -250,8 +251,8 @@ static int run_edit(struct invocation *invocation)
         return exit_code;
     if (!make_file(path, sizeof path, answer.root, kind)) {
         answer_free(&answer);
-        return fail(GW_FAILED, "set TMPDIR to where there is room", "%s: %s", path,
-                    strerror(errno));
+        return fail(GW_FAILED, "set TMPDIR to a writable directory with free space",
+                    "%s: %s", path, strerror(errno));
     }
     exit_code = run_editor(path);
     if (exit_code != EXIT_OK) {
@@ -271,7 +272,7 @@ static int run_edit(struct invocation *invocation)
     if (exit_code == EXIT_OK || exit_code == EXIT_TIMEOUT)
         unlink(path);
     else
-        fprintf(stderr, "what you wrote is kept: gwctl apply -f %s\n", path);
+        fprintf(stderr, "your edits are saved: gwctl apply -f %s\n", path);
     return exit_code;
 }
 

@@ -98,8 +98,7 @@ static int run_export(struct invocation *invocation)
 
     if (invocation->has_output && invocation->output != OUTPUT_TABLE &&
         invocation->output != OUTPUT_YAML)
-        return fail(GW_USAGE, "gwctl get all -o json",
-                    "export writes YAML, for files to apply again");
+        return fail(GW_USAGE, "gwctl get all -o json", "export writes only YAML");
     buffer_init(&records, 0);
     int exit_code = pages_read(invocation, &query, take_page, &records);
     if (exit_code == EXIT_OK && records.size == 0 && query.selector != NULL)

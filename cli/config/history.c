@@ -175,7 +175,8 @@ static int run_rollback(struct invocation *invocation)
         exit_code = fail_help(invocation->command, "rollback of one object needs its name");
     if (exit_code == EXIT_OK && to != NULL &&
         !slice_parse_u64(slice_from_string(to), &revision))
-        exit_code = fail(GW_USAGE, "gwctl history", "--to takes a revision, not '%s'", to);
+        exit_code = fail(GW_USAGE, "gwctl history",
+                         "invalid --to '%s': expected a revision number", to);
     if (exit_code == EXIT_OK)
         exit_code = send_check(invocation);
     if (exit_code != EXIT_OK)

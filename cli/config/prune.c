@@ -23,7 +23,7 @@ int prune_selector(const struct invocation *invocation, const char **ret_selecto
     *ret_selector = option_value(invocation, "--selector");
     if (prunes && *ret_selector == NULL)
         return fail(GW_USAGE, "gwctl apply --prune -l team=apps -f FILE",
-                    "--prune needs a selector, so that it deletes only what is yours");
+                    "--prune needs a selector, which limits what it deletes");
     if (prunes || *ret_selector == NULL)
         return EXIT_OK;
     *ret_selector = NULL;

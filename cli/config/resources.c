@@ -241,7 +241,7 @@ static int run_get(struct invocation *invocation)
     struct answer answer;
 
     if (name_count > 0 && option_value(invocation, "--selector") != NULL)
-        failure_warn("--selector has no effect beside a name");
+        failure_warn("--selector has no effect when a name is given");
     int exit_code = name_count == 0 ? fetch_list(invocation, &answer)
                                     : fetch_named(invocation, &answer);
     if (exit_code != EXIT_OK)

@@ -84,7 +84,7 @@ static bool print_revision(struct watching *watching, struct error *err)
     snprintf(watching->id, sizeof watching->id, "%s", watching->coming);
     if (fflush(stdout) == 0)
         return true;
-    error_set(err, GW_CLOSED, "nobody reads what is printed");
+    error_set(err, GW_CLOSED, "cannot write to standard output");
     return false;
 }
 
@@ -103,7 +103,7 @@ static bool take_line(struct watching *watching, struct slice line, struct error
     }
     if (!watching->events.failed)
         return true;
-    error_set(err, GW_TOO_LARGE, "a revision is larger than this command takes");
+    error_set(err, GW_TOO_LARGE, "a revision is too large for this command");
     return false;
 }
 
@@ -155,7 +155,7 @@ static int follow(struct watching *watching, struct client *client, const struct
         if (result == GW_OK)
             answer_free(&answer);
         if (!watching->is_lost && !invocation->quiet)
-            fprintf(stderr, "connection lost behind revision %s: trying again\n",
+            fprintf(stderr, "connection lost after revision %s: reconnecting\n",
                     watching->id);
         watching->is_lost = true;
         pause_ms = time_monotonic_ms() - began_ms > PAUSE_MAX ? PAUSE_MS : pause_ms;
@@ -180,7 +180,8 @@ static int run_watch(struct invocation *invocation)
             return fail_kind(invocation->arguments[0]);
     }
     if (since != NULL && !slice_parse_u64(slice_from_string(since), &revision))
-        return fail(GW_USAGE, "gwctl history", "--since takes a revision, not '%s'", since);
+        return fail(GW_USAGE, "gwctl history",
+                    "invalid --since '%s': expected a revision number", since);
     int exit_code = client_open(invocation, &client);
     if (exit_code != EXIT_OK)
         return exit_code;

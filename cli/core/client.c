@@ -57,7 +57,7 @@ static int load_tls(struct client *client, const struct context *context)
     key_free(key);
     if (err.code != GW_OK) {
         error_wrap(&err, "context '%.*s'", SLICE_ARG(context->name));
-        return fail_error(&err, "gwctl context import D/admin.yaml");
+        return fail_error(&err, "gwctl context import DATA_DIR/admin.yaml");
     }
     return EXIT_OK;
 }
@@ -77,8 +77,8 @@ static enum result load_token(struct client *client, const struct context *conte
         client->token = arena_copy(&client->arena, text_trim(buffer_slice(&text)));
     if (err->code == GW_OK &&
         (client->token.size == 0 || slice_find_byte(client->token, '\n') != SIZE_MAX))
-        error_set(err, GW_MALFORMED, "GWCTL_TOKEN_FILE '%s' has no token, or more than one",
-                  path);
+        error_set(err, GW_MALFORMED,
+                  "invalid GWCTL_TOKEN_FILE '%s': expected exactly one token", path);
     key_buffer_wipe(&text);
     return err->code;
 }
@@ -144,18 +144,20 @@ int client_open(const struct invocation *invocation, struct client **ret_client)
         endpoint = slice_trim(endpoint);
         bool is_https = slice_starts_with(endpoint, SLICE("https://"));
         if (!is_https && !slice_starts_with(endpoint, SLICE("unix:"))) {
-            exit_code = fail(GW_USAGE, "gwctl -e unix:PATH … or -e https://HOST:PORT …",
-                             "endpoint '%.*s' is neither", SLICE_ARG(endpoint));
+            exit_code =
+                fail(GW_USAGE, "gwctl -e unix:PATH … or -e https://HOST:PORT …",
+                     "invalid endpoint '%.*s': expected unix:PATH or https://HOST:PORT",
+                     SLICE_ARG(endpoint));
             goto fail;
         }
         if (is_https && !has_context) {
-            exit_code = fail(GW_UNAUTHORISED, "gwctl context import D/admin.yaml",
+            exit_code = fail(GW_UNAUTHORISED, "gwctl context import DATA_DIR/admin.yaml",
                              "no credentials for '%.*s'", SLICE_ARG(endpoint));
             goto fail;
         }
         if (is_https && client->tls == NULL) {
             if (load_token(client, &context, &err) != GW_OK) {
-                exit_code = fail_error(&err, "gwctl admins create NAME --role R");
+                exit_code = fail_error(&err, "gwctl admins create NAME --role ROLE");
                 goto fail;
             }
             exit_code = load_tls(client, &context);
@@ -376,12 +378,12 @@ static enum result call_any_endpoint(struct client *client, const struct call *c
          * request id is asked again until there is one. */
         if (!may_have_run || time_monotonic_ms() + 100 >= deadline_ms)
             break;
-        progress_pause(100 * 1000, "no answer yet: asking again");
+        progress_pause(100 * 1000, "no response yet: retrying");
     }
     if (may_have_run)
         return error_set(
             err, GW_UNKNOWN_OUTCOME,
-            "no answer within %llu ms: whether it was done is unknown (request id %s)",
+            "no response within %llu ms: the outcome is unknown (request id %s)",
             (unsigned long long)client->timeout_ms, request_id);
     return err->code;
 }

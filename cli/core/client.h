@@ -16,7 +16,7 @@
 #include <stdio.h>
 
 #define CLIENT_UNREACHABLE_ADVICE \
-    "check that gwd runs, and the endpoint: gwctl -e unix:PATH …"
+    "check the endpoint, and that gwd is running: gwctl -e unix:PATH …"
 
 struct client;
 struct context;

@@ -36,17 +36,16 @@ static void print_next(const struct invocation *invocation, struct slice code)
     const struct {
         const char *code, *next;
     } steps[] = {
-        {"no_quorum",
-         "gwctl cluster status; if nodes are gone for good: gwctl cluster recover "
-         "--inspect --data-dir D"},
+        {"no_quorum", "gwctl cluster status; if nodes are lost permanently: gwctl cluster "
+                      "recover --inspect --data-dir DIR"},
         {"conflict", way_out_of_conflict(invocation->command->words)},
         {"precondition_failed",
          "gwctl get the object, then try again with its new revision"},
-        {"unauthorised", "gwctl context import D/admin.yaml"},
+        {"unauthorised", "gwctl context import DATA_DIR/admin.yaml"},
         {"forbidden",
          "ask an admin, or use a context that has the permission: gwctl context list"},
         {"not_found", list_of(invocation->command->words)},
-        {"compacted", "gwctl get all, which says the revision to go on from"},
+        {"compacted", "gwctl get all, which shows the revision to continue from"},
         {"outcome_unknown", "run the same command again with the same --request-id"},
     };
 
@@ -110,8 +109,8 @@ int answer_fail(const struct invocation *invocation, const struct answer *answer
         return exit_code;
     }
     if (invocation->output == OUTPUT_JSON) {
-        fail(GW_FAILED, "check the endpoint", "status %d, and no problem document",
-             answer->status);
+        fail(GW_FAILED, "check the endpoint",
+             "the response has status %d and no problem document", answer->status);
         return exit_code;
     }
     if (detail.size == 0)

@@ -164,9 +164,9 @@ static int incomplete_command(const char *typed)
 
     snprintf(next, sizeof next, "gwctl %.100s --help", typed);
     if (failure_is_document())
-        return fail(GW_USAGE, next, "'%s' needs one of its commands", typed);
+        return fail(GW_USAGE, next, "'%s' needs a subcommand", typed);
     group_help(stderr, typed);
-    return fail(GW_USAGE, next, "'%s' needs one of these", typed);
+    return fail(GW_USAGE, next, "'%s' needs one of these subcommands", typed);
 }
 
 static int unknown_command(const char *typed)
@@ -253,8 +253,8 @@ static int set_global(struct invocation *invocation, const struct option *option
         invocation->has_timeout = true;
         if (!duration_parse(slice_from_string(value), &invocation->timeout_ms) ||
             invocation->timeout_ms == 0)
-            return fail(GW_USAGE, "gwctl … --timeout 10s", "--timeout '%s' is no duration",
-                        value);
+            return fail(GW_USAGE, "gwctl … --timeout 10s",
+                        "invalid --timeout '%s': expected a duration such as 5s", value);
     } else {
         for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++) {
             if (strcmp(formats[i], value) == 0) {

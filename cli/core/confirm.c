@@ -22,9 +22,9 @@ int confirm(const struct invocation *invocation, const char *format, ...)
     if (invocation->yes)
         return EXIT_OK;
     if (!isatty(STDIN_FILENO))
-        return fail(GW_USAGE, "the same with --yes",
-                    "nothing was done: --yes is needed here");
-    fputs("Go on? [y/N] ", stderr);
+        return fail(GW_USAGE, "run the command again with --yes",
+                    "nothing was done: --yes is required without a terminal");
+    fputs("Continue? [y/N] ", stderr);
     terminal_flush_stderr();
     if (fgets(answer, sizeof answer, stdin) != NULL &&
         (answer[0] == 'y' || answer[0] == 'Y'))

@@ -137,8 +137,8 @@ enum result context_parse(struct slice text, const char *path, struct arena *are
     if (ret_context->ca.size == 0 || ret_context->endpoints.size == 0 ||
         (!has_certificate && ret_context->token.size == 0))
         return error_set(err, GW_MALFORMED,
-                         "'%s' is no admin.yaml: ca, endpoints, and certificate and key or "
-                         "a token are needed",
+                         "invalid admin.yaml '%s': expected ca, endpoints, and either "
+                         "certificate and key or a token",
                          path);
     return GW_OK;
 }
@@ -156,7 +156,7 @@ enum result context_load(const char *name, struct arena *arena, struct context *
         name = current;
     }
     if (!path_of(name, path))
-        return error_set(err, GW_USAGE, "'%s' is no name for a context", name);
+        return error_set(err, GW_USAGE, "invalid context name '%s'", name);
     if (stat(path, &info) != 0)
         return error_set(err, GW_NOT_FOUND, "no context '%s'", name);
     if ((info.st_mode & 077) != 0)
@@ -234,7 +234,7 @@ enum result context_renew(const struct context *context, struct slice ca,
     fresh.key = key;
     snprintf(name, sizeof name, "%.*s", SLICE_ARG(context->name));
     if (!path_of(name, path))
-        return error_set(err, GW_USAGE, "'%s' is no name for a context", name);
+        return error_set(err, GW_USAGE, "invalid context name '%s'", name);
     buffer_init(&out, CONTEXT_FILE_MAX);
     if (with_endpoints(&fresh, fresh.endpoints, &out, err) == GW_OK)
         keyfile_write(path, buffer_slice(&out), 0600, err);
@@ -384,7 +384,7 @@ static int run_context_import(struct invocation *invocation)
         }
         const enum occupant occupant = find_occupant(name, &context, &arena);
         if (!path_of(name, path)) {
-            error_set(&err, GW_USAGE, "'%s' is no name for a context", name);
+            error_set(&err, GW_USAGE, "invalid context name '%s'", name);
         } else if (occupant == OCCUPANT_OTHER_CLUSTER || occupant == OCCUPANT_OTHER_ADMIN) {
             error_set(&err, GW_CONFLICT,
                       "context '%s' is for another %s; next: choose another --name, "
@@ -403,7 +403,7 @@ static int run_context_import(struct invocation *invocation)
     key_buffer_wipe(&other);
     arena_deinit(&arena);
     if (err.code != GW_OK)
-        return fail_error(&err, "gwctl context import D/admin.yaml");
+        return fail_error(&err, "gwctl context import DATA_DIR/admin.yaml");
     if (!invocation->quiet)
         printf("context '%s' is now the current one\n", name);
     if (!invocation->quiet && previous[0] != '\0' && strcmp(previous, name) != 0)

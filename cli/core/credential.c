@@ -58,8 +58,8 @@ bool credential_duration(const struct invocation *invocation, const char *option
     *ret_ms = otherwise_ms;
     if (text == NULL || duration_parse(slice_from_string(text), ret_ms))
         return true;
-    *ret_exit = fail_help(invocation->command, "%s takes a duration as 24h, not '%s'",
-                          option, text);
+    *ret_exit = fail_help(invocation->command,
+                          "invalid %s '%s': expected a duration such as 24h", option, text);
     return false;
 }
 
@@ -84,11 +84,10 @@ static int run(struct send *send, enum kind kind, const char *name, bool is_new)
     if (send_ask(send, &answer, &exit_code) != GW_OK)
         return exit_code;
     if (answer.status == 412)
-        exit_code = is_new
-                        ? fail(GW_CONFLICT, "gwctl get KIND; or choose another name",
-                               "%s/%s exists already", kind_name(kind), name)
-                        : fail(GW_CONFLICT, "the same again",
-                               "%s/%s was changed at this moment", kind_name(kind), name);
+        exit_code = is_new ? fail(GW_CONFLICT, "gwctl get KIND; or choose another name",
+                                  "%s/%s already exists", kind_name(kind), name)
+                           : fail(GW_CONFLICT, "run the command again",
+                                  "%s/%s was changed concurrently", kind_name(kind), name);
     else if (answer.status >= 300)
         exit_code = answer_fail(send->invocation, &answer);
     answer_free(&answer);
@@ -147,8 +146,8 @@ void credential_tell(const struct invocation *invocation, const char *name,
     if (invocation->output != OUTPUT_JSON && invocation->output != OUTPUT_YAML) {
         printf("%s\n", made->text);
         if (!invocation->quiet)
-            fprintf(stderr, "%s %s of %s, %s%s; it is shown this once\n", word, made->id,
-                    name, made->expires[0] == '\0' ? "without an end" : "good until ",
+            fprintf(stderr, "%s %s of %s, %s%s; it is shown only once", word, made->id,
+                    name, made->expires[0] == '\0' ? "does not expire" : "valid until ",
                     made->expires);
         return;
     }

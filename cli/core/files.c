@@ -99,7 +99,7 @@ bool files_seal_key(const struct invocation *invocation, struct seal_target *ret
         memcpy(ret_target->key, bytes.data, SEAL_PUBLIC_SIZE);
     else
         *ret_exit = fail(GW_FAILED, "gwctl cluster status",
-                         "the cluster's status shows no key to seal to");
+                         "the cluster status has no public key to seal secrets with");
     buffer_deinit(&bytes);
     answer_free(&answer);
     return is_there;
@@ -115,7 +115,8 @@ static bool seal(void *context, struct arena *arena, struct slice plain,
         sealing->has_key =
             files_seal_key(sealing->invocation, &sealing->target, &sealing->exit_code);
     if (!sealing->has_key) {
-        error_set(err, GW_FAILED, "it cannot be sealed without the cluster");
+        error_set(err, GW_FAILED,
+                  "cannot seal the secret without a connection to the cluster");
         return false;
     }
     buffer_init(&text, 0);
@@ -151,7 +152,7 @@ static int open_files(struct files *files, const struct invocation *invocation,
         exit_code = add_path(files, path);
     if (position == 0 || option_value(invocation, "--file") == NULL)
         exit_code =
-            fail(GW_USAGE, "gwctl … -f FILE", "-f is needed: a file, a directory or -");
+            fail(GW_USAGE, "gwctl … -f FILE", "-f is required: a file, a directory or -");
     if (exit_code != EXIT_OK)
         return exit_code;
     source_walk_inspect(

@@ -46,12 +46,13 @@ static int ask_twice(bool twice, struct buffer *passphrase)
     int exit_code = EXIT_OK;
 
     if (!ask("Passphrase: ", passphrase))
-        return fail(GW_USAGE, "the same with --passphrase-file F",
+        return fail(GW_USAGE, "run the command again with --passphrase-file FILE",
                     "there is no terminal to ask for a passphrase");
     buffer_init(&again, LINE_MAX_BYTES);
-    if (twice && (!ask("Once more: ", &again) ||
+    if (twice && (!ask("Repeat the passphrase: ", &again) ||
                   !slice_equal(buffer_slice(&again), buffer_slice(passphrase))))
-        exit_code = fail(GW_INVALID, "the same again", "the two differ");
+        exit_code =
+            fail(GW_INVALID, "run the command again", "the passphrases do not match");
     key_buffer_wipe(&again);
     return exit_code;
 }
@@ -151,8 +152,8 @@ int passphrase_open(const struct invocation *invocation, const char *file,
     buffer_init(&verbatim, LINE_MAX_BYTES);
     int exit_code = EXIT_OK;
     if (read_key_file(file, &text, &err) != GW_OK)
-        exit_code =
-            fail_error(&err, "gwctl cluster keys export F, while the cluster lives");
+        exit_code = fail_error(
+            &err, "gwctl cluster keys export FILE, while the cluster is running");
     else
         exit_code = read_passphrase(invocation, false, &passphrase, &verbatim);
     if (exit_code == EXIT_OK &&
@@ -165,7 +166,7 @@ int passphrase_open(const struct invocation *invocation, const char *file,
             &err,
             err.code == GW_UNAUTHORISED && text_trim(given).size < given.size
                 ? "remove the spaces around the passphrase, unless they are part of it"
-                : "the same again with the right file and passphrase");
+                : "run the command again with the right file and passphrase");
     } else if (exit_code == EXIT_OK && ret_about != NULL) {
         *ret_about = about;
     }

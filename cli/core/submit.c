@@ -18,10 +18,10 @@ int send_check(const struct invocation *invocation)
     if (wait != NULL && strcmp(wait, "all") != 0 && strcmp(wait, "quorum") != 0 &&
         strcmp(wait, "region") != 0)
         return fail(GW_USAGE, "gwctl … --wait all",
-                    "--wait takes quorum, region or all, not '%s'", wait);
+                    "invalid --wait '%s': expected quorum, region or all", wait);
     if (if_revision != NULL && !slice_parse_u64(slice_from_string(if_revision), &revision))
-        return fail(GW_USAGE, "gwctl cluster status, which says the revision",
-                    "--if-revision takes a revision, not '%s'", if_revision);
+        return fail(GW_USAGE, "gwctl cluster status, which shows the revision",
+                    "invalid --if-revision '%s': expected a revision number", if_revision);
     return EXIT_OK;
 }
 
@@ -125,7 +125,8 @@ enum result send_ask(struct send *send, struct answer *ret_answer, int *ret_exit
     enum result result = client_call_json(client, &call, ret_answer, &err);
     if (result != GW_OK)
         *ret_exit = fail_error(
-            &err, "gwctl cluster status; then the same again with the same --request-id");
+            &err,
+            "gwctl cluster status; then run the command again with the same --request-id");
     else
         ret_answer->elapsed_ms = time_monotonic_ms() - started_ms;
     client_close(client);
@@ -290,9 +291,9 @@ int send_tell(struct send *send, struct answer *answer)
         if (exit_code == EXIT_OK)
             exit_code = check_strict(send, answer);
         if (exit_code == EXIT_OK && send->wait_for != NULL && answer->laggards[0] != '\0')
-            exit_code =
-                fail(GW_TIMEOUT, "gwctl cluster members",
-                     "the change stands, but is not served yet by: %s", answer->laggards);
+            exit_code = fail(GW_TIMEOUT, "gwctl cluster members",
+                             "the change is committed, but is not served yet by: %s",
+                             answer->laggards);
     } else if (take_errors(send, answer)) {
         exit_code =
             answer->status == 409 || answer->status == 412 ? EXIT_CONFLICT : EXIT_INVALID;

@@ -63,7 +63,7 @@ static void emit_part(struct emit *emit, struct client *client, const char *name
 
     snprintf(target, sizeof target, "%s?consistency=stale", path);
     const struct call call = {.method = "GET", .target = slice_from_string(target)};
-    progress_show("asking for %s", name);
+    progress_show("fetching %s", name);
     emit_key(emit, name);
     if (client_call(client, &call, &answer, &err) != GW_OK) {
         emit_cstring(emit, err.text);
@@ -74,7 +74,7 @@ static void emit_part(struct emit *emit, struct client *client, const char *name
             hide(answer.root, false);
         value_emit(emit, answer.root);
     } else {
-        emit_string(emit, is_configuration ? SLICE("the answer cannot be read")
+        emit_string(emit, is_configuration ? SLICE("cannot read the response")
                                            : buffer_slice(&answer.body));
     }
     answer_free(&answer);
@@ -114,7 +114,7 @@ static int run_debug_bundle(struct invocation *invocation)
 
     /* It is renamed into its place, which would be the end of a device or a link. */
     if (file == NULL || (lstat(file, &info) == 0 && !S_ISREG(info.st_mode)))
-        return fail_help(invocation->command, "--out has to name a plain file");
+        return fail_help(invocation->command, "--out must name a regular file");
     int exit_code = credential_file_protect(file);
     if (exit_code != EXIT_OK)
         return exit_code;
@@ -136,7 +136,7 @@ static int run_debug_bundle(struct invocation *invocation)
     else if (keyfile_write(file, buffer_slice(&out), 0600, &err) != GW_OK)
         exit_code = fail_error(&err, "choose another file");
     else if (tells)
-        printf("%s: %zu bytes; names and addresses are in it, secrets are not\n", file,
+        printf("%s: %zu bytes; it contains names and addresses, but no secrets\n", file,
                out.size);
     buffer_deinit(&out);
     client_close(client);

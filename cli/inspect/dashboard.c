@@ -15,11 +15,10 @@ static int run_dashboard(struct invocation *invocation)
     if (!output_tree(invocation, answer.root)) {
         printf("%.*s\n", SLICE_ARG(value_text(answer.root, "url")));
         if (!invocation->quiet && invocation->output != OUTPUT_NAME)
-            fprintf(
-                stderr,
-                "It logs in once, until %.*s. The certificate is the cluster's own: the "
-                "browser will ask about it.\n",
-                SLICE_ARG(value_text(answer.root, "expires")));
+            fprintf(stderr,
+                    "The URL is valid for one login, until %.*s. The certificate is from "
+                    "the cluster's own CA, so the browser will show a warning.\n",
+                    SLICE_ARG(value_text(answer.root, "expires")));
     }
     answer_free(&answer);
     return EXIT_OK;

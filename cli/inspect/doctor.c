@@ -21,7 +21,7 @@ static int run_doctor(struct invocation *invocation)
             printf("nothing found\n");
         struct slice more = value_text(answer.root, "more");
         if (more.size > 0 && !slice_equal(more, SLICE("0")))
-            printf("and %.*s more, none of them worse\n", SLICE_ARG(more));
+            printf("and %.*s more, none of them more severe\n", SLICE_ARG(more));
     }
     answer_free(&answer);
     return ails ? EXIT_DEGRADED : EXIT_OK;

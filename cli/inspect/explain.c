@@ -31,7 +31,7 @@ static int write_body(struct buffer *body, const struct invocation *invocation)
         size_t colon = slice_find_byte(text, ':');
         if (colon == SIZE_MAX || colon == 0)
             return fail(GW_USAGE, "gwctl explain GET URL -H 'name: value'",
-                        "header '%s' has no ':'", header);
+                        "invalid header '%s': expected 'name: value'", header);
         emit_object(&emit);
         emit_key(&emit, "name");
         emit_string(&emit, slice_trim(slice_sub(text, 0, colon)));
@@ -166,8 +166,9 @@ static int run_explain(struct invocation *invocation)
     const bool sends = option_value(invocation, "--send") != NULL;
 
     if (sends && option_value(invocation, "--from") != NULL)
-        return fail_help(invocation->command,
-                         "--send sends from here, not --from elsewhere");
+        return fail_help(
+            invocation->command,
+            "--send cannot be combined with --from: the request is sent from this machine");
     buffer_init(&body, 1u << 20);
     int exit_code = write_body(&body, invocation);
     if (exit_code == EXIT_OK)
@@ -179,8 +180,8 @@ static int run_explain(struct invocation *invocation)
     struct call call = {
         .method = "POST", .target = SLICE("/v1/explain"), .body = buffer_slice(&body)};
     if (client_call(client, &call, &answer, &err) != GW_OK) {
-        exit_code =
-            fail_error(&err, "check that gwd runs, and the endpoint: gwctl -e unix:PATH …");
+        exit_code = fail_error(
+            &err, "check the endpoint, and that gwd is running: gwctl -e unix:PATH …");
     } else {
         if (answer.status >= 300)
             exit_code = answer_fail(invocation, &answer);

@@ -20,7 +20,7 @@ static enum result write_headers(struct buffer *headers,
 
     for (int at = 0; (header = option_next(invocation, "--header", &at)) != NULL;) {
         if (!header_value_is_valid(slice_from_string(header)))
-            return error_set(err, GW_USAGE, "a header is one line of text");
+            return error_set(err, GW_USAGE, "invalid header: expected one line of text");
         buffer_printf(headers, "%s\r\n", header);
     }
     return GW_OK;
@@ -82,15 +82,15 @@ enum result explain_send(const struct invocation *invocation, struct answer *exp
 
     if (value_get(explained->root, "result") == NULL ||
         !uri_split(slice_from_string(invocation->arguments[1]), &uri))
-        return error_set(err, GW_FAILED, "what was not explained is not sent");
+        return error_set(err, GW_FAILED,
+                         "the request was not explained, so it is not sent");
     /* The origin alone is parsed, so that the path and query go out exactly as given. */
     const char *text = invocation->arguments[1];
     if (uri.authority.size == 0 ||
         http_url_parse(
             slice_of(text, (size_t)(uri.authority.data - text) + uri.authority.size), &url,
             err) != GW_OK)
-        return error_set(err, GW_USAGE,
-                         "send the request: the URL names no host to send it to");
+        return error_set(err, GW_USAGE, "send the request: the URL has no valid host");
     answer_init(&answer);
     buffer_init(&headers, 0);
     bool is_done = write_headers(&headers, invocation, err) == GW_OK;

@@ -53,7 +53,8 @@ static int run_explain_breaker(struct invocation *invocation)
 static int run_explain_endpoint(struct invocation *invocation)
 {
     if (slice_find_byte(slice_from_string(invocation->arguments[0]), '/') == SIZE_MAX)
-        return fail_help(invocation->command, "'%s' is no SERVICE/NAME",
+        return fail_help(invocation->command,
+                         "invalid endpoint '%s': expected SERVICE/NAME",
                          invocation->arguments[0]);
     return explain_key(invocation, SLICE("/v1/breakers/"));
 }

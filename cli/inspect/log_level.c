@@ -45,7 +45,8 @@ static int ask_all(struct invocation *invocation, struct answer *all)
     int exit_code = EXIT_OK;
 
     if (list == NULL)
-        return fail(GW_FAILED, "check the endpoint", "the answer names no members");
+        return fail(GW_FAILED, "check the endpoint",
+                    "invalid response: it has no list of members");
     const struct value *member = list->first;
     *list = (struct value){.type = VALUE_LIST, .key = SLICE("items"), .next = list->next};
     for (; member != NULL && (exit_code == EXIT_OK || exit_code == EXIT_UNREACHABLE);

@@ -277,7 +277,8 @@ static bool ask(struct client *client, struct slice target, struct answer *ret_a
     if (ret_answer->status < 300 && ret_answer->root != NULL)
         return true;
     error_set(err, ret_answer->status == 404 ? GW_NOT_FOUND : GW_FAILED,
-              "a node answers %d to '%.*s'", ret_answer->status, SLICE_ARG(target));
+              "a node responded with status %d to '%.*s'", ret_answer->status,
+              SLICE_ARG(target));
     answer_free(ret_answer);
     return false;
 }
@@ -350,8 +351,8 @@ static int run_top(struct invocation *invocation)
         }
     }
     if (exit_code == EXIT_OK && ask_all(sources, count, NULL, &err) == 0)
-        exit_code =
-            fail_error(&err, "check that gwd runs, and the endpoint: gwctl -e unix:PATH …");
+        exit_code = fail_error(
+            &err, "check the endpoint, and that gwd is running: gwctl -e unix:PATH …");
     while (exit_code == EXIT_OK) {
         usleep(is_once ? ONCE_US : PAUSE_US);
         exit_code = look(invocation, sources, count, is_once);

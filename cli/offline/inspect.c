@@ -22,7 +22,7 @@ enum result snapshot_file_open(const char *path, struct snapshot_file *ret_file,
                          strerror(errno));
     if (fstat(fd, &status) != 0 || !S_ISREG(status.st_mode)) {
         close(fd);
-        return error_set(err, GW_INVALID, "'%s' is no file", path);
+        return error_set(err, GW_INVALID, "'%s' is not a regular file", path);
     }
     file.size = (size_t)status.st_size;
     if (file.size > 0)

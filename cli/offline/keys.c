@@ -17,7 +17,7 @@ static enum result read_identity(const char *data_dir, struct identity_file *ret
     enum result result = identity_file_read(path, ret_identity, err);
     if (result == GW_NOT_FOUND)
         error_set(err, GW_NOT_FOUND,
-                  "'%s' is no node's data directory: there is no identity in it", data_dir);
+                  "'%s' is not a node's data directory: it has no identity file", data_dir);
     return err->code;
 }
 
@@ -53,12 +53,11 @@ static enum result try_key(struct env *env, const char *data_dir,
         error_set(err, GW_CONFLICT, "cannot verify the key: the node in '%s' has never run",
                   data_dir);
     else if (result != GW_OK || !ca_record_unpack(record.value, &ca))
-        error_set(err, GW_DAMAGED, "the authority's record in '%s' cannot be read",
-                  data_dir);
+        error_set(err, GW_DAMAGED, "cannot read the CA record in '%s'", data_dir);
     else if (seal_open(key, SLICE("_ca/1"), ca.sealed_key, &plain, &ignored) != GW_OK)
         error_set(err, GW_FOREIGN,
-                  "the key does not open what is sealed in '%s': it is of another cluster, "
-                  "or was rotated",
+                  "the key does not decrypt the data in '%s': it belongs to another "
+                  "cluster, or was rotated",
                   data_dir);
     key_buffer_wipe(&plain);
     txn_abort(txn);

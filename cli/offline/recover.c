@@ -35,17 +35,17 @@ static enum result open_directory(struct recovering *recovering, struct error *e
     enum result result = identity_file_read(path, &recovering->identity, err);
     if (result == GW_NOT_FOUND)
         return error_set(err, GW_NOT_FOUND,
-                         "'%s' is no node's data directory: there is no identity in it",
+                         "'%s' is not a node's data directory: it has no identity file",
                          recovering->data_dir);
     if (result != GW_OK)
         return result;
     result = env_open(&options, &recovering->env, err);
     if (result == GW_LOCKED)
-        return error_set(err, GW_LOCKED,
-                         "'%s' is in use: a node recovers only while its gwd is stopped",
+        return error_set(err, GW_LOCKED, "'%s' is in use: stop its gwd before the recovery",
                          recovering->data_dir);
     if (result == GW_NOT_FOUND)
-        return error_set(err, GW_DAMAGED, "'%s' has no data.mdb: there is nothing in it",
+        return error_set(err, GW_DAMAGED,
+                         "'%s' has no data.mdb, so there is nothing to recover",
                          recovering->data_dir);
     return result;
 }
@@ -323,7 +323,7 @@ enum result offline_recover(const char *data_dir, struct recover_facts *ret_fact
         result = look(&recovering, txn);
         if (result == GW_OK && recovering.facts.last == 0)
             error_set(err, GW_CONFLICT,
-                      "'%s' holds nothing yet: recover a node that has been a member",
+                      "'%s' holds no data yet: recover a node that has been a member",
                       data_dir);
         else if (result == GW_OK)
             result = recover(&recovering, txn);
@@ -337,7 +337,7 @@ enum result offline_recover(const char *data_dir, struct recover_facts *ret_fact
     if (result == GW_OK && err->code == GW_OK)
         *ret_facts = recovering.facts;
     else if (err->code == GW_OK)
-        error_set(err, result, "recover '%s': %s; it is as it was", data_dir,
+        error_set(err, result, "recover '%s': %s; the directory is unchanged", data_dir,
                   result_text(result));
 out:
     env_close(recovering.env);

@@ -192,7 +192,7 @@ static enum result make_store(struct restoring *restoring, struct error *err)
     struct txn *txn;
 
     if (conf.data == NULL)
-        return error_set(err, GW_NO_MEMORY, "make the first configuration");
+        return error_set(err, GW_NO_MEMORY, "create the first configuration");
     if (new_cluster_records(&restoring->new_cluster, &records, err) != GW_OK ||
         env_open(&env_options, &env, err) != GW_OK)
         goto out;
@@ -234,8 +234,8 @@ static enum result check_empty(const char *dir, struct error *err)
     closedir(handle);
     if (count > 0)
         error_set(err, GW_CONFLICT,
-                  "'%s' is not empty (%.*s%s): a restore needs an empty directory, and "
-                  "leaves this one as it is",
+                  "'%s' is not empty (%.*s%s): a restore needs an empty directory; nothing "
+                  "was changed",
                   dir, SLICE_ARG(buffer_slice(&names)), count > 4 ? ", …" : "");
     buffer_deinit(&names);
     return err->code;
@@ -315,8 +315,8 @@ static enum result check_key(struct restoring *restoring, const struct seal_key 
     dump_walk(restoring->file.backup.dump, try_key, &check);
     if (check.is_found && !check.is_open)
         return error_set(err, GW_FOREIGN,
-                         "the key does not open what is sealed in the snapshot: it is of "
-                         "another cluster, or was rotated");
+                         "the key does not decrypt the snapshot: it belongs to another "
+                         "cluster, or was rotated");
     return GW_OK;
 }
 

@@ -71,10 +71,7 @@ static int run_bans_add(struct invocation *invocation)
     struct emit emit;
 
     if (reason == NULL || time == NULL)
-        return fail_help(
-            invocation->command,
-            "--reason and --for are needed: others will ask why, and nobody is "
-            "banned for ever");
+        return fail_help(invocation->command, "--reason and --for are required");
     buffer_init(&body, 4096);
     emit_init(&emit, &body, false);
     emit_object(&emit);
@@ -101,7 +98,7 @@ static int run_bans_remove(struct invocation *invocation)
     int exit_code = client_delete(invocation, "/v1/bans/", invocation->arguments[0]);
 
     if (exit_code == EXIT_OK && !invocation->quiet)
-        printf("%s is banned no more\n", invocation->arguments[0]);
+        printf("%s is no longer banned\n", invocation->arguments[0]);
     return exit_code;
 }
 

@@ -183,9 +183,7 @@ static int order(struct invocation *invocation, const char *verb, const char *do
     struct emit emit;
 
     if (needs_reason && invocation->command->options != NULL)
-        return fail_help(invocation->command,
-                         "--reason and --for are needed: others will ask why, and nothing "
-                         "is held for ever");
+        return fail_help(invocation->command, "--reason and --for are required");
     buffer_init(&target, 2048);
     buffer_append_slice(&target, SLICE("/v1/breakers/"));
     target_encode(&target, slice_from_string(invocation->arguments[0]));
@@ -212,7 +210,7 @@ static int run_breakers_close(struct invocation *invocation)
 static int run_breakers_reset(struct invocation *invocation)
 {
     return order(invocation, "reset",
-                 "is left to itself; the next probe may be sent at once");
+                 "is back under automatic control; the next probe may be sent at once");
 }
 
 static int run_health_set(struct invocation *invocation)
@@ -225,10 +223,11 @@ static int run_health_set(struct invocation *invocation)
 
     slice_next(&name, '/', &service);
     if (name.size == 0)
-        return fail_help(invocation->command, "'%s' is no SERVICE/NAME",
+        return fail_help(invocation->command,
+                         "invalid endpoint '%s': expected SERVICE/NAME",
                          invocation->arguments[0]);
     if (!is_auto && option_value(invocation, "--reason") == NULL)
-        return fail_help(invocation->command, "--reason is needed: others will ask why");
+        return fail_help(invocation->command, "--reason is required");
     buffer_init(&target, 64);
     buffer_append_slice(&target, SLICE("/v1/health"));
     buffer_init(&body, 4096);
@@ -243,7 +242,8 @@ static int run_health_set(struct invocation *invocation)
     emit_option(&emit, invocation, "--reason", "reason");
     emit_option(&emit, invocation, "--for", "for");
     emit_object_end(&emit);
-    snprintf(done, sizeof done, is_auto ? "is left to its checks" : "is held %.20s",
+    snprintf(done, sizeof done,
+             is_auto ? "follows its health checks again" : "is held %.20s",
              invocation->arguments[1]);
     return send_order(invocation, &target, &body, done);
 }

@@ -96,16 +96,17 @@ static int tell(struct invocation *invocation, const struct value *drill)
     print_line("target", value_text(drill, "target"), "");
     print_line("end", known(drill, "end"), "");
     if (report == NULL) {
-        printf("%-12s none: whoever ran it is lost, or it is not over\n", "report");
+        printf("%-12s none: the drill is not over, or the node that ran it is lost\n",
+               "report");
         return EXIT_DEGRADED;
     }
     if (slice_equal(value_text(drill, "kind"), SLICE("restore"))) {
         print_line("restored in", known(report, "restoreMs"), " ms");
     } else {
         print_line("RTO", known(report, "rtoMs"),
-                   " ms until 99 % of requests succeeded, and went on to for 10 s");
+                   " ms until 99 % of requests succeeded for 10 s in a row");
         print_line("agreement", known(report, "agreementMs"),
-                   " ms until the cluster decided something about it");
+                   " ms until the cluster agreed on a decision");
         printf("%-12s %.*s requests of %.*s\n", "lost", SLICE_ARG(known(report, "lost")),
                SLICE_ARG(known(report, "requests")));
         print_line("probes", known(report, "probes"), "");
@@ -169,7 +170,7 @@ static int wait_for(struct invocation *invocation, const char *id)
         } else if (now_ms - heard_ms > LOST_MS) {
             return exit_code;
         }
-        progress_pause(PAUSE_US, "drill %s runs", id);
+        progress_pause(PAUSE_US, "drill %s is running", id);
     }
 }
 
@@ -210,8 +211,8 @@ static int hand_over(const struct invocation *invocation)
     struct invocation transfer = *invocation;
 
     if (!invocation->quiet)
-        fprintf(stderr,
-                "this node leads: it hands that over, and the drill hits the next\n");
+        fprintf(stderr, "this node is the leader: transferring leadership, so that the "
+                        "drill hits the next leader\n");
     transfer.argument_count = transfer.option_count = 0;
     transfer.output = OUTPUT_TABLE;
     transfer.quiet = true;
@@ -232,8 +233,7 @@ static int run_drill_run(struct invocation *invocation)
                                       : value_text(answer.root, "target")));
     if (option_value(invocation, "--dry-run") != NULL) {
         if (!output_tree(invocation, answer.root))
-            printf("%s would concern %s for %.*s ms: it is safe now. This was a trial "
-                   "run\n",
+            printf("%s would affect %s for %.*s ms and is safe now (dry run)\n",
                    invocation->arguments[0], target,
                    SLICE_ARG(value_text(answer.root, "forMs")));
         answer_free(&answer);
@@ -255,8 +255,8 @@ static int run_drill_run(struct invocation *invocation)
     answer_free(&answer);
     if (!invocation->quiet)
         fprintf(stderr,
-                "drill %s runs on %s; whatever it breaks comes back when this ends\n", id,
-                target);
+                "drill %s is running on %s; its faults are undone when this command ends\n",
+                id, target);
     return wait_for(invocation, id);
 }
 

@@ -84,7 +84,7 @@ static void print_list(const struct answer *answer, bool has_key)
     if (quotas != NULL)
         print_quotas(quotas);
     if (slice_equal(value_text(answer->root, "truncated"), SLICE("true")))
-        printf("there are more; next: gwctl limits --policy NAME\n");
+        printf("the list is truncated; next: gwctl limits --policy NAME\n");
 }
 
 static int run_limits_list(struct invocation *invocation)

@@ -123,7 +123,7 @@ static void print_receivers(const struct answer *answer, const char *name)
         if (slice_equal(value_text(item, "name"), slice_from_string(name)) ||
             !slice_equal(value_text(item, "state"), SLICE("active")))
             continue;
-        printf("%.*s takes %.*s requests a second now, and could take %.*s\n",
+        printf("%.*s serves %.*s requests per second now, and has capacity for %.*s\n",
                SLICE_ARG(value_text(item, "name")), SLICE_ARG(known(item, "load")),
                SLICE_ARG(known(item, "capacity")));
     }
@@ -140,7 +140,7 @@ static int wait_for(struct invocation *invocation, const char *name, const char 
                         slice_from_string(state))) {
         if (time_monotonic_ms() >= deadline_ms)
             return fail(GW_TIMEOUT, "gwctl region list",
-                        "region '%s' is still %.*s; the order stands", name,
+                        "region '%s' is still %.*s; the change remains in effect", name,
                         SLICE_ARG(value_text(region_in(answer, name), "state")));
         answer_free(answer);
         progress_pause(PAUSE_US, "waiting for %s to be %s", name, state);
@@ -176,7 +176,7 @@ static int run_verb(struct invocation *invocation, const char *verb, const char 
     if (exit_code == EXIT_OK && !output_tree(invocation, answer.root) && !invocation->quiet)
         printf("%s %.*s%s\n", name,
                SLICE_ARG(value_text(region_in(&answer, name), "state")),
-               is_trial ? ", as it was: this was a trial run" : "");
+               is_trial ? ", unchanged (dry run)" : "");
     answer_free(&answer);
     return exit_code;
 }

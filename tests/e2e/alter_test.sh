@@ -61,11 +61,11 @@ check "changes it" spec_is route a '.spec.match.path.prefix == "/c"'
 expect 0 "an editor that changes nothing" edit "true" route a
 says "says so" '^route/a unchanged$'
 expect 1 "an editor that fails" edit "false" route a
-says "changes nothing and says so" 'nothing is changed' '^next: '
+says "changes nothing and says so" 'nothing was changed' '^next: '
 expect 8 "a mistake" edit "sed -i s,service:,servize:," route a
-says "has its line, and the file is kept" ":[0-9]+:[0-9]+: error: .*servize.*did you mean 'service'" "kept: gwctl apply -f $dir/"
+says "has its line, and the file is kept" ":[0-9]+:[0-9]+: error: .*servize.*did you mean 'service'" "saved: gwctl apply -f $dir/"
 expect 8 "another name" edit "sed -i s,name:.*,name:\ other," route a
-says "is no edit" 'keeps the kind and the name'
+says "is no edit" 'must hold exactly one object'
 expect 8 "a reference to nothing" edit "sed -i s,service:.hello,service:\ hallo," route a
 says "is the server's word at the file's line" ":[0-9]+:[0-9]+: error: .*hallo"
 cat >"$dir/race" <<SH
@@ -75,7 +75,7 @@ sed -i s,/c,/d, "\$1"
 SH
 chmod +x "$dir/race"
 expect 5 "an object that changed while it was edited" edit "$dir/race" route a
-says "keeps what was written" 'route/a' "kept: gwctl apply -f $dir/"
+says "keeps what was written" 'route/a' "saved: gwctl apply -f $dir/"
 check "and changes nothing" spec_is route a '.spec.match.path.prefix == "/c" and .spec.priority == 9'
 expect 4 "edit of what is not there" edit true route nothing
 check "no file is left but those that were kept" [ "$(find "$dir" -name 'gwctl-route-*' | wc -l)" = 4 ]

@@ -82,7 +82,7 @@ fetch() { # NAME FILE
 }
 
 expect 8 "a key of another certificate is refused before it leaves" gw 1 certs set wrong --chain "$dir/a.pem" --key "$dir/a2.key"
-says "and says so" 'not that of the chain'
+says "and says so" 'does not match the first certificate of the chain'
 expect 0 "certificates are applied, keys by file" gw 1 apply -f "$dir/tls.yaml"
 expect 0 "and again" gw 1 apply -f "$dir/tls.yaml"
 says "nothing has changed" 'certificate/a unchanged' 'certificate/b unchanged'

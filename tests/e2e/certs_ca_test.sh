@@ -72,7 +72,7 @@ d=4
 node_kill "$d"
 l=$(leader)
 expect 9 "a member that is down holds it up" gw "$l" cluster certs rotate --ca --yes
-says "and is named" "believed until.*${name[$d]} is not reached" "^next: .*gwctl cluster remove"
+says "and is named" "trusted until.*${name[$d]} is unreachable" "^next: .*gwctl cluster remove"
 check "both authorities are listed" [ "$(authorities "$l")" = '["signing","coming"]' ]
 check "the one that signs is the old one still" [ "$(authority "$l")" = "$new" ]
 check "asked again it is the same rotation" [ "$(certs "$l" | jq -r '.items[1].fingerprint')" = "$(gw "$l" cluster certs rotate --ca --yes >/dev/null 2>&1; certs "$l" | jq -r '.items[1].fingerprint')" ]

@@ -71,7 +71,7 @@ node_stop "$d"
 u=$(leader)
 other=$(others "$d" | grep -vx "$u" | head -n 1)
 expect 0 "with a node down they are rotated, too" gw "$u" cluster certs rotate
-says "and says whose waits" "not reached.*: ${name[$d]}$" "^${name[$d]} +due +unreachable"
+says "and says whose waits" "unreachable, and will renew.*: ${name[$d]}$" "^${name[$d]} +due +unreachable"
 check "the others have theirs" sh -c "! grep -q '$(serial_of "$u" "$other")' '$dir/new'"
 check "the node that is down is listed as it was" [ "$(serial_of "$u" "$d")" = "$old" ]
 node_start "$d"

@@ -171,11 +171,11 @@ lead=$(leader)
 runner=$(follower)
 expect 8 "no drill of another kind" gw 1 drill run flood
 expect 0 "where a region goes and none is named" gw 1 drill run evacuate --dry-run
-says "it is a smallest one, and not that of who asks" 'would concern ap '
+says "it is a smallest one, and not that of who asks" 'would affect ap '
 expect 4 "one that is named must be there" gw 1 drill run evacuate --region mars
 expect 5 "who is cut off does not run it" gw "$lead" drill run partition --region "${region[$lead]}" --for 5s
 expect 0 "a trial run says whether it is safe" gw "$runner" drill run kill-leader --dry-run
-says "and whom it would concern" "would concern ${name[$lead]} "
+says "and whom it would concern" "would affect ${name[$lead]} "
 expect 0 "nothing came of any" gw 1 drill list -o name
 check "so none is listed" [ ! -s "$dir/out" ]
 

@@ -106,7 +106,7 @@ says "leads to the revisions" '^next: gwctl history$'
 expect 4 "a watch from a revision to come" gw 1 watch routes --since 99999999
 says "likewise" '^next: gwctl history$'
 expect 2 "a snapshot to standard output" gw 1 snapshot save -
-says "has to be a file" 'goes to a file' '^next: gwctl snapshot save FILE$'
+says "has to be a file" 'cannot save a snapshot to standard output' '^next: gwctl snapshot save FILE$'
 next_is "cluster statsu" "cluster status"
 next_is "get route hello --ouput json" "get --help"
 expect 2 "an unknown kind" gw 1 get rout
@@ -140,7 +140,7 @@ else
 fi
 on_terminal() { TERM=xterm script -qec "$GW_BIN/gwctl -e unix:${data[1]}/admin.sock $*" /dev/null </dev/null; }
 expect 3 "a long wait on a terminal" on_terminal cluster wait --voters 3 --timeout 2s
-says "says what for, and takes the line away" $'\e\\[K[0-9]+s  [^\r]*voter' $'\e\\[Kgwctl: still not there'
+says "says what for, and takes the line away" $'\e\\[K[0-9]+s  [^\r]*voter' $'\e\\[Kgwctl: timed out waiting for the cluster'
 expect 6 "no gwd there" "$GW_BIN/gwctl" -e "unix:$dir/none.sock" cluster status
 says "says what to check" 'next: '
 # Whoever failed, -o json tells it in one shape.

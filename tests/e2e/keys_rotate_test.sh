@@ -26,7 +26,7 @@ gw 1 cluster keys export "$dir/export-old" "${pass[@]}" >/dev/null
 gw 1 snapshot save "$dir/snapshot-old" >/dev/null
 load_start 1 a
 expect 0 "the key is rotated" gw "$(follower)" cluster keys rotate
-says "and it is said what exports are good for" 'exports made before'
+says "and it is said what exports are good for" 'keep earlier exports'
 new=$(key 1)
 check "it is another one" [ "$old" != "$new" ]
 check "every node has it, and no other" wait_until 10 all_have "$new"
@@ -58,7 +58,7 @@ d=4
 node_kill "$d"
 l=$(leader)
 expect 9 "a node that is down holds it up" gw "$l" cluster keys rotate
-says "and is named" "${name[$d]} is not reached" '^next: .*gwctl cluster remove'
+says "and is named" "${name[$d]} is unreachable" '^next: .*gwctl cluster remove'
 check "the key in force is the old one" [ "$(key "$l")" = "$new" ]
 node_kill "$l"
 nodes=3

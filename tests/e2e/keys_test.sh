@@ -41,7 +41,7 @@ mapfile -t options < <(node_options 4)
 "$GW_BIN/gwctl" cluster keys export "$dir/foreign" --data-dir "${data[4]}" "${pass[@]}" >"$dir/out" 2>"$dir/err"
 check "a key is exported from a directory, too" [ $? = 0 ]
 expect 1 "the key of another cluster is refused" import "$dir/foreign" --data-dir "${data[2]}" "${pass[@]}"
-says "and says why" 'does not open'
+says "and says why" 'does not decrypt'
 expect 1 "a node that runs is left alone" import "$dir/keys" --data-dir "${data[1]}" "${pass[@]}"
 says "and says why" 'in use'
 check "nothing was put there by all this" [ ! -e "${data[2]}/cluster.key" ]
@@ -54,7 +54,7 @@ check "the node starts" wait_until 15 serves 2 /hello
 expect 0 "a snapshot is saved" gw 1 snapshot save "$dir/snapshot"
 rm -rf "${data[4]}"
 expect 1 "a restore with the key of another cluster is refused" "$GW_BIN/gwctl" snapshot restore "$dir/snapshot" "${options[@]}" --keys "$dir/foreign" "${pass[@]}"
-says "and says why" 'does not open'
+says "and says why" 'does not decrypt'
 check "and makes nothing" [ ! -e "${data[4]}/identity" ]
 expect 0 "with its own it is restored" "$GW_BIN/gwctl" snapshot restore "$dir/snapshot" "${options[@]}" --keys "$dir/keys" "${pass[@]}"
 says "and says that secrets stay readable" 'stay readable'

@@ -101,7 +101,7 @@ me=$(number_of "$gone")
 mapfile -t left < <(others "$me")
 one=${left[0]}
 expect 2 "removing asks for --yes off a terminal" gw "$one" cluster remove "$gone"
-says "and says what it means" 'cut off' '^next: .*--yes'
+says "and says what it means" 'removed from the cluster permanently' '^next: .*--yes'
 revision=$(gw "$one" get route hello -o json | jq -r .metadata.revision)
 expect 0 "the leader is removed" gw "$one" cluster remove "$gone" --yes --timeout 20s
 says "and said so" "^$gone removed$"
@@ -109,7 +109,7 @@ three() { members "$one" | is_true --arg n "$gone" '(.members | length == 3) and
 check "it is no member any more" wait_until 5 three
 check "three others vote" wait_until 30 has_voters 3 "$one"
 expect 0 "removed again" gw "$one" cluster remove "$gone" --yes
-says "it was" 'was removed before'
+says "it was" 'was already removed'
 knows() { curl -s --max-time 1 "http://127.0.0.1:${health[$me]}/readyz" | grep -q 'removed from the cluster'; }
 check "it knows, and says that it is not ready" wait_until 10 knows
 expect 0 "writes go on" gw "$one" apply -f <(route later /later)

@@ -46,7 +46,7 @@ expect 0 "inspecting changes nothing" inspect "${data[$ahead]}"
 expect 2 "without --yes nothing is done" recover "${data[$ahead]}" </dev/null
 says "but the consequence is printed" 'only voter' 'lost' '--yes'
 expect 0 "the furthest is recovered" recover "${data[$ahead]}" --yes
-says "and what may be lost is said" 'epoch 2' "kept: all up to index ${last[$ahead]}" 'may be lost' 'join --replace'
+says "and what may be lost is said" 'epoch 2' "kept: all entries up to index ${last[$ahead]}" 'may be lost' 'join --replace'
 node_start "$ahead"
 check "it serves" wait_until 15 serves "$ahead" /hello
 expect 0 "alone it is healthy" gw "$ahead" cluster wait --healthy --voters 1 --timeout 20s

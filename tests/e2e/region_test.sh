@@ -16,7 +16,7 @@ explained() { gw 1 -o json explain "$1" "$2" | is_true "$3"; }
 expect 0 "regions are listed" gw 1 region list
 says "all of them take traffic" '^ap  *active' '^eu  *active' '^us  *active'
 expect 0 "a trial run says who would take the traffic" gw 2 region evacuate us --dry-run
-says "and changes nothing" '^eu takes ' '^ap takes ' '^us active, as it was'
+says "and changes nothing" '^eu serves ' '^ap serves ' '^us active, unchanged'
 check "it is active still" state_is us active
 
 expect 0 "a region is evacuated, from any node" gw 2 region evacuate us

@@ -18,7 +18,7 @@ for i in 1 2 3; do
     says "and says what of" "revision $revision of cluster $old_cluster"
 done
 expect 0 "and over an older one" gw 1 snapshot save "$dir/from-1"
-says "which it says" 'replaces the file that was there'
+says "which it says" 'replaces the existing file'
 check "for its owner alone" [ "$(stat -c %a "$dir/from-1")" = 600 ]
 check "nothing half is left beside it" [ -z "$(ls "$dir"/from-*.part* 2>/dev/null)" ]
 route late /late | apply "$(follower)" >/dev/null
@@ -30,7 +30,7 @@ check "with its cluster, its node and what is in it" is_true --arg id "$old_clus
      and (.revision | tonumber) > 0 and (.index | tonumber) >= (.revision | tonumber)' "$dir/out"
 old_revision=$(jq -r .revision "$dir/out")
 expect 0 "also for people" "$GW_BIN/gwctl" snapshot inspect "$snapshot"
-says "line by line" "^cluster +$old_cluster" '^taken ' '^objects .*route 22' '^members .*eu-1' 'whole$'
+says "line by line" "^cluster +$old_cluster" '^taken ' '^objects .*route 22' '^members .*eu-1' 'intact$'
 expect 1 "a file that cannot be made is one error" gw 1 snapshot save "$dir/nowhere/x"
 
 # Without a quorum: stale, and says so; linearizable is refused.

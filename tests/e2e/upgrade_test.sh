@@ -83,7 +83,7 @@ check "all say what they read" wait_until 10 said '[7,7,7]'
 gw 1 cluster upgrade >"$dir/out"
 says "finalize is ready" '^ready +every member reads it'
 expect 2 "it asks first" gw 1 cluster upgrade finalize </dev/null
-says "and says that there is no way back" 'for good'
+says "and says that there is no way back" 'permanently'
 check "nothing changed by that" all_are 1
 expect 0 "the stored format rises" gw 2 cluster upgrade finalize --yes
 says "and says to what" '^stored format 7$'

@@ -16,7 +16,7 @@ expect 0 "region, at a node of another region" gw 3 apply -f <(route a /a) --wai
 # eu-2 stalls: whoever waits for its region is told, whoever does not is not kept.
 node_pause 4
 expect 9 "wait for the region of a node that stalls" gw 1 apply -f <(route b /b) --wait region --timeout 3s
-says "names the laggard, and that the change stands" 'the change stands.*: eu-2$' '^next: '
+says "names the laggard, and that the change stands" 'the change is committed.*: eu-2$' '^next: '
 check "it does" wait_until 5 serves 2 /b
 expect 0 "the other region does not wait for it" gw 2 apply -f <(route c /c) --wait region
 

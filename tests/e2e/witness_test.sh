@@ -41,9 +41,9 @@ is_too_much() { gw 1 region evacuate us --dry-run 2>&1 | grep -q 'the other regi
 tool load "127.0.0.1:${proxy[1]}" demo.example /nowhere 8 0 '' 2400 >/dev/null
 # Load is sampled once a second. A few calls that count, 6 a second at most once smoothed, show when the leader knows of all before.
 tool load "127.0.0.1:${proxy[1]}" demo.example /hello 1 0 '' 30 >/dev/null
-is_sampled() { gw 1 region evacuate us --dry-run >out 2>err; grep -qE '^eu takes [1-9]|the other regions take 20 ' out err; }
+is_sampled() { gw 1 region evacuate us --dry-run >out 2>err; grep -qE '^eu serves [1-9]|the other regions take 20 ' out err; }
 wait_until 20 is_sampled
-says "what is turned away takes no capacity" '^eu takes [1-9]'
+says "what is turned away takes no capacity" '^eu serves [1-9]'
 load_start 1 much 20000
 check "it has no room for what is too much for the other" wait_until 20 is_too_much
 shed() { metric 1 'gw_requests_shed_total{importance="normal"}'; }
