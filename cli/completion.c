@@ -86,6 +86,15 @@ static void zsh(void)
     bash();
 }
 
+/* Ends a `complete` line. Within single quotes, fish needs \ before ' and \. */
+static void print_fish_description(const char *text)
+{
+    printf(" -d '");
+    for (; *text != '\0'; text++)
+        printf("%s%c", *text == '\'' || *text == '\\' ? "\\" : "", *text);
+    printf("'\n");
+}
+
 static void fish(void)
 {
     printf("complete -c gwctl -f\n");
@@ -93,16 +102,17 @@ static void fish(void)
          command++) {
         struct slice rest = slice_from_string(command->words), first, second;
         slice_next(&rest, ' ', &first);
-        if (!slice_next(&rest, ' ', &second)) {
-            printf("complete -c gwctl -n __fish_use_subcommand -a %.*s -d '%s'\n",
-                   SLICE_ARG(first), command->summary);
-            continue;
-        }
-        printf("complete -c gwctl -n '__fish_seen_subcommand_from %.*s' -a %.*s -d '%s'\n",
-               SLICE_ARG(first), SLICE_ARG(second), command->summary);
+        if (slice_next(&rest, ' ', &second))
+            printf("complete -c gwctl -n '__fish_seen_subcommand_from %.*s' -a %.*s",
+                   SLICE_ARG(first), SLICE_ARG(second));
+        else
+            printf("complete -c gwctl -n __fish_use_subcommand -a %.*s", SLICE_ARG(first));
+        print_fish_description(command->summary);
     }
-    for (const struct option *option = global_options; option->name != NULL; option++)
-        printf("complete -c gwctl -l %s -d '%s'\n", option->name + 2, option->help);
+    for (const struct option *option = global_options; option->name != NULL; option++) {
+        printf("complete -c gwctl -l %s", option->name + 2);
+        print_fish_description(option->help);
+    }
 }
 
 static int run_completion(struct invocation *invocation)

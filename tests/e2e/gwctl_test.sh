@@ -123,6 +123,8 @@ says "explains fields" 'hosts' 'path'
 for shell in bash zsh fish; do expect 0 "completion $shell" "$GW_BIN/gwctl" completion $shell; done
 "$GW_BIN/gwctl" completion bash >completion.bash
 check "the one for bash is bash" bash -n completion.bash
+has_bare_quote() { "$GW_BIN/gwctl" completion fish | grep -q " -d '.*[^\\]'."; }
+expect 1 "the one for fish escapes the apostrophes of its descriptions" has_bare_quote
 complete_words() { # WORDS…: what bash would offer
     bash -c '. ./completion.bash; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); COMP_LINE="$*"; COMP_POINT=${#COMP_LINE}
         $(complete -p gwctl | sed "s/.*-F \([^ ]*\).*/\1/"); printf "%s " "${COMPREPLY[@]}"' - "$@"
