@@ -1,5 +1,5 @@
 #!/bin/bash
-# quick: cmake --install, prefixes that cannot be used, the generated gwd.yaml reference
+# quick: cmake --install, prefixes that cannot be used, the generated gwd.yaml and gwctl references
 # Installs the existing build into a temporary prefix. tests/package covers fresh machines and systemd.
 set -u
 # shellcheck source=tests/lib/tap.sh
@@ -27,6 +27,9 @@ expect 1 "no installed text names the checkout" grep -rlIF "$GW_ROOT/" "$prefix"
 "$GW_BIN/settings_reference" markdown >"$dir/gwd-yaml.md"
 expect 0 "gwd-yaml.md is current (ninja target update_gwd_yaml_page)" \
     diff "$dir/gwd-yaml.md" "$GW_ROOT/docs/reference/gwd-yaml.md"
+"$GW_BIN/gwctl_reference" >"$dir/gwctl.md"
+expect 0 "gwctl.md is current (ninja target update_gwctl_page)" \
+    diff "$dir/gwctl.md" "$GW_ROOT/docs/reference/gwctl.md"
 
 # A file where a directory is needed stops root too. The stand-in keeps the test from using the real sudo.
 mkdir "$dir/bad" "$dir/bin"
