@@ -1,10 +1,10 @@
-/* Completion scripts, made from the command table: words, options, kinds. */
+/* gwctl completion: shell completion scripts, generated from the registered commands. */
 #include "cli/core/command.h"
 #include "model/schema/kind.h"
 
 #include <stdio.h>
 
-/* The distinct words at depth `depth` behind `prefix`. */
+/* Prints the distinct words that follow `prefix` in the commands. */
 static void next_words(const char *prefix, char separator)
 {
     struct slice seen[64];

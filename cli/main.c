@@ -1,4 +1,5 @@
-/* gwctl: runs a Quorumgate cluster from a terminal or a script. */
+/* The entry point of gwctl, which manages a Quorumgate cluster from a terminal or a
+ * script. */
 #include "base/memory_failure.h"
 #include "cli/core/command.h"
 #include "cli/core/progress.h"
@@ -10,7 +11,7 @@
 
 static int failure_exit_code = EXIT_ERROR;
 
-/* Going on would print or send something incomplete. Nothing here may allocate. */
+/* Continuing would print or send something incomplete. Nothing here may allocate. */
 static void on_no_memory(void)
 {
     const struct slice message =

@@ -1,5 +1,6 @@
-/* man: pages out of the command table, so they cannot say other than --help does. gwctl(1)
- * lists all commands; those that begin with one word share a page, as gwctl-cluster(1). */
+/* gwctl man: manual pages, generated from the registered commands like --help. gwctl(1)
+ * lists all commands. Commands with the same first word share a page, such as
+ * gwctl-cluster(1). */
 #include "base/buffer.h"
 #include "base/data_dir.h"
 #include "cli/core/command.h"
@@ -9,8 +10,8 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-/* As roff reads it: no request at its start, no escape within, dashes that can be pasted.
- */
+/* Escapes text for roff: it cannot start a request or hold an escape, and its dashes can be
+ * pasted into a shell. */
 static void put_text(struct buffer *page, const char *text)
 {
     buffer_printf(page, "\\&");
@@ -106,7 +107,7 @@ static void put_overview(struct buffer *page)
             buffer_printf(page, ".BR gwctl\\-%.*s (1)\n", SLICE_ARG(group_of(command)));
 }
 
-/* `group` empty: gwctl(1). */
+/* Writes the page of a group, or gwctl(1) if `group` is empty. */
 static int write_page(const char *dir, struct slice group)
 {
     struct error err = ERROR_NONE;
@@ -132,7 +133,7 @@ static int run_man(struct invocation *invocation)
 {
     const char *dir = invocation->arguments[0];
 
-    mkdir(dir, 0755); /* where it cannot be had, the first page says so */
+    mkdir(dir, 0755); /* a failure shows when the first page is written */
     int exit_code = write_page(dir, SLICE(""));
     for (const struct command *command = command_list(); command->words != NULL; command++)
         if (exit_code == EXIT_OK && is_first_of_group(command))

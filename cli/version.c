@@ -16,7 +16,7 @@ static int run_version(struct invocation *invocation)
     bool is_json = invocation->output == OUTPUT_JSON;
 
     printf(is_json ? "{\"client\":\"%s\"" : "gwctl %s\n", GW_VERSION);
-    /* The server's too where one is named; that there is none is no failure. */
+    /* Add the node's version if a node is named. An unreachable node is not an error. */
     bool has_server = (invocation->endpoints != NULL || invocation->context != NULL) &&
                       client_open(invocation, &client) == EXIT_OK;
     if (has_server) {

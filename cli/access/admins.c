@@ -1,4 +1,5 @@
-/* admins: who may use the admin API. Kind Admin does it all; this makes the tokens. */
+/* gwctl admins: lists Admins and manages their tokens. Everything else is a field of the
+ * Admin resource. */
 #include "cli/core/context.h"
 #include "cli/core/credential.h"
 #include "cli/core/credential_file.h"
@@ -13,7 +14,7 @@
 
 /* ---- list ---- */
 
-/* Until when he can come: that of his last token. */
+/* Returns when the last of the tokens expires. */
 static struct slice last_expiry(const struct value *tokens)
 {
     struct slice last = SLICE("-");
@@ -72,7 +73,7 @@ static void write_tokens(struct emit *emit, const struct credential_made *made)
     emit_array_end(emit);
 }
 
-/* The token, or with --out a file that `context import` takes. */
+/* Prints the token, or with --out writes a file for `context import`. */
 static int hand_over(struct invocation *invocation, const char *name,
                      const struct credential_made *made)
 {
@@ -187,8 +188,8 @@ static int run_admins_rotate(struct invocation *invocation)
     return exit_code;
 }
 
-/* He stays, without anything to come by: so nobody else takes his name, and the cluster's
- * first certificate, which no Admin made, can be ended too. */
+/* The Admin is kept without credentials. That reserves its name, and allows revoking the
+ * cluster's first certificate, which has no Admin resource. */
 static int run_admins_revoke(struct invocation *invocation)
 {
     const char *name = invocation->arguments[0];

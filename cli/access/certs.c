@@ -1,5 +1,5 @@
-/* seal, and certs list, check, set: the certificates that listeners show. They are looked
- * at here, from what the cluster has of them: a chain is no secret. */
+/* gwctl seal, and certs list, check and set: the certificates of listeners and services.
+ * gwctl parses the stored chains itself, since a chain is not secret. */
 #include "base/time.h"
 #include "cli/core/client.h"
 #include "cli/core/files.h"
@@ -23,7 +23,8 @@
 
 /* --- seal ----------------------------------------------------------------- */
 
-/* The file, or standard input. False after a sentence. */
+/* Reads the file, or standard input. Returns false and sets *ret_exit after printing an
+ * error. */
 static bool read_input(const char *path, struct buffer *out, int *ret_exit)
 {
     struct error err;
@@ -86,7 +87,7 @@ struct looked {
     struct chain chain;
     uint64_t from_ms, until_ms;
     int64_t days_left;
-    const char *status; /* "ok", "due", "expired", "unknown": the nodes read it */
+    const char *status; /* "ok", "due", "expired", "managed" or "unknown" (a nodeFile) */
 };
 
 static const char *form_of(const struct value *content)
@@ -136,7 +137,7 @@ static void take_name(void *owner, struct slice name)
                       SLICE_ARG(name));
 }
 
-/* As configured, else those in the certificate. */
+/* Lists the configured hosts, or else the names in the certificate. */
 static void tell_hosts(const struct looked *looked, struct naming *naming)
 {
     const struct value *hosts = value_get(looked->spec, "hosts");
@@ -244,7 +245,8 @@ static void add_row(struct output_table *table, const struct value *item,
     buffer_deinit(&text);
 }
 
-/* Prints all of them, or those that want something done. Returns how many those are. */
+/* Prints all certificates, or with `is_check` those that are due or expired. Returns the
+ * number of the latter. */
 static size_t print_list(const struct invocation *invocation, const struct value *root,
                          uint64_t within_ms, bool is_check)
 {
@@ -339,7 +341,7 @@ static int run_certificates_check(struct invocation *invocation)
 
 /* --- set ------------------------------------------------------------------ */
 
-/* Merged: of the forms that there are, only the new one is left. */
+/* In a merge patch, the other forms are set to null so that only the new one remains. */
 static void emit_form(struct emit *emit, const char *key, const char *form,
                       struct slice text, bool is_merge)
 {
@@ -367,7 +369,7 @@ static void write_spec(struct emit *emit, struct slice chain, struct slice seale
     emit_object(emit);
     emit_form(emit, "chain", "inline", chain, is_merge);
     emit_form(emit, "key", "sealed", sealed, is_merge);
-    if (is_merge) { /* the old one's staple */
+    if (is_merge) { /* drop the old certificate's OCSP staple */
         emit_key(emit, "ocsp");
         emit_null(emit);
         emit_key(emit, "internal");
@@ -376,7 +378,7 @@ static void write_spec(struct emit *emit, struct slice chain, struct slice seale
     emit_object_end(emit);
 }
 
-/* What does not belong together is told before anything is sent. */
+/* Detects a key that does not match the chain before anything is sent. */
 static enum result check_pair(struct slice chain_pem, struct slice key_pem,
                               struct error *err)
 {

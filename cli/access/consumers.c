@@ -1,5 +1,5 @@
-/* consumers: who calls, and his API keys. A key that is replaced stays good for a while, so
- * that the caller can change over. */
+/* gwctl consumers: Consumers and their API keys. A replaced key stays valid for an overlap
+ * period, so that clients can switch to the new one. */
 #include "cli/core/credential.h"
 #include "cli/core/output.h"
 
@@ -84,7 +84,7 @@ static int run_consumers_create(struct invocation *invocation)
     return exit_code;
 }
 
-/* The key as it is, but good until then at most. */
+/* Emits the key with an expiry no later than `until`. */
 static void emit_until(struct emit *emit, const struct value *key, const char *until)
 {
     struct slice expires = value_text(key, "expires");

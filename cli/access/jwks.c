@@ -1,4 +1,4 @@
-/* jwks: who signs tokens, and which of his keys the node has that is asked. */
+/* gwctl jwks: JWT issuers, and the keys that the contacted node has for them. */
 #include "cli/core/client.h"
 #include "cli/core/output.h"
 

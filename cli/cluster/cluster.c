@@ -1,4 +1,4 @@
-/* cluster status, members, leader, wait, tokens; ready. */
+/* gwctl cluster status, members, leader, wait and token, and gwctl ready. */
 #include "base/time.h"
 #include "cli/core/client.h"
 #include "cli/core/findings.h"
@@ -10,9 +10,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define LAG_READY                                                          \
-    250 /* entries behind that still count as caught up, as for the roster \
-         */
+/* A node that lags by this many entries still counts as caught up, as in the roster. */
+#define LAG_READY 250
 
 static void say_stale(const struct invocation *invocation, const struct answer *answer)
 {
@@ -67,7 +66,7 @@ static void print_members(const struct invocation *invocation, const struct valu
     output_table_print(&table);
 }
 
-/* The shape of the answer has no word for it, so it is told beside. */
+/* The response body has no field for quarantined nodes, so they are reported on stderr. */
 static void say_quarantined(const struct invocation *invocation,
                             const struct answer *answer)
 {
@@ -164,13 +163,13 @@ static int run_cluster_leader(struct invocation *invocation)
     return exit_code;
 }
 
-/* What `wait` waits for, in words, or NULL when it holds. */
+/* Describes the first condition of `cluster wait` that does not hold. NULL if all hold. */
 static const char *missing(const struct value *root, bool healthy, uint64_t voters,
                            uint64_t revision, char why[160])
 {
     const struct value *members = value_get(root, "members");
-    /* A failed upstream must not hold up a rolling restart. Older nodes have only "health".
-     */
+    /* A failed upstream must not hold up a rolling restart. Older nodes have only
+     * "health". */
     const struct slice health = value_text(
         root, value_get(root, "memberHealth") != NULL ? "memberHealth" : "health");
     uint64_t count = 0, has;
@@ -229,7 +228,7 @@ static int run_cluster_wait(struct invocation *invocation)
             was_reached = was_reached || answer.status == 200;
             bool is_done = answer.status == 200 &&
                            missing(answer.root, healthy, voters, revision, why) == NULL;
-            if (answer.status == 401 || answer.status == 403) { /* time mends neither */
+            if (answer.status == 401 || answer.status == 403) { /* waiting would not help */
                 exit_code = answer_fail(invocation, &answer);
                 answer_free(&answer);
                 break;
@@ -244,7 +243,7 @@ static int run_cluster_wait(struct invocation *invocation)
             snprintf(why, sizeof why, "%.150s", err.text);
         }
         if (time_monotonic_ms() >= deadline_ms) {
-            /* Seen, and not as wished: degraded. Never seen: unreachable. */
+            /* A cluster that responded is degraded. One that never did is unreachable. */
             exit_code = fail(GW_UNREACHABLE, "gwctl cluster status",
                              "timed out waiting for the cluster: %s", why);
             if (was_reached)
@@ -347,8 +346,7 @@ static int run_token_revoke(struct invocation *invocation)
     return exit_code;
 }
 
-/* Another node's readiness, as this one knows it: reached, and serving what is visible
- * here. */
+/* Whether the contacted node sees another node as reachable and caught up. */
 static bool is_ready_here(const struct value *root, const char *name, char why[256])
 {
     const struct value *members = value_get(root, "members");
@@ -369,7 +367,7 @@ static bool is_ready_here(const struct value *root, const char *name, char why[2
     return false;
 }
 
-/* That is the node's own to know. */
+/* Only the node itself knows whether it is drained. */
 static bool is_drained(struct client *client, const char *name, char why[256])
 {
     struct error err = ERROR_NONE;
@@ -402,8 +400,8 @@ static bool is_ready_itself(const struct value *root, char why[256])
     return slice_equal(value_text(root, "ready"), SLICE("true"));
 }
 
-/* Asks the node itself. An older node that is called ignores `?node=` and responds for
- * itself, so only a response with the right name counts. */
+/* Asks the node itself. An older node ignores `?node=` and responds for itself, so only a
+ * response with the right name counts. */
 static bool confirms_ready(struct client *client, const char *name, bool shows_findings,
                            char why[256])
 {

@@ -1,6 +1,6 @@
-/* cluster certs list and rotate. A rotation is asked for once, then looked at until
- * every node that is up has its new certificate; that of the authority until nobody
- * believes the old one any more. */
+/* gwctl cluster certs list and rotate. A rotation is requested once and then polled, until
+ * every live node has its new certificate. A CA rotation is polled until no node trusts the
+ * old CA. */
 #include "base/time.h"
 #include "cli/core/client.h"
 #include "cli/core/confirm.h"
@@ -17,7 +17,7 @@
 #define ROTATE_WAIT_MS 60000
 #define NAMES_SIZE     512
 #define PEM_MAX        (256u << 10)
-#define BLOCKED_MS     5000 /* only nodes that are down are missing for so long */
+#define BLOCKED_MS     5000 /* give up when only unreachable nodes remain for this long */
 
 static bool is_true(const struct value *root, const char *key)
 {
@@ -46,7 +46,7 @@ static void print_certs(const struct invocation *invocation, const struct value 
             printf("%.*s\n", SLICE_ARG(name));
             continue;
         }
-        /* Of an authority its own fingerprint, so that one finds it in the rows below. */
+        /* A CA shows its own fingerprint, which the rows of the nodes refer to. */
         struct slice authority = value_text(item, is_ca ? "fingerprint" : "issuer");
         output_cell(&table, name);
         output_cell(&table, value_text(item, "status"));
@@ -75,8 +75,8 @@ static int run_certs_list(struct invocation *invocation)
     return EXIT_OK;
 }
 
-/* Names of nodes that have an old certificate still: those that are up, or those that are
- * not. Returns how many. */
+/* Lists the nodes that still have an old certificate: the reachable ones if `is_up`, else
+ * the unreachable ones. Returns their number. */
 static size_t name_old(const struct value *root, bool is_up, char out[NAMES_SIZE])
 {
     const struct value *items = value_get(root, "items");
@@ -145,9 +145,9 @@ static int rotate_certificates(struct invocation *invocation, uint64_t wait_ms)
     return exit_code;
 }
 
-/* ---- another authority ---- */
+/* ---- CA rotation ---- */
 
-/* The context this gwctl speaks by, to be renewed along the way. */
+/* The context that this command uses. It is renewed as part of the rotation. */
 struct own {
     struct arena arena;
     struct context context;
@@ -203,7 +203,7 @@ static enum result write_rotation(struct own *own, struct buffer *body, struct e
     return err->code;
 }
 
-/* At first it believes both authorities, in the end the new one alone. */
+/* The context trusts both CAs during the rotation, and only the new one afterwards. */
 static void renew_context(struct own *own, bool is_done)
 {
     struct certificate_bundle before = {0};
@@ -237,8 +237,8 @@ static size_t count_authorities(const struct value *root)
     return count;
 }
 
-/* One look. While certificates change a port may show one that is not believed yet, so a
- * failure is none before the time is over. True: seen. */
+/* Polls once, and returns whether there is a response. During a rotation a node may present
+ * a certificate that is not trusted yet, so a failure counts only at the deadline. */
 static bool look(struct invocation *invocation, struct answer *ret_answer,
                  struct error *err)
 {

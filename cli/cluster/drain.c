@@ -1,4 +1,4 @@
-/* drain, undrain: a node is taken out of traffic while it runs, and put back. */
+/* gwctl drain and undrain: take a running node out of load balancing, and put it back. */
 #include "base/time.h"
 #include "cli/core/client.h"
 #include "cli/core/output.h"
@@ -13,7 +13,7 @@ static bool is_done(const struct value *root, bool is_drain)
                     : slice_equal(value_text(root, "ready"), SLICE("true"));
 }
 
-/* Takes the answer; with EXIT_OK there is one again. */
+/* Frees the response. On EXIT_OK it holds the latest one. */
 static int await(const struct invocation *invocation, bool is_drain, struct answer *answer)
 {
     const uint64_t deadline_ms =
@@ -50,7 +50,7 @@ static int await(const struct invocation *invocation, bool is_drain, struct answ
     return exit_code;
 }
 
-/* Of several endpoints any may be the one that answers. */
+/* With several endpoints, any node might receive the request. */
 static int check_one_endpoint(const struct invocation *invocation)
 {
     struct client *client;

@@ -1,5 +1,5 @@
-/* cluster init and join: the two commands that work on a directory rather than
- * on a running node. */
+/* gwctl cluster init and join: create a node's data directory. The node is not running
+ * yet. */
 #include "base/data_dir.h"
 #include "base/text.h"
 #include "cli/cluster/node_options.h"
@@ -54,7 +54,7 @@ int node_options_read(const struct invocation *invocation,
     return EXIT_OK;
 }
 
-/* What init and join cannot do without. */
+/* Reads the node's options, and checks those that init and join require. */
 static int read_options(const struct invocation *invocation,
                         struct offline_options *ret_options)
 {
@@ -63,7 +63,7 @@ static int read_options(const struct invocation *invocation,
     if (exit_code == EXIT_OK && ret_options->data_dir == NULL)
         ret_options->data_dir = data_dir_default();
     if (exit_code == EXIT_OK && ret_options->replace)
-        return EXIT_OK; /* the rest is as the node was that it replaces */
+        return EXIT_OK; /* the other options default to those of the replaced node */
     if (exit_code == EXIT_OK && (ret_options->name == NULL || ret_options->region == NULL))
         return fail(GW_USAGE,
                     "gwctl cluster init|join … --data-dir DIR --name eu-1 --region eu",
@@ -121,7 +121,7 @@ static int run_cluster_init(struct invocation *invocation)
     return EXIT_OK;
 }
 
-/* From the argument, standard input, or --token-file. */
+/* Reads the token from the argument, standard input or --token-file. */
 static int read_token(const struct invocation *invocation, struct buffer *token)
 {
     const char *file = option_value(invocation, "--token-file");
@@ -147,7 +147,8 @@ static int read_token(const struct invocation *invocation, struct buffer *token)
     return EXIT_OK;
 }
 
-/* Of a container's first start: the token file of the founder may come a little later. */
+/* When containers start together, the first node may not have written the token file
+ * yet. */
 static void await_token_file(const struct invocation *invocation, uint64_t wait_ms)
 {
     const char *file = option_value(invocation, "--token-file");

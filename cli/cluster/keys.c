@@ -1,4 +1,4 @@
-/* cluster keys export, import and rotate. */
+/* gwctl cluster keys export, import and rotate: the cluster key, which encrypts secrets. */
 #include "cli/offline/keys.h"
 
 #include "base/time.h"
@@ -15,7 +15,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* From a running cluster: sealed to a key that is drawn for this once. */
+/* Fetches the key from a running cluster, encrypted to a random single-use key. */
 static int fetch(const struct invocation *invocation, struct seal_key *ret_key,
                  char *ret_cluster_id)
 {
@@ -152,9 +152,9 @@ static int run_keys_import(struct invocation *invocation)
 
 #define PAUSE_US       100000
 #define ROTATE_WAIT_MS 60000
-#define BLOCKED_MS     5000 /* only nodes that are down are missing for so long */
+#define BLOCKED_MS     5000 /* give up when a member is unreachable for this long */
 
-/* Names of the members that hold it up because they are down. */
+/* Lists the unreachable members, which block the rotation. Returns their number. */
 static size_t name_down(const struct value *root, char *out, size_t size)
 {
     const struct value *items = value_get(root, "items");

@@ -1,5 +1,5 @@
-/* cluster role, promote, demote, transfer, remove: each says what shall be, and asks
- * again until it is, or until the time is over. */
+/* gwctl cluster role, promote, demote, transfer and remove. Each request states the desired
+ * state, and is repeated until that state is reached or the timeout expires. */
 #include "cli/cluster/membership.h"
 
 #include "base/time.h"
@@ -12,15 +12,15 @@
 #include <unistd.h>
 
 #define PAUSE_US     100000
-#define ROLE_WAIT_MS 3000 /* a vote may take longer than anybody likes to watch */
+#define ROLE_WAIT_MS 3000 /* a slower promotion finishes in the background */
 
 static bool is_true(const struct value *root, const char *key)
 {
     return slice_equal(value_text(root, key), SLICE("true"));
 }
 
-/* Repeats the call until its answer says done, or `wait_ms` is over: then the last
- * answer is left, not done. *ret_changed: any of them changed something. */
+/* Repeats the request until its response has "done", or until `wait_ms` has passed. Returns
+ * the last response in both cases. *ret_changed: any of the requests changed something. */
 static int insist(struct invocation *invocation, const struct call *call, uint64_t wait_ms,
                   struct answer *ret_answer, bool *ret_changed)
 {
@@ -121,7 +121,7 @@ static int run_cluster_demote(struct invocation *invocation)
     return set_role(invocation, invocation->arguments[0], "standby");
 }
 
-/* Who leads now, into `out`; without a leader, EXIT_UNREACHABLE. */
+/* Writes the name of the current leader to `out`. Returns an exit code. */
 static int current_leader(struct invocation *invocation, char out[128])
 {
     struct answer answer;
@@ -143,7 +143,8 @@ int membership_transfer(struct invocation *invocation)
     struct answer answer;
     bool changed;
 
-    /* Named once, so that asking again does not hand it on and on. */
+    /* Name the current leader, so that a retry does not transfer leadership a second
+     * time. */
     if (!has_target) {
         int exit_code = current_leader(invocation, from);
         if (exit_code != EXIT_OK)

@@ -1,4 +1,5 @@
-/* The options that say what a node is: of init, join and restore. */
+/* The options that describe a node, shared by cluster init, cluster join and snapshot
+ * restore. */
 #ifndef GW_CLI_CLUSTER_NODE_OPTIONS_H
 #define GW_CLI_CLUSTER_NODE_OPTIONS_H
 
@@ -23,8 +24,8 @@
         "--if-needed", 0, NULL, "Succeed if the directory already holds this node." \
     }
 
-/* What was given; none of it is asked for. The listeners' array lives as long as the
- * process. After a sentence returns an exit code. */
+/* Reads the options, none of which is required. The array of listeners is static. Returns
+ * an exit code, after printing any error. */
 int node_options_read(const struct invocation *invocation,
                       struct offline_options *ret_options);
 

@@ -1,4 +1,4 @@
-/* cluster recover. */
+/* gwctl cluster recover: makes one survivor the only voter (cli/offline/recover.h). */
 #include "cli/offline/recover.h"
 
 #include "base/json_write.h"

@@ -1,4 +1,4 @@
-/* snapshot save, inspect, restore. */
+/* gwctl snapshot save, inspect and restore: backups of the cluster's state. */
 #include "cli/offline/snapshot.h"
 
 #include "base/fd.h"
@@ -29,7 +29,7 @@ static void save_begin(void *owner)
 {
     struct saving *saving = owner;
 
-    /* Another node may have been asked before, and have broken off. */
+    /* An earlier endpoint may have failed after sending a part of the snapshot. */
     if (ftruncate(saving->fd, 0) != 0 || lseek(saving->fd, 0, SEEK_SET) != 0)
         close(saving->fd), saving->fd = -1;
 }
@@ -90,7 +90,7 @@ static void emit_facts(struct emit *emit, const struct snapshot_facts *facts)
     emit_cstring(emit, checksum);
 }
 
-/* As -o asks; false: neither JSON nor YAML. */
+/* Prints the JSON text with -o json or -o yaml. Otherwise returns false. */
 static bool print_tree(const struct invocation *invocation, struct buffer *json)
 {
     struct arena arena;
@@ -120,7 +120,8 @@ static bool print_facts(const struct invocation *invocation,
     return is_told;
 }
 
-/* A whole file or none: it comes into FILE.part, is checked there, then renamed. */
+/* The snapshot is written to FILE.part.PID, verified and then renamed, so FILE is never
+ * partial. */
 static int take_in(const struct invocation *invocation, struct saving *saving,
                    const char *file)
 {

@@ -1,4 +1,4 @@
-/* cluster upgrade status and finalize. */
+/* gwctl cluster upgrade status and finalize: the stored format during a rolling upgrade. */
 #include "cli/core/client.h"
 #include "cli/core/confirm.h"
 #include "cli/core/output.h"
@@ -34,7 +34,7 @@ static void print_members(const struct value *root)
     output_table_print(&table);
 }
 
-/* What finalize would do, or why it cannot. */
+/* Prints what finalize would do, or why it cannot run yet. */
 static void print_outlook(const struct value *root)
 {
     const struct value *brings = value_get(root, "brings");
@@ -86,8 +86,8 @@ static int finalize(struct invocation *invocation)
     return EXIT_OK;
 }
 
-/* Asked only where something would change: a script that runs it after every upgrade
- * needs no terminal for nothing. */
+/* Asks for confirmation only if the format would change, so that a script can run this
+ * after every upgrade. */
 static int run_upgrade_finalize(struct invocation *invocation)
 {
     struct answer answer;

@@ -1,4 +1,4 @@
-/* validate, apply: what is in files against what is in the cluster. */
+/* gwctl validate and apply: check resource files, and apply them to the cluster. */
 #include "cli/config/apply_parts.h"
 #include "cli/config/prune.h"
 #include "cli/core/options.h"
@@ -75,7 +75,7 @@ static bool apply_whole(const struct invocation *invocation, struct files *files
     if (send_ask(&send, &answer, ret_exit) == GW_OK) {
         fits = answer.status != HTTP_CONTENT_TOO_LARGE;
         if (fits) {
-            /* What the files warn of, the server says too. */
+            /* The response repeats the warnings about the files. */
             files->diagnostics.count = files->diagnostics.warnings = 0;
             *ret_exit = send_tell(&send, &answer);
         } else {

@@ -1,3 +1,4 @@
+/* Validation of a large apply before its first part is sent. */
 #include "cli/config/apply_check.h"
 
 #include "cli/core/pages.h"

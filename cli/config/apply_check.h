@@ -6,7 +6,7 @@
 
 /* Adds the deletes of `selector` (may be NULL) to the files' change, compares it with
  * `stored`, and checks the result, --strict and --if-revision. Warnings stay in the files'
- * problems. Returns an exit code, after printing any failure. */
+ * diagnostics. Returns an exit code, after printing any failure. */
 int apply_check(const struct invocation *invocation, struct files *files,
                 const struct catalog *stored, const char *selector);
 

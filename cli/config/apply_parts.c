@@ -1,5 +1,6 @@
-/* Only what differs from the cluster is sent, so the same command continues after a
- * failure. An allocation that fails ends gwctl (main.c), so none is checked here. */
+/* An apply in several transactions. Only what differs from the cluster is sent, so the same
+ * command resumes after a failure. A failed allocation ends gwctl (main.c), so none is
+ * checked here. */
 #include "cli/config/apply_parts.h"
 
 #include "base/time.h"

@@ -1,3 +1,4 @@
+/* Collects and prints the live state of a resource for gwctl describe. */
 #include "cli/config/describe.h"
 
 #include "cli/core/findings.h"
@@ -17,7 +18,7 @@ struct gathering {
     struct value *status;
 };
 
-/* ---- asking ---- */
+/* ---- requests ---- */
 
 /* Returns the body of a 200 response. Otherwise returns NULL, and `err` says why. */
 static struct value *get(struct client *client, struct arena *arena, struct slice target,

@@ -1,5 +1,5 @@
-/* diff: what apply would change. It exits as diff(1) does: 1 if there are differences, and
- * above 1 on failure. */
+/* gwctl diff: what apply would change. It exits as diff(1) does: 1 if there are
+ * differences, and above 1 on failure. */
 #include "model/catalog/diff.h"
 #include "cli/config/prune.h"
 #include "cli/core/options.h"

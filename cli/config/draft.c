@@ -1,3 +1,4 @@
+/* Loads resources as documents and edits copies of them. */
 #include "cli/config/draft.h"
 
 #include "cli/core/pages.h"

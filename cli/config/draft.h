@@ -28,8 +28,8 @@ int draft_load(struct draft *draft, const struct invocation *invocation, enum ki
 struct value *draft_stored(const struct draft *draft, enum kind kind, struct slice name);
 /* Returns the document as it is once the draft is applied, or NULL. */
 struct value *draft_result(const struct draft *draft, enum kind kind, struct slice name);
-/* Returns the spec of the resource's edited copy, which starts as the stored one or empty.
- */
+/* Returns the spec of the resource's edited copy, which starts as the stored one or
+ * empty. */
 struct value *draft_edit(struct draft *draft, enum kind kind, struct slice name);
 /* Emits a request body that restores the stored state of all edited resources. `actions`
  * is the "objects" list of the response that applied the draft. */

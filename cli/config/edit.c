@@ -1,9 +1,7 @@
-/* set, patch, edit: one object changed where it is.
- *
- * patch is a merge on the server. set and edit read the object, change it here and
- * send it back on condition that nobody changed it meanwhile; set then simply does
- * it again, since a field means the same on the newer object, an edit is kept for
- * the person who made it. */
+/* gwctl set, patch and edit: change one object in place. patch is merged on the server. set
+ * and edit read the object, change it locally and write it back if its revision is
+ * unchanged. On a conflict, set retries on the newer object, and edit keeps the user's
+ * file. */
 #include "cli/core/options.h"
 #include "cli/core/output.h"
 #include "cli/core/submit.h"
@@ -18,7 +16,7 @@
 
 #define SET_TRIES 8
 
-/* The object as it was given, and where it stands. */
+/* Fetches the object in its export form, with its revision as the ETag. */
 static int fetch(const struct invocation *invocation, enum kind kind,
                  struct answer *ret_answer)
 {
@@ -170,7 +168,7 @@ static bool make_file(char *path, size_t size, const struct value *root, enum ki
     return close(fd) == 0 && is_written;
 }
 
-/* The editor may be a command with options: it is the shell's to split. */
+/* The editor may be a command with options, so the shell runs it. */
 static int run_editor(const char *path)
 {
     const char *editor = getenv("VISUAL");
@@ -204,7 +202,7 @@ static bool is_untouched(const struct files *files, enum kind kind,
     return same;
 }
 
-/* What was edited, on its way. */
+/* Checks the edited file and submits it. */
 static int send_edited(const struct invocation *invocation, struct files *files,
                        enum kind kind, const struct answer *answer)
 {

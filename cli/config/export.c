@@ -1,6 +1,6 @@
-/* export: the cluster's objects as YAML that apply accepts. Nothing is written until the
- * last page has arrived, so a failed read leaves no partial export to apply with --prune.
- */
+/* gwctl export: the cluster's objects as YAML that apply accepts. Nothing is written until
+ * the last page has arrived, so a failed read leaves no partial export to apply with
+ * --prune. */
 #include "cli/core/options.h"
 #include "cli/core/output.h"
 #include "cli/core/pages.h"

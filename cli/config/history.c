@@ -1,4 +1,4 @@
-/* history, rollback: what was changed, and back again. */
+/* gwctl history and rollback: list configuration changes, and undo them. */
 #include "cli/core/options.h"
 #include "cli/core/output.h"
 #include "cli/core/pages.h"
@@ -9,7 +9,7 @@
 #define LIMIT_DEFAULT  100
 #define PAGE_REVISIONS 100 /* each lists up to 1,000 changes */
 
-/* The arguments [KIND [NAME]]: an exit code after a sentence if the kind is none. */
+/* Reads the KIND of [KIND [NAME]]. Returns an exit code, after printing any error. */
 static int read_kind(const struct invocation *invocation, enum kind *ret_kind)
 {
     const char *text = invocation->argument_count > 0 ? invocation->arguments[0] : "all";

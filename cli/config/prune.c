@@ -1,3 +1,4 @@
+/* Checks that --prune does not delete objects because of incomplete input. */
 #include "cli/config/prune.h"
 
 #include "cli/core/pages.h"

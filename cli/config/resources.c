@@ -1,4 +1,4 @@
-/* get, describe, delete: objects one by one and all together. */
+/* gwctl get, describe and delete: read and delete objects. */
 #include "cli/config/describe.h"
 #include "cli/core/options.h"
 #include "cli/core/output.h"
@@ -64,7 +64,7 @@ static int read_name(const struct invocation *invocation, int index, enum kind *
     return EXIT_OK;
 }
 
-/* A stale answer says of when it is. */
+/* Prints the revision and age of a stale response. */
 static void say_stale(const struct invocation *invocation, const struct answer *answer)
 {
     char age[24];

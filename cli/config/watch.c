@@ -1,8 +1,7 @@
-/* watch: changes as they are made, for as long as it takes. A node that dies or leaves is
- * left for the next endpoint, which is told the last revision that was printed whole.
- *
- * What has come of a revision is kept until its id, which the last event carries, and
- * printed then: so nothing is printed twice, nor by halves, over any number of cuts. */
+/* gwctl watch: streams configuration changes. If a node fails, the stream resumes at the
+ * next endpoint, after the last revision that was printed. The events of a revision are
+ * buffered until the last one, which carries the id. So no revision is printed twice or in
+ * part, however often the connection breaks. */
 #include "base/time.h"
 #include "cli/core/output.h"
 #include "cli/core/submit.h"
@@ -11,20 +10,20 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define SILENCE_MS 45000 /* the node breaks its own every 15 s */
-#define PAUSE_MS   200   /* before the first try again; doubles */
+#define SILENCE_MS 45000 /* the node sends a keep-alive every 15 s */
+#define PAUSE_MS   200   /* before the first reconnect; doubles */
 #define PAUSE_MAX  2000
 
 struct watching {
     const struct invocation *invocation;
-    struct buffer line;   /* not whole yet */
-    struct buffer events; /* JSON lines of the revision that is coming */
-    char id[24];          /* the last one taken; read by each try */
-    char coming[24];      /* of the event that is being read; "" without */
+    struct buffer line;   /* the incomplete line */
+    struct buffer events; /* JSON lines of the incomplete revision */
+    char id[24];          /* the last revision printed; a reconnect resumes there */
+    char coming[24];      /* the id of the current event; "" if it has none */
     bool has_begun, is_lost;
 };
 
-/* A new stream: what the old one left unfinished comes again. */
+/* A new stream repeats what the old one left incomplete. */
 static void on_begin(void *owner)
 {
     struct watching *watching = owner;
@@ -71,7 +70,7 @@ static void print_event(const struct watching *watching, struct slice line)
     arena_deinit(&arena);
 }
 
-/* The revision is whole. */
+/* Prints a revision once it is complete. */
 static bool print_revision(struct watching *watching, struct error *err)
 {
     struct slice rest = buffer_slice(&watching->events), line;
@@ -123,7 +122,7 @@ static bool on_piece(void *owner, struct slice piece, struct error *err)
     }
 }
 
-/* Once it has begun, a watch is kept up through anything but an answer that says no. */
+/* Once a watch has started, only a definite rejection ends it. */
 static bool goes_on(const struct watching *watching, enum result result,
                     const struct answer *answer)
 {

@@ -16,8 +16,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define SHARE_LEAST_MS 3000 /* within it a node says that it has no quorum */
-/* A node lets a change of such a size take longer at its leader (CONTROL_LONG_WAIT_MS). */
+#define SHARE_LEAST_MS 3000 /* enough for a node to report that it has no quorum */
+/* A node waits longer for the leader to commit a change of this size
+ * (CONTROL_LONG_WAIT_MS). */
 #define LARGE_BODY     (256u << 10)
 #define LARGE_HOLD_MS  10000
 #define TOKEN_FILE_MAX 4096
@@ -26,10 +27,10 @@ struct client {
     struct arena arena;
     struct slice endpoints[ENDPOINTS_MAX];
     size_t endpoint_count;
-    size_t first; /* to be asked */
+    size_t first; /* the endpoint that client_follow() tries next */
     struct tls_context *tls;
-    struct slice token; /* empty: a certificate says who asks, or a socket */
-    /* Of a context that was named: a socket must belong to this cluster. Else empty. */
+    struct slice token; /* empty: a certificate or the socket authenticates */
+    /* Set if a context was named: a socket must then belong to this cluster. */
     struct slice cluster_id, context_name;
     uint64_t timeout_ms;
     bool verbose, retries_no_quorum;
@@ -62,7 +63,7 @@ static int load_tls(struct client *client, const struct context *context)
     return EXIT_OK;
 }
 
-/* That of GWCTL_TOKEN_FILE, else the context's. */
+/* Loads the token from GWCTL_TOKEN_FILE, or else from the context. */
 static enum result load_token(struct client *client, const struct context *context,
                               struct error *err)
 {
@@ -234,9 +235,10 @@ static bool is_worth_asking_again(const struct answer *answer)
     return slice_find(buffer_slice(&answer->body), SLICE("outcome_unknown")) != SIZE_MAX;
 }
 
-/* What the next of `left` endpoints may take of the time there is: one that takes the
- * question and never answers must leave something to the others. No less than a node needs
- * to say what is wrong, unless that were more than half of it. */
+/* Returns the deadlines for the next of `left` endpoints. An endpoint that accepts the
+ * request and never responds must leave time for the others. Each gets at least the time
+ * that a node needs to report a problem, but at most half of the remaining time for that
+ * reason. */
 static struct call_deadlines share(const struct call *call, uint64_t now_ms,
                                    uint64_t deadline_ms, size_t left)
 {
@@ -374,8 +376,8 @@ static enum result call_any_endpoint(struct client *client, const struct call *c
             may_have_run = may_have_run || (was_sent && request_id != NULL);
             answer_free(ret_answer);
         }
-        /* Nobody reached and nothing sent: at once an error. Sent and no answer: the same
-         * request id is asked again until there is one. */
+        /* Fail at once if nothing was sent. If a write was sent without a response, retry
+         * it under the same request id. */
         if (!may_have_run || time_monotonic_ms() + 100 >= deadline_ms)
             break;
         progress_pause(100 * 1000, "no response yet: retrying");
@@ -433,7 +435,7 @@ enum result client_call_json(struct client *client, const struct call *call,
     return result;
 }
 
-/* Another node may have what this one refuses for now: room, a leader, time to live. */
+/* Another node may not have this one's problem: overload, no leader or a shutdown. */
 static bool is_for_another(const struct answer *answer)
 {
     return answer->status == 429 || answer->status >= 500;

@@ -1,10 +1,10 @@
-/* Talking to the admin API: blocking HTTP/1.1 over the UNIX socket or TLS.
+/* The admin API client: blocking HTTP/1.1 over a UNIX socket or TLS. One thread.
  *
- * Endpoints are tried in turn until one answers; each but the last has a share
- * of the time. A write carries an Idempotency-Key, so asking again, there or
- * elsewhere, after an unknown outcome carries it out once; that is done until
- * the timeout. What a node does not remember by that key says what shall be
- * (a role, a rotation), or is of no use when its answer was lost (a token). */
+ * Endpoints are tried in turn until one responds, and each but the last gets a share of the
+ * timeout. A write carries an Idempotency-Key, so it is applied once even if it is retried
+ * at another endpoint. A write with an unknown outcome is retried until the timeout. Writes
+ * that nodes do not deduplicate are either idempotent (a role, a rotation) or harmless if
+ * the response is lost (a token). */
 #ifndef GW_CLI_CORE_CLIENT_H
 #define GW_CLI_CORE_CLIENT_H
 
@@ -21,53 +21,57 @@
 struct client;
 struct context;
 
-/* Finds the endpoints and credentials of the invocation. After a sentence on
- * stderr returns an exit code. */
+/* Resolves the endpoints and credentials. Returns an exit code, after printing any
+ * error. */
 int client_open(const struct invocation *invocation, struct client **ret_client);
 void client_close(struct client *client);
-/* Asks that endpoint alone from now on. False: there are not so many. */
+/* Restricts the client to the endpoint at this index. Returns false if there is none. */
 bool client_only(struct client *client, size_t number);
 
 /* Loads the invocation's context into `arena`. Sets *ret_why_not if there is none, or if
- * the endpoints belong to another cluster. Returns an exit code: that of asking them. */
+ * the endpoints belong to another cluster. Returns the exit code of the request that checks
+ * this. */
 int client_context(const struct invocation *invocation, struct arena *arena,
                    struct context *ret_context, struct error *ret_why_not);
 
-/* GW_OK when there was an answer, whatever its status. */
+/* Sends a request. Returns GW_OK if there is a response, whatever its status. */
 enum result client_call(struct client *client, const struct call *call,
                         struct answer *ret_answer, struct error *err);
-/* The same, but a success whose body is not a JSON object is a failure. */
+/* Like client_call(), but fails if a successful response is not a JSON object. */
 enum result client_call_json(struct client *client, const struct call *call,
                              struct answer *ret_answer, struct error *err);
-/* The same for an answer without end. One that is cut off, or that an endpoint refuses for
- * now, is asked of the next until each had its turn; `after` is read anew. GW_OK: it ended,
- * or was refused; the next call begins behind the endpoint that did. */
+/* Like client_call(), for a streaming response. If the stream breaks or an endpoint is
+ * temporarily unavailable, tries the next endpoint, each once, and rereads the request's
+ * `after`. Returns GW_OK if the stream ended or was rejected. The next call starts at the
+ * following endpoint. */
 enum result client_follow(struct client *client, const struct call *call,
                           struct answer *ret_answer, struct error *err);
-/* Prints the problem document of an answer that is no success: as JSON with -o json, else
- * as sentences with the next step. Returns the exit code. */
+/* Prints the problem document of an error response: as JSON with -o json, else as a message
+ * with the next step. Returns the exit code. */
 int answer_fail(const struct invocation *invocation, const struct answer *answer);
 /* The exit code that answer_fail() returns. */
 int answer_exit_code(const struct answer *answer);
-/* Of when an answer is that says to be stale, in a line; nothing of one that does not. */
+/* Prints the revision and age of a stale response on one line. Prints nothing for
+ * others. */
 void answer_tell_age(const struct answer *answer, FILE *out);
 
-/* The usual: opens, calls, complains. EXIT_OK: *ret_answer is to be freed. */
+/* Opens a client, sends a GET and prints any error. On EXIT_OK the caller frees the
+ * response. */
 int client_get(const struct invocation *invocation, struct slice target,
                struct answer *ret_answer);
-/* All objects of a kind (pages.h); with --stale those of the node that is asked. */
+/* Like client_get(), for all objects of a kind (pages.h). Honours --stale. */
 int client_list(const struct invocation *invocation, enum kind kind,
                 struct answer *ret_answer);
-/* Likewise of a write; what is wrong with the answer is said, too. */
+/* Like client_get(), for a POST. */
 int client_post(struct invocation *invocation, struct slice target, struct slice body,
                 struct answer *ret_answer);
-/* Removes what has that name under `path`, which ends with a slash. */
+/* Sends a DELETE for `name` under `path`, which ends with a slash. Returns an exit code. */
 int client_delete(struct invocation *invocation, const char *path, const char *name);
 /* Appends text to a target, percent-encoded. */
 void target_encode(struct buffer *target, struct slice text);
-/* Appends `path`, as asked of that node; NULL: of the one that is called. */
+/* Appends `path` with ?node=, or without it if `node` is NULL. */
 void target_at_node(struct buffer *target, const char *path, const char *node);
-/* Appends where an object is, or where `name` is NULL all of that kind. */
+/* Appends the path of an object, or of its kind if `name` is NULL. */
 void target_object(struct buffer *target, enum kind kind, const char *name);
 
 #endif

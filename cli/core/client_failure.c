@@ -3,7 +3,7 @@
 
 #include "model/value/diagnostics.h"
 
-/* What is not there is listed by another command than that for objects. */
+/* Returns the command that lists what the command `words` did not find. */
 static const char *list_of(const char *words)
 {
     static const struct {
@@ -103,7 +103,7 @@ int answer_fail(const struct invocation *invocation, const struct answer *answer
     struct slice detail = value_text(answer->root, "detail");
     const int exit_code = answer_exit_code(answer);
 
-    /* Not everything that answers is a gwd: a problem is printed whatever came. */
+    /* The server may not be a gwd, so print a problem document whatever the response is. */
     if (invocation->output == OUTPUT_JSON && code.size > 0) {
         fprintf(stderr, "%.*s\n", SLICE_ARG(buffer_slice(&answer->body)));
         return exit_code;

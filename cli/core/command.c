@@ -1,5 +1,5 @@
-/* Parsing by the table: words find the command, then options stand anywhere.
- * The table has some dozens of rows and is walked once, so a list will do. */
+/* The command line parser and --help. The leading words select the command, and options may
+ * stand anywhere. There are about a hundred commands, so they are searched linearly. */
 #include "cli/core/command.h"
 
 #include "base/arena.h"
@@ -31,7 +31,7 @@ const struct option global_options[] = {
     {0},
 };
 
-/* What people type who come from elsewhere. */
+/* Commands of other tools that users may type, and the gwctl equivalent to suggest. */
 static const struct {
     const char *typed, *meant;
 } habits[] = {
@@ -125,7 +125,7 @@ void command_help(const struct command *command)
     printf("\nExit codes: " EXIT_CODES_TEXT);
 }
 
-/* Whether the words typed begin with `words`, whole. */
+/* Whether `typed` starts with all of `words`, at a word boundary. */
 static bool begins_with(const char *typed, const char *words)
 {
     size_t size = strlen(words);
@@ -133,7 +133,7 @@ static bool begins_with(const char *typed, const char *words)
     return strncmp(typed, words, size) == 0 && (typed[size] == '\0' || typed[size] == ' ');
 }
 
-/* "cluster keys": the beginning of commands, none by itself. */
+/* Whether `typed` is a prefix of commands, such as "cluster keys". */
 static bool is_group(const char *typed)
 {
     for (const struct command *command = command_list(); command->words != NULL;
@@ -199,7 +199,7 @@ static int unknown_command(const char *typed)
     return fail(GW_USAGE, next, "unknown command '%s'", typed);
 }
 
-/* The longest row whose words the first words are. */
+/* Returns the command that matches the most leading words, or NULL. */
 static const struct command *match(char *const *words, int count, int *ret_used)
 {
     const struct command *best = NULL;
@@ -270,8 +270,8 @@ static int set_global(struct invocation *invocation, const struct option *option
     return EXIT_OK;
 }
 
-/* Splits argv into words and options of `command` (NULL: only global ones are
- * known yet, and a value of an unknown option cannot be told from a word). */
+/* Splits argv into words and options. If `command` is NULL, only the global options are
+ * known, and the value of any other option is taken for a word. */
 static int sort_out(int argc, char **argv, const struct command *command, char **words,
                     int *ret_words, struct invocation *invocation, bool *ret_help)
 {
@@ -296,7 +296,7 @@ static int sort_out(int argc, char **argv, const struct command *command, char *
             own != NULL ? own : find_option(global_options, text, size);
         if (option == NULL) {
             if (command == NULL)
-                continue; /* sorted out once the command is known */
+                continue; /* parsed once the command is known */
             return fail_help(command, "unknown option '%.*s'", (int)size, text);
         }
         const char *value = "";

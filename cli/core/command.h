@@ -26,8 +26,8 @@ struct command {
     const char *alias;     /* other words for the same command; may be NULL */
     const char *arguments; /* for help, such as "KIND [NAME…]"; may be NULL */
     int min_arguments, max_arguments;
-    /* The first argument may be "route/shop", as -o name prints it. It then counts as two.
-     */
+    /* The first argument may be "route/shop", as -o name prints it. It then counts as
+     * two. */
     bool accepts_kind_slash_name;
     /* The exit code when memory runs out or the output cannot be written; 0: EXIT_ERROR. */
     int failure_exit_code;
@@ -99,8 +99,8 @@ const struct command *command_list(void);
 extern const struct option global_options[];
 
 /* Finds the command and parses its options and arguments. Returns EXIT_OK, or an exit code
- * after printing the error. Sets *ret_help if --help was given; the help has been printed.
- */
+ * after printing the error. Sets *ret_help if --help was given; the help has been
+ * printed. */
 int command_parse(int argc, char **argv, struct invocation *ret_invocation, bool *ret_help);
 /* Prints the help of a command, or the list of commands if `command` is NULL. */
 void command_help(const struct command *command);

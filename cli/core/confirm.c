@@ -1,5 +1,5 @@
-/* Off a terminal nobody can be asked, so --yes is needed there; the consequence is
- * printed all the same, on stderr, where it does not mix with answers. */
+/* Confirmation prompts. Without a terminal, --yes is required. The consequence is still
+ * printed, on stderr, so that it does not mix with the output. */
 #include "cli/core/confirm.h"
 
 #include "cli/core/terminal.h"

@@ -1,3 +1,4 @@
+/* Context files, and the gwctl context commands. */
 #include "cli/core/context.h"
 
 #include "base/buffer.h"
@@ -22,7 +23,8 @@
 #define PATH_SIZE        1024
 #define ID_IN_NAME       8
 
-/* The folder, which need not be there; false without a home. */
+/* Writes the path of the contexts' directory, which need not exist. False without a
+ * home. */
 static bool folder(char out[PATH_SIZE])
 {
     const char *base = getenv("XDG_CONFIG_HOME");
@@ -41,8 +43,8 @@ static bool folder(char out[PATH_SIZE])
     return true;
 }
 
-/* For a new context: who only looks leaves no traces in a home. Whether it went well shows
- * when the file is written. */
+/* Only an import creates the directory, so that other commands leave the home directory
+ * untouched. A failure shows when the file is written. */
 static void make_folder(void)
 {
     char path[PATH_SIZE];
@@ -181,8 +183,8 @@ static void emit_given(struct emit *emit, const char *key, struct slice text)
     emit_string(emit, text);
 }
 
-/* The same with other endpoints: of a cluster that is reached from here in another way than
- * its nodes know of, as by ports that a container publishes. */
+/* Formats the context with other endpoints. Those may differ from the addresses that the
+ * nodes know, as with the published ports of a container. */
 static enum result with_endpoints(const struct context *context, struct slice endpoints,
                                   struct buffer *out, struct error *err)
 {
@@ -330,8 +332,8 @@ static struct slice admin_suffix(const struct context *context, struct arena *ar
     return arena_copy(arena, slice_of(hex, ID_IN_NAME));
 }
 
-/* The cluster's name. If that is taken, the start of the cluster id or the Admin is added.
- */
+/* The cluster's name. If that is taken, the start of the cluster id or the Admin is
+ * added. */
 static void default_name(const struct context *context, struct arena *arena, char *out,
                          size_t size)
 {

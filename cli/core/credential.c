@@ -1,4 +1,4 @@
-/* 256 bits each, so that a plain hash is enough: there is nothing to guess. */
+/* A secret has 256 random bits, so a plain hash is enough: it cannot be guessed. */
 #include "cli/core/credential.h"
 
 #include "cli/core/output.h"
@@ -75,7 +75,7 @@ int credential_get(const struct invocation *invocation, enum kind kind, const ch
     return exit_code;
 }
 
-/* Says nothing where it went well: what was made is told by who made it. */
+/* Prints nothing on success: the caller prints the new credential. */
 static int run(struct send *send, enum kind kind, const char *name, bool is_new)
 {
     struct answer answer;

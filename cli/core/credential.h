@@ -1,5 +1,6 @@
-/* Tokens and keys that are made here and shown once: the cluster is told their hash alone,
- * so neither a node nor its log ever has one. What admins and consumers have in common. */
+/* Admin tokens and API keys: what the admins and consumers commands share. gwctl generates
+ * a secret and shows it once. Only its hash is sent, so no node and no log ever holds the
+ * secret. Functions that return an int return an exit code, after printing any error. */
 #ifndef GW_CLI_CORE_CREDENTIAL_H
 #define GW_CLI_CORE_CREDENTIAL_H
 
@@ -8,33 +9,34 @@
 #include "cli/core/client.h"
 
 struct credential_made {
-    char text[64]; /* itself */
+    char text[64]; /* the secret */
     char id[9];
     char sha256[65];
     char expires[TIME_TEXT_SIZE]; /* empty: never */
 };
 
-/* `prefix` tells people and scanners what they found. `ttl_ms` 0: it is good for ever. */
+/* Generates a secret. `prefix` identifies its type to people and secret scanners. With
+ * `ttl_ms` 0 it does not expire. */
 void credential_make(struct credential_made *made, const char *prefix, uint64_t ttl_ms);
 void credential_wipe(struct credential_made *made);
-/* {"id", "sha256", "expires"}, as an item of a list. */
+/* Emits {"id", "sha256", "expires"} as an item of a list. */
 void credential_emit(struct emit *emit, const struct credential_made *made);
-/* The duration of an option; `otherwise` where it was not given. False: told already. */
+/* Reads a duration option, which defaults to `otherwise_ms`. Returns false and sets
+ * *ret_exit after printing an error. */
 bool credential_duration(const struct invocation *invocation, const char *option,
                          uint64_t otherwise_ms, uint64_t *ret_ms, int *ret_exit);
 
-/* The object as it is. */
+/* Fetches the object. On EXIT_OK the caller frees the response. */
 int credential_get(const struct invocation *invocation, enum kind kind, const char *name,
                    struct answer *ret_answer);
-/* Makes an object; `spec` is JSON. `is_new`: it must not be there yet, else it is replaced.
- */
+/* Creates or replaces an object; `spec` is JSON. With `is_new`, fails if it exists. */
 int credential_create(const struct invocation *invocation, enum kind kind, const char *name,
                       struct slice spec, bool is_new);
-/* Merges `spec` into what `before` was the answer of, if nobody changed it meanwhile. */
+/* Merges `spec` into the object. Fails if it has changed since `before` was fetched. */
 int credential_patch(const struct invocation *invocation, enum kind kind, const char *name,
                      const struct answer *before, struct slice spec);
 
-/* Prints a new one: alone on stdout, or with what there is to know as JSON or YAML. */
+/* Prints a new secret: alone on stdout, or with its details as JSON or YAML. */
 void credential_tell(const struct invocation *invocation, const char *name,
                      const char *word, const struct credential_made *made);
 

@@ -1,3 +1,4 @@
+/* Checks and writes the output files that may hold credentials. */
 #include "cli/core/credential_file.h"
 
 #include "base/fd.h"

@@ -1,3 +1,4 @@
+/* Validation of admin API endpoints. */
 #include "cli/core/endpoints.h"
 
 #include "model/formats/units.h"

@@ -1,3 +1,4 @@
+/* Prints errors as text or as problem documents, and maps them to exit codes. */
 #include "cli/core/failure.h"
 
 #include "cli/core/command.h"

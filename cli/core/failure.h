@@ -1,6 +1,6 @@
-/* What gwctl says when it fails, and with which code it ends: "gwctl: …" and a line
- * "next: …" on stderr, or a problem document under -o json, so that a script reads
- * one shape whether the server refused or was never reached. */
+/* Error output and exit codes. An error is "gwctl: …" and a line "next: …" on stderr. With
+ * -o json it is a problem document, so a script reads one format whether the server
+ * rejected the request or was unreachable. */
 #ifndef GW_CLI_CORE_FAILURE_H
 #define GW_CLI_CORE_FAILURE_H
 
@@ -26,22 +26,23 @@ enum output_format { OUTPUT_TABLE, OUTPUT_WIDE, OUTPUT_JSON, OUTPUT_YAML, OUTPUT
 
 struct command;
 
-/* How failures are told from now on; at first in sentences. */
+/* Sets the output format that errors follow. They are text until then. */
 void failure_format(enum output_format format);
-/* In one problem document, with nothing beside it. */
+/* Whether an error is one problem document, with nothing else on stderr. */
 bool failure_is_document(void);
 
-/* "gwctl: …" on stderr; what stands behind a "next: " gets a line of its own. False: there
- * was none. */
+/* Prints "gwctl: …" on stderr, with any "next: " part on its own line. Returns whether
+ * there was such a part. */
 bool failure_print(struct slice sentence);
-/* One failure; `next` NULL: nothing to advise. Returns the exit code. */
+/* Prints an error, and the hint `next` unless it is NULL. Returns the exit code for
+ * `code`. */
 int fail(enum result code, const char *next, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* A sentence may bring its own "next: ", which then goes before `next`. */
+/* Like fail(). A "next: " in the error's text replaces `next`. */
 int fail_error(const struct error *err, const char *next);
-/* `text` is no kind; perhaps nearly one. */
+/* Reports an unknown kind, and suggests a similar one. */
 int fail_kind(const char *text);
-/* Bad usage of a command: next is its help. */
+/* Reports invalid usage of a command, and points to its help. */
 int fail_help(const struct command *command, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* Prints "warning: TEXT" on stderr, unless stderr is reserved for a problem document. */

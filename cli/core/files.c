@@ -1,3 +1,4 @@
+/* Reads, checks and decodes the resource files of -f. */
 #include "cli/core/files.h"
 
 #include "cli/core/client.h"
@@ -25,7 +26,7 @@ static int add_path(struct files *files, const char *path)
     return err.code == GW_OK ? EXIT_OK : fail_error(&err, "gwctl … -f FILE");
 }
 
-/* The names of --env as a list that ends with NULL. */
+/* Returns the names of --env as a NULL-terminated list. */
 static const char **allowed_names(struct arena *arena, const char *names)
 {
     struct slice rest = slice_from_string(names), name;
@@ -48,7 +49,8 @@ static bool is_told_on_line(const struct diagnostics *diagnostics, size_t count,
     return false;
 }
 
-/* A value whose variable is not set is of no type either: once is enough to say so. */
+/* A value with an unset variable also has the wrong type, so each line gets one
+ * diagnostic. */
 static void decode(struct files *files)
 {
     struct diagnostics found;
@@ -78,7 +80,7 @@ struct sealing {
     const struct invocation *invocation;
     bool has_key;
     struct seal_target target;
-    int exit_code; /* why the key could not be had; it was told */
+    int exit_code; /* of the failure to fetch the key, already printed */
 };
 
 bool files_seal_key(const struct invocation *invocation, struct seal_target *ret_target,
@@ -260,8 +262,8 @@ struct change_item *files_find_item(struct files *files, const struct value *ent
     return item == NULL ? NULL : &change->items[item - change->items];
 }
 
-/* References to names that nobody defines may be to what the cluster holds, or to what
- * stands in a text that could not be read, so only near misses are told of them. */
+/* Copies the diagnostics that are certain. An undefined name may exist in the cluster or in
+ * an unreadable file, so it is reported only if it looks like a typo. */
 static void keep_sure(struct diagnostics *into, const struct diagnostics *from)
 {
     char code[64];

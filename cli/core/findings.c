@@ -1,3 +1,4 @@
+/* Prints findings with their next steps. */
 #include "cli/core/findings.h"
 
 #include "cli/core/terminal.h"

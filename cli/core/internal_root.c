@@ -1,3 +1,4 @@
+/* gwctl certs root, and a local copy of the internal CA's root certificate. */
 #include "cli/core/internal_root.h"
 
 #include "base/fd.h"

@@ -1,3 +1,4 @@
+/* Finds the local node's admin socket, and waits for a node that is starting. */
 #include "cli/core/local_node.h"
 
 #include "base/data_dir.h"

@@ -1,3 +1,4 @@
+/* Prints tables, JSON and YAML. */
 #include "cli/core/output.h"
 
 #include "base/escape.h"
@@ -19,7 +20,7 @@ void output_table_init(struct output_table *table, const char *const *headings,
         output_cell(table, slice_from_string(headings[i]));
 }
 
-/* Columns a text takes: bytes that continue a UTF-8 character take none. */
+/* Returns the number of columns that a text takes: one for each UTF-8 character. */
 static size_t width_of(struct slice text)
 {
     size_t width = 0;
@@ -162,11 +163,11 @@ static void write_child(struct buffer *out, const struct value *child, int inden
         return;
     }
     buffer_append_byte(out, '\n');
-    /* A list may stand at its key's own column, as most writers have it. */
+    /* A list is not indented below its key, as is usual in YAML. */
     write_tree(out, child, child->type == VALUE_LIST ? indent : indent + 2, false);
 }
 
-/* `on_line`: the cursor stands where the first line shall begin. */
+/* `on_line`: the first line is already indented. */
 static void write_tree(struct buffer *out, const struct value *value, int indent,
                        bool on_line)
 {

@@ -1,4 +1,4 @@
-/* What people and scripts see on standard output: tables, JSON, YAML. */
+/* Output formats: tables, names, JSON and YAML on standard output. */
 #ifndef GW_CLI_CORE_OUTPUT_H
 #define GW_CLI_CORE_OUTPUT_H
 
@@ -17,27 +17,28 @@ struct output_table {
 void output_table_init(struct output_table *table, const char *const *headings,
                        size_t columns);
 void output_cell(struct output_table *table, struct slice text);
-/* A cell of several: of each that text, or itself where `key` is NULL. */
+/* Adds a cell that joins a list, as output_join() does. */
 void output_cell_list(struct output_table *table, const struct value *items,
                       const char *key);
-void output_table_print(struct output_table *table); /* and deinit */
-/* That text of each item, a line each: what -o name asks for. */
+void output_table_print(struct output_table *table); /* also frees the table */
+/* Prints the text at `key` of each item on its own line, for -o name. */
 void output_names(const struct value *items, const char *key);
-/* The same of objects, as "route/shop". */
+/* Prints each object as "route/shop" on its own line, for -o name. */
 void output_objects(enum kind kind, const struct value *items);
-/* Appends the texts of a list, with commas between them. */
+/* Appends the text at `key` of each item, comma-separated; the item itself if `key` is
+ * NULL. */
 void output_join(struct buffer *out, const struct value *items, const char *key);
 
-/* The tree as JSON (indented) or YAML: the same keys in the same order. */
+/* Print a value as indented JSON or as YAML, with the same keys in the same order. */
 void output_json(const struct value *value);
 void output_yaml(const struct value *value);
 /* Appends what output_yaml() prints. */
 void output_yaml_text(struct buffer *out, const struct value *value);
-/* Prints as -o json or -o yaml ask; false when another format was asked for. */
+/* Prints the value with -o json or -o yaml. Otherwise prints nothing and returns false. */
 bool output_tree(const struct invocation *invocation, const struct value *value);
-/* "41s", "3m", "2h", "5d"; "?" for an empty text. */
+/* Formats milliseconds as "41s", "3m", "2h" or "5d"; "?" for an empty text. */
 void output_age(struct slice milliseconds, char out[24]);
-/* The same of a gw-lag header: "15s" of "14953ms", "?" of none. */
+/* Like output_age(), for a gw-lag header: "14953ms" becomes "14s". */
 void output_lag(const char *lag, char out[24]);
 
 #endif

@@ -1,5 +1,6 @@
-/* The first page fixes the revision, and the node rebuilds that revision from its history
- * for the others. An allocation that fails ends gwctl (main.c), so none is checked here. */
+/* Paged lists. The first page fixes the revision, and the node rebuilds that revision from
+ * its history for the others. A failed allocation ends gwctl (main.c), so none is checked
+ * here. */
 #include "cli/core/pages.h"
 
 #include "cli/core/progress.h"
@@ -35,7 +36,7 @@ static void write_target(struct buffer *target, const struct invocation *invocat
         add_parameter(target, "consistency", "stale");
     if (query->view != NULL)
         add_parameter(target, query->view, "true");
-    /* An empty value is sent too, for the node to judge. */
+    /* An empty value is sent too, so that the node validates it. */
     if (query->selector != NULL) {
         buffer_append_slice(target, SLICE("&selector="));
         target_encode(target, slice_from_string(query->selector));
@@ -49,7 +50,7 @@ static void write_target(struct buffer *target, const struct invocation *invocat
     add_parameter(target, "continue", position->after);
 }
 
-/* Checks a page and moves behind it. */
+/* Checks a page and moves the position past it. */
 static int advance(struct position *position, const struct value *page)
 {
     const struct value *items = value_get(page, "items");

@@ -1,4 +1,5 @@
-/* Never an argument or a variable of the environment, which others can see. */
+/* Passphrase input. It never comes from an argument or the environment, which other users
+ * can see. */
 #include "pki/passphrase.h"
 
 #include "base/text.h"

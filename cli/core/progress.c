@@ -1,4 +1,5 @@
-/* A line that wraps could not be taken away, so it is cut to the terminal's width. */
+/* The progress line. A wrapped line could not be erased, so it is cut to the terminal's
+ * width. */
 #include "cli/core/progress.h"
 
 #include "base/time.h"
@@ -15,7 +16,7 @@
 #define ERASE     "\r\033[K"
 
 static bool is_wanted;
-static uint64_t begun_ms, shown_ms; /* shown_ms 0: no line stands */
+static uint64_t begun_ms, shown_ms; /* shown_ms is 0 while no line is shown */
 
 void progress_init(const struct invocation *invocation)
 {

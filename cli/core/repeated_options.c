@@ -1,3 +1,4 @@
+/* Joins or warns about options that are given more than once. */
 #include "cli/core/repeated_options.h"
 
 static const char *const lists[] = {"--selector", "--env", NULL};

@@ -1,5 +1,6 @@
-/* The wait for others to serve a change is the server's, and shorter than the
- * whole time there is, so that its answer is here before time is up. */
+/* Sends configuration changes and prints their results. The server waits for the other
+ * nodes to serve a change. That wait is shorter than --timeout, so that the response
+ * arrives in time. */
 #include "cli/core/submit.h"
 
 #include "base/time.h"
@@ -60,8 +61,8 @@ void send_init_waiting(struct send *send, const struct invocation *invocation,
         send_query(send, "strict", SLICE("true"));
     if (if_revision != NULL)
         send_query(send, "ifRevision", slice_from_string(if_revision));
-    /* Committed is done; the short wait is only for the line that says where it is
-     * served. */
+    /* By default a commit is enough. The short wait only fills the "on N of M nodes"
+     * line. */
     send->wait_ms = wait_for != NULL ? invocation->timeout_ms / 5 * 4 : SHORT_WAIT_MS;
     snprintf(wait, sizeof wait, "%llu", (unsigned long long)send->wait_ms);
     send_query(send, "wait", slice_from_string(wait));
@@ -213,7 +214,7 @@ static void print_done(struct send *send, const struct answer *answer)
                (unsigned long long)answer->elapsed_ms);
 }
 
-/* The server's errors, placed where the files have them. */
+/* Prints the server's errors at their positions in the files. */
 static bool take_errors(struct send *send, const struct answer *answer)
 {
     const struct value *errors = value_get(answer->root, "errors");

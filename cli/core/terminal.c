@@ -1,3 +1,4 @@
+/* Replacements for stdout and stderr that escape control characters. */
 #include "cli/core/terminal.h"
 
 #include "base/escape.h"
@@ -21,8 +22,8 @@ struct stream {
 
 static struct stream standard_output, standard_error;
 
-/* The number of bytes at the end of `text` that begin a UTF-8 character but do not end it.
- */
+/* The number of bytes at the end of `text` that begin a UTF-8 character but do not end
+ * it. */
 static size_t incomplete_size(struct slice text)
 {
     for (size_t size = 1; size <= 3 && size <= text.size; size++) {

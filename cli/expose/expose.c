@@ -55,8 +55,8 @@ int expose_load(const struct invocation *invocation, struct draft *draft)
     return EXIT_OK;
 }
 
-/* Opens a request body that applies only if its resources are unchanged since `revision`.
- */
+/* Opens a request body that applies only if its resources are unchanged since
+ * `revision`. */
 static void begin_request(struct send *send, struct emit *emit,
                           const struct invocation *invocation, struct slice revision,
                           const char *message)
@@ -159,7 +159,7 @@ static struct slice listener_address(const struct invocation *invocation,
     return arena_copy(&plan->draft->arena, slice_from_string(address));
 }
 
-/* Frees the answer. */
+/* Frees the response. */
 static int report_dry_run(struct send *send, const struct expose_plan *plan,
                           struct answer *answer)
 {
@@ -176,7 +176,7 @@ static int report_dry_run(struct send *send, const struct expose_plan *plan,
     return EXIT_OK;
 }
 
-/* Frees the answer. */
+/* Frees the response. */
 static int report_applied(struct send *send, const struct expose_plan *plan,
                           struct answer *answer)
 {
@@ -199,7 +199,7 @@ static int report_applied(struct send *send, const struct expose_plan *plan,
     return EXIT_OK;
 }
 
-/* Frees the answer. */
+/* Frees the response. */
 static int report(struct send *send, const struct expose_plan *plan, struct answer *answer)
 {
     if (answer->status >= 300 || answer->root == NULL)
@@ -273,7 +273,7 @@ static struct value *opening_documents(const struct expose_plan *plan)
     return documents;
 }
 
-/* Frees the answer. */
+/* Frees the response. */
 static int record_opened(struct send *send, const struct expose_plan *plan,
                          struct opened *opened, struct answer *answer)
 {

@@ -1,3 +1,4 @@
+/* Parses the host, the upstreams and the options of gwctl expose. */
 #include "cli/expose/expose_args.h"
 
 #include "http/uri_path.h"

@@ -1,3 +1,4 @@
+/* Builds the curl command that gwctl expose prints. */
 #include "cli/expose/expose_curl.h"
 
 #include "model/formats/units.h"

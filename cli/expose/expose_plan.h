@@ -8,8 +8,8 @@
 #include "cli/expose/expose_args.h"
 
 struct expose_plan {
-    /* Inputs, borrowed. The draft has Listeners, Routes, Services and Certificates loaded.
-     */
+    /* Inputs, borrowed. The draft has Listeners, Routes, Services and Certificates
+     * loaded. */
     const struct expose_args *args;
     struct draft *draft;
     const struct value *node_listeners; /* items of GET /v1/listeners; may be NULL */

@@ -1,9 +1,7 @@
-/* debug bundle: what one node knows, as one JSON file for somebody who is to help.
- *
- * It is made of what a viewer may read, so no key can be in it. Of the configuration more
- * is hidden than what is declared secret: people put tokens into headers, URLs and matches
- * too. A part that cannot be had says why in its place, since a bundle is wanted when
- * things are bad. */
+/* gwctl debug bundle: one node's state as a JSON file for support. It holds only what a
+ * viewer may read, so it has no keys. More fields than the declared secrets are redacted,
+ * because users also put tokens into headers, URLs and matches. A part that cannot be
+ * fetched is replaced by the error, since a bundle is needed most when things fail. */
 #include "base/time.h"
 #include "cli/core/client.h"
 #include "cli/core/credential_file.h"
@@ -26,7 +24,7 @@ static const struct {
     {"metrics", "/v1/metrics"},
 };
 
-/* Fields of a resource below which no value is told. */
+/* Fields of a resource whose values are redacted, at any depth. */
 static const char *const delicate[] = {"sealed", "inline", "sha256",   "scrypt",
                                        "bcrypt", "tokens", "headers",  "query",
                                        "claims", "url",    "endpoint", "annotations"};
@@ -112,13 +110,13 @@ static int run_debug_bundle(struct invocation *invocation)
     struct buffer out;
     struct stat info;
 
-    /* It is renamed into its place, which would be the end of a device or a link. */
+    /* The file is renamed into place, which would destroy a device or a link. */
     if (file == NULL || (lstat(file, &info) == 0 && !S_ISREG(info.st_mode)))
         return fail_help(invocation->command, "--out must name a regular file");
     int exit_code = credential_file_protect(file);
     if (exit_code != EXIT_OK)
         return exit_code;
-    /* Where nobody answers, or not to us, that is said instead. */
+    /* Fail early if no node is reachable or access is denied. */
     exit_code = client_get(invocation, SLICE("/v1/cluster/members"), &answer);
     if (exit_code != EXIT_OK)
         return exit_code;

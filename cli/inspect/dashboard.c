@@ -1,5 +1,5 @@
-/* dashboard: an address for a browser, which cannot show a certificate or a token by
- * itself. */
+/* gwctl dashboard: prints a login URL, since a browser cannot present gwctl's
+ * credentials. */
 #include "cli/core/client.h"
 #include "cli/core/output.h"
 

@@ -1,4 +1,4 @@
-/* doctor: what somebody should look at, worst first, each with what to do. */
+/* gwctl doctor: the cluster's findings, most severe first, each with its next step. */
 #include "cli/core/client.h"
 #include "cli/core/findings.h"
 #include "cli/core/output.h"

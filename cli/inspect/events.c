@@ -1,8 +1,6 @@
-/* events: what happened in the cluster, and with --follow what goes on to happen.
- *
- * Following asks any endpoint again with the id of the last one printed, so nothing is
- * printed twice or left out, whichever node answers. A node that is behind says nothing
- * new for a while, and that is all. */
+/* gwctl events: the cluster's event log. --follow polls with the id of the last event
+ * printed, so no event is repeated or skipped, whichever node responds. A lagging node only
+ * delays new events. */
 #include "cli/core/client.h"
 #include "cli/core/output.h"
 #include "cli/core/pages.h"
@@ -37,7 +35,7 @@ static void print_line(const struct invocation *invocation, const struct value *
     printf("\n");
 }
 
-/* A tree for each event while it follows: what comes has no end to close a list with. */
+/* With --follow, each event is its own JSON or YAML document, since the list never ends. */
 static void print_events(const struct invocation *invocation, const struct value *root,
                          bool follows)
 {

@@ -1,4 +1,4 @@
-/* explain METHOD URL: what would happen to a request, and why. */
+/* gwctl explain METHOD URL: how a request would be handled, and why. */
 #include "cli/core/client.h"
 #include "cli/core/output.h"
 #include "cli/core/terminal.h"
@@ -6,8 +6,8 @@
 
 #include <stdio.h>
 
-#define SKIPPED_SHOWN 10 /* lines: the nearest come first */
-#define SKIPPED_TOLD  64 /* a node tells of no more */
+#define SKIPPED_SHOWN 10 /* skipped routes to print, closest match first */
+#define SKIPPED_TOLD  64 /* the most that a node reports */
 
 static int write_body(struct buffer *body, const struct invocation *invocation)
 {
@@ -56,7 +56,7 @@ static int write_body(struct buffer *body, const struct invocation *invocation)
     return EXIT_OK;
 }
 
-/* A value of any type in one line. */
+/* Prints a value of any type on one line. */
 static void print_inline(const struct value *value)
 {
     struct buffer text;

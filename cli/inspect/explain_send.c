@@ -1,6 +1,5 @@
-/* gwctl sends it and not the node: else whoever may look could call upstreams from within,
- * past every list of addresses. Nothing of the administrator's own credentials goes along.
- */
+/* gwctl sends the request itself. If the node sent it, any viewer could reach upstreams
+ * from inside and bypass every address list. The Admin's own credentials are never sent. */
 #include "cli/inspect/explain_send.h"
 
 #include "base/time.h"

@@ -1,5 +1,5 @@
-/* explain --send: the request that was explained is made, from here, as any client would.
- */
+/* gwctl explain --send: sends the explained request from this machine, as a client
+ * would. */
 #ifndef GW_CLI_INSPECT_EXPLAIN_SEND_H
 #define GW_CLI_INSPECT_EXPLAIN_SEND_H
 
@@ -7,8 +7,8 @@
 #include "model/value/value.h"
 #include "net/http/admin_call.h"
 
-/* Adds "sent": {"status", "reason", "requestId", "durationMs"} to the tree of `explained`.
- */
+/* Adds "sent": {"status", "reason", "requestId", "durationMs"} to the tree of
+ * `explained`. */
 enum result explain_send(const struct invocation *invocation, struct answer *explained,
                          struct error *err);
 

@@ -1,11 +1,11 @@
-/* explain request, breaker, endpoint, region, node: why something is in the state it is in,
- * by which evidence, and what would change it. */
+/* gwctl explain request, breaker, endpoint, region and node: the current state, the
+ * evidence for it, and what would change it. */
 #include "cli/core/client.h"
 #include "cli/core/output.h"
 
 #include <stdio.h>
 
-/* Scalars as "key  value"; what is nested a line for each part. */
+/* Prints scalars as "key value", and nested values indented below their key. */
 static void print_tree(const struct value *value, int indent)
 {
     for (const struct value *item = value == NULL ? NULL : value->first; item != NULL;
@@ -86,7 +86,7 @@ static int run_explain_region(struct invocation *invocation)
     return explain_key(invocation, SLICE("/v1/regions/"));
 }
 
-/* Where to look on: what stood in the request's way may have a reason of its own. */
+/* Suggests the command that explains the underlying cause. */
 static void print_next(const struct value *root)
 {
     struct slice reason = value_text(root, "reason"), service = value_text(root, "service"),

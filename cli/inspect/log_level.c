@@ -1,10 +1,9 @@
-/* log level: how much the modules of a node write, or of all nodes, each asked in turn. One
- * that does not answer is named and decides the exit code; the others are done all the
- * same. */
+/* gwctl log level: shows or changes the log levels of one node, or of all nodes in turn. An
+ * unreachable node is reported and sets the exit code, but does not stop the others. */
 #include "cli/core/client.h"
 #include "cli/core/output.h"
 
-/* "peers=debug"; a level alone is that of all modules. */
+/* The argument is "peers=debug", or a level alone for all modules. */
 static void write_body(struct buffer *body, const struct invocation *invocation)
 {
     const char *wish = invocation->arguments[0], *mark = strchr(wish, '=');
@@ -38,7 +37,7 @@ static int ask(struct invocation *invocation, const char *node, struct answer *r
     return exit_code;
 }
 
-/* Puts the items of all members in the place of the list of them. */
+/* Replaces the list of members in `all` with the log levels of each member. */
 static int ask_all(struct invocation *invocation, struct answer *all)
 {
     struct value *list = value_get(all->root, "members");
@@ -73,7 +72,7 @@ static int ask_all(struct invocation *invocation, struct answer *all)
     return exit_code;
 }
 
-/* After a change, only what differs from gwd.yaml. */
+/* After a change, prints only the levels that differ from gwd.yaml. */
 static void print(const struct invocation *invocation, const struct answer *answer)
 {
     static const char *const headings[] = {"NODE", "MODULE", "LEVEL", "FOR"};

@@ -1,8 +1,7 @@
-/* top: what goes through the gateways now, by node, route and service.
- *
- * Every endpoint given is asked for itself, twice, and what came between is the traffic;
- * routes and services are summed over the nodes that answer. Times are read off the
- * histograms' buckets, so they are as fine as those. */
+/* gwctl top: live traffic by node, route and service. Each endpoint is polled for its own
+ * counters, and rates come from the difference between two polls. Routes and services are
+ * summed over the nodes that respond. Latencies are interpolated within histogram buckets,
+ * which limits their precision. */
 #include "base/table.h"
 #include "cli/core/client.h"
 #include "cli/core/output.h"
@@ -12,13 +11,13 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define NODES_MAX 32 /* of a cluster */
-#define SHOWN     10 /* routes and services, the busiest */
+#define NODES_MAX 32 /* the most that a cluster has */
+#define SHOWN     10 /* the busiest routes and services */
 #define BUCKETS   14
 #define ONCE_US   1000000
 #define PAUSE_US  2000000
 
-/* Ends of the buckets; what is beyond the last counts as that. */
+/* Upper bounds of the buckets. Longer durations count as the last bound. */
 static const double bounds_ms[BUCKETS] = {1,   2.5, 5,    10,   25,   50,    100,
                                           250, 500, 1000, 2500, 5000, 10000, 10000};
 
@@ -31,7 +30,7 @@ struct flow {
 struct flows {
     struct flow *items; /* in the arena */
     size_t count, room;
-    struct table by_name; /* name -> place, from 1 */
+    struct table by_name; /* name -> index + 1 */
 };
 
 struct view {
@@ -46,7 +45,7 @@ static uint64_t number(const struct value *map, const char *key)
     return value;
 }
 
-/* ---- what came between ---- */
+/* ---- rates ---- */
 
 static struct flow *flow_of(struct view *view, struct flows *flows, struct slice name)
 {
@@ -72,7 +71,7 @@ static struct flow *flow_of(struct view *view, struct flows *flows, struct slice
     return flow;
 }
 
-/* A node that was started anew counts from 0. */
+/* The counters of a restarted node start from 0. */
 static double since(uint64_t now, uint64_t before)
 {
     return (double)(now >= before ? now - before : now);
@@ -98,7 +97,7 @@ static void add(struct flow *flow, const struct value *now, const struct value *
     }
 }
 
-/* Rows keep their places, so the one before is found beside. */
+/* Rows keep their order between polls, so both lists are walked together. */
 static void add_all(struct view *view, struct flows *flows, struct flow *node,
                     const char *key, const struct value *now, const struct value *before,
                     double seconds)
@@ -133,7 +132,7 @@ static void add_node(struct view *view, const struct value *now, const struct va
     add_all(view, &view->services, NULL, "services", now, before, seconds);
 }
 
-/* ---- what is shown ---- */
+/* ---- output ---- */
 
 static int compare_flows(const void *a, const void *b)
 {
@@ -168,7 +167,7 @@ static void emit_decimal(struct emit *emit, const char *key, double value)
     emit_raw(emit, slice_of(text, (size_t)size));
 }
 
-/* The first that is not closed: "open@eu". */
+/* Emits the service's first breaker that is not closed, as "open@eu". */
 static void emit_breaker(struct emit *emit, struct slice service,
                          const struct value *breakers)
 {
@@ -259,7 +258,7 @@ static void show(const struct invocation *invocation, struct view *view,
     buffer_deinit(&text);
 }
 
-/* ---- asking ---- */
+/* ---- polling ---- */
 
 struct source {
     struct client *client;
@@ -283,7 +282,8 @@ static bool ask(struct client *client, struct slice target, struct answer *ret_a
     return false;
 }
 
-/* Returns how many answer. With a view: what came since the last time goes into it. */
+/* Returns how many nodes responded. Adds the traffic since the last poll to `view`, if
+ * given. */
 static size_t ask_all(struct source *sources, size_t count, struct view *view,
                       struct error *err)
 {

@@ -1,4 +1,4 @@
-/* The file is mapped, not read: it may be larger than what one wants to hold. */
+/* Verifies a snapshot file and summarizes it. The file is mapped, since it may be large. */
 #include "cli/offline/snapshot.h"
 #include "cli/offline/snapshot_file.h"
 #include "raft/fsm/node_record.h"

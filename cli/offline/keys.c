@@ -1,4 +1,4 @@
-/* A key is tried on the authority's record before it is believed. */
+/* Reads and writes cluster.key. A key is accepted only if it decrypts the CA's record. */
 #include "cli/offline/keys.h"
 
 #include "pki/identity.h"

@@ -1,10 +1,10 @@
-/* The rest of the log is run through the state machine here, then a label stands in
- * its place, with this node alone in the configuration, one term and one index on:
- * as after a dump. So nothing is left that a restart would have to decide, whatever
- * changes of membership the log held. All in one transaction: it is done or not.
+/* Recovery from a lost quorum. The rest of the log is applied to the state machine. The log
+ * is then replaced by a snapshot label, one term and one index later, whose configuration
+ * has only this node. A restart therefore has no membership change left to decide. It all
+ * happens in one transaction.
  *
- * The epoch's lineage is drawn at random: a second recovery of the same epoch,
- * elsewhere, makes another one of the same number, and the two refuse each other. */
+ * The new epoch gets a random lineage. A second recovery from the same epoch on another
+ * node gets the same epoch number but another lineage, so the two reject each other. */
 #include "cli/offline/recover.h"
 
 #include "pki/identity.h"
@@ -24,7 +24,7 @@ struct recovering {
     struct recover_facts facts;
 };
 
-/* ---- looking ---- */
+/* ---- inspection ---- */
 
 static enum result open_directory(struct recovering *recovering, struct error *err)
 {
@@ -65,7 +65,7 @@ static bool take_member(void *owner, struct slice key, const struct record *reco
     return facts->member_count < RECOVER_MEMBERS;
 }
 
-/* The newest configuration of all, committed or not. */
+/* Reads the latest Raft configuration, committed or not. */
 static enum result newest_conf(struct txn *txn, const struct store_label *base,
                                struct raft_configuration *ret_conf)
 {
@@ -126,7 +126,7 @@ static enum result look(struct recovering *recovering, struct txn *txn)
     facts->epoch = epoch.number;
     facts->applied = state.applied;
     facts->revision = state.revision;
-    /* A joiner that has received nothing yet has none. */
+    /* A joining node that has received nothing yet has no configuration. */
     result = newest_conf(txn, &base, &conf);
     if (result != GW_OK)
         return facts->last == 0 ? GW_OK : result;
@@ -162,9 +162,9 @@ enum result offline_recover_inspect(const char *data_dir, struct recover_facts *
     return err->code;
 }
 
-/* ---- recovering ---- */
+/* ---- recovery ---- */
 
-/* Runs what the log holds beyond the state. */
+/* Applies the log entries after `applied`. */
 static enum result run_log(struct txn *txn, uint64_t applied)
 {
     struct fsm fsm = {.types = cluster_commands, .type_count = cluster_command_count};
@@ -183,7 +183,7 @@ static enum result run_log(struct txn *txn, uint64_t applied)
             result = meta_entry_parse(stored, &entry);
         if (result != GW_OK || entry.type != STORE_COMMAND)
             continue;
-        buffer_init(&copy, 0); /* applying writes, and moves what was read */
+        buffer_init(&copy, 0); /* applying an entry may invalidate `stored` */
         buffer_append_slice(&copy, entry.bytes);
         result = copy.failed ? GW_NO_MEMORY
                              : fsm_apply(&fsm, txn, index, buffer_slice(&copy), &answer);

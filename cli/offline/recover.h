@@ -1,6 +1,6 @@
-/* When a quorum is gone for good: what a survivor holds, and making it the only
- * voter under a new epoch. On the data directory of a node that does not run.
- * Blocking; one thread. */
+/* Recovery after a permanent loss of quorum: inspects a survivor, and makes it the only
+ * voter in a new epoch. Works on the data directory of a stopped node. Blocking; one
+ * thread. */
 #ifndef GW_CLI_OFFLINE_RECOVER_H
 #define GW_CLI_OFFLINE_RECOVER_H
 
@@ -17,9 +17,8 @@ struct recover_member {
 struct recover_facts {
     char cluster_id[40], name[64];
     uint64_t node_id, epoch;
-    uint64_t term; /* the newest this node has seen */
-    uint64_t last,
-        last_term; /* of the log: of what there are survivors, the highest wins */
+    uint64_t term;            /* the newest this node has seen */
+    uint64_t last, last_term; /* of the log; the survivor with the highest should recover */
     uint64_t applied, revision;
     struct recover_member
         members[RECOVER_MEMBERS]; /* the others, as this node knows them */
@@ -27,12 +26,13 @@ struct recover_facts {
     bool is_voter;
 };
 
-/* GW_NOT_FOUND: no node's directory; GW_LOCKED: its gwd runs; GW_DAMAGED … Writes nothing.
- */
+/* Writes nothing. Fails with GW_NOT_FOUND if this is not a node's directory, GW_LOCKED if
+ * its gwd runs, or an error of the store such as GW_DAMAGED. */
 enum result offline_recover_inspect(const char *data_dir, struct recover_facts *ret_facts,
                                     struct error *err);
-/* Keeps all of the log, what was not known to be committed too, for it may have been
- * acknowledged; removes the other members. `ret_facts` is of before, but for `epoch`. */
+/* Removes the other members. Keeps the whole log, because entries that are not known to be
+ * committed may have been acknowledged. `ret_facts` describes the state before the
+ * recovery, except for `epoch` and `revision`. */
 enum result offline_recover(const char *data_dir, struct recover_facts *ret_facts,
                             struct error *err);
 

@@ -1,15 +1,14 @@
-/* A new cluster out of a snapshot's state: other id, authority and members, the same
+/* Restores a snapshot as a new cluster, with a new id, CA and membership and the same
  * configuration.
  *
- * All of it counts as changed by the restore, at a revision far beyond any that
- * the old cluster can have given out since the snapshot: so a watch from before
- * gets 410, an ETag from before no longer fits, and `--if-revision R` of a lost
- * change is refused. The clock is part of the jump, so that another restore of the
- * same snapshot begins beyond whatever the first has written since. The price is a
- * revision with more digits. Sessions are kept:
- * a write that is repeated with its request id is known if the snapshot has it.
+ * Every object counts as changed by the restore, at a revision far above any that the old
+ * cluster can have reached since the snapshot. So an old watch gets 410, an old ETag does
+ * not match, and `--if-revision R` of a lost change is rejected. The jump includes the
+ * clock, so that a second restore of the same snapshot starts above whatever the first has
+ * written since. The cost is a revision with more digits.
  *
- * The log begins empty behind a label, as after the install of a dump. */
+ * Sessions are kept, so a retried write is recognized if the snapshot has its request id.
+ * The log starts empty after a snapshot label, as after the installation of a dump. */
 #include "base/time.h"
 #include "cli/offline/restore_review.h"
 #include "cli/offline/snapshot.h"
@@ -27,15 +26,15 @@
 #include <stdlib.h>
 
 #define REVISION_JUMP 1000000000ull
-/* No cluster writes faster for long. 3 x 10^11 a year: a snapshot of a restore of a
- * restore can be restored thousands of times below 2^53, where a JSON number ends. */
+/* No cluster sustains a higher write rate. It adds 3 x 10^11 a year, so restores can be
+ * chained thousands of times below 2^53, the largest exact integer in JSON. */
 #define REVISIONS_PER_MS 10
 #define CLOCK_BEGAN_MS   1767225600000ull /* 2026 */
 
 struct restoring {
     struct new_cluster new_cluster;
     struct snapshot_file file;
-    uint64_t index;     /* of the restore: applied, and the revision */
+    uint64_t index;     /* the restore's applied index and revision */
     struct buffer keys; /* of all records, packed */
     struct buffer *warnings;
 };
@@ -56,7 +55,8 @@ static bool is_of_the_old_cluster(struct slice key)
     return key.size > 0 && key.data[0] == '_';
 }
 
-/* Every record once more, as changed now; what was the old cluster's own goes. */
+/* Rewrites every record at the new revision, and deletes the old cluster's internal
+ * records. */
 static enum result turn_records(struct restoring *restoring, struct txn *txn)
 {
     struct buffer copy;
@@ -116,7 +116,7 @@ static enum result put_records(struct restoring *restoring, struct txn *txn,
     return result;
 }
 
-/* The history begins with the restore, which says nothing of what changed. */
+/* The history starts with one entry for the restore, which lists no changes. */
 static enum result begin_history(struct restoring *restoring, struct txn *txn,
                                  const struct record_state *state)
 {
@@ -209,9 +209,9 @@ out:
     return err->code;
 }
 
-/* ---- whose it becomes ---- */
+/* ---- checks ---- */
 
-/* What is in it, as far as fits a sentence: "data.mdb, identity, …". */
+/* Fails unless the directory is empty or missing. The error names its first entries. */
 static enum result check_empty(const char *dir, struct error *err)
 {
     struct buffer names;
@@ -252,7 +252,7 @@ static void note_region(void *owner, enum env_table table, struct slice key, uin
         buffer_printf(regions, "%.*s\n", SLICE_ARG(slice_from(key, 7)));
 }
 
-/* As for a joiner: a region must be defined once any is. */
+/* As for a joining node: if any Region is defined, the node's region must be. */
 static enum result check_region(struct restoring *restoring, const char *region,
                                 struct error *err)
 {
@@ -306,7 +306,7 @@ static void try_key(void *owner, enum env_table table, struct slice key, uint64_
     key_buffer_wipe(&plain);
 }
 
-/* A key that does not open what is sealed in the snapshot is the wrong one. */
+/* Rejects a key that does not decrypt the snapshot's CA record. */
 static enum result check_key(struct restoring *restoring, const struct seal_key *key,
                              struct error *err)
 {
@@ -327,7 +327,7 @@ static uint64_t revision_after(uint64_t index, uint64_t wall_ms)
     return index + REVISION_JUMP + since_ms * REVISIONS_PER_MS;
 }
 
-/* Text of the snapshot as a string; NULL where it has none. Owned. */
+/* Returns a copy that the caller frees, or NULL for an empty text. */
 static char *text_or_null(struct slice text)
 {
     return text.size == 0 ? NULL : slice_to_string(text);

@@ -1,3 +1,4 @@
+/* Collects the warnings about the resources of a restored snapshot. */
 #include "cli/offline/restore_review.h"
 
 #include "model/review/review.h"

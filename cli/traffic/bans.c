@@ -1,10 +1,10 @@
-/* bans: which addresses are shut out, and by whom; one more, or one less. */
+/* gwctl bans: lists, adds and removes bans of client addresses. */
 #include "cli/core/client.h"
 #include "cli/core/output.h"
 
 #include <stdio.h>
 
-/* "n1: 5, n2: 7": what was seen where. */
+/* Formats the failures that each node counted, as "n1: 5, n2: 7". */
 static struct slice sum_up(const struct value *ban, char *out, size_t size)
 {
     const struct value *evidence = value_get(ban, "evidence");

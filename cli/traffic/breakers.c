@@ -1,5 +1,5 @@
-/* breakers and health: what the cluster has decided of services and endpoints, why, and
- * what an operator wants instead. */
+/* gwctl breakers and health: the agreed state of circuit breakers and endpoints, and manual
+ * overrides of it. */
 #include "cli/core/client.h"
 #include "cli/core/options.h"
 #include "cli/core/output.h"
@@ -22,7 +22,7 @@ static struct slice or_dash(const struct value *item, const char *key)
     return text.size == 0 ? SLICE("-") : text;
 }
 
-/* "bad 2, well 1": the votes that it rests on. */
+/* Formats the votes behind the state, as "bad 2, well 1". */
 static struct slice sum_up(const struct value *item, char out[64])
 {
     const struct value *evidence = value_get(item, "evidence");
@@ -145,7 +145,7 @@ static int run_health_list(struct invocation *invocation)
     return list(invocation, true);
 }
 
-/* ---- orders ---- */
+/* ---- overrides ---- */
 
 static void emit_option(struct emit *emit, const struct invocation *invocation,
                         const char *option, const char *key)

@@ -1,5 +1,6 @@
-/* drill list, run, abort, report. Who runs one waits for it, and the node that runs it
- * notices when they are gone: then everything is taken back. --detach lets it be. */
+/* gwctl drill list, run, abort and report: failure drills. `drill run` polls until the
+ * drill ends. If the polling stops, the node undoes the drill's faults, unless --detach was
+ * given. */
 #include "base/time.h"
 #include "cli/cluster/membership.h"
 #include "cli/core/client.h"
@@ -10,7 +11,7 @@
 #include <unistd.h>
 
 #define PAUSE_US 500000
-#define LOST_MS  30000 /* a node that does not answer for so long will not */
+#define LOST_MS  30000 /* give up after this long without a response */
 
 static struct slice known(const struct value *item, const char *key)
 {
@@ -83,7 +84,7 @@ static void print_line(const char *what, struct slice value, const char *rest)
         printf("%-12s unknown\n", what);
 }
 
-/* Prints what there is to say of a drill that is over, and how it exits. */
+/* Prints the report of a drill, and returns the exit code. */
 static int tell(struct invocation *invocation, const struct value *drill)
 {
     const struct value *report = report_of(drill);
@@ -205,7 +206,7 @@ static int ask(struct invocation *invocation, bool is_trial, struct answer *ret_
     return exit_code;
 }
 
-/* Who runs a drill must not be the one that it hits. */
+/* The node that runs a drill must not be its target. */
 static int hand_over(const struct invocation *invocation)
 {
     struct invocation transfer = *invocation;

@@ -1,4 +1,4 @@
-/* limits: the rate limits in force and the quotas of Consumers, with their usage. */
+/* gwctl limits: the rate limits in force and the quotas of Consumers, with their usage. */
 #include "cli/core/client.h"
 #include "cli/core/output.h"
 

@@ -1,5 +1,5 @@
-/* region list, drain, evacuate, restore. Before a verb does anything it says what the
- * regions that receive the traffic bear and could bear. */
+/* gwctl region list, drain, evacuate and restore. Before a change, the command prints the
+ * load and capacity of the other active regions. */
 #include "base/time.h"
 #include "cli/core/client.h"
 #include "cli/core/output.h"
@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #define PAUSE_US 200000
-#define WAIT_MS  3600000 /* a drain, or a way back, takes as long as it was told to */
+#define WAIT_MS  3600000 /* a drain or a restore may be configured to be slow */
 
 static struct slice known(const struct value *item, const char *key)
 {
@@ -113,7 +113,7 @@ static int order(struct invocation *invocation, const char *verb, bool is_trial,
     return exit_code;
 }
 
-/* Those that take the traffic: all ACTIVE ones but the region itself. */
+/* Prints the regions that would receive the traffic: all other active ones. */
 static void print_receivers(const struct answer *answer, const char *name)
 {
     const struct value *regions = value_get(answer->root, "regions");
