@@ -9,9 +9,9 @@
 
 static int run_version(struct invocation *invocation)
 {
-    struct answer answer;
+    struct answer response;
     struct client *client;
-    struct call call = {.method = "GET", .target = SLICE("/v1/version")};
+    struct call request = {.method = "GET", .target = SLICE("/v1/version")};
     struct error err = ERROR_NONE;
     bool is_json = invocation->output == OUTPUT_JSON;
 
@@ -20,10 +20,10 @@ static int run_version(struct invocation *invocation)
     bool has_server = (invocation->endpoints != NULL || invocation->context != NULL) &&
                       client_open(invocation, &client) == EXIT_OK;
     if (has_server) {
-        if (client_call(client, &call, &answer, &err) == GW_OK) {
+        if (client_request(client, &request, &response, &err) == GW_OK) {
             printf(is_json ? ",\"server\":\"%.*s\"" : "gwd   %.*s\n",
-                   SLICE_ARG(value_text(answer.root, "version")));
-            answer_free(&answer);
+                   SLICE_ARG(value_text(response.root, "version")));
+            answer_free(&response);
         }
         client_close(client);
     }

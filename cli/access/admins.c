@@ -35,15 +35,15 @@ static int run_admins_list(struct invocation *invocation)
     static const char *const headings[] = {"NAME",         "ROLE",    "TOKENS", "EXPIRES",
                                            "CERTIFICATES", "SOURCES", "KINDS"};
     struct output_table table;
-    struct answer answer;
-    int exit_code = client_list(invocation, KIND_ADMIN, &answer);
+    struct answer response;
+    int exit_code = client_list(invocation, KIND_ADMIN, &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    const struct value *items = value_get(answer.root, "items");
+    const struct value *items = value_get(response.root, "items");
     if (invocation->output == OUTPUT_NAME) {
         output_objects(KIND_ADMIN, items);
-    } else if (!output_tree(invocation, answer.root)) {
+    } else if (!output_tree(invocation, response.root)) {
         output_table_init(&table, headings, 7);
         for (const struct value *item = items != NULL ? items->first : NULL; item != NULL;
              item = item->next) {
@@ -59,23 +59,23 @@ static int run_admins_list(struct invocation *invocation)
         }
         output_table_print(&table);
     }
-    answer_free(&answer);
+    answer_free(&response);
     return EXIT_OK;
 }
 
 /* ---- create, rotate, revoke ---- */
 
-static void write_tokens(struct emit *emit, const struct credential_made *made)
+static void write_tokens(struct emit *emit, const struct credential *credential)
 {
     emit_key(emit, "tokens");
     emit_array(emit);
-    credential_emit(emit, made);
+    credential_emit(emit, credential);
     emit_array_end(emit);
 }
 
 /* Prints the token, or with --out writes a file for `context import`. */
-static int hand_over(struct invocation *invocation, const char *name,
-                     const struct credential_made *made)
+static int output_token(struct invocation *invocation, const char *name,
+                        const struct credential *credential)
 {
     const char *path = option_value(invocation, "--out");
     struct error err = ERROR_NONE;
@@ -84,14 +84,14 @@ static int hand_over(struct invocation *invocation, const char *name,
     struct buffer text;
 
     if (path == NULL) {
-        credential_tell(invocation, name, "token", made);
+        credential_print(invocation, name, "token", credential);
         return EXIT_OK;
     }
     arena_init(&arena, 0, 0);
     buffer_init(&text, 0);
     if (context_load(invocation->context, &arena, &context, &err) == GW_OK &&
-        context_format_token(&context, name, slice_from_string(made->text), &text, &err) ==
-            GW_OK &&
+        context_format_token(&context, name, slice_from_string(credential->text), &text,
+                             &err) == GW_OK &&
         credential_file_write(path, buffer_slice(&text), &err) == GW_OK &&
         !invocation->quiet && !credential_file_is_stdout(path))
         printf("context of %s written to %s; next: gwctl context import %s\n", name, path,
@@ -102,8 +102,8 @@ static int hand_over(struct invocation *invocation, const char *name,
 }
 
 /* Checks --out before the cluster is changed, because a token is issued only once. */
-static bool can_hand_over(const struct invocation *invocation, const char *name,
-                          int *ret_exit)
+static bool can_output_token(const struct invocation *invocation, const char *name,
+                             int *ret_exit)
 {
     const char *path = option_value(invocation, "--out");
     struct error err = ERROR_NONE;
@@ -128,7 +128,7 @@ static bool can_hand_over(const struct invocation *invocation, const char *name,
 static int run_admins_create(struct invocation *invocation)
 {
     const char *name = invocation->arguments[0], *role = option_value(invocation, "--role");
-    struct credential_made made;
+    struct credential credential;
     struct buffer spec;
     struct emit emit;
     uint64_t ttl_ms;
@@ -138,28 +138,28 @@ static int run_admins_create(struct invocation *invocation)
                          strcmp(role, "admin") != 0))
         return fail_help(invocation->command, "--role must be viewer, operator or admin");
     if (!credential_duration(invocation, "--ttl", TTL_MS, &ttl_ms, &exit_code) ||
-        !can_hand_over(invocation, name, &exit_code))
+        !can_output_token(invocation, name, &exit_code))
         return exit_code;
-    credential_make(&made, ADMIN_TOKEN_PREFIX, ttl_ms);
+    credential_generate(&credential, ADMIN_TOKEN_PREFIX, ttl_ms);
     buffer_init(&spec, 0);
     emit_init(&emit, &spec, false);
     emit_object(&emit);
     emit_key(&emit, "role");
     emit_cstring(&emit, role);
-    write_tokens(&emit, &made);
+    write_tokens(&emit, &credential);
     emit_object_end(&emit);
     exit_code = credential_create(invocation, KIND_ADMIN, name, buffer_slice(&spec), true);
     if (exit_code == EXIT_OK)
-        exit_code = hand_over(invocation, name, &made);
+        exit_code = output_token(invocation, name, &credential);
     buffer_deinit(&spec);
-    credential_wipe(&made);
+    credential_wipe(&credential);
     return exit_code;
 }
 
 static int run_admins_rotate(struct invocation *invocation)
 {
     const char *name = invocation->arguments[0];
-    struct credential_made made;
+    struct credential credential;
     struct answer before;
     struct buffer spec;
     struct emit emit;
@@ -167,24 +167,24 @@ static int run_admins_rotate(struct invocation *invocation)
     int exit_code = EXIT_OK;
 
     if (!credential_duration(invocation, "--ttl", TTL_MS, &ttl_ms, &exit_code) ||
-        !can_hand_over(invocation, name, &exit_code))
+        !can_output_token(invocation, name, &exit_code))
         return exit_code;
     exit_code = credential_get(invocation, KIND_ADMIN, name, &before);
     if (exit_code != EXIT_OK)
         return exit_code;
-    credential_make(&made, ADMIN_TOKEN_PREFIX, ttl_ms);
+    credential_generate(&credential, ADMIN_TOKEN_PREFIX, ttl_ms);
     buffer_init(&spec, 0);
     emit_init(&emit, &spec, false);
     emit_object(&emit);
-    write_tokens(&emit, &made);
+    write_tokens(&emit, &credential);
     emit_object_end(&emit);
     exit_code =
         credential_patch(invocation, KIND_ADMIN, name, &before, buffer_slice(&spec));
     if (exit_code == EXIT_OK)
-        exit_code = hand_over(invocation, name, &made);
+        exit_code = output_token(invocation, name, &credential);
     buffer_deinit(&spec);
     answer_free(&before);
-    credential_wipe(&made);
+    credential_wipe(&credential);
     return exit_code;
 }
 

@@ -82,7 +82,7 @@ static int run_seal(struct invocation *invocation)
 
 /* --- list and check ------------------------------------------------------- */
 
-struct looked {
+struct certificate_info {
     const struct value *spec;
     struct chain chain;
     uint64_t from_ms, until_ms;
@@ -100,12 +100,13 @@ static const char *form_of(const struct value *content)
     return "none";
 }
 
-static void look(const struct value *item, uint64_t within_ms, struct looked *ret)
+static void inspect(const struct value *item, uint64_t within_ms,
+                    struct certificate_info *ret)
 {
     struct error err;
     uint64_t now_ms = time_wall_ms(), warn_ms = 14 * DAY_MS;
 
-    *ret = (struct looked){.spec = value_get(item, "spec"), .status = "unknown"};
+    *ret = (struct certificate_info){.spec = value_get(item, "spec"), .status = "unknown"};
     if (value_get(ret->spec, "internal") != NULL)
         ret->status = "managed"; /* each node issues and renews its own */
     if (chain_from_pem(value_text(value_get(ret->spec, "chain"), "inline"), &ret->chain,
@@ -121,32 +122,33 @@ static void look(const struct value *item, uint64_t within_ms, struct looked *re
                                                       : "ok";
 }
 
-struct naming {
+struct name_sink {
     struct emit *emit;
     struct buffer *text;
 };
 
-static void take_name(void *owner, struct slice name)
+static void add_name(void *owner, struct slice name)
 {
-    struct naming *naming = owner;
+    struct name_sink *name_sink = owner;
 
-    if (naming->emit != NULL)
-        emit_string(naming->emit, name);
-    if (naming->text != NULL)
-        buffer_printf(naming->text, "%s%.*s", naming->text->size > 0 ? "," : "",
+    if (name_sink->emit != NULL)
+        emit_string(name_sink->emit, name);
+    if (name_sink->text != NULL)
+        buffer_printf(name_sink->text, "%s%.*s", name_sink->text->size > 0 ? "," : "",
                       SLICE_ARG(name));
 }
 
 /* Lists the configured hosts, or else the names in the certificate. */
-static void tell_hosts(const struct looked *looked, struct naming *naming)
+static void collect_hosts(const struct certificate_info *certificate_info,
+                          struct name_sink *name_sink)
 {
-    const struct value *hosts = value_get(looked->spec, "hosts");
+    const struct value *hosts = value_get(certificate_info->spec, "hosts");
 
     for (const struct value *host = hosts == NULL ? NULL : hosts->first; host != NULL;
          host = host->next)
-        take_name(naming, host->text);
-    if ((hosts == NULL || hosts->count == 0) && looked->chain.count > 0)
-        certificate_each_name(looked->chain.items[0], take_name, naming);
+        add_name(name_sink, host->text);
+    if ((hosts == NULL || hosts->count == 0) && certificate_info->chain.count > 0)
+        certificate_each_name(certificate_info->chain.items[0], add_name, name_sink);
 }
 
 static void emit_instant(struct emit *emit, const char *key, uint64_t ms)
@@ -183,62 +185,62 @@ static void emit_content(struct emit *emit, const char *key, const struct value 
 }
 
 static void emit_one(struct emit *emit, const struct value *item,
-                     const struct looked *looked)
+                     const struct certificate_info *certificate_info)
 {
     const struct value *metadata = value_get(item, "metadata");
     char fingerprint[CHAIN_FINGERPRINT_SIZE], issuer[256] = "";
 
-    chain_fingerprint(&looked->chain, fingerprint);
-    if (looked->chain.count > 0)
-        certificate_issuer_name(looked->chain.items[0], issuer, sizeof issuer);
+    chain_fingerprint(&certificate_info->chain, fingerprint);
+    if (certificate_info->chain.count > 0)
+        certificate_issuer_name(certificate_info->chain.items[0], issuer, sizeof issuer);
     emit_object(emit);
     emit_key(emit, "name");
     emit_string(emit, value_text(metadata, "name"));
     emit_key(emit, "status");
-    emit_cstring(emit, looked->status);
+    emit_cstring(emit, certificate_info->status);
     emit_key(emit, "hosts");
     emit_array(emit);
-    tell_hosts(looked, &(struct naming){.emit = emit});
+    collect_hosts(certificate_info, &(struct name_sink){.emit = emit});
     emit_array_end(emit);
-    emit_instant(emit, "notBefore", looked->from_ms);
-    emit_instant(emit, "notAfter", looked->until_ms);
+    emit_instant(emit, "notBefore", certificate_info->from_ms);
+    emit_instant(emit, "notAfter", certificate_info->until_ms);
     emit_key(emit, "daysLeft");
-    if (looked->chain.count > 0)
-        emit_i64(emit, looked->days_left);
+    if (certificate_info->chain.count > 0)
+        emit_i64(emit, certificate_info->days_left);
     else
         emit_null(emit);
     emit_key(emit, "issuer");
     emit_cstring(emit, issuer);
     emit_key(emit, "fingerprint");
     emit_cstring(emit, fingerprint);
-    emit_content(emit, "chain", value_get(looked->spec, "chain"));
-    emit_content(emit, "key", value_get(looked->spec, "key"));
-    emit_content(emit, "ocsp", value_get(looked->spec, "ocsp"));
+    emit_content(emit, "chain", value_get(certificate_info->spec, "chain"));
+    emit_content(emit, "key", value_get(certificate_info->spec, "key"));
+    emit_content(emit, "ocsp", value_get(certificate_info->spec, "ocsp"));
     emit_key(emit, "updatedAt");
     emit_string(emit, value_text(metadata, "updatedAt"));
     emit_object_end(emit);
 }
 
 static void add_row(struct output_table *table, const struct value *item,
-                    const struct looked *looked)
+                    const struct certificate_info *certificate_info)
 {
-    struct slice sealed = value_text(value_get(looked->spec, "key"), "sealed");
+    struct slice sealed = value_text(value_get(certificate_info->spec, "key"), "sealed");
     char until[TIME_TEXT_SIZE] = "-", days[24] = "-";
     struct buffer text;
 
-    if (looked->chain.count > 0) {
-        time_format(looked->until_ms, until);
-        snprintf(days, sizeof days, "%lld", (long long)looked->days_left);
+    if (certificate_info->chain.count > 0) {
+        time_format(certificate_info->until_ms, until);
+        snprintf(days, sizeof days, "%lld", (long long)certificate_info->days_left);
     }
     buffer_init(&text, 0);
-    tell_hosts(looked, &(struct naming){.text = &text});
+    collect_hosts(certificate_info, &(struct name_sink){.text = &text});
     output_cell(table, value_text(value_get(item, "metadata"), "name"));
-    output_cell(table, slice_from_string(looked->status));
+    output_cell(table, slice_from_string(certificate_info->status));
     output_cell(table, slice_from_string(days));
     output_cell(table, slice_from_string(until));
     output_cell(table, text.size == 0 ? SLICE("-") : buffer_slice(&text));
     buffer_reset(&text);
-    buffer_printf(&text, "%s", form_of(value_get(looked->spec, "key")));
+    buffer_printf(&text, "%s", form_of(value_get(certificate_info->spec, "key")));
     if (secret_is_stored(sealed))
         buffer_printf(&text, " %.*s", SECRET_FINGERPRINT_SIZE - 1, sealed.data);
     output_cell(table, buffer_slice(&text));
@@ -274,20 +276,20 @@ static size_t print_list(const struct invocation *invocation, const struct value
     emit_array(&emit);
     for (const struct value *item = items == NULL ? NULL : items->first; item != NULL;
          item = item->next) {
-        struct looked looked;
-        look(item, within_ms, &looked);
-        bool is_due =
-            strcmp(looked.status, "due") == 0 || strcmp(looked.status, "expired") == 0;
+        struct certificate_info certificate_info;
+        inspect(item, within_ms, &certificate_info);
+        bool is_due = strcmp(certificate_info.status, "due") == 0 ||
+                      strcmp(certificate_info.status, "expired") == 0;
         due += is_due;
         if (is_due || !is_check) {
             rows++;
-            emit_one(&emit, item, &looked);
-            add_row(&table, item, &looked);
+            emit_one(&emit, item, &certificate_info);
+            add_row(&table, item, &certificate_info);
             if (invocation->output == OUTPUT_NAME)
                 printf("certificate/%.*s\n",
                        SLICE_ARG(value_text(value_get(item, "metadata"), "name")));
         }
-        chain_deinit(&looked.chain);
+        chain_deinit(&certificate_info.chain);
     }
     emit_array_end(&emit);
     emit_object_end(&emit);
@@ -305,13 +307,13 @@ static size_t print_list(const struct invocation *invocation, const struct value
 
 static int list(struct invocation *invocation, uint64_t within_ms, bool is_check)
 {
-    struct answer answer;
-    int exit_code = client_list(invocation, KIND_CERTIFICATE, &answer);
+    struct answer response;
+    int exit_code = client_list(invocation, KIND_CERTIFICATE, &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    size_t due = print_list(invocation, answer.root, within_ms, is_check);
-    answer_free(&answer);
+    size_t due = print_list(invocation, response.root, within_ms, is_check);
+    answer_free(&response);
     if (!is_check)
         return EXIT_OK;
     if (due == 0 && !invocation->quiet && invocation->output == OUTPUT_TABLE)
@@ -414,40 +416,40 @@ static int send_pair(struct invocation *invocation, const char *name, struct sli
                      struct slice sealed)
 {
     char path[256];
-    struct answer answer;
-    struct send send;
+    struct answer response;
+    struct submission submission;
     struct emit emit;
     int exit_code;
 
     snprintf(path, sizeof path, "/v1/resources/certificate/%.200s", name);
-    send_init(&send, invocation, "PATCH", slice_from_string(path));
-    emit_init(&emit, &send.body, false);
+    submit_init(&submission, invocation, "PATCH", slice_from_string(path));
+    emit_init(&emit, &submission.body, false);
     emit_object(&emit);
     write_spec(&emit, chain, sealed, true);
     emit_object_end(&emit);
-    if (send_ask(&send, &answer, &exit_code) != GW_OK) {
-        send_deinit(&send);
+    if (submit_send(&submission, &response, &exit_code) != GW_OK) {
+        submit_deinit(&submission);
         return exit_code;
     }
-    if (answer.status != 404) {
-        exit_code = send_tell(&send, &answer);
-        send_deinit(&send);
+    if (response.status != 404) {
+        exit_code = submit_report(&submission, &response);
+        submit_deinit(&submission);
         return exit_code;
     }
-    send_deinit(&send);
-    answer_free(&answer);
-    send_init(&send, invocation, "POST", SLICE("/v1/apply"));
-    emit_init(&emit, &send.body, false);
+    submit_deinit(&submission);
+    answer_free(&response);
+    submit_init(&submission, invocation, "POST", SLICE("/v1/apply"));
+    emit_init(&emit, &submission.body, false);
     emit_object(&emit);
     emit_key(&emit, "objects");
     emit_array(&emit);
-    send_object(&emit, KIND_CERTIFICATE, name);
+    submit_emit_object(&emit, KIND_CERTIFICATE, name);
     write_spec(&emit, chain, sealed, false);
     emit_object_end(&emit);
     emit_array_end(&emit);
     emit_object_end(&emit);
-    exit_code = send_run(&send);
-    send_deinit(&send);
+    exit_code = submit_run(&submission);
+    submit_deinit(&submission);
     return exit_code;
 }
 
@@ -459,7 +461,7 @@ static int run_certificates_set(struct invocation *invocation)
     struct seal_target target;
     struct buffer chain, key, sealed;
     struct error err = ERROR_NONE;
-    int exit_code = send_check(invocation);
+    int exit_code = submit_check_options(invocation);
 
     if (exit_code != EXIT_OK)
         return exit_code;

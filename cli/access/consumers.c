@@ -27,16 +27,16 @@ static int run_consumers_list(struct invocation *invocation)
 {
     static const char *const headings[] = {"NAME", "STATE", "GROUPS", "KEYS"};
     struct output_table table;
-    struct answer answer;
+    struct answer response;
     struct buffer text;
-    int exit_code = client_list(invocation, KIND_CONSUMER, &answer);
+    int exit_code = client_list(invocation, KIND_CONSUMER, &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    const struct value *items = value_get(answer.root, "items");
+    const struct value *items = value_get(response.root, "items");
     if (invocation->output == OUTPUT_NAME) {
         output_objects(KIND_CONSUMER, items);
-    } else if (!output_tree(invocation, answer.root)) {
+    } else if (!output_tree(invocation, response.root)) {
         buffer_init(&text, 0);
         output_table_init(&table, headings, 4);
         for (const struct value *item = items != NULL ? items->first : NULL; item != NULL;
@@ -53,7 +53,7 @@ static int run_consumers_list(struct invocation *invocation)
         output_table_print(&table);
         buffer_deinit(&text);
     }
-    answer_free(&answer);
+    answer_free(&response);
     return EXIT_OK;
 }
 
@@ -62,25 +62,25 @@ static int run_consumers_list(struct invocation *invocation)
 static int run_consumers_create(struct invocation *invocation)
 {
     const char *name = invocation->arguments[0];
-    struct credential_made made;
+    struct credential credential;
     struct buffer spec;
     struct emit emit;
 
-    credential_make(&made, KEY_PREFIX, 0);
+    credential_generate(&credential, KEY_PREFIX, 0);
     buffer_init(&spec, 0);
     emit_init(&emit, &spec, false);
     emit_object(&emit);
     emit_key(&emit, "apiKeys");
     emit_array(&emit);
-    credential_emit(&emit, &made);
+    credential_emit(&emit, &credential);
     emit_array_end(&emit);
     emit_object_end(&emit);
     int exit_code =
         credential_create(invocation, KIND_CONSUMER, name, buffer_slice(&spec), true);
     if (exit_code == EXIT_OK)
-        credential_tell(invocation, name, "key", &made);
+        credential_print(invocation, name, "key", &credential);
     buffer_deinit(&spec);
-    credential_wipe(&made);
+    credential_wipe(&credential);
     return exit_code;
 }
 
@@ -104,7 +104,7 @@ static void emit_until(struct emit *emit, const struct value *key, const char *u
     emit_object_end(emit);
 }
 
-static bool is_over(const struct value *key)
+static bool is_expired(const struct value *key)
 {
     uint64_t until_ms;
 
@@ -115,7 +115,7 @@ static int run_consumers_rotate(struct invocation *invocation)
 {
     const char *name = invocation->arguments[0];
     char until[TIME_TEXT_SIZE];
-    struct credential_made made;
+    struct credential credential;
     struct answer before;
     struct buffer spec;
     struct emit emit;
@@ -128,29 +128,29 @@ static int run_consumers_rotate(struct invocation *invocation)
     if (exit_code != EXIT_OK)
         return exit_code;
     time_format(time_wall_ms() + overlap_ms, until);
-    credential_make(&made, KEY_PREFIX, 0);
+    credential_generate(&credential, KEY_PREFIX, 0);
     buffer_init(&spec, 0);
     emit_init(&emit, &spec, false);
     emit_object(&emit);
     emit_key(&emit, "apiKeys");
     emit_array(&emit);
-    credential_emit(&emit, &made);
+    credential_emit(&emit, &credential);
     const struct value *keys = value_get(value_get(before.root, "spec"), "apiKeys");
     for (const struct value *key = keys != NULL ? keys->first : NULL; key != NULL;
          key = key->next)
-        if (overlap_ms > 0 && !is_over(key))
+        if (overlap_ms > 0 && !is_expired(key))
             emit_until(&emit, key, until);
     emit_array_end(&emit);
     emit_object_end(&emit);
     exit_code =
         credential_patch(invocation, KIND_CONSUMER, name, &before, buffer_slice(&spec));
     if (exit_code == EXIT_OK)
-        credential_tell(invocation, name, "key", &made);
+        credential_print(invocation, name, "key", &credential);
     if (exit_code == EXIT_OK && !invocation->quiet && keys != NULL && keys->count > 0)
         fprintf(stderr, "the other keys are valid until %s\n", until);
     buffer_deinit(&spec);
     answer_free(&before);
-    credential_wipe(&made);
+    credential_wipe(&credential);
     return exit_code;
 }
 
@@ -161,7 +161,7 @@ static int run_consumers_revoke(struct invocation *invocation)
     struct answer before;
     struct buffer spec;
     struct emit emit;
-    bool is_there = false;
+    bool exists = false;
     int exit_code = credential_get(invocation, KIND_CONSUMER, name, &before);
 
     if (exit_code != EXIT_OK)
@@ -175,16 +175,16 @@ static int run_consumers_revoke(struct invocation *invocation)
     for (const struct value *key = keys != NULL ? keys->first : NULL; key != NULL;
          key = key->next) {
         if (slice_equal(value_text(key, "id"), id))
-            is_there = true;
+            exists = true;
         else
             value_emit(&emit, key);
     }
     emit_array_end(&emit);
     emit_object_end(&emit);
-    exit_code = is_there ? credential_patch(invocation, KIND_CONSUMER, name, &before,
-                                            buffer_slice(&spec))
-                         : fail(GW_NOT_FOUND, "gwctl consumers list",
-                                "Consumer/%s has no key '%.*s'", name, SLICE_ARG(id));
+    exit_code = exists ? credential_patch(invocation, KIND_CONSUMER, name, &before,
+                                          buffer_slice(&spec))
+                       : fail(GW_NOT_FOUND, "gwctl consumers list",
+                              "Consumer/%s has no key '%.*s'", name, SLICE_ARG(id));
     if (exit_code == EXIT_OK && !invocation->quiet)
         printf("key %.*s of %s revoked\n", SLICE_ARG(id), name);
     buffer_deinit(&spec);

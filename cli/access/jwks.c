@@ -17,16 +17,16 @@ static int run_jwks_list(struct invocation *invocation)
 {
     static const char *const headings[] = {"NAME", "STATE", "FETCHED", "KEYS", "ISSUER"};
     struct output_table table;
-    struct answer answer;
+    struct answer response;
     struct buffer ids;
-    int exit_code = client_get(invocation, SLICE("/v1/jwks"), &answer);
+    int exit_code = client_get(invocation, SLICE("/v1/jwks"), &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    const struct value *items = value_get(answer.root, "items");
+    const struct value *items = value_get(response.root, "items");
     if (invocation->output == OUTPUT_NAME) {
         output_names(items, "name");
-    } else if (!output_tree(invocation, answer.root)) {
+    } else if (!output_tree(invocation, response.root)) {
         buffer_init(&ids, 0);
         output_table_init(&table, headings, 5);
         for (const struct value *item = items != NULL ? items->first : NULL; item != NULL;
@@ -45,26 +45,26 @@ static int run_jwks_list(struct invocation *invocation)
         output_table_print(&table);
         buffer_deinit(&ids);
     }
-    answer_free(&answer);
+    answer_free(&response);
     return EXIT_OK;
 }
 
 static int run_jwks_refresh(struct invocation *invocation)
 {
     struct buffer target;
-    struct answer answer;
+    struct answer response;
 
     buffer_init(&target, 1024);
     buffer_append_slice(&target, SLICE("/v1/jwks/"));
     target_encode(&target, slice_from_string(invocation->arguments[0]));
     buffer_append_slice(&target, SLICE("/refresh"));
-    int exit_code = client_post(invocation, buffer_slice(&target), SLICE("{}"), &answer);
+    int exit_code = client_post(invocation, buffer_slice(&target), SLICE("{}"), &response);
     buffer_deinit(&target);
     if (exit_code != EXIT_OK)
         return exit_code;
     if (!invocation->quiet)
         printf("the keys of %s are being fetched\n", invocation->arguments[0]);
-    answer_free(&answer);
+    answer_free(&response);
     return EXIT_OK;
 }
 

@@ -13,10 +13,10 @@
 /* A node that lags by this many entries still counts as caught up, as in the roster. */
 #define LAG_READY 250
 
-static void say_stale(const struct invocation *invocation, const struct answer *answer)
+static void print_stale(const struct invocation *invocation, const struct answer *response)
 {
     if (invocation->output != OUTPUT_JSON && invocation->output != OUTPUT_YAML)
-        answer_tell_age(answer, stdout);
+        response_print_age(response, stdout);
 }
 
 /* Stuck, restored or cloned. Older nodes do not send the key. */
@@ -67,14 +67,14 @@ static void print_members(const struct invocation *invocation, const struct valu
 }
 
 /* The response body has no field for quarantined nodes, so they are reported on stderr. */
-static void say_quarantined(const struct invocation *invocation,
-                            const struct answer *answer)
+static void print_quarantined(const struct invocation *invocation,
+                              const struct answer *response)
 {
-    if (answer->quarantined[0] != '\0' && !invocation->quiet)
+    if (response->quarantined[0] != '\0' && !invocation->quiet)
         fprintf(stderr,
                 "quarantined: %s: the state differs from that of the majority\nnext: stop "
                 "the node and run gwctl cluster join --replace, or restore a snapshot\n",
-                answer->quarantined);
+                response->quarantined);
 }
 
 static int exit_of_health(const struct value *root)
@@ -84,33 +84,33 @@ static int exit_of_health(const struct value *root)
 
 static int run_cluster_status(struct invocation *invocation)
 {
-    struct answer answer;
-    int exit_code = client_get(invocation, SLICE("/v1/cluster/status"), &answer);
+    struct answer response;
+    int exit_code = client_get(invocation, SLICE("/v1/cluster/status"), &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    exit_code = exit_of_health(answer.root);
-    say_quarantined(invocation, &answer);
-    if (!output_tree(invocation, answer.root)) {
-        const struct value *quorum = value_get(answer.root, "quorum");
-        struct slice leader = value_text(answer.root, "leader");
-        say_stale(invocation, &answer);
-        printf("cluster   %.*s\n", SLICE_ARG(value_text(answer.root, "clusterId")));
-        printf("health    %.*s\n", SLICE_ARG(value_text(answer.root, "health")));
+    exit_code = exit_of_health(response.root);
+    print_quarantined(invocation, &response);
+    if (!output_tree(invocation, response.root)) {
+        const struct value *quorum = value_get(response.root, "quorum");
+        struct slice leader = value_text(response.root, "leader");
+        print_stale(invocation, &response);
+        printf("cluster   %.*s\n", SLICE_ARG(value_text(response.root, "clusterId")));
+        printf("health    %.*s\n", SLICE_ARG(value_text(response.root, "health")));
         printf("leader    %.*s\n", SLICE_ARG(leader.size > 0 ? leader : SLICE("none")));
-        printf("term      %.*s\n", SLICE_ARG(value_text(answer.root, "term")));
-        printf("revision  %.*s\n", SLICE_ARG(value_text(answer.root, "revision")));
+        printf("term      %.*s\n", SLICE_ARG(value_text(response.root, "term")));
+        printf("revision  %.*s\n", SLICE_ARG(value_text(response.root, "revision")));
         printf("quorum    %.*s of %.*s, tolerates %.*s more failures\n\n",
                SLICE_ARG(value_text(quorum, "have")), SLICE_ARG(value_text(quorum, "of")),
                SLICE_ARG(value_text(quorum, "tolerates")));
-        print_members(invocation, value_get(answer.root, "members"));
-        const struct value *findings = value_get(answer.root, "findings");
+        print_members(invocation, value_get(response.root, "members"));
+        const struct value *findings = value_get(response.root, "findings");
         if (findings_need_attention(findings) && invocation->output != OUTPUT_NAME) {
             printf("\n");
             findings_print(stdout, findings, false);
         }
     }
-    answer_free(&answer);
+    answer_free(&response);
     return exit_code;
 }
 
@@ -123,12 +123,12 @@ static bool is_alive(const struct value *member)
 
 static int run_cluster_members(struct invocation *invocation)
 {
-    struct answer answer;
-    int exit_code = client_get(invocation, SLICE("/v1/cluster/members"), &answer);
+    struct answer response;
+    int exit_code = client_get(invocation, SLICE("/v1/cluster/members"), &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    const struct value *members = value_get(answer.root, "members");
+    const struct value *members = value_get(response.root, "members");
     bool has_leader = false;
     for (const struct value *item = members != NULL ? members->first : NULL; item != NULL;
          item = item->next) {
@@ -136,36 +136,36 @@ static int run_cluster_members(struct invocation *invocation)
             exit_code = EXIT_DEGRADED;
         has_leader = has_leader || slice_equal(value_text(item, "state"), SLICE("leader"));
     }
-    if (!has_leader || answer.quarantined[0] != '\0')
+    if (!has_leader || response.quarantined[0] != '\0')
         exit_code = EXIT_DEGRADED;
-    say_quarantined(invocation, &answer);
-    if (!output_tree(invocation, answer.root)) {
-        say_stale(invocation, &answer);
+    print_quarantined(invocation, &response);
+    if (!output_tree(invocation, response.root)) {
+        print_stale(invocation, &response);
         print_members(invocation, members);
     }
-    answer_free(&answer);
+    answer_free(&response);
     return exit_code;
 }
 
 static int run_cluster_leader(struct invocation *invocation)
 {
-    struct answer answer;
-    int exit_code = client_get(invocation, SLICE("/v1/cluster/leader"), &answer);
+    struct answer response;
+    int exit_code = client_get(invocation, SLICE("/v1/cluster/leader"), &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    struct slice name = value_text(answer.root, "name");
-    if (!output_tree(invocation, answer.root) && name.size > 0)
+    struct slice name = value_text(response.root, "name");
+    if (!output_tree(invocation, response.root) && name.size > 0)
         printf("%.*s\n", SLICE_ARG(name));
     if (name.size == 0)
         exit_code = fail(GW_NO_QUORUM, "gwctl cluster status", "no leader");
-    answer_free(&answer);
+    answer_free(&response);
     return exit_code;
 }
 
 /* Describes the first condition of `cluster wait` that does not hold. NULL if all hold. */
-static const char *missing(const struct value *root, bool healthy, uint64_t voters,
-                           uint64_t revision, char why[160])
+static const char *unmet_condition(const struct value *root, bool healthy, uint64_t voters,
+                                   uint64_t revision, char why[160])
 {
     const struct value *members = value_get(root, "members");
     /* A failed upstream must not hold up a rolling restart. Older nodes have only
@@ -221,22 +221,24 @@ static int run_cluster_wait(struct invocation *invocation)
     if (exit_code != EXIT_OK)
         return exit_code;
     for (;;) {
-        struct call call = {.method = "GET", .target = SLICE("/v1/cluster/status")};
+        struct call request = {.method = "GET", .target = SLICE("/v1/cluster/status")};
         struct error err = ERROR_NONE;
-        struct answer answer;
-        if (client_call(client, &call, &answer, &err) == GW_OK) {
-            was_reached = was_reached || answer.status == 200;
-            bool is_done = answer.status == 200 &&
-                           missing(answer.root, healthy, voters, revision, why) == NULL;
-            if (answer.status == 401 || answer.status == 403) { /* waiting would not help */
-                exit_code = answer_fail(invocation, &answer);
-                answer_free(&answer);
+        struct answer response;
+        if (client_request(client, &request, &response, &err) == GW_OK) {
+            was_reached = was_reached || response.status == 200;
+            bool is_done =
+                response.status == 200 &&
+                unmet_condition(response.root, healthy, voters, revision, why) == NULL;
+            if (response.status == 401 ||
+                response.status == 403) { /* waiting would not help */
+                exit_code = response_fail(invocation, &response);
+                answer_free(&response);
                 break;
             }
-            if (is_done && !output_tree(invocation, answer.root) && !invocation->quiet)
+            if (is_done && !output_tree(invocation, response.root) && !invocation->quiet)
                 printf("ready at revision %.*s\n",
-                       SLICE_ARG(value_text(answer.root, "revision")));
-            answer_free(&answer);
+                       SLICE_ARG(value_text(response.root, "revision")));
+            answer_free(&response);
             if (is_done)
                 break;
         } else {
@@ -281,7 +283,7 @@ static int run_token_create(struct invocation *invocation)
                *ttl = option_value(invocation, "--ttl");
     const char *uses = option_value(invocation, "--uses");
     struct buffer body;
-    struct answer answer;
+    struct answer response;
     struct emit emit;
     uint64_t count = 1;
 
@@ -298,16 +300,16 @@ static int run_token_create(struct invocation *invocation)
     emit_key(&emit, "uses");
     emit_u64(&emit, count);
     emit_object_end(&emit);
-    int exit_code =
-        client_post(invocation, SLICE("/v1/cluster/tokens"), buffer_slice(&body), &answer);
+    int exit_code = client_post(invocation, SLICE("/v1/cluster/tokens"),
+                                buffer_slice(&body), &response);
     buffer_deinit(&body);
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (!output_tree(invocation, answer.root))
-        printf("%.*s\n", SLICE_ARG(value_text(answer.root, "token")));
+    if (!output_tree(invocation, response.root))
+        printf("%.*s\n", SLICE_ARG(value_text(response.root, "token")));
     if (!invocation->quiet && invocation->output != OUTPUT_JSON)
-        warn_if_loopback(value_text(answer.root, "token"));
-    answer_free(&answer);
+        warn_if_loopback(value_text(response.root, "token"));
+    answer_free(&response);
     return EXIT_OK;
 }
 
@@ -315,13 +317,13 @@ static int run_token_list(struct invocation *invocation)
 {
     static const char *const headings[] = {"ID", "ROLE", "USES-LEFT", "EXPIRES"};
     struct output_table table;
-    struct answer answer;
-    int exit_code = client_get(invocation, SLICE("/v1/cluster/tokens"), &answer);
+    struct answer response;
+    int exit_code = client_get(invocation, SLICE("/v1/cluster/tokens"), &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (!output_tree(invocation, answer.root)) {
-        const struct value *items = value_get(answer.root, "items");
+    if (!output_tree(invocation, response.root)) {
+        const struct value *items = value_get(response.root, "items");
         output_table_init(&table, headings, 4);
         for (const struct value *item = items != NULL ? items->first : NULL; item != NULL;
              item = item->next) {
@@ -332,7 +334,7 @@ static int run_token_list(struct invocation *invocation)
         }
         output_table_print(&table);
     }
-    answer_free(&answer);
+    answer_free(&response);
     return EXIT_OK;
 }
 
@@ -371,22 +373,22 @@ static bool is_ready_here(const struct value *root, const char *name, char why[2
 static bool is_drained(struct client *client, const char *name, char why[256])
 {
     struct error err = ERROR_NONE;
-    struct answer answer;
+    struct answer response;
     struct buffer target;
-    bool is_so = false;
+    bool is_drained_now = false;
 
     buffer_init(&target, 0);
     target_at_node(&target, "/v1/drain", name);
-    const struct call call = {.method = "GET", .target = buffer_slice(&target)};
-    if (client_call(client, &call, &answer, &err) == GW_OK) {
-        is_so = answer.status == 200 &&
-                !slice_equal(value_text(answer.root, "state"), SLICE("active"));
-        answer_free(&answer);
+    const struct call request = {.method = "GET", .target = buffer_slice(&target)};
+    if (client_request(client, &request, &response, &err) == GW_OK) {
+        is_drained_now = response.status == 200 &&
+                         !slice_equal(value_text(response.root, "state"), SLICE("active"));
+        answer_free(&response);
     }
     buffer_deinit(&target);
-    if (is_so)
+    if (is_drained_now)
         snprintf(why, 256, "not ready: %s is drained until gwctl undrain", name);
-    return is_so;
+    return is_drained_now;
 }
 
 static bool is_ready_itself(const struct value *root, char why[256])
@@ -406,19 +408,19 @@ static bool confirms_ready(struct client *client, const char *name, bool shows_f
                            char why[256])
 {
     struct error err = ERROR_NONE;
-    struct answer answer;
+    struct answer response;
     struct buffer target;
     bool is_ready = true;
 
     buffer_init(&target, 0);
     target_at_node(&target, "/v1/ready", name);
-    const struct call call = {.method = "GET", .target = buffer_slice(&target)};
-    if (client_call(client, &call, &answer, &err) == GW_OK) {
-        if (slice_equal(value_text(answer.root, "node"), slice_from_string(name)))
-            is_ready = is_ready_itself(answer.root, why);
+    const struct call request = {.method = "GET", .target = buffer_slice(&target)};
+    if (client_request(client, &request, &response, &err) == GW_OK) {
+        if (slice_equal(value_text(response.root, "node"), slice_from_string(name)))
+            is_ready = is_ready_itself(response.root, why);
         if (is_ready && shows_findings)
-            findings_print(stderr, value_get(answer.root, "findings"), false);
-        answer_free(&answer);
+            findings_print(stderr, value_get(response.root, "findings"), false);
+        answer_free(&response);
     }
     buffer_deinit(&target);
     return is_ready;
@@ -442,23 +444,23 @@ static int run_ready(struct invocation *invocation)
     if (exit_code != EXIT_OK)
         return exit_code;
     for (;;) {
-        struct call call = {.method = "GET",
-                            .target = node != NULL ? SLICE("/v1/cluster/members")
-                                                   : SLICE("/v1/ready")};
+        struct call request = {.method = "GET",
+                               .target = node != NULL ? SLICE("/v1/cluster/members")
+                                                      : SLICE("/v1/ready")};
         struct error err = ERROR_NONE;
-        struct answer answer;
-        if (client_call(client, &call, &answer, &err) == GW_OK) {
+        struct answer response;
+        if (client_request(client, &request, &response, &err) == GW_OK) {
             bool is_ready = node != NULL
-                                ? is_ready_here(answer.root, node, why) &&
+                                ? is_ready_here(response.root, node, why) &&
                                       !is_drained(client, node, why) &&
                                       confirms_ready(client, node, shows_findings, why)
-                                : is_ready_itself(answer.root, why);
-            if ((is_ready || !waits) && !output_tree(invocation, answer.root) && is_ready &&
-                !invocation->quiet)
+                                : is_ready_itself(response.root, why);
+            if ((is_ready || !waits) && !output_tree(invocation, response.root) &&
+                is_ready && !invocation->quiet)
                 printf("ready\n");
             if ((is_ready || !waits) && shows_findings)
-                findings_print(stderr, value_get(answer.root, "findings"), false);
-            answer_free(&answer);
+                findings_print(stderr, value_get(response.root, "findings"), false);
+            answer_free(&response);
             exit_code = is_ready ? EXIT_OK : EXIT_DEGRADED;
         } else {
             snprintf(why, sizeof why, "%.250s", err.text);

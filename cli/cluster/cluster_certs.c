@@ -64,20 +64,20 @@ static void print_certs(const struct invocation *invocation, const struct value 
 
 static int run_certs_list(struct invocation *invocation)
 {
-    struct answer answer;
-    int exit_code = client_get(invocation, SLICE("/v1/cluster/certs"), &answer);
+    struct answer response;
+    int exit_code = client_get(invocation, SLICE("/v1/cluster/certs"), &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (!output_tree(invocation, answer.root))
-        print_certs(invocation, answer.root);
-    answer_free(&answer);
+    if (!output_tree(invocation, response.root))
+        print_certs(invocation, response.root);
+    answer_free(&response);
     return EXIT_OK;
 }
 
 /* Lists the nodes that still have an old certificate: the reachable ones if `is_up`, else
  * the unreachable ones. Returns their number. */
-static size_t name_old(const struct value *root, bool is_up, char out[NAMES_SIZE])
+static size_t list_old_nodes(const struct value *root, bool is_up, char out[NAMES_SIZE])
 {
     const struct value *items = value_get(root, "items");
     size_t count = 0, used = 0;
@@ -86,11 +86,11 @@ static size_t name_old(const struct value *root, bool is_up, char out[NAMES_SIZE
     for (const struct value *item = items != NULL ? items->first : NULL; item != NULL;
          item = item->next) {
         struct slice status = value_text(item, "status"), name = value_text(item, "node");
-        bool is_there = !slice_equal(value_text(item, "state"), SLICE("unreachable"));
+        bool is_reachable = !slice_equal(value_text(item, "state"), SLICE("unreachable"));
         bool is_old = slice_equal(status, SLICE("due")) ||
                       slice_equal(status, SLICE("expired")) ||
                       slice_equal(status, SLICE("unknown"));
-        if (name.size == 0 || !is_old || is_there != is_up)
+        if (name.size == 0 || !is_old || is_reachable != is_up)
             continue;
         if (used + name.size + 3 < NAMES_SIZE)
             used += (size_t)snprintf(out + used, NAMES_SIZE - used, "%s%.*s",
@@ -100,7 +100,8 @@ static size_t name_old(const struct value *root, bool is_up, char out[NAMES_SIZE
     return count;
 }
 
-static void say(const struct invocation *invocation, const struct value *root, bool changed)
+static void print_rotation(const struct invocation *invocation, const struct value *root,
+                           bool changed)
 {
     char names[NAMES_SIZE];
 
@@ -109,7 +110,7 @@ static void say(const struct invocation *invocation, const struct value *root, b
     if (!invocation->quiet && !changed)
         printf("a rotation was already in progress, and is now complete\n");
     print_certs(invocation, root);
-    if (name_old(root, false, names) != 0 && !invocation->quiet)
+    if (list_old_nodes(root, false, names) != 0 && !invocation->quiet)
         printf("unreachable, and will renew their certificates when they return: %s\n",
                names);
 }
@@ -117,27 +118,27 @@ static void say(const struct invocation *invocation, const struct value *root, b
 static int rotate_certificates(struct invocation *invocation, uint64_t wait_ms)
 {
     const uint64_t deadline_ms = time_monotonic_ms() + wait_ms;
-    struct answer answer;
+    struct answer response;
     char names[NAMES_SIZE];
-    int exit_code = client_post(invocation, ROTATE, (struct slice){0}, &answer);
+    int exit_code = client_post(invocation, ROTATE, (struct slice){0}, &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    bool changed = is_true(answer.root, "changed");
-    answer_free(&answer);
+    bool changed = is_true(response.root, "changed");
+    answer_free(&response);
     while (exit_code == EXIT_OK) {
-        exit_code = client_get(invocation, SLICE("/v1/cluster/certs"), &answer);
+        exit_code = client_get(invocation, SLICE("/v1/cluster/certs"), &response);
         if (exit_code != EXIT_OK)
             break;
-        size_t left = name_old(answer.root, true, names);
+        size_t left = list_old_nodes(response.root, true, names);
         if (left == 0)
-            say(invocation, answer.root, changed);
+            print_rotation(invocation, response.root, changed);
         else if (time_monotonic_ms() >= deadline_ms)
             exit_code =
                 fail(GW_TIMEOUT, "gwctl cluster certs list",
                      "the rotation continues, but did not finish within %llu ms: %s",
                      (unsigned long long)wait_ms, names);
-        answer_free(&answer);
+        answer_free(&response);
         if (left == 0)
             break;
         progress_pause(PAUSE_US, "waiting for %s", names);
@@ -148,53 +149,55 @@ static int rotate_certificates(struct invocation *invocation, uint64_t wait_ms)
 /* ---- CA rotation ---- */
 
 /* The context that this command uses. It is renewed as part of the rotation. */
-struct own {
+struct renewal {
     struct arena arena;
     struct context context;
-    bool is_there;
+    bool has_context;
     EVP_PKEY *key;
     struct buffer key_pem, ca, certificate;
 };
 
-static void own_deinit(struct own *own)
+static void renewal_deinit(struct renewal *renewal)
 {
-    key_free(own->key);
-    key_buffer_wipe(&own->key_pem);
-    buffer_deinit(&own->ca);
-    buffer_deinit(&own->certificate);
-    arena_deinit(&own->arena);
+    key_free(renewal->key);
+    key_buffer_wipe(&renewal->key_pem);
+    buffer_deinit(&renewal->ca);
+    buffer_deinit(&renewal->certificate);
+    arena_deinit(&renewal->arena);
 }
 
 /* Returns an exit code. The context of another cluster is left alone. */
-static int own_init(struct own *own, const struct invocation *invocation)
+static int renewal_init(struct renewal *renewal, const struct invocation *invocation)
 {
     struct error why_not = ERROR_NONE;
 
-    memset(own, 0, sizeof *own);
-    arena_init(&own->arena, 0, 0);
-    buffer_init(&own->key_pem, PEM_MAX);
-    buffer_init(&own->ca, PEM_MAX);
-    buffer_init(&own->certificate, PEM_MAX);
-    const int exit_code = client_context(invocation, &own->arena, &own->context, &why_not);
-    own->is_there = why_not.code == GW_OK;
+    memset(renewal, 0, sizeof *renewal);
+    arena_init(&renewal->arena, 0, 0);
+    buffer_init(&renewal->key_pem, PEM_MAX);
+    buffer_init(&renewal->ca, PEM_MAX);
+    buffer_init(&renewal->certificate, PEM_MAX);
+    const int exit_code =
+        client_context(invocation, &renewal->arena, &renewal->context, &why_not);
+    renewal->has_context = why_not.code == GW_OK;
     return exit_code;
 }
 
 /* The request body, with a certificate request if there is a context to renew. */
-static enum result write_rotation(struct own *own, struct buffer *body, struct error *err)
+static enum result write_rotation(struct renewal *renewal, struct buffer *body,
+                                  struct error *err)
 {
     struct buffer csr;
     struct emit emit;
 
     buffer_init(&csr, PEM_MAX);
-    if (key_generate(&own->key, err) == GW_OK &&
-        key_to_pem(own->key, &own->key_pem, err) == GW_OK)
-        certificate_request_make(own->key, SLICE("admin"), &csr, err);
+    if (key_generate(&renewal->key, err) == GW_OK &&
+        key_to_pem(renewal->key, &renewal->key_pem, err) == GW_OK)
+        certificate_request_make(renewal->key, SLICE("admin"), &csr, err);
     emit_init(&emit, body, false);
     emit_object(&emit);
     emit_key(&emit, "ca");
     emit_bool(&emit, true);
-    if (own->is_there) {
+    if (renewal->has_context) {
         emit_key(&emit, "csr");
         emit_string(&emit, buffer_slice(&csr));
     }
@@ -204,25 +207,27 @@ static enum result write_rotation(struct own *own, struct buffer *body, struct e
 }
 
 /* The context trusts both CAs during the rotation, and only the new one afterwards. */
-static void renew_context(struct own *own, bool is_done)
+static void renew_context(struct renewal *renewal, bool is_done)
 {
     struct certificate_bundle before = {0};
     struct buffer both;
     struct error err = ERROR_NONE;
 
-    if (own->certificate.size == 0)
+    if (renewal->certificate.size == 0)
         return;
     buffer_init(&both, PEM_MAX);
-    buffer_append_slice(&both, buffer_slice(&own->ca));
-    if (!is_done && certificate_bundle_from_pem(own->context.ca, &before, &err) == GW_OK)
+    buffer_append_slice(&both, buffer_slice(&renewal->ca));
+    if (!is_done &&
+        certificate_bundle_from_pem(renewal->context.ca, &before, &err) == GW_OK)
         certificate_to_pem(before.items[0], &both, &err);
     certificate_bundle_deinit(&before);
     if (err.code == GW_OK)
-        context_renew(&own->context, buffer_slice(&both), buffer_slice(&own->certificate),
-                      buffer_slice(&own->key_pem), &err);
+        context_renew(&renewal->context, buffer_slice(&both),
+                      buffer_slice(&renewal->certificate), buffer_slice(&renewal->key_pem),
+                      &err);
     if (err.code != GW_OK)
         fprintf(stderr, "gwctl: context '%.*s' not renewed: %s\n",
-                SLICE_ARG(own->context.name), err.text);
+                SLICE_ARG(renewal->context.name), err.text);
     buffer_deinit(&both);
 }
 
@@ -239,20 +244,20 @@ static size_t count_authorities(const struct value *root)
 
 /* Polls once, and returns whether there is a response. During a rotation a node may present
  * a certificate that is not trusted yet, so a failure counts only at the deadline. */
-static bool look(struct invocation *invocation, struct answer *ret_answer,
-                 struct error *err)
+static bool poll_certs(struct invocation *invocation, struct answer *ret_response,
+                       struct error *err)
 {
-    struct call call = {.method = "GET", .target = SLICE("/v1/cluster/certs")};
+    struct call request = {.method = "GET", .target = SLICE("/v1/cluster/certs")};
     struct client *client;
 
     if (client_open(invocation, &client) != EXIT_OK)
         return false;
-    bool seen = client_call(client, &call, ret_answer, err) == GW_OK;
+    bool seen = client_request(client, &request, ret_response, err) == GW_OK;
     client_close(client);
-    if (seen && ret_answer->status >= 300) {
+    if (seen && ret_response->status >= 300) {
         error_set(err, GW_UNREACHABLE, "%.*s",
-                  SLICE_ARG(value_text(ret_answer->root, "detail")));
-        answer_free(ret_answer);
+                  SLICE_ARG(value_text(ret_response->root, "detail")));
+        answer_free(ret_response);
         return false;
     }
     return seen;
@@ -263,21 +268,23 @@ static int await_authority(struct invocation *invocation, uint64_t wait_ms)
     const uint64_t deadline_ms = time_monotonic_ms() + wait_ms;
     uint64_t blocked_ms = 0;
     char up[NAMES_SIZE], down[NAMES_SIZE];
-    struct answer answer;
+    struct answer response;
 
     for (;;) {
         struct error err = ERROR_NONE;
         uint64_t now_ms = time_monotonic_ms();
-        if (look(invocation, &answer, &err)) {
-            size_t left = name_old(answer.root, true, up),
-                   away = name_old(answer.root, false, down);
-            bool is_done = count_authorities(answer.root) == 1 && left == 0;
+        if (poll_certs(invocation, &response, &err)) {
+            size_t left = list_old_nodes(response.root, true, up),
+                   unreachable = list_old_nodes(response.root, false, down);
+            bool is_done = count_authorities(response.root) == 1 && left == 0;
             if (is_done)
-                say(invocation, answer.root, true);
-            answer_free(&answer);
+                print_rotation(invocation, response.root, true);
+            answer_free(&response);
             if (is_done)
                 return EXIT_OK;
-            blocked_ms = left != 0 || away == 0 ? 0 : blocked_ms == 0 ? now_ms : blocked_ms;
+            blocked_ms = left != 0 || unreachable == 0 ? 0
+                         : blocked_ms == 0             ? now_ms
+                                                       : blocked_ms;
             if (blocked_ms != 0 && now_ms - blocked_ms >= BLOCKED_MS)
                 return fail(GW_TIMEOUT,
                             "start the node, or gwctl cluster remove NODE if it is lost "
@@ -297,9 +304,9 @@ static int await_authority(struct invocation *invocation, uint64_t wait_ms)
 
 static int rotate_authority(struct invocation *invocation, uint64_t wait_ms)
 {
-    struct answer answer;
+    struct answer response;
     struct buffer body;
-    struct own own;
+    struct renewal renewal;
     struct error err = ERROR_NONE;
     int exit_code = confirm(
         invocation,
@@ -309,28 +316,28 @@ static int rotate_authority(struct invocation *invocation, uint64_t wait_ms)
     if (exit_code != EXIT_OK)
         return exit_code;
     buffer_init(&body, PEM_MAX);
-    exit_code = own_init(&own, invocation);
-    if (exit_code == EXIT_OK && write_rotation(&own, &body, &err) != GW_OK)
+    exit_code = renewal_init(&renewal, invocation);
+    if (exit_code == EXIT_OK && write_rotation(&renewal, &body, &err) != GW_OK)
         exit_code = fail_error(&err, NULL);
     if (exit_code == EXIT_OK)
-        exit_code = client_post(invocation, ROTATE, buffer_slice(&body), &answer);
+        exit_code = client_post(invocation, ROTATE, buffer_slice(&body), &response);
     if (exit_code == EXIT_OK) {
-        buffer_append_slice(&own.ca, value_text(answer.root, "ca"));
-        buffer_append_slice(&own.certificate, value_text(answer.root, "certificate"));
-        answer_free(&answer);
-        renew_context(&own, false);
+        buffer_append_slice(&renewal.ca, value_text(response.root, "ca"));
+        buffer_append_slice(&renewal.certificate, value_text(response.root, "certificate"));
+        answer_free(&response);
+        renew_context(&renewal, false);
         exit_code = await_authority(invocation, wait_ms);
         if (exit_code == EXIT_OK)
-            renew_context(&own, true);
+            renew_context(&renewal, true);
         if (exit_code == EXIT_OK && !invocation->quiet &&
             invocation->output == OUTPUT_TABLE)
             printf("%s; other administrators must import a new admin.yaml, and join tokens "
                    "must be created again\n",
-                   own.certificate.size > 0 ? "this context is renewed"
-                                            : "no context was in use");
+                   renewal.certificate.size > 0 ? "this context is renewed"
+                                                : "no context was in use");
     }
     buffer_deinit(&body);
-    own_deinit(&own);
+    renewal_deinit(&renewal);
     return exit_code;
 }
 

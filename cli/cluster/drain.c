@@ -14,7 +14,8 @@ static bool is_done(const struct value *root, bool is_drain)
 }
 
 /* Frees the response. On EXIT_OK it holds the latest one. */
-static int await(const struct invocation *invocation, bool is_drain, struct answer *answer)
+static int await(const struct invocation *invocation, bool is_drain,
+                 struct answer *response)
 {
     const uint64_t deadline_ms =
         time_monotonic_ms() + (invocation->has_timeout ? invocation->timeout_ms : WAIT_MS);
@@ -22,19 +23,19 @@ static int await(const struct invocation *invocation, bool is_drain, struct answ
     struct buffer target;
     char node[64], why[160];
 
-    snprintf(node, sizeof node, "%.*s", SLICE_ARG(value_text(answer->root, "node")));
+    snprintf(node, sizeof node, "%.*s", SLICE_ARG(value_text(response->root, "node")));
     buffer_init(&target, 0);
     target_at_node(&target, "/v1/drain", node);
-    while (exit_code == EXIT_OK && !is_done(answer->root, is_drain)) {
+    while (exit_code == EXIT_OK && !is_done(response->root, is_drain)) {
         if (is_drain)
             snprintf(why, sizeof why,
                      "clients may still connect to %s, and %.*s requests are in flight",
-                     node, SLICE_ARG(value_text(answer->root, "inFlight")));
+                     node, SLICE_ARG(value_text(response->root, "inFlight")));
         else
             snprintf(why, sizeof why, "%s is not ready", node);
         bool is_reversed =
-            slice_equal(value_text(answer->root, "state"), SLICE("active")) == is_drain;
-        answer_free(answer);
+            slice_equal(value_text(response->root, "state"), SLICE("active")) == is_drain;
+        answer_free(response);
         if (is_reversed) {
             exit_code = fail(GW_CONFLICT, "gwctl events",
                              "another command reversed the drain state of %s", node);
@@ -43,7 +44,7 @@ static int await(const struct invocation *invocation, bool is_drain, struct answ
                              "%s; the change remains in effect", why);
         } else {
             progress_pause(PAUSE_US, "%s", why);
-            exit_code = client_get(invocation, buffer_slice(&target), answer);
+            exit_code = client_get(invocation, buffer_slice(&target), response);
         }
     }
     buffer_deinit(&target);
@@ -58,47 +59,47 @@ static int check_one_endpoint(const struct invocation *invocation)
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (client_only(client, 1))
+    if (client_select_endpoint(client, 1))
         exit_code =
             fail_help(invocation->command, "there are several endpoints: name the node");
     client_close(client);
     return exit_code;
 }
 
-static int order(struct invocation *invocation, bool is_drain)
+static int set_drained(struct invocation *invocation, bool is_drain)
 {
     const char *node = invocation->argument_count > 0 ? invocation->arguments[0] : NULL;
     int exit_code = node == NULL ? check_one_endpoint(invocation) : EXIT_OK;
     struct buffer target;
-    struct answer answer;
+    struct answer response;
 
     if (exit_code != EXIT_OK)
         return exit_code;
     buffer_init(&target, 0);
     target_at_node(&target, is_drain ? "/v1/drain" : "/v1/undrain", node);
-    exit_code = client_post(invocation, buffer_slice(&target), SLICE("{}"), &answer);
+    exit_code = client_post(invocation, buffer_slice(&target), SLICE("{}"), &response);
     buffer_deinit(&target);
     if (exit_code == EXIT_OK && option_value(invocation, "--wait") != NULL)
-        exit_code = await(invocation, is_drain, &answer);
+        exit_code = await(invocation, is_drain, &response);
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (!output_tree(invocation, answer.root) && !invocation->quiet) {
-        answer_tell_age(&answer, stdout);
-        printf("%.*s %.*s\n", SLICE_ARG(value_text(answer.root, "node")),
-               SLICE_ARG(value_text(answer.root, "state")));
+    if (!output_tree(invocation, response.root) && !invocation->quiet) {
+        response_print_age(&response, stdout);
+        printf("%.*s %.*s\n", SLICE_ARG(value_text(response.root, "node")),
+               SLICE_ARG(value_text(response.root, "state")));
     }
-    answer_free(&answer);
+    answer_free(&response);
     return EXIT_OK;
 }
 
 static int run_drain(struct invocation *invocation)
 {
-    return order(invocation, true);
+    return set_drained(invocation, true);
 }
 
 static int run_undrain(struct invocation *invocation)
 {
-    return order(invocation, false);
+    return set_drained(invocation, false);
 }
 
 static const struct option drain_options[] = {

@@ -71,9 +71,9 @@ static int read_options(const struct invocation *invocation,
     return exit_code;
 }
 
-static void say_made(const struct invocation *invocation,
-                     const struct offline_options *options, const struct offline_made *made,
-                     const char *what)
+static void print_created(const struct invocation *invocation,
+                          const struct offline_options *options,
+                          const struct offline_made *made, const char *what)
 {
     if (invocation->output == OUTPUT_JSON) {
         printf("{\"clusterId\":\"%s\",\"id\":\"%llu\",\"name\":\"%s\",\"dataDir\":\"%s\","
@@ -117,7 +117,7 @@ static int run_cluster_init(struct invocation *invocation)
     seal_key_wipe(&key);
     if (result != GW_OK)
         return fail_error(&err, "choose an empty --data-dir, or --if-needed");
-    say_made(invocation, &options, &made, "founded");
+    print_created(invocation, &options, &made, "founded");
     return EXIT_OK;
 }
 
@@ -200,7 +200,7 @@ static int run_cluster_join(struct invocation *invocation)
         if (offline_join(&options, &made, &err) != GW_OK)
             exit_code = fail_error(&err, next_of_join(err.code));
         else
-            say_made(invocation, &options, &made, "joined");
+            print_created(invocation, &options, &made, "joined");
     }
     buffer_deinit(&token);
     return exit_code;

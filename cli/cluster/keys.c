@@ -23,9 +23,9 @@ static int fetch(const struct invocation *invocation, struct seal_key *ret_key,
     uint8_t public_key[SEAL_PUBLIC_SIZE];
     struct buffer body, blob, plain;
     struct client *client;
-    struct answer answer;
+    struct answer response;
     struct error err = ERROR_NONE;
-    struct call call = {.method = "POST", .target = SLICE("/v1/cluster/keys/export")};
+    struct call request = {.method = "POST", .target = SLICE("/v1/cluster/keys/export")};
     int exit_code = client_open(invocation, &client);
 
     if (exit_code != EXIT_OK)
@@ -38,14 +38,14 @@ static int fetch(const struct invocation *invocation, struct seal_key *ret_key,
     buffer_append_slice(&body, SLICE("{\"publicKey\":\""));
     base64_encode(&body, slice_of(public_key, sizeof public_key));
     buffer_append_slice(&body, SLICE("\"}"));
-    call.body = buffer_slice(&body);
-    if (client_call(client, &call, &answer, &err) != GW_OK) {
+    request.body = buffer_slice(&body);
+    if (client_request(client, &request, &response, &err) != GW_OK) {
         exit_code = fail_error(&err, "gwctl cluster status; without a quorum: gwctl "
                                      "cluster keys export FILE --data-dir DIR on a node");
     } else {
-        if (answer.status >= 300) {
-            exit_code = answer_fail(invocation, &answer);
-        } else if (!base64_decode(&blob, value_text(answer.root, "sealed")) ||
+        if (response.status >= 300) {
+            exit_code = response_fail(invocation, &response);
+        } else if (!base64_decode(&blob, value_text(response.root, "sealed")) ||
                    unseal_from_public(&once, SLICE("keys/export"), buffer_slice(&blob),
                                       &plain, &err) != GW_OK ||
                    plain.size != sizeof ret_key->bytes) {
@@ -54,9 +54,9 @@ static int fetch(const struct invocation *invocation, struct seal_key *ret_key,
         } else {
             memcpy(ret_key->bytes, plain.data, sizeof ret_key->bytes);
             snprintf(ret_cluster_id, IDENTITY_CLUSTER_SIZE, "%.*s",
-                     SLICE_ARG(value_text(answer.root, "clusterId")));
+                     SLICE_ARG(value_text(response.root, "clusterId")));
         }
-        answer_free(&answer);
+        answer_free(&response);
     }
     seal_key_wipe(&once);
     buffer_deinit(&body);
@@ -66,8 +66,8 @@ static int fetch(const struct invocation *invocation, struct seal_key *ret_key,
     return exit_code;
 }
 
-static void say(const struct invocation *invocation, const char *what, const char *file,
-                const char *cluster_id, const char *key_name)
+static void print_result(const struct invocation *invocation, const char *what,
+                         const char *file, const char *cluster_id, const char *key_name)
 {
     if (invocation->output == OUTPUT_JSON)
         printf("{\"file\":\"%s\",\"clusterId\":\"%s\",\"keyName\":\"%s\"}\n", file,
@@ -107,7 +107,8 @@ static int run_keys_export(struct invocation *invocation)
             keyfile_write(file, buffer_slice(&text), 0600, &err) != GW_OK)
             exit_code = fail_error(&err, "choose another file");
         else
-            say(invocation,
+            print_result(
+                invocation,
                 "exported; store the file, its passphrase and the snapshots in separate "
                 "places",
                 file, cluster_id, name);
@@ -143,7 +144,7 @@ static int run_keys_import(struct invocation *invocation)
     if (offline_key_write(data_dir, &key, &err) != GW_OK)
         exit_code = fail_error(&err, next_of_import(err.code));
     else
-        say(invocation, "imported", file, about.cluster_id, about.key_name);
+        print_result(invocation, "imported", file, about.cluster_id, about.key_name);
     seal_key_wipe(&key);
     return exit_code;
 }
@@ -155,7 +156,7 @@ static int run_keys_import(struct invocation *invocation)
 #define BLOCKED_MS     5000 /* give up when a member is unreachable for this long */
 
 /* Lists the unreachable members, which block the rotation. Returns their number. */
-static size_t name_down(const struct value *root, char *out, size_t size)
+static size_t list_unreachable(const struct value *root, char *out, size_t size)
 {
     const struct value *items = value_get(root, "items");
     size_t count = 0, used = 0;
@@ -181,24 +182,24 @@ static int run_keys_rotate(struct invocation *invocation)
     const uint64_t deadline_ms = time_monotonic_ms() + wait_ms;
     uint64_t blocked_ms = 0;
     char down[512];
-    struct answer answer;
+    struct answer response;
     int exit_code = client_post(invocation, SLICE("/v1/cluster/keys/rotate"),
-                                (struct slice){0}, &answer);
+                                (struct slice){0}, &response);
 
     if (exit_code == EXIT_OK)
-        answer_free(&answer);
+        answer_free(&response);
     while (exit_code == EXIT_OK) {
-        exit_code = client_get(invocation, SLICE("/v1/cluster/keys"), &answer);
+        exit_code = client_get(invocation, SLICE("/v1/cluster/keys"), &response);
         if (exit_code != EXIT_OK)
             break;
         uint64_t now_ms = time_monotonic_ms();
-        bool is_done = value_text(answer.root, "rotation").size == 0;
-        size_t away = name_down(answer.root, down, sizeof down);
-        blocked_ms = away == 0 ? 0 : blocked_ms == 0 ? now_ms : blocked_ms;
-        if (is_done && !output_tree(invocation, answer.root) && !invocation->quiet)
+        bool is_done = value_text(response.root, "rotation").size == 0;
+        size_t unreachable = list_unreachable(response.root, down, sizeof down);
+        blocked_ms = unreachable == 0 ? 0 : blocked_ms == 0 ? now_ms : blocked_ms;
+        if (is_done && !output_tree(invocation, response.root) && !invocation->quiet)
             printf("cluster key %.*s is in force; keep earlier exports for earlier "
                    "snapshots, and export this key: gwctl cluster keys export FILE\n",
-                   SLICE_ARG(value_text(answer.root, "key")));
+                   SLICE_ARG(value_text(response.root, "key")));
         else if (!is_done && blocked_ms != 0 && now_ms - blocked_ms >= BLOCKED_MS)
             exit_code =
                 fail(GW_TIMEOUT,
@@ -210,7 +211,7 @@ static int run_keys_rotate(struct invocation *invocation)
                 fail(GW_TIMEOUT, "run the command again: it waits for this rotation",
                      "the rotation continues, but did not finish within %llu ms",
                      (unsigned long long)wait_ms);
-        answer_free(&answer);
+        answer_free(&response);
         if (is_done)
             break;
         progress_pause(PAUSE_US, "waiting for every member to have the new key");

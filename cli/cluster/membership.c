@@ -21,8 +21,9 @@ static bool is_true(const struct value *root, const char *key)
 
 /* Repeats the request until its response has "done", or until `wait_ms` has passed. Returns
  * the last response in both cases. *ret_changed: any of the requests changed something. */
-static int insist(struct invocation *invocation, const struct call *call, uint64_t wait_ms,
-                  struct answer *ret_answer, bool *ret_changed)
+static int repeat_until_done(struct invocation *invocation, const struct call *request,
+                             uint64_t wait_ms, struct answer *ret_response,
+                             bool *ret_changed)
 {
     const uint64_t deadline_ms = time_monotonic_ms() + wait_ms;
     struct client *client;
@@ -33,19 +34,19 @@ static int insist(struct invocation *invocation, const struct call *call, uint64
     if (exit_code != EXIT_OK)
         return exit_code;
     for (;;) {
-        if (client_call(client, call, ret_answer, &err) != GW_OK) {
+        if (client_request(client, request, ret_response, &err) != GW_OK) {
             exit_code = fail_error(&err, "gwctl cluster status");
             break;
         }
-        if (ret_answer->status >= 300) {
-            exit_code = answer_fail(invocation, ret_answer);
-            answer_free(ret_answer);
+        if (ret_response->status >= 300) {
+            exit_code = response_fail(invocation, ret_response);
+            answer_free(ret_response);
             break;
         }
-        *ret_changed |= is_true(ret_answer->root, "changed");
-        if (is_true(ret_answer->root, "done") || time_monotonic_ms() >= deadline_ms)
+        *ret_changed |= is_true(ret_response->root, "changed");
+        if (is_true(ret_response->root, "done") || time_monotonic_ms() >= deadline_ms)
             break;
-        answer_free(ret_answer);
+        answer_free(ret_response);
         progress_pause(PAUSE_US, "waiting for the membership change");
     }
     client_close(client);
@@ -62,31 +63,31 @@ static void member_target(struct buffer *target, const char *node)
 static int set_role(struct invocation *invocation, const char *node, const char *role)
 {
     struct buffer target, body;
-    struct answer answer;
+    struct answer response;
     bool changed;
 
     member_target(&target, node);
     buffer_init(&body, 128);
     buffer_printf(&body, "{\"role\":\"%s\"}", role);
-    struct call call = {
+    struct call request = {
         .method = "PATCH", .target = buffer_slice(&target), .body = buffer_slice(&body)};
     uint64_t wait_ms =
         invocation->has_timeout ? invocation->timeout_ms : (uint64_t)ROLE_WAIT_MS;
-    int exit_code = insist(invocation, &call, wait_ms, &answer, &changed);
+    int exit_code = repeat_until_done(invocation, &request, wait_ms, &response, &changed);
     buffer_deinit(&target);
     buffer_deinit(&body);
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (!output_tree(invocation, answer.root) && !invocation->quiet) {
-        struct slice why = value_text(answer.root, "why");
-        printf("%.*s: role %s%s", SLICE_ARG(value_text(answer.root, "name")), role,
+    if (!output_tree(invocation, response.root) && !invocation->quiet) {
+        struct slice why = value_text(response.root, "why");
+        printf("%.*s: role %s%s", SLICE_ARG(value_text(response.root, "name")), role,
                changed ? "" : " already");
-        if (is_true(answer.root, "done"))
-            printf(", now %.*s\n", SLICE_ARG(value_text(answer.root, "role")));
+        if (is_true(response.root, "done"))
+            printf(", now %.*s\n", SLICE_ARG(value_text(response.root, "role")));
         else
             printf("; %.*s\n", SLICE_ARG(why));
     }
-    answer_free(&answer);
+    answer_free(&response);
     return EXIT_OK;
 }
 
@@ -124,13 +125,13 @@ static int run_cluster_demote(struct invocation *invocation)
 /* Writes the name of the current leader to `out`. Returns an exit code. */
 static int current_leader(struct invocation *invocation, char out[128])
 {
-    struct answer answer;
-    int exit_code = client_get(invocation, SLICE("/v1/cluster/leader"), &answer);
+    struct answer response;
+    int exit_code = client_get(invocation, SLICE("/v1/cluster/leader"), &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    snprintf(out, 128, "%.*s", SLICE_ARG(value_text(answer.root, "name")));
-    answer_free(&answer);
+    snprintf(out, 128, "%.*s", SLICE_ARG(value_text(response.root, "name")));
+    answer_free(&response);
     return EXIT_OK;
 }
 
@@ -140,7 +141,7 @@ int membership_transfer(struct invocation *invocation)
     char from[128] = "";
     struct buffer body;
     struct emit emit;
-    struct answer answer;
+    struct answer response;
     bool changed;
 
     /* Name the current leader, so that a retry does not transfer leadership a second
@@ -156,20 +157,21 @@ int membership_transfer(struct invocation *invocation)
     emit_key(&emit, has_target ? "to" : "from");
     emit_cstring(&emit, has_target ? invocation->arguments[0] : from);
     emit_object_end(&emit);
-    struct call call = {.method = "POST",
-                        .target = SLICE("/v1/cluster/transfer"),
-                        .body = buffer_slice(&body)};
-    int exit_code = insist(invocation, &call, invocation->timeout_ms, &answer, &changed);
+    struct call request = {.method = "POST",
+                           .target = SLICE("/v1/cluster/transfer"),
+                           .body = buffer_slice(&body)};
+    int exit_code = repeat_until_done(invocation, &request, invocation->timeout_ms,
+                                      &response, &changed);
     buffer_deinit(&body);
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (!is_true(answer.root, "done"))
+    if (!is_true(response.root, "done"))
         exit_code = fail(GW_TIMEOUT, "gwctl cluster members", "%.*s",
-                         SLICE_ARG(value_text(answer.root, "why")));
-    else if (!output_tree(invocation, answer.root) && !invocation->quiet)
-        printf("%.*s leads%s\n", SLICE_ARG(value_text(answer.root, "leader")),
+                         SLICE_ARG(value_text(response.root, "why")));
+    else if (!output_tree(invocation, response.root) && !invocation->quiet)
+        printf("%.*s leads%s\n", SLICE_ARG(value_text(response.root, "leader")),
                changed ? "" : " already");
-    answer_free(&answer);
+    answer_free(&response);
     return exit_code;
 }
 
@@ -178,7 +180,7 @@ static int run_cluster_remove(struct invocation *invocation)
     const char *node = invocation->arguments[0];
     bool is_forced = option_value(invocation, "--force") != NULL;
     struct buffer target;
-    struct answer answer;
+    struct answer response;
     char consequence[512];
     bool changed;
 
@@ -192,19 +194,20 @@ static int run_cluster_remove(struct invocation *invocation)
     member_target(&target, node);
     if (is_forced)
         buffer_append_slice(&target, SLICE("?force"));
-    struct call call = {.method = "DELETE", .target = buffer_slice(&target)};
-    exit_code = insist(invocation, &call, invocation->timeout_ms, &answer, &changed);
+    struct call request = {.method = "DELETE", .target = buffer_slice(&target)};
+    exit_code = repeat_until_done(invocation, &request, invocation->timeout_ms, &response,
+                                  &changed);
     buffer_deinit(&target);
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (!is_true(answer.root, "done"))
+    if (!is_true(response.root, "done"))
         exit_code =
             fail(GW_TIMEOUT, "gwctl cluster members; to undo: gwctl cluster role NODE auto",
-                 "not removed yet: %.*s", SLICE_ARG(value_text(answer.root, "why")));
-    else if (!output_tree(invocation, answer.root) && !invocation->quiet)
-        printf("%.*s %s\n", SLICE_ARG(value_text(answer.root, "name")),
+                 "not removed yet: %.*s", SLICE_ARG(value_text(response.root, "why")));
+    else if (!output_tree(invocation, response.root) && !invocation->quiet)
+        printf("%.*s %s\n", SLICE_ARG(value_text(response.root, "name")),
                changed ? "removed" : "was already removed");
-    answer_free(&answer);
+    answer_free(&response);
     return exit_code;
 }
 

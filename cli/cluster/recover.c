@@ -54,10 +54,10 @@ static bool print_tree(const struct invocation *invocation,
     emit_array_end(&emit);
     emit_object_end(&emit);
     arena_init(&arena, 0, 0);
-    bool is_told = output_tree(invocation, json_read(&arena, buffer_slice(&json), &err));
+    bool is_printed = output_tree(invocation, json_read(&arena, buffer_slice(&json), &err));
     arena_deinit(&arena);
     buffer_deinit(&json);
-    return is_told;
+    return is_printed;
 }
 
 static void list_others(const struct recover_facts *facts, FILE *out)

@@ -97,9 +97,9 @@ static bool print_tree(const struct invocation *invocation, struct buffer *json)
     struct error err = ERROR_NONE;
 
     arena_init(&arena, 0, 0);
-    bool is_told = output_tree(invocation, json_read(&arena, buffer_slice(json), &err));
+    bool is_printed = output_tree(invocation, json_read(&arena, buffer_slice(json), &err));
     arena_deinit(&arena);
-    return is_told;
+    return is_printed;
 }
 
 static bool print_facts(const struct invocation *invocation,
@@ -115,15 +115,15 @@ static bool print_facts(const struct invocation *invocation,
     emit_cstring(&emit, file);
     emit_facts(&emit, facts);
     emit_object_end(&emit);
-    bool is_told = print_tree(invocation, &json);
+    bool is_printed = print_tree(invocation, &json);
     buffer_deinit(&json);
-    return is_told;
+    return is_printed;
 }
 
 /* The snapshot is written to FILE.part.PID, verified and then renamed, so FILE is never
  * partial. */
-static int take_in(const struct invocation *invocation, struct saving *saving,
-                   const char *file)
+static int verify_and_rename(const struct invocation *invocation, struct saving *saving,
+                             const char *file)
 {
     struct snapshot_facts facts;
     struct error err = ERROR_NONE;
@@ -152,13 +152,13 @@ static int run_snapshot_save(struct invocation *invocation)
     const char *file = invocation->arguments[0];
     struct saving saving = {.fd = -1};
     const struct body_taker taker = {save_begin, save_piece, &saving};
-    struct call call = {.method = "GET",
-                        .target = invocation->stale
-                                      ? SLICE("/v1/snapshot?consistency=stale")
-                                      : SLICE("/v1/snapshot"),
-                        .taker = &taker};
+    struct call request = {.method = "GET",
+                           .target = invocation->stale
+                                         ? SLICE("/v1/snapshot?consistency=stale")
+                                         : SLICE("/v1/snapshot"),
+                           .taker = &taker};
     struct client *client;
-    struct answer answer;
+    struct answer response;
     struct error err = ERROR_NONE;
 
     if (strcmp(file, "-") == 0)
@@ -179,12 +179,12 @@ static int run_snapshot_save(struct invocation *invocation)
     if (saving.fd < 0) {
         exit_code = fail(GW_IO, "choose another file", "write '%s': %s", saving.part,
                          strerror(errno));
-    } else if (client_call(client, &call, &answer, &err) != GW_OK) {
+    } else if (client_request(client, &request, &response, &err) != GW_OK) {
         exit_code = fail_error(&err, "gwctl cluster status");
     } else {
-        exit_code = answer.status == 200 ? take_in(invocation, &saving, file)
-                                         : answer_fail(invocation, &answer);
-        answer_free(&answer);
+        exit_code = response.status == 200 ? verify_and_rename(invocation, &saving, file)
+                                           : response_fail(invocation, &response);
+        answer_free(&response);
     }
     if (saving.fd >= 0)
         close(saving.fd);
@@ -239,9 +239,9 @@ static int run_snapshot_inspect(struct invocation *invocation)
 
 /* ---- restore ---- */
 
-static void say_restored(const struct invocation *invocation,
-                         const struct offline_options *options,
-                         const struct restored *restored, bool has_key)
+static void print_restored(const struct invocation *invocation,
+                           const struct offline_options *options,
+                           const struct restored *restored, bool has_key)
 {
     const struct offline_made *made = &restored->made;
 
@@ -304,7 +304,7 @@ static int run_snapshot_restore(struct invocation *invocation)
         return fail_error(&err, err.code == GW_CONFLICT
                                     ? "give an empty directory as --data-dir"
                                     : next_of_file(err.code));
-    say_restored(invocation, &options, &restored, keys != NULL);
+    print_restored(invocation, &options, &restored, keys != NULL);
     return EXIT_OK;
 }
 

@@ -35,7 +35,7 @@ static void print_members(const struct value *root)
 }
 
 /* Prints what finalize would do, or why it cannot run yet. */
-static void print_outlook(const struct value *root)
+static void print_finalize_status(const struct value *root)
 {
     const struct value *brings = value_get(root, "brings");
     struct slice why = value_text(root, "why");
@@ -58,31 +58,32 @@ static void print_outlook(const struct value *root)
 
 static int run_upgrade_status(struct invocation *invocation)
 {
-    struct answer answer;
-    int exit_code = client_get(invocation, SLICE("/v1/cluster/upgrade"), &answer);
+    struct answer response;
+    int exit_code = client_get(invocation, SLICE("/v1/cluster/upgrade"), &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (!output_tree(invocation, answer.root)) {
-        print_outlook(answer.root);
-        print_members(answer.root);
+    if (!output_tree(invocation, response.root)) {
+        print_finalize_status(response.root);
+        print_members(response.root);
     }
-    answer_free(&answer);
+    answer_free(&response);
     return EXIT_OK;
 }
 
 static int finalize(struct invocation *invocation)
 {
-    struct answer answer;
+    struct answer response;
     int exit_code = client_post(invocation, SLICE("/v1/cluster/upgrade/finalize"),
-                                (struct slice){0}, &answer);
+                                (struct slice){0}, &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (!output_tree(invocation, answer.root) && !invocation->quiet)
-        printf("stored format %.*s%s\n", SLICE_ARG(value_text(answer.root, "storedFormat")),
-               is_true(answer.root, "changed") ? "" : " already");
-    answer_free(&answer);
+    if (!output_tree(invocation, response.root) && !invocation->quiet)
+        printf("stored format %.*s%s\n",
+               SLICE_ARG(value_text(response.root, "storedFormat")),
+               is_true(response.root, "changed") ? "" : " already");
+    answer_free(&response);
     return EXIT_OK;
 }
 
@@ -90,21 +91,21 @@ static int finalize(struct invocation *invocation)
  * after every upgrade. */
 static int run_upgrade_finalize(struct invocation *invocation)
 {
-    struct answer answer;
-    int exit_code = client_get(invocation, SLICE("/v1/cluster/upgrade"), &answer);
+    struct answer response;
+    int exit_code = client_get(invocation, SLICE("/v1/cluster/upgrade"), &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
     bool is_due =
-        !is_true(answer.root, "finalized") && value_text(answer.root, "why").size == 0;
+        !is_true(response.root, "finalized") && value_text(response.root, "why").size == 0;
     if (is_due)
         exit_code = confirm(
             invocation,
             "the stored format will be %.*s permanently: an older gwd will not start on "
             "this cluster's data, nor join it. Upgrade every gwctl first: the export of an "
             "older one silently omits the objects that use newer fields",
-            SLICE_ARG(value_text(answer.root, "targetFormat")));
-    answer_free(&answer);
+            SLICE_ARG(value_text(response.root, "targetFormat")));
+    answer_free(&response);
     return exit_code == EXIT_OK ? finalize(invocation) : exit_code;
 }
 

@@ -24,7 +24,7 @@ static int run_validate(struct invocation *invocation)
         files_check(&files, has_server ? &known : NULL);
         if (option_value(invocation, "--strict") != NULL)
             diagnostics_promote_warnings(&files.diagnostics);
-        if (files_complain(&files, invocation))
+        if (files_print_diagnostics(&files, invocation))
             exit_code = EXIT_INVALID;
         else if (!invocation->quiet)
             printf("%zu objects valid\n", files.change.count);
@@ -50,10 +50,10 @@ static void write_body(struct buffer *body, const struct files *files, const cha
 static bool apply_whole(const struct invocation *invocation, struct files *files,
                         const char *selector, int *ret_exit)
 {
-    struct invocation patient = *invocation;
-    struct answer answer;
+    struct invocation extended = *invocation;
+    struct answer response;
     struct buffer body;
-    struct send send;
+    struct submission submission;
     bool fits = true;
 
     if (files->source.object_count > CHANGE_ITEMS_MAX)
@@ -65,24 +65,24 @@ static bool apply_whole(const struct invocation *invocation, struct files *files
         return false;
     }
     if (body.size > LARGE_BODY_BYTES)
-        apply_allow_large(&patient);
-    send_init(&send, &patient, "POST", SLICE("/v1/apply"));
+        apply_allow_large(&extended);
+    submit_init(&submission, &extended, "POST", SLICE("/v1/apply"));
     if (selector != NULL)
-        send_query(&send, "prune", slice_from_string(selector));
-    send.body = body;
-    send.files = files;
+        submit_add_query(&submission, "prune", slice_from_string(selector));
+    submission.body = body;
+    submission.files = files;
     progress_show("applying %zu objects", files->source.object_count);
-    if (send_ask(&send, &answer, ret_exit) == GW_OK) {
-        fits = answer.status != HTTP_CONTENT_TOO_LARGE;
+    if (submit_send(&submission, &response, ret_exit) == GW_OK) {
+        fits = response.status != HTTP_CONTENT_TOO_LARGE;
         if (fits) {
             /* The response repeats the warnings about the files. */
             files->diagnostics.count = files->diagnostics.warnings = 0;
-            *ret_exit = send_tell(&send, &answer);
+            *ret_exit = submit_report(&submission, &response);
         } else {
-            answer_free(&answer);
+            answer_free(&response);
         }
     }
-    send_deinit(&send);
+    submit_deinit(&submission);
     return fits;
 }
 
@@ -93,13 +93,13 @@ static int run_apply(struct invocation *invocation)
     int exit_code = prune_selector(invocation, &selector);
 
     if (exit_code == EXIT_OK)
-        exit_code = send_check(invocation);
+        exit_code = submit_check_options(invocation);
     if (exit_code != EXIT_OK)
         return exit_code;
     exit_code = files_open_sealing(&files, invocation);
     if (exit_code == EXIT_OK && diagnostics_failed(&files.diagnostics)) {
         files_check_alone(&files);
-        files_complain(&files, invocation);
+        files_print_diagnostics(&files, invocation);
         exit_code = EXIT_INVALID;
     }
     if (exit_code == EXIT_OK && selector != NULL)

@@ -70,7 +70,7 @@ int apply_check(const struct invocation *invocation, struct files *files,
     if (option_value(invocation, "--strict") != NULL)
         diagnostics_promote_warnings(&files->diagnostics);
     if (diagnostics_failed(&files->diagnostics)) {
-        files_complain(files, invocation);
+        files_print_diagnostics(files, invocation);
         return EXIT_INVALID;
     }
     return check_revision(invocation, &files->change, stored);

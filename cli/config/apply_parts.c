@@ -210,29 +210,30 @@ static const char *derive_request_id(struct parts *parts, struct slice body)
 
 /* GW_OK: there is a response, of any status. */
 static enum result send_part(struct parts *parts, struct client *client, size_t part,
-                             bool is_dry, struct answer *ret_answer, struct error *err)
+                             bool is_dry, struct answer *ret_response, struct error *err)
 {
     const bool is_final = !is_dry && part + 1 == parts->rollout.part_count;
-    struct send send;
+    struct submission submission;
 
     if (is_final)
-        send_init(&send, &parts->plain, "POST", SLICE("/v1/apply"));
+        submit_init(&submission, &parts->plain, "POST", SLICE("/v1/apply"));
     else
-        send_init_waiting(&send, &parts->plain, "POST", SLICE("/v1/apply"), NULL);
+        submit_init_waiting(&submission, &parts->plain, "POST", SLICE("/v1/apply"), NULL);
     if (is_dry)
-        send_query(&send, "dryRun", SLICE("true"));
-    write_body(parts, part, is_final, &send.body);
-    const struct slice body = buffer_slice(&send.body);
-    const struct call call = {.method = "POST",
-                              .target = buffer_slice(&send.target),
-                              .body = body,
-                              .request_id = is_dry ? NULL : derive_request_id(parts, body),
-                              .hold_ms = send.wait_ms};
+        submit_add_query(&submission, "dryRun", SLICE("true"));
+    write_body(parts, part, is_final, &submission.body);
+    const struct slice body = buffer_slice(&submission.body);
+    const struct call request = {.method = "POST",
+                                 .target = buffer_slice(&submission.target),
+                                 .body = body,
+                                 .request_id =
+                                     is_dry ? NULL : derive_request_id(parts, body),
+                                 .hold_ms = submission.wait_ms};
     progress_show("%s part %zu of %zu; %zu of %zu objects done",
                   is_dry ? "checking" : "applying", part + 1, parts->rollout.part_count,
                   rollout_part_start(&parts->rollout, part), parts->rollout.item_count);
-    const enum result result = client_call_json(client, &call, ret_answer, err);
-    send_deinit(&send);
+    const enum result result = client_request_json(client, &request, ret_response, err);
+    submit_deinit(&submission);
     return result;
 }
 
@@ -262,15 +263,15 @@ static bool is_known(const struct diagnostics *diagnostics, const struct problem
 
 /* Adds the response's problems to those of the files, at the places of their objects.
  * Without `takes_all`, only those that do not depend on the other parts. */
-static void take_diagnostics(struct parts *parts, const struct answer *answer,
+static void take_diagnostics(struct parts *parts, const struct answer *response,
                              bool takes_all)
 {
     struct diagnostics *into = &parts->files->diagnostics, found;
     char code[64];
 
     diagnostics_init(&found);
-    diagnostics_read(&found, value_get(answer->root, "errors"), false);
-    diagnostics_read(&found, value_get(answer->root, "warnings"), true);
+    diagnostics_read(&found, value_get(response->root, "errors"), false);
+    diagnostics_read(&found, value_get(response->root, "warnings"), true);
     for (size_t i = 0; i < found.count; i++) {
         struct problem problem = found.items[i];
         if ((!takes_all && !is_lasting(problem.code)) || is_known(into, &problem))
@@ -284,10 +285,10 @@ static void take_diagnostics(struct parts *parts, const struct answer *answer,
 }
 
 /* Only the leader can tell that a sealed secret is unchanged. */
-static void take_actions(struct parts *parts, const struct answer *answer,
+static void take_actions(struct parts *parts, const struct answer *response,
                          bool repeats_listeners)
 {
-    const struct value *objects = value_get(answer->root, "objects");
+    const struct value *objects = value_get(response->root, "objects");
     struct emit emit;
 
     for (const struct value *object = objects == NULL ? NULL : objects->first;
@@ -306,16 +307,16 @@ static void take_actions(struct parts *parts, const struct answer *answer,
 }
 
 /* A rejection while nothing has been applied. EXIT_OK: other parts will cure it. */
-static int report_rejection(struct parts *parts, const struct answer *answer, size_t part)
+static int report_rejection(struct parts *parts, const struct answer *response, size_t part)
 {
-    const struct value *errors = value_get(answer->root, "errors");
+    const struct value *errors = value_get(response->root, "errors");
 
-    if (answer->status != 422 || errors == NULL || errors->count == 0)
-        return answer_fail(parts->invocation, answer);
-    take_diagnostics(parts, answer, part == 0);
+    if (response->status != 422 || errors == NULL || errors->count == 0)
+        return response_fail(parts->invocation, response);
+    take_diagnostics(parts, response, part == 0);
     if (part > 0 && !diagnostics_failed(&parts->files->diagnostics))
         return EXIT_OK;
-    files_complain(parts->files, parts->invocation);
+    files_print_diagnostics(parts->files, parts->invocation);
     return EXIT_INVALID;
 }
 
@@ -333,53 +334,54 @@ static int report_interruption(const struct parts *parts, size_t part, enum resu
 /* Has the leader check each part against the present state. On EXIT_OK, *ret_answer is the
  * response for the first. */
 static int check_parts(struct parts *parts, struct client *client,
-                       struct answer *ret_answer)
+                       struct answer *ret_response)
 {
     int exit_code = EXIT_OK;
 
     for (size_t part = 0; part < parts->rollout.part_count && exit_code == EXIT_OK;
          part++) {
         struct error err = ERROR_NONE;
-        struct answer answer;
-        if (send_part(parts, client, part, true, &answer, &err) != GW_OK) {
+        struct answer response;
+        if (send_part(parts, client, part, true, &response, &err) != GW_OK) {
             error_wrap(&err, "nothing was applied; check part %zu", part + 1);
             return fail_error(&err, "gwctl cluster status");
         }
-        if (answer.status >= 300)
-            exit_code = report_rejection(parts, &answer, part);
+        if (response.status >= 300)
+            exit_code = report_rejection(parts, &response, part);
         else
-            take_diagnostics(parts, &answer, parts->rollout.part_count == 1);
-        if (answer.status < 300 && option_value(parts->invocation, "--dry-run") != NULL)
-            take_actions(parts, &answer, false);
-        answer_free(part == 0 ? ret_answer : &answer);
+            take_diagnostics(parts, &response, parts->rollout.part_count == 1);
+        if (response.status < 300 && option_value(parts->invocation, "--dry-run") != NULL)
+            take_actions(parts, &response, false);
+        answer_free(part == 0 ? ret_response : &response);
         if (part == 0)
-            *ret_answer = answer;
+            *ret_response = response;
     }
     return exit_code;
 }
 
-static int take_response(struct parts *parts, const struct answer *answer, size_t part)
+static int take_response(struct parts *parts, const struct answer *response, size_t part)
 {
     uint64_t revision = 0;
 
-    if (answer->status >= 300 && part == 0)
-        return report_rejection(parts, answer, part);
-    if (answer->status >= 300) {
-        report_interruption(parts, part, result_from_word(value_text(answer->root, "code")),
-                            value_text(answer->root, "detail"));
-        return answer_exit_code(answer);
+    if (response->status >= 300 && part == 0)
+        return report_rejection(parts, response, part);
+    if (response->status >= 300) {
+        report_interruption(parts, part,
+                            result_from_word(value_text(response->root, "code")),
+                            value_text(response->root, "detail"));
+        return response_exit_code(response);
     }
-    slice_parse_u64(value_text(answer->root, "revision"), &revision);
+    slice_parse_u64(value_text(response->root, "revision"), &revision);
     /* The later parts must not build on a part that the leader only remembers. */
     if (revision <= parts->revision &&
-        slice_equal(value_text(answer->root, "changed"), SLICE("true")))
+        slice_equal(value_text(response->root, "changed"), SLICE("true")))
         return fail(GW_CONFLICT, "run the command with a new --request-id",
                     "part %zu of %zu was applied under this --request-id at revision %llu, "
                     "and its objects have changed since",
                     part + 1, parts->rollout.part_count, (unsigned long long)revision);
     parts->revision = revision;
-    take_diagnostics(parts, answer, parts->rollout.part_count == 1);
-    take_actions(parts, answer, part > 0 && part + 1 == parts->rollout.part_count);
+    take_diagnostics(parts, response, parts->rollout.part_count == 1);
+    take_actions(parts, response, part > 0 && part + 1 == parts->rollout.part_count);
     for (size_t i = 0; i < parts->sent_count; i++)
         if (parts->files->change.items[parts->sent[i]].action != CHANGE_UNCHANGED)
             parts->item_revisions[parts->sent[i]] = revision;
@@ -388,23 +390,23 @@ static int take_response(struct parts *parts, const struct answer *answer, size_
 
 /* On EXIT_OK, *ret_answer is the response for the last part. */
 static int commit_parts(struct parts *parts, struct client *client,
-                        struct answer *ret_answer)
+                        struct answer *ret_response)
 {
     int exit_code = EXIT_OK;
 
     for (size_t part = 0; part < parts->rollout.part_count && exit_code == EXIT_OK;
          part++) {
         struct error err = ERROR_NONE;
-        answer_free(ret_answer);
-        if (send_part(parts, client, part, false, ret_answer, &err) != GW_OK)
+        answer_free(ret_response);
+        if (send_part(parts, client, part, false, ret_response, &err) != GW_OK)
             return report_interruption(parts, part, err.code, slice_from_string(err.text));
-        exit_code = take_response(parts, ret_answer, part);
+        exit_code = take_response(parts, ret_response, part);
     }
     return exit_code;
 }
 
 /* Turns one part's response into that for the whole input. */
-static void summarise(struct parts *parts, struct answer *answer)
+static void summarise(struct parts *parts, struct answer *response)
 {
     const struct change *change = &parts->files->change;
     struct slice extra = buffer_slice(&parts->extra), object;
@@ -436,13 +438,14 @@ static void summarise(struct parts *parts, struct answer *answer)
     emit_key(&emit, "parts");
     emit_u64(&emit, parts->rollout.part_count);
     emit_object_end(&emit);
-    const struct value *summary = json_read(&answer->arena, buffer_slice(&text), &ignored);
+    const struct value *summary =
+        json_read(&response->arena, buffer_slice(&text), &ignored);
     buffer_deinit(&text);
     if (summary == NULL)
         exit(fail(GW_NO_MEMORY, NULL, "out of memory"));
     for (struct value *member = summary->first, *next; member != NULL; member = next) {
         next = member->next;
-        value_set(answer->root, member->key, member);
+        value_set(response->root, member->key, member);
     }
 }
 
@@ -494,21 +497,22 @@ static int plan(struct parts *parts, const char *selector)
     return exit_code;
 }
 
-static int execute(struct parts *parts, struct client *client, struct answer *ret_answer)
+static int execute(struct parts *parts, struct client *client, struct answer *ret_response)
 {
     const struct invocation *invocation = parts->invocation;
     const bool is_dry = option_value(invocation, "--dry-run") != NULL;
     const size_t count = parts->rollout.part_count;
     const bool is_strict = option_value(invocation, "--strict") != NULL;
-    const int exit_code =
-        is_dry || is_strict || count > 1 ? check_parts(parts, client, ret_answer) : EXIT_OK;
+    const int exit_code = is_dry || is_strict || count > 1
+                              ? check_parts(parts, client, ret_response)
+                              : EXIT_OK;
 
     if (exit_code != EXIT_OK)
         return exit_code;
     /* The parts are sent without ?strict, because a later part may resolve a warning. */
     if (is_strict && parts->files->diagnostics.warnings > 0) {
         diagnostics_promote_warnings(&parts->files->diagnostics);
-        files_complain(parts->files, invocation);
+        files_print_diagnostics(parts->files, invocation);
         return EXIT_INVALID;
     }
     if (count > 1 && !invocation->quiet && !failure_is_document())
@@ -516,7 +520,7 @@ static int execute(struct parts *parts, struct client *client, struct answer *re
                 "%zu changes exceed one transaction: %s in %zu parts, not atomically\n",
                 parts->rollout.item_count,
                 is_dry ? "they would be applied" : "applying them", count);
-    return is_dry ? EXIT_OK : commit_parts(parts, client, ret_answer);
+    return is_dry ? EXIT_OK : commit_parts(parts, client, ret_response);
 }
 
 int apply_parts(const struct invocation *invocation, struct files *files,
@@ -525,28 +529,28 @@ int apply_parts(const struct invocation *invocation, struct files *files,
     const uint64_t started_ms = time_monotonic_ms();
     struct parts parts = {.invocation = invocation, .files = files};
     struct client *client = NULL;
-    struct answer answer;
-    struct send send;
+    struct answer response;
+    struct submission submission;
 
     make_plain(&parts.plain, invocation);
     buffer_init(&parts.extra, 0);
-    answer_init(&answer);
+    answer_init(&response);
     int exit_code = plan(&parts, selector);
     if (exit_code == EXIT_OK)
         exit_code = client_open(&parts.plain, &client);
     if (exit_code == EXIT_OK)
-        exit_code = execute(&parts, client, &answer);
+        exit_code = execute(&parts, client, &response);
     if (exit_code == EXIT_OK) {
-        summarise(&parts, &answer);
-        answer.elapsed_ms = time_monotonic_ms() - started_ms;
+        summarise(&parts, &response);
+        response.elapsed_ms = time_monotonic_ms() - started_ms;
         files->diagnostics.count = files->diagnostics.warnings =
             0; /* the summary has them */
-        send_init(&send, &parts.plain, "POST", SLICE("/v1/apply"));
-        send.files = files;
-        exit_code = send_tell(&send, &answer);
-        send_deinit(&send);
+        submit_init(&submission, &parts.plain, "POST", SLICE("/v1/apply"));
+        submission.files = files;
+        exit_code = submit_report(&submission, &response);
+        submit_deinit(&submission);
     } else {
-        answer_free(&answer);
+        answer_free(&response);
     }
     client_close(client);
     rollout_deinit(&parts.rollout);

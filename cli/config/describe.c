@@ -10,7 +10,7 @@
 
 #define NODE_TIMEOUT_MS 3000
 
-struct gathering {
+struct collector {
     struct client *client;
     struct arena *arena; /* of the resource; owns all values */
     enum kind kind;
@@ -25,29 +25,29 @@ static struct value *get(struct client *client, struct arena *arena, struct slic
                          struct error *err)
 {
     struct value *root = NULL;
-    struct answer answer;
+    struct answer response;
 
-    if (client_call(client, &(struct call){.method = "GET", .target = target}, &answer,
-                    err) != GW_OK)
+    if (client_request(client, &(struct call){.method = "GET", .target = target}, &response,
+                       err) != GW_OK)
         return NULL;
-    if (answer.status == 200)
-        root = json_read(arena, arena_copy(arena, buffer_slice(&answer.body)), err);
+    if (response.status == 200)
+        root = json_read(arena, arena_copy(arena, buffer_slice(&response.body)), err);
     else
-        error_set(err, GW_FAILED, "%.*s", SLICE_ARG(value_text(answer.root, "detail")));
-    answer_free(&answer);
+        error_set(err, GW_FAILED, "%.*s", SLICE_ARG(value_text(response.root, "detail")));
+    answer_free(&response);
     return root;
 }
 
 int describe_choose_consistency(struct invocation *invocation)
 {
-    struct answer answer;
-    const int exit_code = client_get(invocation, SLICE("/v1/cluster/status"), &answer);
+    struct answer response;
+    const int exit_code = client_get(invocation, SLICE("/v1/cluster/status"), &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (slice_equal(value_text(answer.root, "health"), SLICE("no-quorum")))
+    if (slice_equal(value_text(response.root, "health"), SLICE("no-quorum")))
         invocation->stale = true;
-    answer_free(&answer);
+    answer_free(&response);
     return EXIT_OK;
 }
 
@@ -60,13 +60,13 @@ static void set_text(struct arena *arena, struct value *map, const char *key,
         value_set(map, slice_from_string(key), scalar);
 }
 
-static struct value *new_entry(struct gathering *gathering, const char *key,
+static struct value *new_entry(struct collector *collector, const char *key,
                                enum value_type type)
 {
-    struct value *entry = value_new(gathering->arena, type);
+    struct value *entry = value_new(collector->arena, type);
 
     if (entry != NULL)
-        value_set(gathering->status, slice_from_string(key), entry);
+        value_set(collector->status, slice_from_string(key), entry);
     return entry;
 }
 
@@ -89,93 +89,93 @@ static bool is_envelope(const struct value *entry)
            slice_equal(entry->key, SLICE("stale"));
 }
 
-static struct value *state_on(struct gathering *gathering, const struct value *member)
+static struct value *state_on(struct collector *collector, const struct value *member)
 {
-    struct value *state = value_new(gathering->arena, VALUE_MAP);
+    struct value *state = value_new(collector->arena, VALUE_MAP);
     const struct value *root = NULL;
     struct error err = ERROR_NONE;
     struct buffer target;
 
     buffer_init(&target, 0);
-    buffer_printf(&target, "/v1/state/%s/", kind_name(gathering->kind));
-    target_encode(&target, gathering->name);
+    buffer_printf(&target, "/v1/state/%s/", kind_name(collector->kind));
+    target_encode(&target, collector->name);
     buffer_append_slice(&target, SLICE("?node="));
     target_encode(&target, value_text(member, "name"));
     if (slice_equal(value_text(member, "state"), SLICE("unreachable")))
         error_set(&err, GW_UNREACHABLE, "the node is unreachable");
     else
-        root = get(gathering->client, gathering->arena, buffer_slice(&target), &err);
+        root = get(collector->client, collector->arena, buffer_slice(&target), &err);
     buffer_deinit(&target);
     for (const struct value *entry = root == NULL ? NULL : root->first; entry != NULL;
          entry = entry->next)
         if (!is_envelope(entry))
-            append_copy(gathering->arena, state, entry);
+            append_copy(collector->arena, state, entry);
     if (root == NULL) {
-        set_text(gathering->arena, state, "node", value_text(member, "name"));
-        set_text(gathering->arena, state, "region", value_text(member, "region"));
-        set_text(gathering->arena, state, "state", SLICE("unknown"));
-        set_text(gathering->arena, state, "error", slice_from_string(err.text));
+        set_text(collector->arena, state, "node", value_text(member, "name"));
+        set_text(collector->arena, state, "region", value_text(member, "region"));
+        set_text(collector->arena, state, "state", SLICE("unknown"));
+        set_text(collector->arena, state, "error", slice_from_string(err.text));
     }
     return state;
 }
 
 /* Returns the list under `key` of a response. A failure is noted in the status. */
-static const struct value *first_of(struct gathering *gathering, struct slice target,
+static const struct value *first_of(struct collector *collector, struct slice target,
                                     const char *key)
 {
     struct error err = ERROR_NONE;
-    const struct value *root = get(gathering->client, gathering->arena, target, &err);
+    const struct value *root = get(collector->client, collector->arena, target, &err);
     const struct value *list = value_get(root, key);
 
     if (root == NULL)
-        set_text(gathering->arena, gathering->status, "error", slice_from_string(err.text));
+        set_text(collector->arena, collector->status, "error", slice_from_string(err.text));
     return list == NULL ? NULL : list->first;
 }
 
-static void add_nodes(struct gathering *gathering)
+static void add_nodes(struct collector *collector)
 {
-    struct value *nodes = new_entry(gathering, "nodes", VALUE_LIST);
+    struct value *nodes = new_entry(collector, "nodes", VALUE_LIST);
 
     for (const struct value *member =
-             first_of(gathering, SLICE("/v1/cluster/members"), "members");
+             first_of(collector, SLICE("/v1/cluster/members"), "members");
          member != NULL && nodes != NULL; member = member->next) {
         /* A witness serves nothing, but it sends webhooks while it leads. */
         if (slice_equal(value_text(member, "role"), SLICE("witness")) &&
-            gathering->kind != KIND_WEBHOOK)
+            collector->kind != KIND_WEBHOOK)
             continue;
-        struct value *state = state_on(gathering, member);
+        struct value *state = state_on(collector, member);
         if (state != NULL)
             value_append(nodes, state);
     }
 }
 
 /* Copies the item whose `name_key` is the resource's name to `key` of the status. */
-static void copy_item(struct gathering *gathering, const struct value *item,
+static void copy_item(struct collector *collector, const struct value *item,
                       const char *name_key, const char *key)
 {
-    while (item != NULL && !slice_equal(value_text(item, name_key), gathering->name))
+    while (item != NULL && !slice_equal(value_text(item, name_key), collector->name))
         item = item->next;
     if (item == NULL)
         return;
-    struct value *state = new_entry(gathering, key, VALUE_MAP);
+    struct value *state = new_entry(collector, key, VALUE_MAP);
     for (const struct value *entry = item->first; entry != NULL; entry = entry->next)
-        append_copy(gathering->arena, state, entry);
+        append_copy(collector->arena, state, entry);
 }
 
-static void add_region(struct gathering *gathering)
+static void add_region(struct collector *collector)
 {
-    copy_item(gathering, first_of(gathering, SLICE("/v1/regions"), "regions"), "name",
+    copy_item(collector, first_of(collector, SLICE("/v1/regions"), "regions"), "name",
               "region");
 }
 
-static void add_quota(struct gathering *gathering)
+static void add_quota(struct collector *collector)
 {
     struct buffer target;
 
     buffer_init(&target, 0);
     buffer_append_slice(&target, SLICE("/v1/limits?key="));
-    target_encode(&target, gathering->name);
-    copy_item(gathering, first_of(gathering, buffer_slice(&target), "quotas"), "consumer",
+    target_encode(&target, collector->name);
+    copy_item(collector, first_of(collector, buffer_slice(&target), "quotas"), "consumer",
               "quota");
     buffer_deinit(&target);
 }
@@ -192,16 +192,16 @@ static bool is_about(struct slice object, const char *kind, struct slice name)
     return object.size == name.size || strchr("@/", object.data[name.size]) != NULL;
 }
 
-static void add_findings(struct gathering *gathering)
+static void add_findings(struct collector *collector)
 {
-    struct value *findings = new_entry(gathering, "findings", VALUE_LIST);
+    struct value *findings = new_entry(collector, "findings", VALUE_LIST);
 
-    for (const struct value *item = first_of(gathering, SLICE("/v1/doctor"), "findings");
+    for (const struct value *item = first_of(collector, SLICE("/v1/doctor"), "findings");
          item != NULL; item = item->next)
-        if (gathering->kind == KIND_CLUSTER ||
-            is_about(value_text(item, "object"), kind_name(gathering->kind),
-                     gathering->name))
-            append_copy(gathering->arena, findings, item);
+        if (collector->kind == KIND_CLUSTER ||
+            is_about(value_text(item, "object"), kind_name(collector->kind),
+                     collector->name))
+            append_copy(collector->arena, findings, item);
 }
 
 static bool has_state_on_nodes(enum kind kind)
@@ -213,32 +213,32 @@ static bool has_state_on_nodes(enum kind kind)
 int describe_add_status(const struct invocation *invocation, enum kind kind,
                         struct answer *resource)
 {
-    struct gathering gathering = {
+    struct collector collector = {
         .arena = &resource->arena,
         .kind = kind,
         .name = value_text(value_get(resource->root, "metadata"), "name"),
         .status = value_get(resource->root, "status")};
     struct invocation brief = *invocation;
 
-    if (gathering.status == NULL) {
-        gathering.status = value_new(gathering.arena, VALUE_MAP);
-        if (gathering.status == NULL || resource->root == NULL)
+    if (collector.status == NULL) {
+        collector.status = value_new(collector.arena, VALUE_MAP);
+        if (collector.status == NULL || resource->root == NULL)
             return fail(GW_FAILED, "gwctl cluster status", "could not read the response");
-        value_set(resource->root, SLICE("status"), gathering.status);
+        value_set(resource->root, SLICE("status"), collector.status);
     }
     if (!brief.has_timeout)
         brief.timeout_ms = NODE_TIMEOUT_MS;
-    const int exit_code = client_open(&brief, &gathering.client);
+    const int exit_code = client_open(&brief, &collector.client);
     if (exit_code != EXIT_OK)
         return exit_code;
     if (has_state_on_nodes(kind))
-        add_nodes(&gathering);
+        add_nodes(&collector);
     if (kind == KIND_REGION)
-        add_region(&gathering);
+        add_region(&collector);
     if (kind == KIND_CONSUMER)
-        add_quota(&gathering);
-    add_findings(&gathering);
-    client_close(gathering.client);
+        add_quota(&collector);
+    add_findings(&collector);
+    client_close(collector.client);
     return EXIT_OK;
 }
 

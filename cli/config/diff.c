@@ -56,9 +56,9 @@ static bool differs_in_secrets_only(const struct change_item *item)
     arena_init(&arena, 0, 0);
     const struct value *stored = resource_value(&arena, item->stored);
     const struct value *given = resource_value(&arena, item->resource);
-    const bool is_so = stored != NULL && given != NULL && may_be_equal(stored, given);
+    const bool is_equal = stored != NULL && given != NULL && may_be_equal(stored, given);
     arena_deinit(&arena);
-    return is_so;
+    return is_equal;
 }
 
 static void take_unchanged(struct files *files, const struct value *objects)
@@ -82,7 +82,7 @@ static int compare_secrets(struct invocation *invocation, struct files *files)
     buffer_init(&body, 0);
     for (size_t i = 0; i < change->count && exit_code == EXIT_OK;) {
         size_t count = 0;
-        struct answer answer;
+        struct answer response;
         struct emit emit;
         buffer_reset(&body);
         emit_init(&emit, &body, false);
@@ -100,10 +100,10 @@ static int compare_secrets(struct invocation *invocation, struct files *files)
         if (count == 0)
             break;
         exit_code = client_post(invocation, SLICE("/v1/apply?dryRun=true"),
-                                buffer_slice(&body), &answer);
+                                buffer_slice(&body), &response);
         if (exit_code == EXIT_OK) {
-            take_unchanged(files, value_get(answer.root, "objects"));
-            answer_free(&answer);
+            take_unchanged(files, value_get(response.root, "objects"));
+            answer_free(&response);
         }
     }
     buffer_deinit(&body);
@@ -165,7 +165,7 @@ static int run_diff(struct invocation *invocation)
     if (exit_code != EXIT_OK)
         return exit_code;
     exit_code = files_open_sealing(&files, invocation);
-    if (exit_code == EXIT_OK && files_complain(&files, invocation))
+    if (exit_code == EXIT_OK && files_print_diagnostics(&files, invocation))
         exit_code = EXIT_INVALID;
     if (exit_code == EXIT_OK && selector != NULL)
         exit_code = prune_check_skipped(invocation, &files, selector);

@@ -120,16 +120,16 @@ bool draft_remove_text(struct value *map, const char *key, struct slice text)
 
 int draft_load(struct draft *draft, const struct invocation *invocation, enum kind kind)
 {
-    struct answer answer;
+    struct answer response;
     const int exit_code = pages_collect(
-        invocation, &(struct pages_query){.kind = kind, .view = "export"}, &answer);
+        invocation, &(struct pages_query){.kind = kind, .view = "export"}, &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    draft->stored[kind] = draft_copy(draft, value_get(answer.root, "items"));
+    draft->stored[kind] = draft_copy(draft, value_get(response.root, "items"));
     if (draft->revision.size == 0)
-        draft->revision = draft_copy(draft, value_get(answer.root, "revision"))->text;
-    answer_free(&answer);
+        draft->revision = draft_copy(draft, value_get(response.root, "revision"))->text;
+    answer_free(&response);
     return EXIT_OK;
 }
 

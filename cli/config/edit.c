@@ -18,26 +18,26 @@
 
 /* Fetches the object in its export form, with its revision as the ETag. */
 static int fetch(const struct invocation *invocation, enum kind kind,
-                 struct answer *ret_answer)
+                 struct answer *ret_response)
 {
     struct buffer target;
 
     buffer_init(&target, 8192);
     target_object(&target, kind, invocation->arguments[1]);
     buffer_append_slice(&target, SLICE("?export=true"));
-    int exit_code = client_get(invocation, buffer_slice(&target), ret_answer);
+    int exit_code = client_get(invocation, buffer_slice(&target), ret_response);
     buffer_deinit(&target);
     return exit_code;
 }
 
 static void write_condition(struct emit *emit, enum kind kind, const char *name,
-                            const struct answer *answer)
+                            const struct answer *response)
 {
-    struct slice etag = slice_from_string(answer->etag);
+    struct slice etag = slice_from_string(response->etag);
 
     if (etag.size > 2)
         etag = slice_sub(etag, 1, etag.size - 2);
-    send_condition(emit, kind, name, etag);
+    submit_emit_precondition(emit, kind, name, etag);
 }
 
 static void write_message(struct emit *emit, const struct invocation *invocation)
@@ -55,50 +55,51 @@ static void write_message(struct emit *emit, const struct invocation *invocation
 static int set_once(const struct invocation *invocation, enum kind kind, bool is_last,
                     bool *ret_again)
 {
-    struct answer answer, applied;
+    struct answer response, applied;
     struct error err = ERROR_NONE;
-    struct send send;
+    struct submission submission;
     struct emit emit;
-    int exit_code = fetch(invocation, kind, &answer);
+    int exit_code = fetch(invocation, kind, &response);
 
     *ret_again = false;
     if (exit_code != EXIT_OK)
         return exit_code;
     for (int i = 2; i < invocation->argument_count && err.code == GW_OK; i++)
-        assign(&answer.arena, answer.root, slice_from_string(invocation->arguments[i]),
+        assign(&response.arena, response.root, slice_from_string(invocation->arguments[i]),
                &err);
     if (err.code != GW_OK) {
-        answer_free(&answer);
+        answer_free(&response);
         return fail_error(&err, "gwctl set KIND NAME FIELD=VALUE; gwctl schema KIND");
     }
-    spelling_canonicalize(&answer.arena, kind_schema(kind), value_get(answer.root, "spec"));
-    send_init(&send, invocation, "POST", SLICE("/v1/apply"));
-    emit_init(&emit, &send.body, false);
+    spelling_canonicalize(&response.arena, kind_schema(kind),
+                          value_get(response.root, "spec"));
+    submit_init(&submission, invocation, "POST", SLICE("/v1/apply"));
+    emit_init(&emit, &submission.body, false);
     emit_object(&emit);
     emit_key(&emit, "objects");
     emit_array(&emit);
-    value_emit(&emit, answer.root);
+    value_emit(&emit, response.root);
     emit_array_end(&emit);
-    write_condition(&emit, kind, invocation->arguments[1], &answer);
+    write_condition(&emit, kind, invocation->arguments[1], &response);
     write_message(&emit, invocation);
     emit_object_end(&emit);
-    if (send_ask(&send, &applied, &exit_code) == GW_OK) {
+    if (submit_send(&submission, &applied, &exit_code) == GW_OK) {
         *ret_again = applied.status == 412 && !is_last;
         if (*ret_again)
             answer_free(&applied);
         else
-            exit_code = send_tell(&send, &applied);
+            exit_code = submit_report(&submission, &applied);
     }
-    send_deinit(&send);
-    answer_free(&answer);
+    submit_deinit(&submission);
+    answer_free(&response);
     return exit_code;
 }
 
 static int run_set(struct invocation *invocation)
 {
     enum kind kind = kind_by_name(slice_from_string(invocation->arguments[0]));
-    int exit_code =
-        kind == KIND_NONE ? fail_kind(invocation->arguments[0]) : send_check(invocation);
+    int exit_code = kind == KIND_NONE ? fail_kind(invocation->arguments[0])
+                                      : submit_check_options(invocation);
     bool again = exit_code == EXIT_OK;
 
     for (int i = 1; again; i++)
@@ -116,10 +117,10 @@ static int run_patch(struct invocation *invocation)
     struct error err = ERROR_NONE;
     struct buffer path;
     struct arena arena;
-    struct send send;
+    struct submission submission;
     struct emit emit;
-    int exit_code =
-        kind == KIND_NONE ? fail_kind(invocation->arguments[0]) : send_check(invocation);
+    int exit_code = kind == KIND_NONE ? fail_kind(invocation->arguments[0])
+                                      : submit_check_options(invocation);
 
     if (exit_code != EXIT_OK)
         return exit_code;
@@ -137,14 +138,14 @@ static int run_patch(struct invocation *invocation)
     spelling_canonicalize(&arena, kind_schema(kind), value_get(value, "spec"));
     buffer_init(&path, 4096);
     target_object(&path, kind, invocation->arguments[1]);
-    send_init(&send, invocation, "PATCH", buffer_slice(&path));
+    submit_init(&submission, invocation, "PATCH", buffer_slice(&path));
     if (message != NULL)
-        send_query(&send, "message", slice_from_string(message));
-    emit_init(&emit, &send.body, false);
+        submit_add_query(&submission, "message", slice_from_string(message));
+    emit_init(&emit, &submission.body, false);
     value_emit(&emit, value);
     arena_deinit(&arena);
-    exit_code = send_run(&send);
-    send_deinit(&send);
+    exit_code = submit_run(&submission);
+    submit_deinit(&submission);
     buffer_deinit(&path);
     return exit_code;
 }
@@ -204,15 +205,15 @@ static bool is_untouched(const struct files *files, enum kind kind,
 
 /* Checks the edited file and submits it. */
 static int send_edited(const struct invocation *invocation, struct files *files,
-                       enum kind kind, const struct answer *answer)
+                       enum kind kind, const struct answer *response)
 {
     const char *name = invocation->arguments[1];
-    struct send send;
+    struct submission submission;
     struct emit emit;
 
     if (diagnostics_failed(&files->diagnostics)) {
         files_check_alone(files);
-        files_complain(files, invocation);
+        files_print_diagnostics(files, invocation);
         return EXIT_INVALID;
     }
     if (files->change.count != 1 || files->change.items[0].kind != kind ||
@@ -220,53 +221,53 @@ static int send_edited(const struct invocation *invocation, struct files *files,
         return fail(GW_INVALID, "use gwctl apply -f FILE to create other objects",
                     "the edited file must hold exactly one object, %s/%s", kind_name(kind),
                     name);
-    send_init(&send, invocation, "POST", SLICE("/v1/apply"));
-    emit_init(&emit, &send.body, false);
+    submit_init(&submission, invocation, "POST", SLICE("/v1/apply"));
+    emit_init(&emit, &submission.body, false);
     source_emit_objects(&emit, &files->source);
-    write_condition(&emit, kind, name, answer);
+    write_condition(&emit, kind, name, response);
     write_message(&emit, invocation);
     emit_object_end(&emit);
     files->diagnostics.count = 0;
     files->diagnostics.warnings = 0;
-    send.files = files;
-    int exit_code = send_run(&send);
-    send_deinit(&send);
+    submission.files = files;
+    int exit_code = submit_run(&submission);
+    submit_deinit(&submission);
     return exit_code;
 }
 
 static int run_edit(struct invocation *invocation)
 {
     enum kind kind = kind_by_name(slice_from_string(invocation->arguments[0]));
-    struct answer answer;
+    struct answer response;
     struct files files;
     char path[1024];
-    int exit_code =
-        kind == KIND_NONE ? fail_kind(invocation->arguments[0]) : send_check(invocation);
+    int exit_code = kind == KIND_NONE ? fail_kind(invocation->arguments[0])
+                                      : submit_check_options(invocation);
 
     if (exit_code == EXIT_OK)
-        exit_code = fetch(invocation, kind, &answer);
+        exit_code = fetch(invocation, kind, &response);
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (!make_file(path, sizeof path, answer.root, kind)) {
-        answer_free(&answer);
+    if (!make_file(path, sizeof path, response.root, kind)) {
+        answer_free(&response);
         return fail(GW_FAILED, "set TMPDIR to a writable directory with free space",
                     "%s: %s", path, strerror(errno));
     }
     exit_code = run_editor(path);
     if (exit_code != EXIT_OK) {
         unlink(path);
-        answer_free(&answer);
+        answer_free(&response);
         return exit_code;
     }
     exit_code = files_open_one(&files, path);
-    if (exit_code == EXIT_OK && is_untouched(&files, kind, answer.root)) {
+    if (exit_code == EXIT_OK && is_untouched(&files, kind, response.root)) {
         if (!invocation->quiet)
             printf("%s/%s unchanged\n", kind_word(kind), invocation->arguments[1]);
     } else if (exit_code == EXIT_OK) {
-        exit_code = send_edited(invocation, &files, kind, &answer);
+        exit_code = send_edited(invocation, &files, kind, &response);
     }
     files_close(&files);
-    answer_free(&answer);
+    answer_free(&response);
     if (exit_code == EXIT_OK || exit_code == EXIT_TIMEOUT)
         unlink(path);
     else

@@ -25,17 +25,17 @@ static void summarise(const struct value *item, struct buffer *out)
 {
     const struct value *changes = value_get(item, "changes");
     uint64_t count = 0;
-    size_t told = 0;
+    size_t shown = 0;
 
     slice_parse_u64(value_text(item, "changeCount"), &count);
     for (const struct value *change = changes != NULL ? changes->first : NULL;
-         change != NULL && told < 3; change = change->next, told++)
-        buffer_printf(out, "%s%.*s/%.*s %.*s", told > 0 ? ", " : "",
+         change != NULL && shown < 3; change = change->next, shown++)
+        buffer_printf(out, "%s%.*s/%.*s %.*s", shown > 0 ? ", " : "",
                       SLICE_ARG(value_text(change, "kind")),
                       SLICE_ARG(value_text(change, "name")),
                       SLICE_ARG(value_text(change, "action")));
-    if (count > told)
-        buffer_printf(out, " and %llu more", (unsigned long long)(count - told));
+    if (count > shown)
+        buffer_printf(out, " and %llu more", (unsigned long long)(count - shown));
 }
 
 static void print_table(const struct value *items)
@@ -104,7 +104,7 @@ static int run_history(struct invocation *invocation)
 {
     const char *limit = option_value(invocation, "--limit");
     uint64_t left = LIMIT_DEFAULT;
-    struct answer answer;
+    struct answer response;
     enum kind kind;
     int exit_code = read_kind(invocation, &kind);
 
@@ -115,25 +115,25 @@ static int run_history(struct invocation *invocation)
                     "invalid --limit '%s': expected a number", limit);
     if (left == 0)
         left = UINT64_MAX;
-    answer_init(&answer);
+    answer_init(&response);
     do {
         const uint64_t count = left < PAGE_REVISIONS ? left : PAGE_REVISIONS;
-        exit_code = fetch_page(invocation, kind, count, &answer);
+        exit_code = fetch_page(invocation, kind, count, &response);
         left -= count;
     } while (exit_code == EXIT_OK && left > 0 &&
-             value_text(answer.root, "before").size > 0);
+             value_text(response.root, "before").size > 0);
     if (exit_code != EXIT_OK) {
-        answer_free(&answer);
+        answer_free(&response);
         return exit_code;
     }
-    if (!output_tree(invocation, answer.root)) {
-        const struct value *items = value_get(answer.root, "items");
+    if (!output_tree(invocation, response.root)) {
+        const struct value *items = value_get(response.root, "items");
         if (invocation->output == OUTPUT_NAME)
             print_names(items);
         else
             print_table(items);
     }
-    answer_free(&answer);
+    answer_free(&response);
     return EXIT_OK;
 }
 
@@ -168,7 +168,7 @@ static int run_rollback(struct invocation *invocation)
     const char *to = option_value(invocation, "--to");
     uint64_t revision;
     enum kind kind;
-    struct send send;
+    struct submission submission;
     int exit_code = read_kind(invocation, &kind);
 
     if (exit_code == EXIT_OK && invocation->argument_count == 1)
@@ -178,13 +178,13 @@ static int run_rollback(struct invocation *invocation)
         exit_code = fail(GW_USAGE, "gwctl history",
                          "invalid --to '%s': expected a revision number", to);
     if (exit_code == EXIT_OK)
-        exit_code = send_check(invocation);
+        exit_code = submit_check_options(invocation);
     if (exit_code != EXIT_OK)
         return exit_code;
-    send_init(&send, invocation, "POST", SLICE("/v1/rollback"));
-    write_request(&send.body, invocation, kind);
-    exit_code = send_run(&send);
-    send_deinit(&send);
+    submit_init(&submission, invocation, "POST", SLICE("/v1/rollback"));
+    write_request(&submission.body, invocation, kind);
+    exit_code = submit_run(&submission);
+    submit_deinit(&submission);
     return exit_code;
 }
 

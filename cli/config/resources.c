@@ -12,7 +12,7 @@
 
 /* `revision` NULL: the current one. */
 static int fetch(const struct invocation *invocation, enum kind kind, const char *name,
-                 const char *revision, struct answer *ret_answer)
+                 const char *revision, struct answer *ret_response)
 {
     struct buffer target;
     char separator = '?';
@@ -30,7 +30,7 @@ static int fetch(const struct invocation *invocation, enum kind kind, const char
     }
     if (option_value(invocation, "--effective") != NULL)
         buffer_printf(&target, "%ceffective=true", separator);
-    const int exit_code = client_get(invocation, buffer_slice(&target), ret_answer);
+    const int exit_code = client_get(invocation, buffer_slice(&target), ret_response);
     buffer_deinit(&target);
     return exit_code;
 }
@@ -65,13 +65,13 @@ static int read_name(const struct invocation *invocation, int index, enum kind *
 }
 
 /* Prints the revision and age of a stale response. */
-static void say_stale(const struct invocation *invocation, const struct answer *answer)
+static void print_stale(const struct invocation *invocation, const struct answer *response)
 {
     char age[24];
 
-    output_lag(answer->lag, age);
-    if (invocation->stale && !invocation->quiet && answer->revision[0] != '\0')
-        fprintf(stderr, "stale: revision %s, age %s\n", answer->revision, age);
+    output_lag(response->lag, age);
+    if (invocation->stale && !invocation->quiet && response->revision[0] != '\0')
+        fprintf(stderr, "stale: revision %s, age %s\n", response->revision, age);
 }
 
 /* What stands in the last column: enough to tell objects apart. */
@@ -184,7 +184,7 @@ static int print_objects(const struct invocation *invocation, const struct value
     return EXIT_OK;
 }
 
-static int fetch_list(const struct invocation *invocation, struct answer *ret_answer)
+static int fetch_list(const struct invocation *invocation, struct answer *ret_response)
 {
     const char *word = invocation->arguments[0];
     const struct pages_query query = {
@@ -195,96 +195,96 @@ static int fetch_list(const struct invocation *invocation, struct answer *ret_an
 
     if (query.kind == KIND_NONE && strcmp(word, "all") != 0)
         return fail_kind(word);
-    return pages_collect(invocation, &query, ret_answer);
+    return pages_collect(invocation, &query, ret_response);
 }
 
 /* The objects of the arguments, all as of one revision, in the shape of a list. */
-static int fetch_named(const struct invocation *invocation, struct answer *ret_answer)
+static int fetch_named(const struct invocation *invocation, struct answer *ret_response)
 {
     const char *revision = option_value(invocation, "--revision"), *name;
-    struct arena *arena = &ret_answer->arena;
+    struct arena *arena = &ret_response->arena;
     int exit_code = EXIT_OK;
     struct answer one;
     enum kind kind;
 
-    answer_init(ret_answer);
+    answer_init(ret_response);
     struct value *items = value_new(arena, VALUE_LIST);
     for (int i = first_name(invocation); i < invocation->argument_count; i++) {
         exit_code = read_name(invocation, i, &kind, &name);
         if (exit_code == EXIT_OK)
             exit_code = fetch(invocation, kind, name, revision, &one);
         if (exit_code != EXIT_OK) {
-            answer_free(ret_answer);
+            answer_free(ret_response);
             return exit_code;
         }
         value_append(items, pages_copy(arena, one.root));
-        memcpy(ret_answer->revision, one.revision, sizeof one.revision);
-        memcpy(ret_answer->lag, one.lag, sizeof one.lag);
+        memcpy(ret_response->revision, one.revision, sizeof one.revision);
+        memcpy(ret_response->lag, one.lag, sizeof one.lag);
         if (revision == NULL && one.revision[0] != '\0')
-            revision = ret_answer->revision;
+            revision = ret_response->revision;
         answer_free(&one);
     }
     struct value *stale =
         value_scalar(arena, invocation->stale ? SLICE("true") : SLICE("false"), false);
     stale->is_number = true; /* printed bare */
-    ret_answer->root = value_new(arena, VALUE_MAP);
-    value_set(ret_answer->root, SLICE("revision"),
-              value_scalar(arena, slice_from_string(ret_answer->revision), true));
-    value_set(ret_answer->root, SLICE("stale"), stale);
-    value_set(ret_answer->root, SLICE("items"), items);
+    ret_response->root = value_new(arena, VALUE_MAP);
+    value_set(ret_response->root, SLICE("revision"),
+              value_scalar(arena, slice_from_string(ret_response->revision), true));
+    value_set(ret_response->root, SLICE("stale"), stale);
+    value_set(ret_response->root, SLICE("items"), items);
     return EXIT_OK;
 }
 
 static int run_get(struct invocation *invocation)
 {
     const int name_count = invocation->argument_count - first_name(invocation);
-    struct answer answer;
+    struct answer response;
 
     if (name_count > 0 && option_value(invocation, "--selector") != NULL)
         failure_warn("--selector has no effect when a name is given");
-    int exit_code = name_count == 0 ? fetch_list(invocation, &answer)
-                                    : fetch_named(invocation, &answer);
+    int exit_code = name_count == 0 ? fetch_list(invocation, &response)
+                                    : fetch_named(invocation, &response);
     if (exit_code != EXIT_OK)
         return exit_code;
-    say_stale(invocation, &answer);
-    const struct value *first = value_get(answer.root, "items")->first;
-    if (!output_tree(invocation, name_count == 1 ? first : answer.root)) {
+    print_stale(invocation, &response);
+    const struct value *first = value_get(response.root, "items")->first;
+    if (!output_tree(invocation, name_count == 1 ? first : response.root)) {
         if (name_count == 1 && option_value(invocation, "--effective") != NULL)
             output_yaml(first);
         else
             exit_code = print_objects(invocation, first);
     }
-    answer_free(&answer);
+    answer_free(&response);
     return exit_code;
 }
 
 static int run_describe(struct invocation *invocation)
 {
     enum kind kind = kind_by_name(slice_from_string(invocation->arguments[0]));
-    struct answer answer;
+    struct answer response;
 
     if (kind == KIND_NONE)
         return fail_kind(invocation->arguments[0]);
     int exit_code = describe_choose_consistency(invocation);
     if (exit_code == EXIT_OK)
-        exit_code = fetch(invocation, kind, invocation->arguments[1], NULL, &answer);
+        exit_code = fetch(invocation, kind, invocation->arguments[1], NULL, &response);
     if (exit_code != EXIT_OK)
         return exit_code;
-    say_stale(invocation, &answer);
-    exit_code = describe_add_status(invocation, kind, &answer);
-    if (exit_code == EXIT_OK && !output_tree(invocation, answer.root)) {
-        const struct value *metadata = value_get(answer.root, "metadata");
+    print_stale(invocation, &response);
+    exit_code = describe_add_status(invocation, kind, &response);
+    if (exit_code == EXIT_OK && !output_tree(invocation, response.root)) {
+        const struct value *metadata = value_get(response.root, "metadata");
         printf("%s %.*s\n", kind_name(kind), SLICE_ARG(value_text(metadata, "name")));
         printf("revision %.*s, changed %.*s by %.*s\n\n",
                SLICE_ARG(value_text(metadata, "revision")),
                SLICE_ARG(value_text(metadata, "updatedAt")),
                SLICE_ARG(value_text(metadata, "updatedBy")));
-        const struct value *spec = value_get(answer.root, "spec");
+        const struct value *spec = value_get(response.root, "spec");
         if (spec != NULL)
             output_yaml(spec);
-        describe_print_status(value_get(answer.root, "status"));
+        describe_print_status(value_get(response.root, "status"));
     }
-    answer_free(&answer);
+    answer_free(&response);
     return exit_code;
 }
 
@@ -322,19 +322,19 @@ static int write_deletes(struct buffer *body, const struct invocation *invocatio
 
 static int run_delete(struct invocation *invocation)
 {
-    struct send send;
+    struct submission submission;
 
     if (first_name(invocation) == invocation->argument_count)
         return fail_help(invocation->command, "usage: gwctl delete %s",
                          invocation->command->arguments);
-    int exit_code = send_check(invocation);
+    int exit_code = submit_check_options(invocation);
     if (exit_code != EXIT_OK)
         return exit_code;
-    send_init(&send, invocation, "POST", SLICE("/v1/apply"));
-    exit_code = write_deletes(&send.body, invocation);
+    submit_init(&submission, invocation, "POST", SLICE("/v1/apply"));
+    exit_code = write_deletes(&submission.body, invocation);
     if (exit_code == EXIT_OK)
-        exit_code = send_run(&send);
-    send_deinit(&send);
+        exit_code = submit_run(&submission);
+    submit_deinit(&submission);
     return exit_code;
 }
 

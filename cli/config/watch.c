@@ -19,7 +19,7 @@ struct watching {
     struct buffer line;   /* the incomplete line */
     struct buffer events; /* JSON lines of the incomplete revision */
     char id[24];          /* the last revision printed; a reconnect resumes there */
-    char coming[24];      /* the id of the current event; "" if it has none */
+    char event_id[24];    /* the id of the current event; "" if it has none */
     bool has_begun, is_lost;
 };
 
@@ -30,7 +30,7 @@ static void on_begin(void *owner)
 
     buffer_reset(&watching->line);
     buffer_reset(&watching->events);
-    watching->coming[0] = '\0';
+    watching->event_id[0] = '\0';
     if (watching->has_begun && !watching->invocation->quiet)
         fprintf(stderr, "watching again from revision %s\n", watching->id);
     watching->has_begun = true;
@@ -80,7 +80,7 @@ static bool print_revision(struct watching *watching, struct error *err)
             print_event(watching, line);
     }
     buffer_reset(&watching->events);
-    snprintf(watching->id, sizeof watching->id, "%s", watching->coming);
+    snprintf(watching->id, sizeof watching->id, "%s", watching->event_id);
     if (fflush(stdout) == 0)
         return true;
     error_set(err, GW_CLOSED, "cannot write to standard output");
@@ -93,11 +93,11 @@ static bool take_line(struct watching *watching, struct slice line, struct error
         buffer_append_slice(&watching->events, slice_from(line, 6));
         buffer_append_byte(&watching->events, '\n');
     } else if (slice_starts_with(line, SLICE("id: "))) {
-        snprintf(watching->coming, sizeof watching->coming, "%.*s",
+        snprintf(watching->event_id, sizeof watching->event_id, "%.*s",
                  SLICE_ARG(slice_from(line, 4)));
-    } else if (line.size == 0 && watching->coming[0] != '\0') {
+    } else if (line.size == 0 && watching->event_id[0] != '\0') {
         bool is_printed = print_revision(watching, err);
-        watching->coming[0] = '\0';
+        watching->event_id[0] = '\0';
         return is_printed;
     }
     if (!watching->events.failed)
@@ -123,36 +123,37 @@ static bool on_piece(void *owner, struct slice piece, struct error *err)
 }
 
 /* Once a watch has started, only a definite rejection ends it. */
-static bool goes_on(const struct watching *watching, enum result result,
-                    const struct answer *answer)
+static bool should_reconnect(const struct watching *watching, enum result result,
+                             const struct answer *response)
 {
     if (!watching->has_begun)
         return false;
-    return result != GW_OK || answer->status == 200 || answer->status == 429 ||
-           answer->status >= 500;
+    return result != GW_OK || response->status == 200 || response->status == 429 ||
+           response->status >= 500;
 }
 
-static int follow(struct watching *watching, struct client *client, const struct call *call)
+static int follow(struct watching *watching, struct client *client,
+                  const struct call *request)
 {
     const struct invocation *invocation = watching->invocation;
     unsigned pause_ms = PAUSE_MS;
 
     for (;;) {
-        struct answer answer;
+        struct answer response;
         struct error err = ERROR_NONE;
         uint64_t began_ms = time_monotonic_ms();
-        enum result result = client_follow(client, call, &answer, &err);
+        enum result result = client_follow(client, request, &response, &err);
         if (ferror(stdout) || err.code == GW_TOO_LARGE)
             return fail_error(&err, NULL);
-        if (!goes_on(watching, result, &answer)) {
-            int exit_code = result == GW_OK ? answer_fail(invocation, &answer)
+        if (!should_reconnect(watching, result, &response)) {
+            int exit_code = result == GW_OK ? response_fail(invocation, &response)
                                             : fail_error(&err, "gwctl context list");
             if (result == GW_OK)
-                answer_free(&answer);
+                answer_free(&response);
             return exit_code;
         }
         if (result == GW_OK)
-            answer_free(&answer);
+            answer_free(&response);
         if (!watching->is_lost && !invocation->quiet)
             fprintf(stderr, "connection lost after revision %s: reconnecting\n",
                     watching->id);
@@ -192,12 +193,12 @@ static int run_watch(struct invocation *invocation)
     buffer_printf(&target, "/v1/watch?kind=%s%s",
                   kind == KIND_NONE ? "all" : kind_word(kind),
                   invocation->stale ? "&consistency=stale" : "");
-    const struct call call = {.method = "GET",
-                              .target = buffer_slice(&target),
-                              .taker = &taker,
-                              .idle_ms = SILENCE_MS,
-                              .after = watching.id};
-    exit_code = follow(&watching, client, &call);
+    const struct call request = {.method = "GET",
+                                 .target = buffer_slice(&target),
+                                 .taker = &taker,
+                                 .idle_ms = SILENCE_MS,
+                                 .after = watching.id};
+    exit_code = follow(&watching, client, &request);
     client_close(client);
     buffer_deinit(&target);
     buffer_deinit(&watching.line);

@@ -179,7 +179,7 @@ fail:
     return exit_code;
 }
 
-bool client_only(struct client *client, size_t number)
+bool client_select_endpoint(struct client *client, size_t number)
 {
     if (number >= client->endpoint_count)
         return false;
@@ -228,26 +228,26 @@ void target_object(struct buffer *target, enum kind kind, const char *name)
     target_encode(target, slice_from_string(name));
 }
 
-static bool is_worth_asking_again(const struct answer *answer)
+static bool is_outcome_unknown(const struct answer *response)
 {
-    if (answer->status != 504)
+    if (response->status != 504)
         return false;
-    return slice_find(buffer_slice(&answer->body), SLICE("outcome_unknown")) != SIZE_MAX;
+    return slice_find(buffer_slice(&response->body), SLICE("outcome_unknown")) != SIZE_MAX;
 }
 
 /* Returns the deadlines for the next of `left` endpoints. An endpoint that accepts the
  * request and never responds must leave time for the others. Each gets at least the time
  * that a node needs to report a problem, but at most half of the remaining time for that
  * reason. */
-static struct call_deadlines share(const struct call *call, uint64_t now_ms,
-                                   uint64_t deadline_ms, size_t left)
+static struct call_deadlines next_deadlines(const struct call *request, uint64_t now_ms,
+                                            uint64_t deadline_ms, size_t left)
 {
     uint64_t rest_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
     uint64_t fair_ms = rest_ms / left,
              least_ms = rest_ms / 2 < SHARE_LEAST_MS ? rest_ms / 2 : SHARE_LEAST_MS;
     uint64_t share_ms = left == 1 ? rest_ms : fair_ms > least_ms ? fair_ms : least_ms;
     uint64_t hold_ms =
-        call->hold_ms + (call->body.size > LARGE_BODY ? (uint64_t)LARGE_HOLD_MS : 0);
+        request->hold_ms + (request->body.size > LARGE_BODY ? (uint64_t)LARGE_HOLD_MS : 0);
 
     return (struct call_deadlines){
         .connected_ms = now_ms + share_ms,
@@ -255,9 +255,9 @@ static struct call_deadlines share(const struct call *call, uint64_t now_ms,
         .whole_ms = now_ms + rest_ms};
 }
 
-static struct call by_whom(const struct client *client, const struct call *call)
+static struct call add_token(const struct client *client, const struct call *request)
 {
-    struct call with_token = *call;
+    struct call with_token = *request;
 
     with_token.token = client->token;
     return with_token;
@@ -265,16 +265,17 @@ static struct call by_whom(const struct client *client, const struct call *call)
 
 /* Over TLS the handshake checks the cluster. A socket has no such check. */
 static enum result check_cluster(const struct client *client, struct slice endpoint,
-                                 const struct call_deadlines *by, struct error *err)
+                                 const struct call_deadlines *deadlines, struct error *err)
 {
-    const struct call call = {.method = "GET", .target = SLICE("/v1/cluster/status")};
+    const struct call request = {.method = "GET", .target = SLICE("/v1/cluster/status")};
     struct answer status;
     bool was_sent;
 
     if (client->cluster_id.size == 0 || !slice_starts_with(endpoint, SLICE("unix:")))
         return GW_OK;
     answer_init(&status);
-    enum result result = call_run(&call, endpoint, NULL, NULL, by, &status, &was_sent, err);
+    enum result result =
+        call_run(&request, endpoint, NULL, NULL, deadlines, &status, &was_sent, err);
     if (result == GW_OK) {
         const struct slice id = value_text(
             json_read(&status.arena, buffer_slice(&status.body), err), "clusterId");
@@ -291,17 +292,18 @@ static enum result check_cluster(const struct client *client, struct slice endpo
     return result;
 }
 
-static enum result call_endpoint(const struct client *client, const struct call *call,
-                                 struct slice endpoint, const char *request_id,
-                                 const struct call_deadlines *by, struct answer *answer,
-                                 bool *ret_was_sent, struct error *err)
+static enum result try_endpoint(const struct client *client, const struct call *request,
+                                struct slice endpoint, const char *request_id,
+                                const struct call_deadlines *deadlines,
+                                struct answer *response, bool *ret_was_sent,
+                                struct error *err)
 {
-    const enum result result = check_cluster(client, endpoint, by, err);
+    const enum result result = check_cluster(client, endpoint, deadlines, err);
 
     *ret_was_sent = false;
     return result != GW_OK ? result
-                           : call_run(call, endpoint, client->tls, request_id, by, answer,
-                                      ret_was_sent, err);
+                           : call_run(request, endpoint, client->tls, request_id, deadlines,
+                                      response, ret_was_sent, err);
 }
 
 int client_context(const struct invocation *invocation, struct arena *arena,
@@ -327,54 +329,56 @@ int client_context(const struct invocation *invocation, struct arena *arena,
 }
 
 /* Frees the response. */
-static enum result reject_body(const struct call *call, struct answer *answer,
+static enum result reject_body(const struct call *request, struct answer *response,
                                const char *cause, struct error *err)
 {
-    answer_free(answer);
+    answer_free(response);
     return error_set(
         err, GW_FAILED, "cannot read the response%s: %s",
-        strcmp(call->method, "GET") == 0 ? "" : ", although it reports success", cause);
+        strcmp(request->method, "GET") == 0 ? "" : ", although it reports success", cause);
 }
 
 /* A body need not be JSON, but one that starts as JSON must be complete. */
-static enum result parse_body(const struct call *call, struct answer *answer,
+static enum result parse_body(const struct call *request, struct answer *response,
                               struct error *err)
 {
-    const struct slice body = buffer_slice(&answer->body);
+    const struct slice body = buffer_slice(&response->body);
     struct error cause = ERROR_NONE;
 
-    answer->root = json_read(&answer->arena, body, &cause);
-    if (answer->root == NULL && answer->status < 300 && slice_starts_with(body, SLICE("{")))
-        return reject_body(call, answer, cause.text, err);
+    response->root = json_read(&response->arena, body, &cause);
+    if (response->root == NULL && response->status < 300 &&
+        slice_starts_with(body, SLICE("{")))
+        return reject_body(request, response, cause.text, err);
     return GW_OK;
 }
 
 /* Tries the endpoints in turn. `request_id` is NULL for a read. */
-static enum result call_any_endpoint(struct client *client, const struct call *call,
-                                     const char *request_id, uint64_t deadline_ms,
-                                     struct answer *ret_answer, struct error *err)
+static enum result try_endpoints(struct client *client, const struct call *request,
+                                 const char *request_id, uint64_t deadline_ms,
+                                 struct answer *ret_response, struct error *err)
 {
     bool may_have_run = false;
 
     for (;;) {
         for (size_t i = 0; i < client->endpoint_count; i++) {
-            const struct call_deadlines by =
-                share(call, time_monotonic_ms(), deadline_ms, client->endpoint_count - i);
+            const struct call_deadlines deadlines = next_deadlines(
+                request, time_monotonic_ms(), deadline_ms, client->endpoint_count - i);
             bool was_sent;
             err->code = GW_OK;
-            answer_init(ret_answer);
-            ret_answer->taker = call->taker;
-            enum result result = call_endpoint(client, call, client->endpoints[i],
-                                               request_id, &by, ret_answer, &was_sent, err);
+            answer_init(ret_response);
+            ret_response->taker = request->taker;
+            enum result result =
+                try_endpoint(client, request, client->endpoints[i], request_id, &deadlines,
+                             ret_response, &was_sent, err);
             progress_clear(); /* the body taker may have shown progress */
             if (client->verbose)
-                fprintf(stderr, "gwctl: %s %.*s at %.*s: %s\n", call->method,
-                        SLICE_ARG(call->target), SLICE_ARG(client->endpoints[i]),
+                fprintf(stderr, "gwctl: %s %.*s at %.*s: %s\n", request->method,
+                        SLICE_ARG(request->target), SLICE_ARG(client->endpoints[i]),
                         result == GW_OK ? "answered" : err->text);
-            if (result == GW_OK && !is_worth_asking_again(ret_answer))
-                return parse_body(call, ret_answer, err);
+            if (result == GW_OK && !is_outcome_unknown(ret_response))
+                return parse_body(request, ret_response, err);
             may_have_run = may_have_run || (was_sent && request_id != NULL);
-            answer_free(ret_answer);
+            answer_free(ret_response);
         }
         /* Fail at once if nothing was sent. If a write was sent without a response, retry
          * it under the same request id. */
@@ -390,95 +394,95 @@ static enum result call_any_endpoint(struct client *client, const struct call *c
     return err->code;
 }
 
-static bool is_no_quorum(const struct answer *answer)
+static bool is_no_quorum(const struct answer *response)
 {
-    return answer->status == 503 &&
-           result_from_word(value_text(answer->root, "code")) == GW_NO_QUORUM;
+    return response->status == 503 &&
+           result_from_word(value_text(response->root, "code")) == GW_NO_QUORUM;
 }
 
-enum result client_call(struct client *client, const struct call *asked,
-                        struct answer *ret_answer, struct error *err)
+enum result client_request(struct client *client, const struct call *original,
+                           struct answer *ret_response, struct error *err)
 {
-    const struct call call = by_whom(client, asked);
+    const struct call request = add_token(client, original);
     const uint64_t deadline_ms = time_monotonic_ms() + client->timeout_ms;
     const bool is_write =
-        strcmp(call.method, "GET") != 0 && strcmp(call.method, "HEAD") != 0;
-    const char *request_id = is_write ? call.request_id : NULL;
-    char drawn[40] = "";
+        strcmp(request.method, "GET") != 0 && strcmp(request.method, "HEAD") != 0;
+    const char *request_id = is_write ? request.request_id : NULL;
+    char random_id[40] = "";
 
     if (is_write && request_id == NULL) {
         uint8_t bytes[16];
         random_bytes(bytes, sizeof bytes);
-        slice_to_hex(slice_of(bytes, sizeof bytes), drawn);
-        request_id = drawn;
+        slice_to_hex(slice_of(bytes, sizeof bytes), random_id);
+        request_id = random_id;
     }
     for (;;) {
         const enum result result =
-            call_any_endpoint(client, &call, request_id, deadline_ms, ret_answer, err);
+            try_endpoints(client, &request, request_id, deadline_ms, ret_response, err);
         /* The last attempt gets enough time to report the missing quorum. */
-        if (result != GW_OK || !client->retries_no_quorum || !is_no_quorum(ret_answer) ||
+        if (result != GW_OK || !client->retries_no_quorum || !is_no_quorum(ret_response) ||
             time_monotonic_ms() + 2 * (uint64_t)SHARE_LEAST_MS >= deadline_ms)
             return result;
-        answer_free(ret_answer);
+        answer_free(ret_response);
         progress_pause(200 * 1000, "no quorum: retrying");
     }
 }
 
-enum result client_call_json(struct client *client, const struct call *call,
-                             struct answer *ret_answer, struct error *err)
+enum result client_request_json(struct client *client, const struct call *request,
+                                struct answer *ret_response, struct error *err)
 {
-    const enum result result = client_call(client, call, ret_answer, err);
+    const enum result result = client_request(client, request, ret_response, err);
 
-    if (result == GW_OK && ret_answer->status < 300 &&
-        (ret_answer->root == NULL || ret_answer->root->type != VALUE_MAP))
-        return reject_body(call, ret_answer, "expected a JSON object", err);
+    if (result == GW_OK && ret_response->status < 300 &&
+        (ret_response->root == NULL || ret_response->root->type != VALUE_MAP))
+        return reject_body(request, ret_response, "expected a JSON object", err);
     return result;
 }
 
 /* Another node may not have this one's problem: overload, no leader or a shutdown. */
-static bool is_for_another(const struct answer *answer)
+static bool should_try_next(const struct answer *response)
 {
-    return answer->status == 429 || answer->status >= 500;
+    return response->status == 429 || response->status >= 500;
 }
 
-enum result client_follow(struct client *client, const struct call *asked,
-                          struct answer *ret_answer, struct error *err)
+enum result client_follow(struct client *client, const struct call *original,
+                          struct answer *ret_response, struct error *err)
 {
-    const struct call with_token = by_whom(client, asked), *call = &with_token;
+    const struct call with_token = add_token(client, original), *request = &with_token;
 
     for (size_t i = 0; i < client->endpoint_count; i++) {
         struct slice endpoint = client->endpoints[client->first];
         const uint64_t by_ms = time_monotonic_ms() + client->timeout_ms;
-        const struct call_deadlines by = {by_ms, by_ms, by_ms};
+        const struct call_deadlines deadlines = {by_ms, by_ms, by_ms};
         bool was_sent;
         *err = ERROR_NONE;
-        answer_init(ret_answer);
-        ret_answer->taker = call->taker;
-        enum result result =
-            call_endpoint(client, call, endpoint, NULL, &by, ret_answer, &was_sent, err);
+        answer_init(ret_response);
+        ret_response->taker = request->taker;
+        enum result result = try_endpoint(client, request, endpoint, NULL, &deadlines,
+                                          ret_response, &was_sent, err);
         progress_clear(); /* the body taker may have shown progress */
         if (client->verbose)
-            fprintf(stderr, "gwctl: %s %.*s at %.*s: %s\n", call->method,
-                    SLICE_ARG(call->target), SLICE_ARG(endpoint),
+            fprintf(stderr, "gwctl: %s %.*s at %.*s: %s\n", request->method,
+                    SLICE_ARG(request->target), SLICE_ARG(endpoint),
                     result == GW_OK ? "ended" : err->text);
         client->first = (client->first + 1) % client->endpoint_count;
         if (result == GW_OK &&
-            (i + 1 == client->endpoint_count || !is_for_another(ret_answer))) {
+            (i + 1 == client->endpoint_count || !should_try_next(ret_response))) {
             struct error ignored = ERROR_NONE;
-            ret_answer->root =
-                json_read(&ret_answer->arena, buffer_slice(&ret_answer->body), &ignored);
+            ret_response->root = json_read(&ret_response->arena,
+                                           buffer_slice(&ret_response->body), &ignored);
             return GW_OK;
         }
-        bool is_refused = ret_answer->is_refused;
-        answer_free(ret_answer);
+        bool is_refused = ret_response->is_refused;
+        answer_free(ret_response);
         if (is_refused)
             break;
     }
     return err->code;
 }
 
-static int ask(const struct invocation *invocation, const struct call *call,
-               const char *next, struct answer *ret_answer)
+static int send_checked(const struct invocation *invocation, const struct call *request,
+                        const char *next, struct answer *ret_response)
 {
     struct client *client;
     struct error err = ERROR_NONE;
@@ -486,60 +490,61 @@ static int ask(const struct invocation *invocation, const struct call *call,
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (client_call_json(client, call, ret_answer, &err) != GW_OK) {
+    if (client_request_json(client, request, ret_response, &err) != GW_OK) {
         exit_code = fail_error(&err, next);
-    } else if (ret_answer->status >= 300) {
-        exit_code = answer_fail(invocation, ret_answer);
-        answer_free(ret_answer);
+    } else if (ret_response->status >= 300) {
+        exit_code = response_fail(invocation, ret_response);
+        answer_free(ret_response);
     }
     client_close(client);
     return exit_code;
 }
 
 int client_get(const struct invocation *invocation, struct slice target,
-               struct answer *ret_answer)
+               struct answer *ret_response)
 {
-    return ask(invocation, &(struct call){.method = "GET", .target = target},
-               CLIENT_UNREACHABLE_ADVICE, ret_answer);
+    return send_checked(invocation, &(struct call){.method = "GET", .target = target},
+                        CLIENT_UNREACHABLE_ADVICE, ret_response);
 }
 
 int client_list(const struct invocation *invocation, enum kind kind,
-                struct answer *ret_answer)
+                struct answer *ret_response)
 {
-    return pages_collect(invocation, &(struct pages_query){.kind = kind}, ret_answer);
+    return pages_collect(invocation, &(struct pages_query){.kind = kind}, ret_response);
 }
 
 int client_post(struct invocation *invocation, struct slice target, struct slice body,
-                struct answer *ret_answer)
+                struct answer *ret_response)
 {
-    return ask(invocation, &(struct call){.method = "POST", .target = target, .body = body},
-               "gwctl cluster status", ret_answer);
+    return send_checked(invocation,
+                        &(struct call){.method = "POST", .target = target, .body = body},
+                        "gwctl cluster status", ret_response);
 }
 
 int client_delete(struct invocation *invocation, const char *path, const char *name)
 {
     struct buffer target;
-    struct answer answer;
+    struct answer response;
 
     buffer_init(&target, 0);
     buffer_append_slice(&target, slice_from_string(path));
     target_encode(&target, slice_from_string(name));
-    int exit_code =
-        ask(invocation, &(struct call){.method = "DELETE", .target = buffer_slice(&target)},
-            "gwctl cluster status", &answer);
+    int exit_code = send_checked(
+        invocation, &(struct call){.method = "DELETE", .target = buffer_slice(&target)},
+        "gwctl cluster status", &response);
     buffer_deinit(&target);
     if (exit_code == EXIT_OK)
-        answer_free(&answer);
+        answer_free(&response);
     return exit_code;
 }
 
-void answer_tell_age(const struct answer *answer, FILE *out)
+void response_print_age(const struct answer *response, FILE *out)
 {
     char age[24];
 
-    if (!slice_equal(value_text(answer->root, "stale"), SLICE("true")))
+    if (!slice_equal(value_text(response->root, "stale"), SLICE("true")))
         return;
-    output_lag(answer->lag, age);
+    output_lag(response->lag, age);
     fprintf(out, "stale: revision %.*s, age %s\n",
-            SLICE_ARG(value_text(answer->root, "revision")), age);
+            SLICE_ARG(value_text(response->root, "revision")), age);
 }

@@ -26,7 +26,7 @@ struct context;
 int client_open(const struct invocation *invocation, struct client **ret_client);
 void client_close(struct client *client);
 /* Restricts the client to the endpoint at this index. Returns false if there is none. */
-bool client_only(struct client *client, size_t number);
+bool client_select_endpoint(struct client *client, size_t number);
 
 /* Loads the invocation's context into `arena`. Sets *ret_why_not if there is none, or if
  * the endpoints belong to another cluster. Returns the exit code of the request that checks
@@ -35,36 +35,36 @@ int client_context(const struct invocation *invocation, struct arena *arena,
                    struct context *ret_context, struct error *ret_why_not);
 
 /* Sends a request. Returns GW_OK if there is a response, whatever its status. */
-enum result client_call(struct client *client, const struct call *call,
-                        struct answer *ret_answer, struct error *err);
-/* Like client_call(), but fails if a successful response is not a JSON object. */
-enum result client_call_json(struct client *client, const struct call *call,
-                             struct answer *ret_answer, struct error *err);
-/* Like client_call(), for a streaming response. If the stream breaks or an endpoint is
+enum result client_request(struct client *client, const struct call *request,
+                           struct answer *ret_response, struct error *err);
+/* Like client_request(), but fails if a successful response is not a JSON object. */
+enum result client_request_json(struct client *client, const struct call *request,
+                                struct answer *ret_response, struct error *err);
+/* Like client_request(), for a streaming response. If the stream breaks or an endpoint is
  * temporarily unavailable, tries the next endpoint, each once, and rereads the request's
  * `after`. Returns GW_OK if the stream ended or was rejected. The next call starts at the
  * following endpoint. */
-enum result client_follow(struct client *client, const struct call *call,
-                          struct answer *ret_answer, struct error *err);
+enum result client_follow(struct client *client, const struct call *request,
+                          struct answer *ret_response, struct error *err);
 /* Prints the problem document of an error response: as JSON with -o json, else as a message
  * with the next step. Returns the exit code. */
-int answer_fail(const struct invocation *invocation, const struct answer *answer);
-/* The exit code that answer_fail() returns. */
-int answer_exit_code(const struct answer *answer);
+int response_fail(const struct invocation *invocation, const struct answer *response);
+/* The exit code that response_fail() returns. */
+int response_exit_code(const struct answer *response);
 /* Prints the revision and age of a stale response on one line. Prints nothing for
  * others. */
-void answer_tell_age(const struct answer *answer, FILE *out);
+void response_print_age(const struct answer *response, FILE *out);
 
 /* Opens a client, sends a GET and prints any error. On EXIT_OK the caller frees the
  * response. */
 int client_get(const struct invocation *invocation, struct slice target,
-               struct answer *ret_answer);
+               struct answer *ret_response);
 /* Like client_get(), for all objects of a kind (pages.h). Honours --stale. */
 int client_list(const struct invocation *invocation, enum kind kind,
-                struct answer *ret_answer);
+                struct answer *ret_response);
 /* Like client_get(), for a POST. */
 int client_post(struct invocation *invocation, struct slice target, struct slice body,
-                struct answer *ret_answer);
+                struct answer *ret_response);
 /* Sends a DELETE for `name` under `path`, which ends with a slash. Returns an exit code. */
 int client_delete(struct invocation *invocation, const char *path, const char *name);
 /* Appends text to a target, percent-encoded. */

@@ -4,7 +4,7 @@
 #include "model/value/diagnostics.h"
 
 /* Returns the command that lists what the command `words` did not find. */
-static const char *list_of(const char *words)
+static const char *not_found_hint(const char *words)
 {
     static const struct {
         const char *words, *next;
@@ -22,7 +22,7 @@ static const char *list_of(const char *words)
     return "gwctl get all";
 }
 
-static const char *way_out_of_conflict(const char *words)
+static const char *conflict_hint(const char *words)
 {
     if (strncmp(words, "drill ", 6) == 0)
         return "gwctl drill list";
@@ -38,13 +38,13 @@ static void print_next(const struct invocation *invocation, struct slice code)
     } steps[] = {
         {"no_quorum", "gwctl cluster status; if nodes are lost permanently: gwctl cluster "
                       "recover --inspect --data-dir DIR"},
-        {"conflict", way_out_of_conflict(invocation->command->words)},
+        {"conflict", conflict_hint(invocation->command->words)},
         {"precondition_failed",
          "gwctl get the object, then try again with its new revision"},
         {"unauthorised", "gwctl context import DATA_DIR/admin.yaml"},
         {"forbidden",
          "ask an admin, or use a context that has the permission: gwctl context list"},
-        {"not_found", list_of(invocation->command->words)},
+        {"not_found", not_found_hint(invocation->command->words)},
         {"compacted", "gwctl get all, which shows the revision to continue from"},
         {"outcome_unknown", "run the same command again with the same --request-id"},
     };
@@ -85,40 +85,40 @@ static int exit_of_status(int status)
     }
 }
 
-int answer_exit_code(const struct answer *answer)
+int response_exit_code(const struct answer *response)
 {
-    const struct slice code = value_text(answer->root, "code");
+    const struct slice code = value_text(response->root, "code");
 
-    if (answer->status == 503 &&
+    if (response->status == 503 &&
         (slice_equal(code, SLICE("no_quorum")) || slice_equal(code, SLICE("not_leader")) ||
          slice_equal(code, SLICE("member_halted")) ||
          slice_equal(code, SLICE("unreachable"))))
         return EXIT_UNREACHABLE;
-    return exit_of_status(answer->status);
+    return exit_of_status(response->status);
 }
 
-int answer_fail(const struct invocation *invocation, const struct answer *answer)
+int response_fail(const struct invocation *invocation, const struct answer *response)
 {
-    struct slice code = value_text(answer->root, "code");
-    struct slice detail = value_text(answer->root, "detail");
-    const int exit_code = answer_exit_code(answer);
+    struct slice code = value_text(response->root, "code");
+    struct slice detail = value_text(response->root, "detail");
+    const int exit_code = response_exit_code(response);
 
     /* The server may not be a gwd, so print a problem document whatever the response is. */
     if (invocation->output == OUTPUT_JSON && code.size > 0) {
-        fprintf(stderr, "%.*s\n", SLICE_ARG(buffer_slice(&answer->body)));
+        fprintf(stderr, "%.*s\n", SLICE_ARG(buffer_slice(&response->body)));
         return exit_code;
     }
     if (invocation->output == OUTPUT_JSON) {
         fail(GW_FAILED, "check the endpoint",
-             "the response has status %d and no problem document", answer->status);
+             "the response has status %d and no problem document", response->status);
         return exit_code;
     }
     if (detail.size == 0)
-        detail = value_text(answer->root, "title");
+        detail = value_text(response->root, "title");
 
     struct diagnostics diagnostics;
     diagnostics_init(&diagnostics);
-    diagnostics_read(&diagnostics, value_get(answer->root, "errors"), false);
+    diagnostics_read(&diagnostics, value_get(response->root, "errors"), false);
     if (diagnostics.count > 0) {
         struct buffer text;
         buffer_init(&text, 0);
@@ -130,7 +130,7 @@ int answer_fail(const struct invocation *invocation, const struct answer *answer
     }
     diagnostics_deinit(&diagnostics);
 
-    const struct value *changed = value_get(answer->root, "changed");
+    const struct value *changed = value_get(response->root, "changed");
     if (changed != NULL && changed->type == VALUE_LIST && changed->count > 0) {
         fprintf(stderr, "changed since:");
         for (const struct value *key = changed->first; key != NULL; key = key->next)

@@ -21,7 +21,7 @@ const struct option global_options[] = {
     {"--output", 'o', "FORMAT",
      "Print as table, wide, json, yaml or name (default: table)."},
     {"--timeout", 0, "DURATION",
-     "Give up after this long (default: 10s; more for commands that wait)."},
+     "Give up after this long (default: 10s; commands that wait have their own)."},
     {"--stale", 0, NULL, "Read from the contacted node alone, even if it lags."},
     {"--quiet", 'q', NULL, "Print only results and errors."},
     {"--verbose", 'v', NULL, "Print each request to the admin API."},
@@ -33,8 +33,8 @@ const struct option global_options[] = {
 
 /* Commands of other tools that users may type, and the gwctl equivalent to suggest. */
 static const struct {
-    const char *typed, *meant;
-} habits[] = {
+    const char *typed, *suggested;
+} synonyms[] = {
     {"move-leader", "cluster transfer"},
     {"list-peers", "cluster members"},
     {"promote", "cluster promote"},
@@ -177,13 +177,13 @@ static int unknown_command(const char *typed)
 
     if (strncmp(typed, "cluster ", 8) == 0)
         own += 8;
-    for (size_t i = 0; i < sizeof habits / sizeof habits[0]; i++) {
-        bool is_habit = begins_with(typed, habits[i].typed) ||
-                        (own != typed && begins_with(own, habits[i].typed) &&
-                         begins_with(habits[i].meant, "cluster"));
-        if (is_habit) {
-            snprintf(next, sizeof next, "gwctl %s", habits[i].meant);
-            return fail(GW_USAGE, next, "there is no command '%s' here", habits[i].typed);
+    for (size_t i = 0; i < sizeof synonyms / sizeof synonyms[0]; i++) {
+        bool is_synonym = begins_with(typed, synonyms[i].typed) ||
+                          (own != typed && begins_with(own, synonyms[i].typed) &&
+                           begins_with(synonyms[i].suggested, "cluster"));
+        if (is_synonym) {
+            snprintf(next, sizeof next, "gwctl %s", synonyms[i].suggested);
+            return fail(GW_USAGE, next, "there is no command '%s' here", synonyms[i].typed);
         }
     }
     for (const struct command *command = command_list(); command->words != NULL;
@@ -272,8 +272,9 @@ static int set_global(struct invocation *invocation, const struct option *option
 
 /* Splits argv into words and options. If `command` is NULL, only the global options are
  * known, and the value of any other option is taken for a word. */
-static int sort_out(int argc, char **argv, const struct command *command, char **words,
-                    int *ret_words, struct invocation *invocation, bool *ret_help)
+static int split_arguments(int argc, char **argv, const struct command *command,
+                           char **words, int *ret_words, struct invocation *invocation,
+                           bool *ret_help)
 {
     struct given_option globals[COMMAND_OPTIONS_MAX];
     bool only_words = false;
@@ -384,7 +385,7 @@ int command_parse(int argc, char **argv, struct invocation *ret_invocation, bool
         invocation.has_output = false;
     }
 
-    int exit_code = sort_out(argc, argv, NULL, words, &count, &invocation, ret_help);
+    int exit_code = split_arguments(argc, argv, NULL, words, &count, &invocation, ret_help);
     if (exit_code != EXIT_OK)
         return exit_code;
     invocation.command = match(words, count, &used);
@@ -409,8 +410,8 @@ int command_parse(int argc, char **argv, struct invocation *ret_invocation, bool
         command_help(invocation.command);
         return EXIT_OK;
     }
-    exit_code =
-        sort_out(argc, argv, invocation.command, words, &count, &invocation, ret_help);
+    exit_code = split_arguments(argc, argv, invocation.command, words, &count, &invocation,
+                                ret_help);
     if (exit_code == EXIT_OK) {
         repeated_options_resolve(invocation.options, invocation.option_count, &arena);
         exit_code = check_selector(&invocation);

@@ -10,7 +10,7 @@
 
 int confirm(const struct invocation *invocation, const char *format, ...)
 {
-    char answer[16] = "";
+    char reply[16] = "";
     va_list args;
 
     if (!invocation->quiet || !invocation->yes) {
@@ -26,8 +26,7 @@ int confirm(const struct invocation *invocation, const char *format, ...)
                     "nothing was done: --yes is required without a terminal");
     fputs("Continue? [y/N] ", stderr);
     terminal_flush_stderr();
-    if (fgets(answer, sizeof answer, stdin) != NULL &&
-        (answer[0] == 'y' || answer[0] == 'Y'))
+    if (fgets(reply, sizeof reply, stdin) != NULL && (reply[0] == 'y' || reply[0] == 'Y'))
         return EXIT_OK;
     return fail(GW_FAILED, NULL, "nothing was done");
 }

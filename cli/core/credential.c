@@ -10,42 +10,42 @@
 #include <openssl/sha.h>
 #include <stdio.h>
 
-void credential_make(struct credential_made *made, const char *prefix, uint64_t ttl_ms)
+void credential_generate(struct credential *credential, const char *prefix, uint64_t ttl_ms)
 {
     uint8_t bytes[32], hash[SHA256_DIGEST_LENGTH];
     struct buffer text;
 
-    *made = (struct credential_made){.expires = ""};
+    *credential = (struct credential){.expires = ""};
     random_bytes(bytes, sizeof bytes);
-    buffer_init(&text, sizeof made->text);
+    buffer_init(&text, sizeof credential->text);
     base64url_encode(&text, slice_of(bytes, sizeof bytes));
-    int size = snprintf(made->text, sizeof made->text, "%s%.*s", prefix,
+    int size = snprintf(credential->text, sizeof credential->text, "%s%.*s", prefix,
                         SLICE_ARG(buffer_slice(&text)));
-    SHA256((const unsigned char *)made->text, (size_t)size, hash);
-    slice_to_hex(slice_of(hash, sizeof hash), made->sha256);
-    random_hex(made->id, (sizeof made->id - 1) / 2);
+    SHA256((const unsigned char *)credential->text, (size_t)size, hash);
+    slice_to_hex(slice_of(hash, sizeof hash), credential->sha256);
+    random_hex(credential->id, (sizeof credential->id - 1) / 2);
     if (ttl_ms > 0)
-        time_format(time_wall_ms() + ttl_ms, made->expires);
+        time_format(time_wall_ms() + ttl_ms, credential->expires);
     random_wipe(bytes, sizeof bytes);
     random_wipe(text.data, text.size);
     buffer_deinit(&text);
 }
 
-void credential_wipe(struct credential_made *made)
+void credential_wipe(struct credential *credential)
 {
-    random_wipe(made, sizeof *made);
+    random_wipe(credential, sizeof *credential);
 }
 
-void credential_emit(struct emit *emit, const struct credential_made *made)
+void credential_emit(struct emit *emit, const struct credential *credential)
 {
     emit_object(emit);
     emit_key(emit, "id");
-    emit_cstring(emit, made->id);
+    emit_cstring(emit, credential->id);
     emit_key(emit, "sha256");
-    emit_cstring(emit, made->sha256);
-    if (made->expires[0] != '\0') {
+    emit_cstring(emit, credential->sha256);
+    if (credential->expires[0] != '\0') {
         emit_key(emit, "expires");
-        emit_cstring(emit, made->expires);
+        emit_cstring(emit, credential->expires);
     }
     emit_object_end(emit);
 }
@@ -64,57 +64,57 @@ bool credential_duration(const struct invocation *invocation, const char *option
 }
 
 int credential_get(const struct invocation *invocation, enum kind kind, const char *name,
-                   struct answer *ret_answer)
+                   struct answer *ret_response)
 {
     struct buffer target;
 
     buffer_init(&target, 1024);
     target_object(&target, kind, name);
-    int exit_code = client_get(invocation, buffer_slice(&target), ret_answer);
+    int exit_code = client_get(invocation, buffer_slice(&target), ret_response);
     buffer_deinit(&target);
     return exit_code;
 }
 
 /* Prints nothing on success: the caller prints the new credential. */
-static int run(struct send *send, enum kind kind, const char *name, bool is_new)
+static int run(struct submission *submission, enum kind kind, const char *name, bool is_new)
 {
-    struct answer answer;
+    struct answer response;
     int exit_code;
 
-    if (send_ask(send, &answer, &exit_code) != GW_OK)
+    if (submit_send(submission, &response, &exit_code) != GW_OK)
         return exit_code;
-    if (answer.status == 412)
+    if (response.status == 412)
         exit_code = is_new ? fail(GW_CONFLICT, "gwctl get KIND; or choose another name",
                                   "%s/%s already exists", kind_name(kind), name)
                            : fail(GW_CONFLICT, "run the command again",
                                   "%s/%s was changed concurrently", kind_name(kind), name);
-    else if (answer.status >= 300)
-        exit_code = answer_fail(send->invocation, &answer);
-    answer_free(&answer);
+    else if (response.status >= 300)
+        exit_code = response_fail(submission->invocation, &response);
+    answer_free(&response);
     return exit_code;
 }
 
 int credential_create(const struct invocation *invocation, enum kind kind, const char *name,
                       struct slice spec, bool is_new)
 {
-    struct send send;
+    struct submission submission;
     struct emit emit;
 
-    send_init(&send, invocation, "POST", SLICE("/v1/apply"));
-    emit_init(&emit, &send.body, false);
+    submit_init(&submission, invocation, "POST", SLICE("/v1/apply"));
+    emit_init(&emit, &submission.body, false);
     emit_object(&emit);
     emit_key(&emit, "objects");
     emit_array(&emit);
-    send_object(&emit, kind, name);
+    submit_emit_object(&emit, kind, name);
     emit_key(&emit, "spec");
     emit_raw(&emit, spec);
     emit_object_end(&emit);
     emit_array_end(&emit);
     if (is_new)
-        send_condition(&emit, kind, name, SLICE("0"));
+        submit_emit_precondition(&emit, kind, name, SLICE("0"));
     emit_object_end(&emit);
-    int exit_code = run(&send, kind, name, is_new);
-    send_deinit(&send);
+    int exit_code = run(&submission, kind, name, is_new);
+    submit_deinit(&submission);
     return exit_code;
 }
 
@@ -122,21 +122,21 @@ int credential_patch(const struct invocation *invocation, enum kind kind, const 
                      const struct answer *before, struct slice spec)
 {
     struct buffer path;
-    struct send send;
+    struct submission submission;
 
     buffer_init(&path, 1024);
     target_object(&path, kind, name);
-    send_init(&send, invocation, "PATCH", buffer_slice(&path));
-    send.if_match = before->etag;
-    buffer_printf(&send.body, "{\"spec\":%.*s}", SLICE_ARG(spec));
-    int exit_code = run(&send, kind, name, false);
-    send_deinit(&send);
+    submit_init(&submission, invocation, "PATCH", buffer_slice(&path));
+    submission.if_match = before->etag;
+    buffer_printf(&submission.body, "{\"spec\":%.*s}", SLICE_ARG(spec));
+    int exit_code = run(&submission, kind, name, false);
+    submit_deinit(&submission);
     buffer_deinit(&path);
     return exit_code;
 }
 
-void credential_tell(const struct invocation *invocation, const char *name,
-                     const char *word, const struct credential_made *made)
+void credential_print(const struct invocation *invocation, const char *name,
+                      const char *word, const struct credential *credential)
 {
     struct error ignored = ERROR_NONE;
     struct buffer out;
@@ -144,11 +144,12 @@ void credential_tell(const struct invocation *invocation, const char *name,
     struct emit emit;
 
     if (invocation->output != OUTPUT_JSON && invocation->output != OUTPUT_YAML) {
-        printf("%s\n", made->text);
+        printf("%s\n", credential->text);
         if (!invocation->quiet)
-            fprintf(stderr, "%s %s of %s, %s%s; it is shown only once", word, made->id,
-                    name, made->expires[0] == '\0' ? "does not expire" : "valid until ",
-                    made->expires);
+            fprintf(stderr, "%s %s of %s, %s%s; it is shown only once", word,
+                    credential->id, name,
+                    credential->expires[0] == '\0' ? "does not expire" : "valid until ",
+                    credential->expires);
         return;
     }
     arena_init(&arena, 0, 0);
@@ -158,10 +159,10 @@ void credential_tell(const struct invocation *invocation, const char *name,
     emit_key(&emit, "name");
     emit_cstring(&emit, name);
     emit_key(&emit, "id");
-    emit_cstring(&emit, made->id);
+    emit_cstring(&emit, credential->id);
     emit_key(&emit, word);
-    emit_cstring(&emit, made->text);
-    emit_text(&emit, "expires", slice_from_string(made->expires));
+    emit_cstring(&emit, credential->text);
+    emit_text(&emit, "expires", slice_from_string(credential->expires));
     emit_object_end(&emit);
     output_tree(invocation, json_read(&arena, buffer_slice(&out), &ignored));
     random_wipe(out.data, out.size);

@@ -8,7 +8,7 @@
 #include "base/time.h"
 #include "cli/core/client.h"
 
-struct credential_made {
+struct credential {
     char text[64]; /* the secret */
     char id[9];
     char sha256[65];
@@ -17,10 +17,11 @@ struct credential_made {
 
 /* Generates a secret. `prefix` identifies its type to people and secret scanners. With
  * `ttl_ms` 0 it does not expire. */
-void credential_make(struct credential_made *made, const char *prefix, uint64_t ttl_ms);
-void credential_wipe(struct credential_made *made);
+void credential_generate(struct credential *credential, const char *prefix,
+                         uint64_t ttl_ms);
+void credential_wipe(struct credential *credential);
 /* Emits {"id", "sha256", "expires"} as an item of a list. */
-void credential_emit(struct emit *emit, const struct credential_made *made);
+void credential_emit(struct emit *emit, const struct credential *credential);
 /* Reads a duration option, which defaults to `otherwise_ms`. Returns false and sets
  * *ret_exit after printing an error. */
 bool credential_duration(const struct invocation *invocation, const char *option,
@@ -28,7 +29,7 @@ bool credential_duration(const struct invocation *invocation, const char *option
 
 /* Fetches the object. On EXIT_OK the caller frees the response. */
 int credential_get(const struct invocation *invocation, enum kind kind, const char *name,
-                   struct answer *ret_answer);
+                   struct answer *ret_response);
 /* Creates or replaces an object; `spec` is JSON. With `is_new`, fails if it exists. */
 int credential_create(const struct invocation *invocation, enum kind kind, const char *name,
                       struct slice spec, bool is_new);
@@ -37,7 +38,7 @@ int credential_patch(const struct invocation *invocation, enum kind kind, const 
                      const struct answer *before, struct slice spec);
 
 /* Prints a new secret: alone on stdout, or with its details as JSON or YAML. */
-void credential_tell(const struct invocation *invocation, const char *name,
-                     const char *word, const struct credential_made *made);
+void credential_print(const struct invocation *invocation, const char *name,
+                      const char *word, const struct credential *credential);
 
 #endif

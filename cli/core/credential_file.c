@@ -103,15 +103,15 @@ static int find_token_owner(const struct invocation *invocation, struct slice to
 {
     uint8_t hash[SHA256_DIGEST_LENGTH];
     char hex[2 * sizeof hash + 1];
-    struct answer answer;
-    const int exit_code = client_list(invocation, KIND_ADMIN, &answer);
+    struct answer response;
+    const int exit_code = client_list(invocation, KIND_ADMIN, &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
     SHA256((const unsigned char *)token.data, token.size, hash);
     slice_to_hex(slice_of(hash, sizeof hash), hex);
     *ret_admin = SLICE("");
-    const struct value *admins = value_get(answer.root, "items");
+    const struct value *admins = value_get(response.root, "items");
     for (const struct value *admin = admins != NULL ? admins->first : NULL; admin != NULL;
          admin = admin->next) {
         const struct value *tokens = value_get(value_get(admin, "spec"), "tokens");
@@ -122,7 +122,7 @@ static int find_token_owner(const struct invocation *invocation, struct slice to
                 *ret_admin =
                     arena_copy(arena, value_text(value_get(admin, "metadata"), "name"));
     }
-    answer_free(&answer);
+    answer_free(&response);
     return EXIT_OK;
 }
 

@@ -9,24 +9,24 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-static enum output_format told_as = OUTPUT_TABLE;
+static enum output_format error_format = OUTPUT_TABLE;
 
 void failure_format(enum output_format format)
 {
-    told_as = format;
+    error_format = format;
 }
 
 bool failure_is_document(void)
 {
-    return told_as == OUTPUT_JSON;
+    return error_format == OUTPUT_JSON;
 }
 
-static void tell_document(enum result code, const char *next, const char *sentence)
+static void print_document(enum result code, const char *next, const char *message)
 {
     struct buffer text;
     struct error err;
 
-    error_set(&err, code, "%s%s%s", sentence, next != NULL ? "; next: " : "",
+    error_set(&err, code, "%s%s%s", message, next != NULL ? "; next: " : "",
               next != NULL ? next : "");
     buffer_init(&text, 0);
     problem_write(&text, &err, NULL);
@@ -34,30 +34,30 @@ static void tell_document(enum result code, const char *next, const char *senten
     buffer_deinit(&text);
 }
 
-bool failure_print(struct slice sentence)
+bool failure_print(struct slice message)
 {
-    sentence = terminal_line(sentence);
-    const size_t at = slice_find(sentence, SLICE("; next: "));
+    message = terminal_line(message);
+    const size_t at = slice_find(message, SLICE("; next: "));
 
     if (at == SIZE_MAX) {
-        fprintf(stderr, "gwctl: %.*s\n", SLICE_ARG(sentence));
-        return slice_find(sentence, SLICE("next: ")) != SIZE_MAX;
+        fprintf(stderr, "gwctl: %.*s\n", SLICE_ARG(message));
+        return slice_find(message, SLICE("next: ")) != SIZE_MAX;
     }
-    fprintf(stderr, "gwctl: %.*s\n%.*s\n", SLICE_ARG(slice_sub(sentence, 0, at)),
-            SLICE_ARG(slice_from(sentence, at + 2)));
+    fprintf(stderr, "gwctl: %.*s\n%.*s\n", SLICE_ARG(slice_sub(message, 0, at)),
+            SLICE_ARG(slice_from(message, at + 2)));
     return true;
 }
 
-static int tell(enum result code, const char *next, const char *format, va_list args)
+static int print_error(enum result code, const char *next, const char *format, va_list args)
 {
-    char sentence[2048];
+    char message[2048];
     int exit_code = result_exit_code(code);
 
-    vsnprintf(sentence, sizeof sentence, format, args);
-    if (told_as == OUTPUT_JSON) {
-        tell_document(code, next, sentence);
+    vsnprintf(message, sizeof message, format, args);
+    if (error_format == OUTPUT_JSON) {
+        print_document(code, next, message);
     } else {
-        failure_print(slice_from_string(sentence));
+        failure_print(slice_from_string(message));
         if (next != NULL)
             fprintf(stderr, "next: %s\n", next);
     }
@@ -70,7 +70,7 @@ int fail(enum result code, const char *next, const char *format, ...)
     va_list args;
 
     va_start(args, format);
-    int exit_code = tell(code, next, format, args);
+    int exit_code = print_error(code, next, format, args);
     va_end(args);
     return exit_code;
 }
@@ -101,7 +101,7 @@ int fail_help(const struct command *command, const char *format, ...)
 
     snprintf(next, sizeof next, "gwctl %s --help", command->words);
     va_start(args, format);
-    int exit_code = tell(GW_USAGE, next, format, args);
+    int exit_code = print_error(GW_USAGE, next, format, args);
     va_end(args);
     return exit_code;
 }

@@ -33,7 +33,7 @@ bool failure_is_document(void);
 
 /* Prints "gwctl: …" on stderr, with any "next: " part on its own line. Returns whether
  * there was such a part. */
-bool failure_print(struct slice sentence);
+bool failure_print(struct slice message);
 /* Prints an error, and the hint `next` unless it is NULL. Returns the exit code for
  * `code`. */
 int fail(enum result code, const char *next, const char *format, ...)

@@ -38,8 +38,8 @@ static const char **allowed_names(struct arena *arena, const char *names)
     return list;
 }
 
-static bool is_told_on_line(const struct diagnostics *diagnostics, size_t count,
-                            const struct problem *problem)
+static bool is_line_reported(const struct diagnostics *diagnostics, size_t count,
+                             const struct problem *problem)
 {
     for (size_t i = 0; i < count; i++) {
         if (diagnostics->items[i].line == problem->line &&
@@ -54,10 +54,10 @@ static bool is_told_on_line(const struct diagnostics *diagnostics, size_t count,
 static void decode(struct files *files)
 {
     struct diagnostics found;
-    size_t told = files->diagnostics.count;
+    size_t reported = files->diagnostics.count;
     char code[64];
 
-    if (told == 0) {
+    if (reported == 0) {
         source_decode(&files->source, &files->change, &files->diagnostics);
         return;
     }
@@ -65,7 +65,7 @@ static void decode(struct files *files)
     source_decode(&files->source, &files->change, &found);
     for (size_t i = 0; i < found.count; i++) {
         const struct problem *problem = &found.items[i];
-        if (is_told_on_line(&files->diagnostics, told, problem))
+        if (is_line_reported(&files->diagnostics, reported, problem))
             continue;
         snprintf(code, sizeof code, "%.*s", SLICE_ARG(problem->code));
         diagnostics_add(&files->diagnostics, problem, code, "%.*s",
@@ -86,25 +86,25 @@ struct sealing {
 bool files_seal_key(const struct invocation *invocation, struct seal_target *ret_target,
                     int *ret_exit)
 {
-    struct answer answer;
+    struct answer response;
     struct buffer bytes;
 
-    *ret_exit = client_get(invocation, SLICE("/v1/cluster/status"), &answer);
+    *ret_exit = client_get(invocation, SLICE("/v1/cluster/status"), &response);
     if (*ret_exit != EXIT_OK)
         return false;
     buffer_init(&bytes, 1024);
-    bool is_there = base64_decode(&bytes, value_text(answer.root, "sealKey")) &&
-                    bytes.size == SEAL_PUBLIC_SIZE;
+    bool exists = base64_decode(&bytes, value_text(response.root, "sealKey")) &&
+                  bytes.size == SEAL_PUBLIC_SIZE;
     snprintf(ret_target->owner, sizeof ret_target->owner, "%.*s",
-             SLICE_ARG(value_text(answer.root, "sealFor")));
-    if (is_there)
+             SLICE_ARG(value_text(response.root, "sealFor")));
+    if (exists)
         memcpy(ret_target->key, bytes.data, SEAL_PUBLIC_SIZE);
     else
         *ret_exit = fail(GW_FAILED, "gwctl cluster status",
                          "the cluster status has no public key to seal secrets with");
     buffer_deinit(&bytes);
-    answer_free(&answer);
-    return is_there;
+    answer_free(&response);
+    return exists;
 }
 
 static bool seal(void *context, struct arena *arena, struct slice plain,
@@ -264,7 +264,7 @@ struct change_item *files_find_item(struct files *files, const struct value *ent
 
 /* Copies the diagnostics that are certain. An undefined name may exist in the cluster or in
  * an unreadable file, so it is reported only if it looks like a typo. */
-static void keep_sure(struct diagnostics *into, const struct diagnostics *from)
+static void copy_certain(struct diagnostics *into, const struct diagnostics *from)
 {
     char code[64];
 
@@ -296,7 +296,7 @@ static void check(struct files *files, const struct catalog *known, bool is_all)
     diagnostics_init(&found);
     catalog_check(&catalog, &files->change, NULL, 0, is_all ? &files->diagnostics : &found);
     if (!is_all)
-        keep_sure(&files->diagnostics, &found);
+        copy_certain(&files->diagnostics, &found);
     diagnostics_deinit(&found);
     catalog_deinit(&catalog);
 }
@@ -311,7 +311,7 @@ void files_check_alone(struct files *files)
     check(files, NULL, false);
 }
 
-bool files_complain(struct files *files, const struct invocation *invocation)
+bool files_print_diagnostics(struct files *files, const struct invocation *invocation)
 {
     bool has_errors = diagnostics_failed(&files->diagnostics);
     struct buffer text;

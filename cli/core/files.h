@@ -50,6 +50,6 @@ void files_check(struct files *files, const struct catalog *known);
  * files do not define is reported only if it looks like a typo of one that they do. */
 void files_check_alone(struct files *files);
 /* Prints the diagnostics with their source lines. Returns whether there are errors. */
-bool files_complain(struct files *files, const struct invocation *invocation);
+bool files_print_diagnostics(struct files *files, const struct invocation *invocation);
 
 #endif

@@ -19,12 +19,12 @@ static int fetch_root(const struct invocation *invocation, struct buffer *pem)
 {
     struct chain chain = {{NULL}, 0};
     struct error err = ERROR_NONE;
-    struct answer answer;
-    int exit_code = client_list(invocation, KIND_CERTIFICATE, &answer);
+    struct answer response;
+    int exit_code = client_list(invocation, KIND_CERTIFICATE, &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    const struct value *items = value_get(answer.root, "items");
+    const struct value *items = value_get(response.root, "items");
     const struct value *ca = items != NULL ? items->first : NULL;
     while (ca != NULL && !slice_equal(value_text(value_get(ca, "metadata"), "name"),
                                       SLICE(INTERNAL_CA_NAME)))
@@ -38,7 +38,7 @@ static int fetch_root(const struct invocation *invocation, struct buffer *pem)
              certificate_to_pem(chain.items[chain.count - 1], pem, &err) != GW_OK)
         exit_code = fail_error(&err, "gwctl get certificate " INTERNAL_CA_NAME " -o yaml");
     chain_deinit(&chain);
-    answer_free(&answer);
+    answer_free(&response);
     return exit_code;
 }
 

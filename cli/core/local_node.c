@@ -95,14 +95,14 @@ static bool is_node_starting(void)
 
 static bool is_leader_missing(struct slice endpoint, uint64_t deadline_ms)
 {
-    const struct call call = {.method = "GET", .target = SLICE("/v1/cluster/status")};
+    const struct call request = {.method = "GET", .target = SLICE("/v1/cluster/status")};
     const struct call_deadlines by = {deadline_ms, deadline_ms, deadline_ms};
     struct error ignored = ERROR_NONE;
     struct answer response;
     bool was_sent, is_missing = false;
 
     answer_init(&response);
-    if (call_run(&call, endpoint, NULL, NULL, &by, &response, &was_sent, &ignored) ==
+    if (call_run(&request, endpoint, NULL, NULL, &by, &response, &was_sent, &ignored) ==
         GW_OK) {
         const struct value *root =
             json_read(&response.arena, buffer_slice(&response.body), &ignored);

@@ -104,8 +104,8 @@ int pages_read(const struct invocation *invocation, const struct pages_query *qu
         buffer_reset(&target);
         write_target(&target, invocation, query, &position);
         progress_show("reading the cluster's objects: %zu", position.count);
-        const struct call call = {.method = "GET", .target = buffer_slice(&target)};
-        if (client_call_json(client, &call, &page, &err) != GW_OK) {
+        const struct call request = {.method = "GET", .target = buffer_slice(&target)};
+        if (client_request_json(client, &request, &page, &err) != GW_OK) {
             /* Nodes of stored format 6 ignore maxBytes. */
             if (err.code == GW_TOO_LARGE && position.limit > 1)
                 position.limit = (position.limit + 15) / 16;
@@ -116,7 +116,7 @@ int pages_read(const struct invocation *invocation, const struct pages_query *qu
         if (page.status == HTTP_GONE && !is_first && query->revision == NULL)
             exit_code = start_again(&position);
         else if (page.status >= 300)
-            exit_code = answer_fail(invocation, &page);
+            exit_code = response_fail(invocation, &page);
         else if ((exit_code = advance(&position, page.root)) == EXIT_OK)
             exit_code = take(owner, &page, is_first);
         answer_free(&page);
@@ -175,12 +175,12 @@ static int collect(void *owner, const struct answer *page, bool is_first)
 }
 
 int pages_collect(const struct invocation *invocation, const struct pages_query *query,
-                  struct answer *ret_answer)
+                  struct answer *ret_response)
 {
-    answer_init(ret_answer);
-    const int exit_code = pages_read(invocation, query, collect, ret_answer);
+    answer_init(ret_response);
+    const int exit_code = pages_read(invocation, query, collect, ret_response);
     if (exit_code != EXIT_OK)
-        answer_free(ret_answer);
+        answer_free(ret_response);
     return exit_code;
 }
 

@@ -24,7 +24,7 @@ int pages_read(const struct invocation *invocation, const struct pages_query *qu
                pages_fn take, void *owner);
 /* All pages as one response. On EXIT_OK the caller frees it. */
 int pages_collect(const struct invocation *invocation, const struct pages_query *query,
-                  struct answer *ret_answer);
+                  struct answer *ret_response);
 /* The cluster's objects, decoded, with their revisions. `revision` may be NULL. The caller
  * deinitialises the catalog in every case. */
 int pages_catalog(const struct invocation *invocation, const char *revision,

@@ -14,7 +14,7 @@
 
 #define LINE_MAX_BYTES 1024
 
-static bool ask(const char *prompt, struct buffer *out)
+static bool prompt_hidden(const char *prompt, struct buffer *out)
 {
     struct termios old, quiet;
     char line[LINE_MAX_BYTES];
@@ -41,16 +41,16 @@ static bool ask(const char *prompt, struct buffer *out)
     return is_read;
 }
 
-static int ask_twice(bool twice, struct buffer *passphrase)
+static int prompt_passphrase(bool twice, struct buffer *passphrase)
 {
     struct buffer again;
     int exit_code = EXIT_OK;
 
-    if (!ask("Passphrase: ", passphrase))
+    if (!prompt_hidden("Passphrase: ", passphrase))
         return fail(GW_USAGE, "run the command again with --passphrase-file FILE",
                     "there is no terminal to ask for a passphrase");
     buffer_init(&again, LINE_MAX_BYTES);
-    if (twice && (!ask("Repeat the passphrase: ", &again) ||
+    if (twice && (!prompt_hidden("Repeat the passphrase: ", &again) ||
                   !slice_equal(buffer_slice(&again), buffer_slice(passphrase))))
         exit_code =
             fail(GW_INVALID, "run the command again", "the passphrases do not match");
@@ -87,7 +87,7 @@ static int read_passphrase(const struct invocation *invocation, bool twice,
     size_t size;
 
     if (file == NULL)
-        return ask_twice(twice, passphrase);
+        return prompt_passphrase(twice, passphrase);
     buffer_init(&text, 0);
     if (strcmp(file, "-") == 0) {
         while ((size = fread(chunk, 1, sizeof chunk, stdin)) > 0)

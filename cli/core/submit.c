@@ -10,7 +10,7 @@
 
 #define SHORT_WAIT_MS 250
 
-int send_check(const struct invocation *invocation)
+int submit_check_options(const struct invocation *invocation)
 {
     const char *wait = option_value(invocation, "--wait");
     const char *if_revision = option_value(invocation, "--if-revision");
@@ -26,58 +26,58 @@ int send_check(const struct invocation *invocation)
     return EXIT_OK;
 }
 
-void send_query(struct send *send, const char *key, struct slice value)
+void submit_add_query(struct submission *submission, const char *key, struct slice value)
 {
-    buffer_printf(&send->target, "%c%s=", send->has_query ? '&' : '?', key);
-    target_encode(&send->target, value);
-    send->has_query = true;
+    buffer_printf(&submission->target, "%c%s=", submission->has_query ? '&' : '?', key);
+    target_encode(&submission->target, value);
+    submission->has_query = true;
 }
 
-void send_init(struct send *send, const struct invocation *invocation, const char *method,
-               struct slice path)
+void submit_init(struct submission *submission, const struct invocation *invocation,
+                 const char *method, struct slice path)
 {
     const char *wait = option_value(invocation, "--wait");
 
-    send_init_waiting(send, invocation, method, path,
-                      wait != NULL && strcmp(wait, "quorum") != 0 ? wait : NULL);
+    submit_init_waiting(submission, invocation, method, path,
+                        wait != NULL && strcmp(wait, "quorum") != 0 ? wait : NULL);
 }
 
-void send_init_waiting(struct send *send, const struct invocation *invocation,
-                       const char *method, struct slice path, const char *wait_for)
+void submit_init_waiting(struct submission *submission, const struct invocation *invocation,
+                         const char *method, struct slice path, const char *wait_for)
 {
     const char *if_revision = option_value(invocation, "--if-revision");
     char wait[24];
 
-    memset(send, 0, sizeof *send);
-    send->invocation = invocation;
-    send->method = method;
-    send->wait_for = wait_for;
-    buffer_init(&send->target, 0);
-    buffer_init(&send->body, 0);
-    buffer_append_slice(&send->target, path);
+    memset(submission, 0, sizeof *submission);
+    submission->invocation = invocation;
+    submission->method = method;
+    submission->wait_for = wait_for;
+    buffer_init(&submission->target, 0);
+    buffer_init(&submission->body, 0);
+    buffer_append_slice(&submission->target, path);
     if (option_value(invocation, "--dry-run") != NULL)
-        send_query(send, "dryRun", SLICE("true"));
+        submit_add_query(submission, "dryRun", SLICE("true"));
     if (option_value(invocation, "--strict") != NULL)
-        send_query(send, "strict", SLICE("true"));
+        submit_add_query(submission, "strict", SLICE("true"));
     if (if_revision != NULL)
-        send_query(send, "ifRevision", slice_from_string(if_revision));
+        submit_add_query(submission, "ifRevision", slice_from_string(if_revision));
     /* By default a commit is enough. The short wait only fills the "on N of M nodes"
      * line. */
-    send->wait_ms = wait_for != NULL ? invocation->timeout_ms / 5 * 4 : SHORT_WAIT_MS;
-    snprintf(wait, sizeof wait, "%llu", (unsigned long long)send->wait_ms);
-    send_query(send, "wait", slice_from_string(wait));
+    submission->wait_ms = wait_for != NULL ? invocation->timeout_ms / 5 * 4 : SHORT_WAIT_MS;
+    snprintf(wait, sizeof wait, "%llu", (unsigned long long)submission->wait_ms);
+    submit_add_query(submission, "wait", slice_from_string(wait));
     if (wait_for != NULL)
-        send_query(send, "waitFor", slice_from_string(wait_for));
+        submit_add_query(submission, "waitFor", slice_from_string(wait_for));
 }
 
-void send_deinit(struct send *send)
+void submit_deinit(struct submission *submission)
 {
-    buffer_deinit(&send->target);
-    buffer_deinit(&send->body);
+    buffer_deinit(&submission->target);
+    buffer_deinit(&submission->body);
 }
 
-void send_condition(struct emit *emit, enum kind kind, const char *name,
-                    struct slice revision)
+void submit_emit_precondition(struct emit *emit, enum kind kind, const char *name,
+                              struct slice revision)
 {
     emit_key(emit, "preconditions");
     emit_array(emit);
@@ -92,7 +92,7 @@ void send_condition(struct emit *emit, enum kind kind, const char *name,
     emit_array_end(emit);
 }
 
-void send_object(struct emit *emit, enum kind kind, const char *name)
+void submit_emit_object(struct emit *emit, enum kind kind, const char *name)
 {
     emit_object(emit);
     emit_key(emit, "apiVersion");
@@ -106,30 +106,31 @@ void send_object(struct emit *emit, enum kind kind, const char *name)
     emit_object_end(emit);
 }
 
-enum result send_ask(struct send *send, struct answer *ret_answer, int *ret_exit)
+enum result submit_send(struct submission *submission, struct answer *ret_response,
+                        int *ret_exit)
 {
     struct client *client;
     struct error err = ERROR_NONE;
     uint64_t started_ms = time_monotonic_ms();
-    struct call call = {
-        .method = send->method,
-        .target = buffer_slice(&send->target),
-        .body = buffer_slice(&send->body),
-        .if_match = send->if_match,
-        .request_id = option_value(send->invocation, "--request-id"),
-        .hold_ms = send->wait_ms,
+    struct call request = {
+        .method = submission->method,
+        .target = buffer_slice(&submission->target),
+        .body = buffer_slice(&submission->body),
+        .if_match = submission->if_match,
+        .request_id = option_value(submission->invocation, "--request-id"),
+        .hold_ms = submission->wait_ms,
     };
 
-    *ret_exit = client_open(send->invocation, &client);
+    *ret_exit = client_open(submission->invocation, &client);
     if (*ret_exit != EXIT_OK)
         return GW_FAILED;
-    enum result result = client_call_json(client, &call, ret_answer, &err);
+    enum result result = client_request_json(client, &request, ret_response, &err);
     if (result != GW_OK)
         *ret_exit = fail_error(
             &err,
             "gwctl cluster status; then run the command again with the same --request-id");
     else
-        ret_answer->elapsed_ms = time_monotonic_ms() - started_ms;
+        ret_response->elapsed_ms = time_monotonic_ms() - started_ms;
     client_close(client);
     return result;
 }
@@ -152,7 +153,8 @@ static void print_objects(const struct invocation *invocation, const struct valu
     }
 }
 
-void send_print_warnings(const struct invocation *invocation, const struct answer *answer)
+void submit_print_warnings(const struct invocation *invocation,
+                           const struct answer *response)
 {
     struct diagnostics warnings;
     struct buffer text;
@@ -161,7 +163,7 @@ void send_print_warnings(const struct invocation *invocation, const struct answe
         return;
     diagnostics_init(&warnings);
     buffer_init(&text, 0);
-    diagnostics_read(&warnings, value_get(answer->root, "warnings"), true);
+    diagnostics_read(&warnings, value_get(response->root, "warnings"), true);
     diagnostics_print(&warnings, &text, NULL, NULL);
     fprintf(stderr, "%.*s", SLICE_ARG(buffer_slice(&text)));
     buffer_deinit(&text);
@@ -169,11 +171,11 @@ void send_print_warnings(const struct invocation *invocation, const struct answe
 }
 
 /* A node of an older version ignores ?strict=true. */
-static int check_strict(const struct send *send, const struct answer *answer)
+static int check_strict(const struct submission *submission, const struct answer *response)
 {
-    const struct value *warnings = value_get(answer->root, "warnings");
+    const struct value *warnings = value_get(response->root, "warnings");
 
-    if (option_value(send->invocation, "--strict") == NULL || warnings == NULL ||
+    if (option_value(submission->invocation, "--strict") == NULL || warnings == NULL ||
         warnings->count == 0)
         return EXIT_OK;
     return fail(
@@ -181,25 +183,25 @@ static int check_strict(const struct send *send, const struct answer *answer)
         "the leader does not support --strict, and accepted the change with warnings");
 }
 
-static void print_done(struct send *send, const struct answer *answer)
+static void print_done(struct submission *submission, const struct answer *response)
 {
-    const struct invocation *invocation = send->invocation;
-    const struct value *nodes = value_get(answer->root, "nodes");
-    struct slice revision = value_text(answer->root, "revision");
-    bool is_dry = slice_equal(value_text(answer->root, "dryRun"), SLICE("true"));
+    const struct invocation *invocation = submission->invocation;
+    const struct value *nodes = value_get(response->root, "nodes");
+    struct slice revision = value_text(response->root, "revision");
+    bool is_dry = slice_equal(value_text(response->root, "dryRun"), SLICE("true"));
     uint64_t wanted = 0, has;
     size_t served = 0;
 
-    if (output_tree(invocation, answer->root))
+    if (output_tree(invocation, response->root))
         return; /* with the warnings */
-    if (send->files != NULL) {
-        diagnostics_read(&send->files->diagnostics, value_get(answer->root, "warnings"),
-                         true);
-        files_complain(send->files, invocation);
+    if (submission->files != NULL) {
+        diagnostics_read(&submission->files->diagnostics,
+                         value_get(response->root, "warnings"), true);
+        files_print_diagnostics(submission->files, invocation);
     } else {
-        send_print_warnings(invocation, answer);
+        submit_print_warnings(invocation, response);
     }
-    print_objects(invocation, value_get(answer->root, "objects"), is_dry);
+    print_objects(invocation, value_get(response->root, "objects"), is_dry);
     if (invocation->output == OUTPUT_NAME || invocation->quiet)
         return;
     slice_parse_u64(revision, &wanted);
@@ -211,22 +213,22 @@ static void print_done(struct send *send, const struct answer *answer)
     else
         printf("revision %.*s, on %zu of %zu nodes in %llu ms\n", SLICE_ARG(revision),
                served, nodes != NULL ? nodes->count : 0,
-               (unsigned long long)answer->elapsed_ms);
+               (unsigned long long)response->elapsed_ms);
 }
 
 /* Prints the server's errors at their positions in the files. */
-static bool take_errors(struct send *send, const struct answer *answer)
+static bool take_errors(struct submission *submission, const struct answer *response)
 {
-    const struct value *errors = value_get(answer->root, "errors");
+    const struct value *errors = value_get(response->root, "errors");
 
-    if (send->files == NULL || errors == NULL || errors->count == 0 ||
-        (send->invocation->output == OUTPUT_JSON && answer->status != 422))
+    if (submission->files == NULL || errors == NULL || errors->count == 0 ||
+        (submission->invocation->output == OUTPUT_JSON && response->status != 422))
         return false;
-    diagnostics_read(&send->files->diagnostics, errors, false);
-    return files_complain(send->files, send->invocation);
+    diagnostics_read(&submission->files->diagnostics, errors, false);
+    return files_print_diagnostics(submission->files, submission->invocation);
 }
 
-struct slice send_describe_failure(struct buffer *out, const struct value *failure)
+struct slice submit_describe_failure(struct buffer *out, const struct value *failure)
 {
     const struct slice separator = SLICE("; next: ");
     const struct slice error = value_text(failure, "error");
@@ -248,9 +250,10 @@ struct slice send_describe_failure(struct buffer *out, const struct value *failu
 
 /* A bind failure is an error if the command was asked to wait. Other failures are warnings:
  * a certificate file, for example, may reach a node after the configuration does. */
-static int report_failed_listeners(const struct send *send, const struct answer *answer)
+static int report_failed_listeners(const struct submission *submission,
+                                   const struct answer *response)
 {
-    const struct value *failures = value_get(answer->root, "failedListeners");
+    const struct value *failures = value_get(response->root, "failedListeners");
     struct buffer errors, line;
     struct slice advice = SLICE("");
     int exit_code = EXIT_OK;
@@ -259,14 +262,14 @@ static int report_failed_listeners(const struct send *send, const struct answer 
     buffer_init(&line, 0);
     for (const struct value *failure = failures != NULL ? failures->first : NULL;
          failure != NULL; failure = failure->next) {
-        if (send->wait_for != NULL &&
+        if (submission->wait_for != NULL &&
             slice_equal(value_text(failure, "cause"), SLICE("bind"))) {
             buffer_printf(&errors, "%s", exit_code == EXIT_OK ? "" : "; ");
-            advice = send_describe_failure(&errors, failure);
+            advice = submit_describe_failure(&errors, failure);
             exit_code = EXIT_ERROR;
         } else if (!failure_is_document()) {
             buffer_reset(&line);
-            send_describe_failure(&line, failure);
+            submit_describe_failure(&line, failure);
             fprintf(stderr, "warning: %.*s\n", SLICE_ARG(buffer_slice(&line)));
         }
     }
@@ -282,34 +285,36 @@ static int report_failed_listeners(const struct send *send, const struct answer 
     return exit_code;
 }
 
-int send_tell(struct send *send, struct answer *answer)
+int submit_report(struct submission *submission, struct answer *response)
 {
     int exit_code = EXIT_OK;
 
-    if (answer->status < 300) {
-        print_done(send, answer);
-        exit_code = report_failed_listeners(send, answer);
+    if (response->status < 300) {
+        print_done(submission, response);
+        exit_code = report_failed_listeners(submission, response);
         if (exit_code == EXIT_OK)
-            exit_code = check_strict(send, answer);
-        if (exit_code == EXIT_OK && send->wait_for != NULL && answer->laggards[0] != '\0')
+            exit_code = check_strict(submission, response);
+        if (exit_code == EXIT_OK && submission->wait_for != NULL &&
+            response->laggards[0] != '\0')
             exit_code = fail(GW_TIMEOUT, "gwctl cluster members",
                              "the change is committed, but is not served yet by: %s",
-                             answer->laggards);
-    } else if (take_errors(send, answer)) {
-        exit_code =
-            answer->status == 409 || answer->status == 412 ? EXIT_CONFLICT : EXIT_INVALID;
+                             response->laggards);
+    } else if (take_errors(submission, response)) {
+        exit_code = response->status == 409 || response->status == 412 ? EXIT_CONFLICT
+                                                                       : EXIT_INVALID;
     } else {
-        exit_code = answer_fail(send->invocation, answer);
+        exit_code = response_fail(submission->invocation, response);
     }
-    answer_free(answer);
+    answer_free(response);
     return exit_code;
 }
 
-int send_run(struct send *send)
+int submit_run(struct submission *submission)
 {
-    struct answer answer;
+    struct answer response;
     int exit_code;
 
-    return send_ask(send, &answer, &exit_code) == GW_OK ? send_tell(send, &answer)
-                                                        : exit_code;
+    return submit_send(submission, &response, &exit_code) == GW_OK
+               ? submit_report(submission, &response)
+               : exit_code;
 }

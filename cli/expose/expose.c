@@ -25,18 +25,18 @@ static bool is_dry_run(const struct invocation *invocation)
 static const struct value *fetch_node_listeners(const struct invocation *invocation,
                                                 struct draft *draft)
 {
-    const struct call call = {.method = "GET", .target = SLICE("/v1/listeners")};
+    const struct call request = {.method = "GET", .target = SLICE("/v1/listeners")};
     const struct value *items = NULL;
     struct error err = ERROR_NONE;
     struct client *client;
-    struct answer answer;
+    struct answer response;
 
     if (client_open(invocation, &client) != EXIT_OK)
         return NULL;
-    if (client_call(client, &call, &answer, &err) == GW_OK) {
-        if (answer.status == 200 && value_get(answer.root, "items") != NULL)
-            items = draft_copy(draft, value_get(answer.root, "items"));
-        answer_free(&answer);
+    if (client_request(client, &request, &response, &err) == GW_OK) {
+        if (response.status == 200 && value_get(response.root, "items") != NULL)
+            items = draft_copy(draft, value_get(response.root, "items"));
+        answer_free(&response);
     }
     client_close(client);
     return items;
@@ -57,13 +57,13 @@ int expose_load(const struct invocation *invocation, struct draft *draft)
 
 /* Opens a request body that applies only if its resources are unchanged since
  * `revision`. */
-static void begin_request(struct send *send, struct emit *emit,
+static void begin_request(struct submission *submission, struct emit *emit,
                           const struct invocation *invocation, struct slice revision,
                           const char *message)
 {
-    send_init_waiting(send, invocation, "POST", SLICE("/v1/apply"), "all");
-    send_query(send, "ifRevision", revision);
-    emit_init(emit, &send->body, false);
+    submit_init_waiting(submission, invocation, "POST", SLICE("/v1/apply"), "all");
+    submit_add_query(submission, "ifRevision", revision);
+    emit_init(emit, &submission->body, false);
     emit_object(emit);
     if (message != NULL)
         emit_text(emit, "message", slice_from_string(message));
@@ -80,23 +80,23 @@ static bool has_created(const struct value *actions)
 static bool undo(const struct invocation *invocation, const struct draft *draft,
                  struct slice revision, const struct value *actions)
 {
-    struct answer answer;
-    struct send send;
+    struct answer response;
+    struct submission submission;
     struct emit emit;
     int exit_code;
     bool is_undone = false;
 
-    begin_request(&send, &emit, invocation, revision,
+    begin_request(&submission, &emit, invocation, revision,
                   "undo expose: the change could not be completed");
     draft_emit_undo(draft, actions, &emit);
     emit_object_end(&emit);
-    if (send_ask(&send, &answer, &exit_code) == GW_OK) {
-        is_undone = answer.status < 300;
+    if (submit_send(&submission, &response, &exit_code) == GW_OK) {
+        is_undone = response.status < 300;
         if (!is_undone)
-            answer_fail(invocation, &answer);
-        answer_free(&answer);
+            response_fail(invocation, &response);
+        answer_free(&response);
     }
-    send_deinit(&send);
+    submit_deinit(&submission);
     return is_undone;
 }
 
@@ -119,7 +119,7 @@ static int fail_listeners(const struct invocation *invocation,
     buffer_init(&text, 0);
     draft_each (failures, failure) {
         buffer_printf(&text, "%s", failure == failures->first ? "" : "; ");
-        send_describe_failure(&text, failure);
+        submit_describe_failure(&text, failure);
     }
     draft_each (failures, failure) {
         if (!slice_equal(value_text(failure, "cause"), SLICE("bind")))
@@ -160,27 +160,27 @@ static struct slice listener_address(const struct invocation *invocation,
 }
 
 /* Frees the response. */
-static int report_dry_run(struct send *send, const struct expose_plan *plan,
-                          struct answer *answer)
+static int report_dry_run(struct submission *submission, const struct expose_plan *plan,
+                          struct answer *response)
 {
-    if (send->invocation->output != OUTPUT_YAML) {
-        value_set(answer->root, SLICE("resources"), plan->draft->edited);
-        return send_tell(send, answer);
+    if (submission->invocation->output != OUTPUT_YAML) {
+        value_set(response->root, SLICE("resources"), plan->draft->edited);
+        return submit_report(submission, response);
     }
     draft_each (plan->draft->edited, document) {
         if (document != plan->draft->edited->first)
             printf("---\n");
         output_yaml(document);
     }
-    answer_free(answer);
+    answer_free(response);
     return EXIT_OK;
 }
 
 /* Frees the response. */
-static int report_applied(struct send *send, const struct expose_plan *plan,
-                          struct answer *answer)
+static int report_applied(struct submission *submission, const struct expose_plan *plan,
+                          struct answer *response)
 {
-    const struct invocation *invocation = send->invocation;
+    const struct invocation *invocation = submission->invocation;
     struct buffer root_path;
 
     buffer_init(&root_path, 0);
@@ -189,9 +189,9 @@ static int report_applied(struct send *send, const struct expose_plan *plan,
     const struct expose_curl curl = expose_curl_make(
         plan, listener_address(invocation, plan), buffer_slice(&root_path));
     buffer_deinit(&root_path);
-    draft_set_text(plan->draft, answer->root, "url", curl.url);
-    draft_set_text(plan->draft, answer->root, "curl", curl.command);
-    const int exit_code = send_tell(send, answer);
+    draft_set_text(plan->draft, response->root, "url", curl.url);
+    draft_set_text(plan->draft, response->root, "curl", curl.command);
+    const int exit_code = submit_report(submission, response);
     if (exit_code != EXIT_OK || root_exit_code != EXIT_OK)
         return exit_code != EXIT_OK ? exit_code : root_exit_code;
     if (invocation->output == OUTPUT_TABLE || invocation->output == OUTPUT_WIDE)
@@ -200,21 +200,22 @@ static int report_applied(struct send *send, const struct expose_plan *plan,
 }
 
 /* Frees the response. */
-static int report(struct send *send, const struct expose_plan *plan, struct answer *answer)
+static int report(struct submission *submission, const struct expose_plan *plan,
+                  struct answer *response)
 {
-    if (answer->status >= 300 || answer->root == NULL)
-        return send_tell(send, answer);
-    if (draft_first(value_get(answer->root, "failedListeners")) != NULL) {
+    if (response->status >= 300 || response->root == NULL)
+        return submit_report(submission, response);
+    if (draft_first(value_get(response->root, "failedListeners")) != NULL) {
         const int exit_code =
-            fail_listeners(send->invocation, plan, answer, "the change is stored");
-        answer_free(answer);
+            fail_listeners(submission->invocation, plan, response, "the change is stored");
+        answer_free(response);
         return exit_code;
     }
-    send_print_warnings(send->invocation, answer);
+    submit_print_warnings(submission->invocation, response);
     if (plan->warnings.size > 0)
         fprintf(stderr, "%.*s", SLICE_ARG(plan->warnings));
-    return is_dry_run(send->invocation) ? report_dry_run(send, plan, answer)
-                                        : report_applied(send, plan, answer);
+    return is_dry_run(submission->invocation) ? report_dry_run(submission, plan, response)
+                                              : report_applied(submission, plan, response);
 }
 
 /* What the transactions that open Listeners have changed. It outlives a retry. */
@@ -235,9 +236,9 @@ static struct value *find_action(const struct value *actions, const struct value
 }
 
 /* Makes a response describe the whole command, including its earlier transactions. */
-static void merge_actions(struct opened *opened, struct answer *answer)
+static void merge_actions(struct opened *opened, struct answer *response)
 {
-    struct value *actions = value_get(answer->root, "objects");
+    struct value *actions = value_get(response->root, "objects");
 
     draft_each (actions == NULL ? NULL : opened->actions, earlier) {
         struct value *action = find_action(actions, earlier);
@@ -274,28 +275,29 @@ static struct value *opening_documents(const struct expose_plan *plan)
 }
 
 /* Frees the response. */
-static int record_opened(struct send *send, const struct expose_plan *plan,
-                         struct opened *opened, struct answer *answer)
+static int record_opened(struct submission *submission, const struct expose_plan *plan,
+                         struct opened *opened, struct answer *response)
 {
     int exit_code = EXIT_OK;
 
     opened->revision =
-        arena_copy(&opened->memory.arena, value_text(answer->root, "revision"));
+        arena_copy(&opened->memory.arena, value_text(response->root, "revision"));
     plan->draft->revision = opened->revision;
-    draft_each (value_get(answer->root, "objects"), action)
+    draft_each (value_get(response->root, "objects"), action)
         if (!slice_equal(value_text(action, "action"), SLICE("unchanged")) &&
             find_action(opened->actions, action) == NULL)
             value_append(opened->actions, draft_copy(&opened->memory, action));
-    if (draft_first(value_get(answer->root, "failedListeners")) != NULL) {
+    if (draft_first(value_get(response->root, "failedListeners")) != NULL) {
         opened->is_settled = true;
-        exit_code = fail_listeners(send->invocation, plan, answer, "nothing was changed");
-    } else if (answer->laggards[0] != '\0' && has_created(opened->actions)) {
+        exit_code =
+            fail_listeners(submission->invocation, plan, response, "nothing was changed");
+    } else if (response->laggards[0] != '\0' && has_created(opened->actions)) {
         exit_code = fail(GW_TIMEOUT, "gwctl cluster members",
                          "no Route was changed, because these nodes have not opened the "
                          "new Listeners yet: %s",
-                         answer->laggards);
+                         response->laggards);
     }
-    answer_free(answer);
+    answer_free(response);
     return exit_code;
 }
 
@@ -303,36 +305,36 @@ static int apply(const struct invocation *invocation, const struct expose_plan *
                  struct opened *opened, bool is_opening, bool may_retry,
                  bool *ret_should_retry)
 {
-    struct answer answer;
-    struct send send;
+    struct answer response;
+    struct submission submission;
     struct emit emit;
     int exit_code;
 
-    begin_request(&send, &emit, invocation, plan->draft->revision,
+    begin_request(&submission, &emit, invocation, plan->draft->revision,
                   is_opening ? "expose: open Listeners"
                              : option_value(invocation, "--message"));
     emit_key(&emit, "objects");
     value_emit(&emit, is_opening ? opening_documents(plan) : plan->draft->edited);
     emit_object_end(&emit);
-    if (send_ask(&send, &answer, &exit_code) != GW_OK) {
+    if (submit_send(&submission, &response, &exit_code) != GW_OK) {
         opened->is_settled = true;
-    } else if (may_retry && (answer.status == 409 || answer.status == 412)) {
+    } else if (may_retry && (response.status == 409 || response.status == 412)) {
         *ret_should_retry = true;
-        answer_free(&answer);
-    } else if (is_opening && answer.status < 300) {
-        exit_code = record_opened(&send, plan, opened, &answer);
+        answer_free(&response);
+    } else if (is_opening && response.status < 300) {
+        exit_code = record_opened(&submission, plan, opened, &response);
     } else {
-        opened->is_settled = answer.status < 400 || answer.status >= 500;
-        if (answer.status < 300)
-            merge_actions(opened, &answer);
-        exit_code = report(&send, plan, &answer);
+        opened->is_settled = response.status < 400 || response.status >= 500;
+        if (response.status < 300)
+            merge_actions(opened, &response);
+        exit_code = report(&submission, plan, &response);
     }
-    send_deinit(&send);
+    submit_deinit(&submission);
     return exit_code;
 }
 
-static int carry_out(const struct invocation *invocation, const struct expose_plan *plan,
-                     struct opened *opened, bool may_retry, bool *ret_should_retry)
+static int execute_plan(const struct invocation *invocation, const struct expose_plan *plan,
+                        struct opened *opened, bool may_retry, bool *ret_should_retry)
 {
     expose_mark_listeners(plan->draft, is_dry_run(invocation));
     if (plan->moves_requests && !is_dry_run(invocation)) {
@@ -369,7 +371,8 @@ static int run_expose(struct invocation *invocation)
         if (exit_code == EXIT_OK && expose_plan_make(&plan, &err) != GW_OK)
             exit_code = fail_error(&err, NULL);
         if (exit_code == EXIT_OK)
-            exit_code = carry_out(invocation, &plan, &opened, try < TRIES_MAX, &should_try);
+            exit_code =
+                execute_plan(invocation, &plan, &opened, try < TRIES_MAX, &should_try);
         if (!opened.is_settled && !should_try && has_created(opened.actions))
             undo(invocation, &draft, opened.revision, opened.actions);
         draft_deinit(&draft);

@@ -113,7 +113,7 @@ static int remove_host(const struct invocation *invocation, struct expose_plan *
 {
     struct draft *draft = plan->draft;
     struct value *deletions = draft_new(draft, VALUE_LIST);
-    struct send send;
+    struct submission submission;
     struct emit emit;
 
     plan->name = expose_route_name(&draft->arena, plan->args->host, plan->args->prefix);
@@ -127,9 +127,9 @@ static int remove_host(const struct invocation *invocation, struct expose_plan *
         return fail(GW_NOT_FOUND, "gwctl get route", "'%s' is not exposed",
                     invocation->arguments[0]);
     expose_warn_of_foreign_changes(plan);
-    send_init_waiting(&send, invocation, "POST", SLICE("/v1/apply"), "all");
-    send_query(&send, "ifRevision", draft->revision);
-    emit_init(&emit, &send.body, false);
+    submit_init_waiting(&submission, invocation, "POST", SLICE("/v1/apply"), "all");
+    submit_add_query(&submission, "ifRevision", draft->revision);
+    emit_init(&emit, &submission.body, false);
     emit_object(&emit);
     if (option_value(invocation, "--message") != NULL)
         emit_text(&emit, "message",
@@ -139,8 +139,8 @@ static int remove_host(const struct invocation *invocation, struct expose_plan *
     emit_key(&emit, "delete");
     value_emit(&emit, deletions);
     emit_object_end(&emit);
-    const int exit_code = send_run(&send);
-    send_deinit(&send);
+    const int exit_code = submit_run(&submission);
+    submit_deinit(&submission);
     if (exit_code == EXIT_OK && plan->warnings.size > 0)
         fprintf(stderr, "%.*s", SLICE_ARG(plan->warnings));
     return exit_code;

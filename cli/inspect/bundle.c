@@ -25,14 +25,14 @@ static const struct {
 };
 
 /* Fields of a resource whose values are redacted, at any depth. */
-static const char *const delicate[] = {"sealed", "inline", "sha256",   "scrypt",
-                                       "bcrypt", "tokens", "headers",  "query",
-                                       "claims", "url",    "endpoint", "annotations"};
+static const char *const redacted_fields[] = {
+    "sealed",  "inline", "sha256", "scrypt", "bcrypt",   "tokens",
+    "headers", "query",  "claims", "url",    "endpoint", "annotations"};
 
-static bool is_delicate(const struct value *value)
+static bool is_sensitive(const struct value *value)
 {
-    for (size_t i = 0; i < sizeof delicate / sizeof delicate[0]; i++)
-        if (slice_equal(value->key, slice_from_string(delicate[i])))
+    for (size_t i = 0; i < sizeof redacted_fields / sizeof redacted_fields[0]; i++)
+        if (slice_equal(value->key, slice_from_string(redacted_fields[i])))
             return true;
     /* The `when` of a split, and any path with a query. */
     return (value->type == VALUE_MAP && slice_equal(value->key, SLICE("when"))) ||
@@ -40,42 +40,42 @@ static bool is_delicate(const struct value *value)
             slice_find_byte(value->text, '?') != SIZE_MAX);
 }
 
-static void hide(struct value *value, bool is_hidden)
+static void redact(struct value *value, bool is_hidden)
 {
-    is_hidden |= is_delicate(value);
+    is_hidden |= is_sensitive(value);
     if (is_hidden && value->type == VALUE_SCALAR) {
         value->text = SLICE("(hidden)");
         value->quoted = true;
         value->is_number = false;
     }
     for (struct value *child = value->first; child != NULL; child = child->next)
-        hide(child, is_hidden);
+        redact(child, is_hidden);
 }
 
 static void emit_part(struct emit *emit, struct client *client, const char *name,
                       const char *path, bool is_configuration)
 {
     struct error err = ERROR_NONE;
-    struct answer answer;
+    struct answer response;
     char target[128];
 
     snprintf(target, sizeof target, "%s?consistency=stale", path);
-    const struct call call = {.method = "GET", .target = slice_from_string(target)};
+    const struct call request = {.method = "GET", .target = slice_from_string(target)};
     progress_show("fetching %s", name);
     emit_key(emit, name);
-    if (client_call(client, &call, &answer, &err) != GW_OK) {
+    if (client_request(client, &request, &response, &err) != GW_OK) {
         emit_cstring(emit, err.text);
         return;
     }
-    if (answer.root != NULL) {
+    if (response.root != NULL) {
         if (is_configuration)
-            hide(answer.root, false);
-        value_emit(emit, answer.root);
+            redact(response.root, false);
+        value_emit(emit, response.root);
     } else {
         emit_string(emit, is_configuration ? SLICE("cannot read the response")
-                                           : buffer_slice(&answer.body));
+                                           : buffer_slice(&response.body));
     }
-    answer_free(&answer);
+    answer_free(&response);
 }
 
 static void emit_bundle(struct buffer *out, struct client *client)
@@ -106,7 +106,7 @@ static int run_debug_bundle(struct invocation *invocation)
     const char *file = option_value(invocation, "--out");
     struct error err = ERROR_NONE;
     struct client *client;
-    struct answer answer;
+    struct answer response;
     struct buffer out;
     struct stat info;
 
@@ -117,13 +117,13 @@ static int run_debug_bundle(struct invocation *invocation)
     if (exit_code != EXIT_OK)
         return exit_code;
     /* Fail early if no node is reachable or access is denied. */
-    exit_code = client_get(invocation, SLICE("/v1/cluster/members"), &answer);
+    exit_code = client_get(invocation, SLICE("/v1/cluster/members"), &response);
     if (exit_code != EXIT_OK)
         return exit_code;
-    const bool tells = !invocation->quiet && !failure_is_document();
-    if (tells)
-        answer_tell_age(&answer, stdout);
-    answer_free(&answer);
+    const bool prints_summary = !invocation->quiet && !failure_is_document();
+    if (prints_summary)
+        response_print_age(&response, stdout);
+    answer_free(&response);
     exit_code = client_open(invocation, &client);
     if (exit_code != EXIT_OK)
         return exit_code;
@@ -133,7 +133,7 @@ static int run_debug_bundle(struct invocation *invocation)
         exit_code = fail(GW_TOO_LARGE, "gwctl doctor", "the bundle is too large");
     else if (keyfile_write(file, buffer_slice(&out), 0600, &err) != GW_OK)
         exit_code = fail_error(&err, "choose another file");
-    else if (tells)
+    else if (prints_summary)
         printf("%s: %zu bytes; it contains names and addresses, but no secrets\n", file,
                out.size);
     buffer_deinit(&out);

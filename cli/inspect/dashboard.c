@@ -7,20 +7,20 @@
 
 static int run_dashboard(struct invocation *invocation)
 {
-    struct answer answer;
-    int exit_code = client_post(invocation, SLICE("/v1/dashboard"), SLICE("{}"), &answer);
+    struct answer response;
+    int exit_code = client_post(invocation, SLICE("/v1/dashboard"), SLICE("{}"), &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (!output_tree(invocation, answer.root)) {
-        printf("%.*s\n", SLICE_ARG(value_text(answer.root, "url")));
+    if (!output_tree(invocation, response.root)) {
+        printf("%.*s\n", SLICE_ARG(value_text(response.root, "url")));
         if (!invocation->quiet && invocation->output != OUTPUT_NAME)
             fprintf(stderr,
                     "The URL is valid for one login, until %.*s. The certificate is from "
                     "the cluster's own CA, so the browser will show a warning.\n",
-                    SLICE_ARG(value_text(answer.root, "expires")));
+                    SLICE_ARG(value_text(response.root, "expires")));
     }
-    answer_free(&answer);
+    answer_free(&response);
     return EXIT_OK;
 }
 

@@ -7,24 +7,24 @@
 
 static int run_doctor(struct invocation *invocation)
 {
-    struct answer answer;
-    int exit_code = client_get(invocation, SLICE("/v1/doctor"), &answer);
+    struct answer response;
+    int exit_code = client_get(invocation, SLICE("/v1/doctor"), &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    const struct value *findings = value_get(answer.root, "findings");
-    const bool ails = findings_need_attention(findings);
-    if (!output_tree(invocation, answer.root)) {
-        answer_tell_age(&answer, stdout);
+    const struct value *findings = value_get(response.root, "findings");
+    const bool needs_attention = findings_need_attention(findings);
+    if (!output_tree(invocation, response.root)) {
+        response_print_age(&response, stdout);
         findings_print(stdout, findings, true);
         if (findings == NULL || findings->first == NULL)
             printf("nothing found\n");
-        struct slice more = value_text(answer.root, "more");
+        struct slice more = value_text(response.root, "more");
         if (more.size > 0 && !slice_equal(more, SLICE("0")))
             printf("and %.*s more, none of them more severe\n", SLICE_ARG(more));
     }
-    answer_free(&answer);
-    return ails ? EXIT_DEGRADED : EXIT_OK;
+    answer_free(&response);
+    return needs_attention ? EXIT_DEGRADED : EXIT_OK;
 }
 
 static const struct command commands[] = {

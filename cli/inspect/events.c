@@ -48,7 +48,8 @@ static void print_events(const struct invocation *invocation, const struct value
     }
 }
 
-static int ask(struct invocation *invocation, const char *since, struct answer *ret_answer)
+static int fetch_events(struct invocation *invocation, const char *since,
+                        struct answer *ret_response)
 {
     struct buffer target;
 
@@ -58,14 +59,14 @@ static int ask(struct invocation *invocation, const char *since, struct answer *
         buffer_append_slice(&target, SLICE("?limit=1000&since="));
         target_encode(&target, slice_from_string(since));
     }
-    int exit_code = client_get(invocation, buffer_slice(&target), ret_answer);
+    int exit_code = client_get(invocation, buffer_slice(&target), ret_response);
     buffer_deinit(&target);
     return exit_code;
 }
 
-static bool has_more(const struct answer *answer)
+static bool has_more(const struct answer *response)
 {
-    return slice_equal(value_text(answer->root, "more"), SLICE("true"));
+    return slice_equal(value_text(response->root, "more"), SLICE("true"));
 }
 
 /* Prints all pages as one JSON or YAML document. */
@@ -75,7 +76,7 @@ static int print_document(struct invocation *invocation, const char *since)
     int exit_code;
 
     answer_init(&whole);
-    while ((exit_code = ask(invocation, since, &page)) == EXIT_OK) {
+    while ((exit_code = fetch_events(invocation, since, &page)) == EXIT_OK) {
         pages_merge(&whole, &page, "events");
         answer_free(&page);
         if (!has_more(&whole)) {
@@ -99,20 +100,21 @@ static int run_events(struct invocation *invocation)
         (invocation->output == OUTPUT_JSON || invocation->output == OUTPUT_YAML))
         return print_document(invocation, since);
     for (;;) {
-        struct answer answer;
-        int exit_code = ask(invocation, since, &answer);
+        struct answer response;
+        int exit_code = fetch_events(invocation, since, &response);
         if (exit_code != EXIT_OK &&
             !(follows && has_begun && exit_code == EXIT_UNREACHABLE))
             return exit_code;
         if (exit_code == EXIT_OK) {
             if (!has_begun && !invocation->quiet)
-                answer_tell_age(&answer, stderr);
+                response_print_age(&response, stderr);
             has_begun = true;
-            print_events(invocation, answer.root, follows);
-            snprintf(last, sizeof last, "%.*s", SLICE_ARG(value_text(answer.root, "last")));
+            print_events(invocation, response.root, follows);
+            snprintf(last, sizeof last, "%.*s",
+                     SLICE_ARG(value_text(response.root, "last")));
             since = last;
-            const bool is_partial = has_more(&answer);
-            answer_free(&answer);
+            const bool is_partial = has_more(&response);
+            answer_free(&response);
             if (fflush(stdout) != 0 || ferror(stdout))
                 return EXIT_ERROR;
             if (is_partial)

@@ -6,8 +6,8 @@
 
 #include <stdio.h>
 
-#define SKIPPED_SHOWN 10 /* skipped routes to print, closest match first */
-#define SKIPPED_TOLD  64 /* the most that a node reports */
+#define SKIPPED_SHOWN    10 /* skipped routes to print, closest match first */
+#define SKIPPED_REPORTED 64 /* the most that a node reports */
 
 static int write_body(struct buffer *body, const struct invocation *invocation)
 {
@@ -142,7 +142,7 @@ static void print_explained(const struct value *root)
                    SLICE_ARG(terminal_text(item, "why")));
         if (skipped != NULL && skipped->count > shown)
             printf("            … and %s%zu more\n",
-                   skipped->count >= SKIPPED_TOLD ? "at least " : "",
+                   skipped->count >= SKIPPED_REPORTED ? "at least " : "",
                    skipped->count - shown);
     }
     const struct value *sent = value_get(root, "sent");
@@ -161,7 +161,7 @@ static int run_explain(struct invocation *invocation)
 {
     struct client *client;
     struct buffer body;
-    struct answer answer;
+    struct answer response;
     struct error err = ERROR_NONE;
     const bool sends = option_value(invocation, "--send") != NULL;
 
@@ -177,21 +177,21 @@ static int run_explain(struct invocation *invocation)
         buffer_deinit(&body);
         return exit_code;
     }
-    struct call call = {
+    struct call request = {
         .method = "POST", .target = SLICE("/v1/explain"), .body = buffer_slice(&body)};
-    if (client_call(client, &call, &answer, &err) != GW_OK) {
+    if (client_request(client, &request, &response, &err) != GW_OK) {
         exit_code = fail_error(
             &err, "check the endpoint, and that gwd is running: gwctl -e unix:PATH …");
     } else {
-        if (answer.status >= 300)
-            exit_code = answer_fail(invocation, &answer);
-        else if (sends && explain_send(invocation, &answer, &err) != GW_OK)
+        if (response.status >= 300)
+            exit_code = response_fail(invocation, &response);
+        else if (sends && explain_send(invocation, &response, &err) != GW_OK)
             exit_code = fail_error(
                 &err,
                 "gwctl explain METHOD http://GATEWAY:PORT/PATH -H 'host: NAME' --send");
-        else if (!output_tree(invocation, answer.root))
-            print_explained(answer.root);
-        answer_free(&answer);
+        else if (!output_tree(invocation, response.root))
+            print_explained(response.root);
+        answer_free(&response);
     }
     buffer_deinit(&body);
     client_close(client);

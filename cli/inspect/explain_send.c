@@ -25,8 +25,8 @@ static enum result write_headers(struct buffer *headers,
     return GW_OK;
 }
 
-static enum result dial(const struct http_url *url, uint64_t timeout_ms,
-                        struct blocking **ret_connection, struct error *err)
+static enum result connect_to(const struct http_url *url, uint64_t timeout_ms,
+                              struct blocking **ret_connection, struct error *err)
 {
     const struct tls_config config = {.allow_1_2 = true,
                                       .protocols = {{.name = TLS_HTTP1}}};
@@ -44,7 +44,7 @@ static enum result dial(const struct http_url *url, uint64_t timeout_ms,
     return result;
 }
 
-static enum result add_sent(struct answer *explained, const struct answer *answer,
+static enum result add_sent(struct answer *explained, const struct answer *response,
                             uint64_t duration_ms, struct error *err)
 {
     struct buffer text;
@@ -54,9 +54,9 @@ static enum result add_sent(struct answer *explained, const struct answer *answe
     emit_init(&emit, &text, false);
     emit_object(&emit);
     emit_key(&emit, "status");
-    emit_i64(&emit, answer->status);
-    emit_text(&emit, "reason", slice_from_string(answer->reason));
-    emit_text(&emit, "requestId", slice_from_string(answer->request_id));
+    emit_i64(&emit, response->status);
+    emit_text(&emit, "reason", slice_from_string(response->reason));
+    emit_text(&emit, "requestId", slice_from_string(response->request_id));
     emit_key(&emit, "durationMs");
     emit_u64(&emit, duration_ms);
     emit_object_end(&emit);
@@ -74,7 +74,7 @@ enum result explain_send(const struct invocation *invocation, struct answer *exp
     const uint64_t begun_ms = time_monotonic_ms();
     const uint64_t deadline_ms = begun_ms + invocation->timeout_ms;
     struct blocking *connection = NULL;
-    struct answer answer;
+    struct answer response;
     struct buffer headers;
     struct http_url url;
     struct uri uri;
@@ -90,7 +90,7 @@ enum result explain_send(const struct invocation *invocation, struct answer *exp
             slice_of(text, (size_t)(uri.authority.data - text) + uri.authority.size), &url,
             err) != GW_OK)
         return error_set(err, GW_USAGE, "send the request: the URL has no valid host");
-    answer_init(&answer);
+    answer_init(&response);
     buffer_init(&headers, 0);
     bool is_done = write_headers(&headers, invocation, err) == GW_OK;
     const struct http_request request = {.method =
@@ -100,11 +100,11 @@ enum result explain_send(const struct invocation *invocation, struct answer *exp
                                          .query = uri.query,
                                          .headers = buffer_slice(&headers)};
     is_done =
-        is_done && dial(&url, invocation->timeout_ms, &connection, err) == GW_OK &&
-        answer_request_head(&answer, connection, &request, deadline_ms, err) == GW_OK &&
-        add_sent(explained, &answer, time_monotonic_ms() - begun_ms, err) == GW_OK;
+        is_done && connect_to(&url, invocation->timeout_ms, &connection, err) == GW_OK &&
+        answer_request_head(&response, connection, &request, deadline_ms, err) == GW_OK &&
+        add_sent(explained, &response, time_monotonic_ms() - begun_ms, err) == GW_OK;
     blocking_close(connection);
     buffer_deinit(&headers);
-    answer_free(&answer);
+    answer_free(&response);
     return is_done ? GW_OK : error_wrap(err, "send the request");
 }

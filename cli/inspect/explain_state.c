@@ -30,18 +30,18 @@ static void print_tree(const struct value *value, int indent)
 static int explain_key(struct invocation *invocation, struct slice path)
 {
     struct buffer target;
-    struct answer answer;
+    struct answer response;
 
     buffer_init(&target, 2048);
     buffer_append_slice(&target, path);
     target_encode(&target, slice_from_string(invocation->arguments[0]));
-    int exit_code = client_get(invocation, buffer_slice(&target), &answer);
+    int exit_code = client_get(invocation, buffer_slice(&target), &response);
     buffer_deinit(&target);
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (!output_tree(invocation, answer.root))
-        print_tree(answer.root, 0);
-    answer_free(&answer);
+    if (!output_tree(invocation, response.root))
+        print_tree(response.root, 0);
+    answer_free(&response);
     return EXIT_OK;
 }
 
@@ -62,12 +62,12 @@ static int run_explain_endpoint(struct invocation *invocation)
 static int run_explain_node(struct invocation *invocation)
 {
     struct slice name = slice_from_string(invocation->arguments[0]);
-    struct answer answer;
-    int exit_code = client_get(invocation, SLICE("/v1/cluster/members"), &answer);
+    struct answer response;
+    int exit_code = client_get(invocation, SLICE("/v1/cluster/members"), &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    const struct value *items = value_get(answer.root, "members"), *item;
+    const struct value *items = value_get(response.root, "members"), *item;
     for (item = items == NULL ? NULL : items->first; item != NULL; item = item->next) {
         if (slice_equal(value_text(item, "name"), name))
             break;
@@ -77,7 +77,7 @@ static int run_explain_node(struct invocation *invocation)
                          SLICE_ARG(name));
     else if (!output_tree(invocation, item))
         print_tree(item, 0);
-    answer_free(&answer);
+    answer_free(&response);
     return exit_code;
 }
 
@@ -111,20 +111,20 @@ static void print_next(const struct value *root)
 static int run_explain_request(struct invocation *invocation)
 {
     struct buffer target;
-    struct answer answer;
+    struct answer response;
 
     buffer_init(&target, 2048);
     buffer_append_slice(&target, SLICE("/v1/explain/requests/"));
     target_encode(&target, slice_from_string(invocation->arguments[0]));
-    int exit_code = client_get(invocation, buffer_slice(&target), &answer);
+    int exit_code = client_get(invocation, buffer_slice(&target), &response);
     buffer_deinit(&target);
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (!output_tree(invocation, answer.root)) {
-        print_tree(answer.root, 0);
-        print_next(answer.root);
+    if (!output_tree(invocation, response.root)) {
+        print_tree(response.root, 0);
+        print_next(response.root);
     }
-    answer_free(&answer);
+    answer_free(&response);
     return EXIT_OK;
 }
 

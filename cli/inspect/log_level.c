@@ -6,20 +6,22 @@
 /* The argument is "peers=debug", or a level alone for all modules. */
 static void write_body(struct buffer *body, const struct invocation *invocation)
 {
-    const char *wish = invocation->arguments[0], *mark = strchr(wish, '=');
+    const char *argument = invocation->arguments[0], *equals = strchr(argument, '=');
     struct emit emit;
 
     emit_init(&emit, body, false);
     emit_object(&emit);
     emit_text(&emit, "module",
-              mark == NULL ? SLICE("all") : slice_of(wish, (size_t)(mark - wish)));
-    emit_text(&emit, "level", slice_from_string(mark == NULL ? wish : mark + 1));
+              equals == NULL ? SLICE("all")
+                             : slice_of(argument, (size_t)(equals - argument)));
+    emit_text(&emit, "level", slice_from_string(equals == NULL ? argument : equals + 1));
     emit_key(&emit, "for");
     emit_cstring(&emit, option_value(invocation, "--for"));
     emit_object_end(&emit);
 }
 
-static int ask(struct invocation *invocation, const char *node, struct answer *ret_answer)
+static int request_node(struct invocation *invocation, const char *node,
+                        struct answer *ret_response)
 {
     struct buffer target, body;
 
@@ -30,15 +32,15 @@ static int ask(struct invocation *invocation, const char *node, struct answer *r
         write_body(&body, invocation);
     int exit_code = body.size > 0
                         ? client_post(invocation, buffer_slice(&target),
-                                      buffer_slice(&body), ret_answer)
-                        : client_get(invocation, buffer_slice(&target), ret_answer);
+                                      buffer_slice(&body), ret_response)
+                        : client_get(invocation, buffer_slice(&target), ret_response);
     buffer_deinit(&target);
     buffer_deinit(&body);
     return exit_code;
 }
 
 /* Replaces the list of members in `all` with the log levels of each member. */
-static int ask_all(struct invocation *invocation, struct answer *all)
+static int request_all(struct invocation *invocation, struct answer *all)
 {
     struct value *list = value_get(all->root, "members");
     int exit_code = EXIT_OK;
@@ -51,39 +53,39 @@ static int ask_all(struct invocation *invocation, struct answer *all)
     for (; member != NULL && (exit_code == EXIT_OK || exit_code == EXIT_UNREACHABLE);
          member = member->next) {
         struct error err = ERROR_NONE;
-        struct answer answer;
+        struct answer response;
         char node[64];
         snprintf(node, sizeof node, "%.*s", SLICE_ARG(value_text(member, "name")));
-        int its_code = ask(invocation, node, &answer);
-        if (its_code != EXIT_OK) {
-            exit_code = its_code;
+        int node_exit_code = request_node(invocation, node, &response);
+        if (node_exit_code != EXIT_OK) {
+            exit_code = node_exit_code;
             continue;
         }
         const struct value *items =
-            value_get(json_read(&all->arena, buffer_slice(&answer.body), &err), "items");
+            value_get(json_read(&all->arena, buffer_slice(&response.body), &err), "items");
         for (struct value *item = items == NULL ? NULL : items->first, *next; item != NULL;
              item = next) {
             next = item->next;
             item->next = NULL;
             value_append(list, item);
         }
-        answer_free(&answer);
+        answer_free(&response);
     }
     return exit_code;
 }
 
 /* After a change, prints only the levels that differ from gwd.yaml. */
-static void print(const struct invocation *invocation, const struct answer *answer)
+static void print(const struct invocation *invocation, const struct answer *response)
 {
     static const char *const headings[] = {"NODE", "MODULE", "LEVEL", "FOR"};
-    const struct value *items = value_get(answer->root, "items");
+    const struct value *items = value_get(response->root, "items");
     const bool is_change = invocation->argument_count > 0;
     struct output_table table;
 
-    if (items == NULL || items->count == 0 || output_tree(invocation, answer->root) ||
+    if (items == NULL || items->count == 0 || output_tree(invocation, response->root) ||
         (is_change && invocation->quiet))
         return;
-    answer_tell_age(answer, stdout);
+    response_print_age(response, stdout);
     output_table_init(&table, headings, 4);
     for (const struct value *item = items->first; item != NULL; item = item->next) {
         char left[24] = "-";
@@ -103,16 +105,16 @@ static int run_log_level(struct invocation *invocation)
 {
     const char *node = option_value(invocation, "--node");
     const bool is_all = node != NULL && strcmp(node, "all") == 0;
-    struct answer answer;
-    int exit_code = is_all ? client_get(invocation, SLICE("/v1/cluster/members"), &answer)
-                           : ask(invocation, node, &answer);
+    struct answer response;
+    int exit_code = is_all ? client_get(invocation, SLICE("/v1/cluster/members"), &response)
+                           : request_node(invocation, node, &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
     if (is_all)
-        exit_code = ask_all(invocation, &answer);
-    print(invocation, &answer);
-    answer_free(&answer);
+        exit_code = request_all(invocation, &response);
+    print(invocation, &response);
+    answer_free(&response);
     return exit_code;
 }
 

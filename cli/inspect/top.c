@@ -29,7 +29,7 @@ struct flow {
 
 struct flows {
     struct flow *items; /* in the arena */
-    size_t count, room;
+    size_t count, capacity;
     struct table by_name; /* name -> index + 1 */
 };
 
@@ -53,15 +53,15 @@ static struct flow *flow_of(struct view *view, struct flows *flows, struct slice
 
     if (place > 0)
         return &flows->items[place - 1];
-    if (flows->count == flows->room) {
-        size_t room = flows->room == 0 ? 64 : 2 * flows->room;
-        struct flow *items = arena_zalloc(&view->arena, room * sizeof *items);
+    if (flows->count == flows->capacity) {
+        size_t capacity = flows->capacity == 0 ? 64 : 2 * flows->capacity;
+        struct flow *items = arena_zalloc(&view->arena, capacity * sizeof *items);
         if (items == NULL)
             return NULL;
         if (flows->count > 0)
             memcpy(items, flows->items, flows->count * sizeof *items);
         flows->items = items;
-        flows->room = room;
+        flows->capacity = capacity;
     }
     struct flow *flow = &flows->items[flows->count];
     flow->name = arena_copy(&view->arena, name);
@@ -72,7 +72,7 @@ static struct flow *flow_of(struct view *view, struct flows *flows, struct slice
 }
 
 /* The counters of a restarted node start from 0. */
-static double since(uint64_t now, uint64_t before)
+static double delta(uint64_t now, uint64_t before)
 {
     return (double)(now >= before ? now - before : now);
 }
@@ -85,14 +85,14 @@ static void add(struct flow *flow, const struct value *now, const struct value *
 
     old = value_get(before, "durations");
     old = old == NULL ? NULL : old->first;
-    flow->requests += since(number(now, "requests"), number(before, "requests")) / seconds;
-    flow->failed += since(number(now, "failed"), number(before, "failed")) / seconds;
+    flow->requests += delta(number(now, "requests"), number(before, "requests")) / seconds;
+    flow->failed += delta(number(now, "failed"), number(before, "failed")) / seconds;
     for (size_t i = 0; i < BUCKETS && item != NULL; i++, item = item->next) {
         uint64_t count = 0, was = 0;
         slice_parse_u64(item->text, &count);
         if (old != NULL)
             slice_parse_u64(old->text, &was);
-        flow->durations[i] += since(count, was) / seconds;
+        flow->durations[i] += delta(count, was) / seconds;
         old = old == NULL ? NULL : old->next;
     }
 }
@@ -121,7 +121,7 @@ static void add_all(struct view *view, struct flows *flows, struct flow *node,
 static void add_node(struct view *view, const struct value *now, const struct value *before)
 {
     struct flow *node = flow_of(view, &view->nodes, value_text(now, "node"));
-    double seconds = since(number(now, "atMs"), number(before, "atMs")) / 1000;
+    double seconds = delta(number(now, "atMs"), number(before, "atMs")) / 1000;
 
     if (node == NULL)
         return;
@@ -266,34 +266,34 @@ struct source {
     bool has_last;
 };
 
-static bool ask(struct client *client, struct slice target, struct answer *ret_answer,
-                struct error *err)
+static bool fetch(struct client *client, struct slice target, struct answer *ret_response,
+                  struct error *err)
 {
-    const struct call call = {.method = "GET", .target = target};
+    const struct call request = {.method = "GET", .target = target};
 
-    if (client_call(client, &call, ret_answer, err) != GW_OK)
+    if (client_request(client, &request, ret_response, err) != GW_OK)
         return false;
-    if (ret_answer->status < 300 && ret_answer->root != NULL)
+    if (ret_response->status < 300 && ret_response->root != NULL)
         return true;
-    error_set(err, ret_answer->status == 404 ? GW_NOT_FOUND : GW_FAILED,
-              "a node responded with status %d to '%.*s'", ret_answer->status,
+    error_set(err, ret_response->status == 404 ? GW_NOT_FOUND : GW_FAILED,
+              "a node responded with status %d to '%.*s'", ret_response->status,
               SLICE_ARG(target));
-    answer_free(ret_answer);
+    answer_free(ret_response);
     return false;
 }
 
 /* Returns how many nodes responded. Adds the traffic since the last poll to `view`, if
  * given. */
-static size_t ask_all(struct source *sources, size_t count, struct view *view,
-                      struct error *err)
+static size_t poll_nodes(struct source *sources, size_t count, struct view *view,
+                         struct error *err)
 {
-    size_t there = 0;
+    size_t responding = 0;
 
     for (size_t i = 0; i < count; i++) {
         struct answer now;
-        if (!ask(sources[i].client, SLICE("/v1/traffic"), &now, err))
+        if (!fetch(sources[i].client, SLICE("/v1/traffic"), &now, err))
             continue;
-        there++;
+        responding++;
         if (sources[i].has_last) {
             if (view != NULL)
                 add_node(view, now.root, sources[i].last.root);
@@ -302,11 +302,11 @@ static size_t ask_all(struct source *sources, size_t count, struct view *view,
         sources[i].last = now;
         sources[i].has_last = true;
     }
-    return there;
+    return responding;
 }
 
-static int look(const struct invocation *invocation, struct source *sources, size_t count,
-                bool is_once)
+static int refresh(const struct invocation *invocation, struct source *sources,
+                   size_t count, bool is_once)
 {
     struct view view = {0};
     struct answer breakers;
@@ -317,11 +317,11 @@ static int look(const struct invocation *invocation, struct source *sources, siz
     table_init(&view.nodes.by_name);
     table_init(&view.routes.by_name);
     table_init(&view.services.by_name);
-    size_t there = ask_all(sources, count, &view, &err);
-    for (size_t i = 0; i < count && there > 0 && !has_breakers; i++)
-        has_breakers = ask(sources[i].client, SLICE("/v1/breakers?consistency=stale"),
-                           &breakers, &err);
-    if (there > 0)
+    size_t responding = poll_nodes(sources, count, &view, &err);
+    for (size_t i = 0; i < count && responding > 0 && !has_breakers; i++)
+        has_breakers = fetch(sources[i].client, SLICE("/v1/breakers?consistency=stale"),
+                             &breakers, &err);
+    if (responding > 0)
         show(invocation, &view, has_breakers ? value_get(breakers.root, "breakers") : NULL,
              is_once);
     if (has_breakers)
@@ -330,7 +330,7 @@ static int look(const struct invocation *invocation, struct source *sources, siz
     table_deinit(&view.routes.by_name);
     table_deinit(&view.services.by_name);
     arena_deinit(&view.arena);
-    return there > 0 ? EXIT_OK : fail_error(&err, "gwctl cluster status");
+    return responding > 0 ? EXIT_OK : fail_error(&err, "gwctl cluster status");
 }
 
 static int run_top(struct invocation *invocation)
@@ -345,17 +345,17 @@ static int run_top(struct invocation *invocation)
         exit_code = client_open(invocation, &sources[count].client);
         if (exit_code != EXIT_OK)
             break;
-        if (!client_only(sources[count].client, count)) {
+        if (!client_select_endpoint(sources[count].client, count)) {
             client_close(sources[count].client);
             break;
         }
     }
-    if (exit_code == EXIT_OK && ask_all(sources, count, NULL, &err) == 0)
+    if (exit_code == EXIT_OK && poll_nodes(sources, count, NULL, &err) == 0)
         exit_code = fail_error(
             &err, "check the endpoint, and that gwd is running: gwctl -e unix:PATH …");
     while (exit_code == EXIT_OK) {
         usleep(is_once ? ONCE_US : PAUSE_US);
-        exit_code = look(invocation, sources, count, is_once);
+        exit_code = refresh(invocation, sources, count, is_once);
         if (is_once || fflush(stdout) != 0)
             break;
     }

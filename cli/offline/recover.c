@@ -75,15 +75,15 @@ static enum result newest_conf(struct txn *txn, const struct store_label *base,
 
     if (result == GW_OK && cursor_index(cursor) > base->conf_index)
         bytes = cursor_value(cursor);
-    bool is_sound = bytes.size > 0 && conf_decode(bytes, ret_conf);
+    bool is_valid = bytes.size > 0 && conf_decode(bytes, ret_conf);
     cursor_close(cursor);
     if (result != GW_OK && result != GW_NOT_FOUND)
         return result;
-    return is_sound ? GW_OK : GW_DAMAGED;
+    return is_valid ? GW_OK : GW_DAMAGED;
 }
 
-static enum result look_at_log(struct txn *txn, struct recover_facts *facts,
-                               const struct store_label *base)
+static enum result read_log_end(struct txn *txn, struct recover_facts *facts,
+                                const struct store_label *base)
 {
     struct cursor *cursor = NULL;
     struct store_entry entry;
@@ -100,7 +100,7 @@ static enum result look_at_log(struct txn *txn, struct recover_facts *facts,
     return result == GW_NOT_FOUND ? GW_OK : result;
 }
 
-static enum result look(struct recovering *recovering, struct txn *txn)
+static enum result read_facts(struct recovering *recovering, struct txn *txn)
 {
     struct recover_facts *facts = &recovering->facts;
     struct raft_configuration conf;
@@ -120,7 +120,7 @@ static enum result look(struct recovering *recovering, struct txn *txn)
         (result = meta_epoch_get(txn, &epoch)) != GW_OK ||
         (result = record_state_get(txn, &state)) != GW_OK ||
         (result = meta_base_get(txn, &base)) != GW_OK ||
-        (result = look_at_log(txn, facts, &base)) != GW_OK ||
+        (result = read_log_end(txn, facts, &base)) != GW_OK ||
         (result = record_walk(txn, NODE_PREFIX, take_member, facts)) != GW_OK)
         return result;
     facts->epoch = epoch.number;
@@ -150,7 +150,7 @@ enum result offline_recover_inspect(const char *data_dir, struct recover_facts *
     if (open_directory(&recovering, err) == GW_OK) {
         enum result result = env_begin_read(recovering.env, &txn);
         if (result == GW_OK) {
-            result = look(&recovering, txn);
+            result = read_facts(&recovering, txn);
             txn_abort(txn);
         }
         if (result == GW_OK)
@@ -165,13 +165,13 @@ enum result offline_recover_inspect(const char *data_dir, struct recover_facts *
 /* ---- recovery ---- */
 
 /* Applies the log entries after `applied`. */
-static enum result run_log(struct txn *txn, uint64_t applied)
+static enum result apply_log(struct txn *txn, uint64_t applied)
 {
     struct fsm fsm = {.types = cluster_commands, .type_count = cluster_command_count};
     enum result result = GW_OK;
 
     for (uint64_t index = applied + 1; result == GW_OK; index++) {
-        struct store_answer answer = {0};
+        struct store_answer response = {0};
         struct store_entry entry;
         struct slice stored;
         struct buffer copy;
@@ -186,8 +186,8 @@ static enum result run_log(struct txn *txn, uint64_t applied)
         buffer_init(&copy, 0); /* applying an entry may invalidate `stored` */
         buffer_append_slice(&copy, entry.bytes);
         result = copy.failed ? GW_NO_MEMORY
-                             : fsm_apply(&fsm, txn, index, buffer_slice(&copy), &answer);
-        free((void *)(uintptr_t)answer.detail.data);
+                             : fsm_apply(&fsm, txn, index, buffer_slice(&copy), &response);
+        free((void *)(uintptr_t)response.detail.data);
         buffer_deinit(&copy);
     }
     return result;
@@ -195,8 +195,8 @@ static enum result run_log(struct txn *txn, uint64_t applied)
 
 /* The other members become former ones. This node must vote, so a stand-by gets the role
  * "auto". A witness votes already and stays a witness. */
-static enum result turn_members(const struct recover_facts *facts, struct txn *txn,
-                                uint64_t index)
+static enum result retire_members(const struct recover_facts *facts, struct txn *txn,
+                                  uint64_t index)
 {
     char key[NODE_KEY_SIZE];
     struct buffer copy, out;
@@ -276,7 +276,7 @@ static enum result recover(struct recovering *recovering, struct txn *txn)
     struct slice conf = conf_encode_founder(facts->node_id);
     struct recover_facts after;
     struct record_state state;
-    enum result result = conf.data == NULL ? GW_NO_MEMORY : run_log(txn, facts->applied);
+    enum result result = conf.data == NULL ? GW_NO_MEMORY : apply_log(txn, facts->applied);
 
     /* The log may have added or removed members. */
     after = *facts;
@@ -284,7 +284,7 @@ static enum result recover(struct recovering *recovering, struct txn *txn)
     if (result == GW_OK)
         result = record_walk(txn, NODE_PREFIX, take_member, &after);
     if (result == GW_OK)
-        result = turn_members(&after, txn, index);
+        result = retire_members(&after, txn, index);
     if (result == GW_OK)
         result = put_epoch(facts, txn, index);
     if (result == GW_OK)
@@ -320,7 +320,7 @@ enum result offline_recover(const char *data_dir, struct recover_facts *ret_fact
         goto out;
     enum result result = env_begin_write(recovering.env, &txn);
     if (result == GW_OK) {
-        result = look(&recovering, txn);
+        result = read_facts(&recovering, txn);
         if (result == GW_OK && recovering.facts.last == 0)
             error_set(err, GW_CONFLICT,
                       "'%s' holds no data yet: recover a node that has been a member",

@@ -57,7 +57,7 @@ static bool is_of_the_old_cluster(struct slice key)
 
 /* Rewrites every record at the new revision, and deletes the old cluster's internal
  * records. */
-static enum result turn_records(struct restoring *restoring, struct txn *txn)
+static enum result rewrite_records(struct restoring *restoring, struct txn *txn)
 {
     struct buffer copy;
     enum result result = record_walk(txn, (struct slice){"", 0}, take_key, restoring);
@@ -150,7 +150,7 @@ static enum result write_state(struct restoring *restoring, struct txn *txn,
     enum result result = dump_install(txn, backup->dump);
 
     if (result == GW_OK)
-        result = turn_records(restoring, txn);
+        result = rewrite_records(restoring, txn);
     if (result == GW_OK)
         result = put_records(restoring, txn, records);
     if (result == GW_OK)

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 /* Formats the failures that each node counted, as "n1: 5, n2: 7". */
-static struct slice sum_up(const struct value *ban, char *out, size_t size)
+static struct slice format_evidence(const struct value *ban, char *out, size_t size)
 {
     const struct value *evidence = value_get(ban, "evidence");
     size_t used = 0;
@@ -23,21 +23,21 @@ static struct slice sum_up(const struct value *ban, char *out, size_t size)
     return used == 0 ? SLICE("-") : slice_of(out, used);
 }
 
-static void print_list(const struct answer *answer)
+static void print_list(const struct answer *response)
 {
     static const char *const heads[] = {"CIDR",  "BY",    "EVIDENCE", "REASON",
                                         "SINCE", "UNTIL", "ACTION"};
-    const struct value *bans = value_get(answer->root, "bans");
+    const struct value *bans = value_get(response->root, "bans");
     struct output_table table;
     char text[256];
 
-    answer_tell_age(answer, stdout);
+    response_print_age(response, stdout);
     output_table_init(&table, heads, 7);
     for (const struct value *ban = bans == NULL ? NULL : bans->first; ban != NULL;
          ban = ban->next) {
         output_cell(&table, value_text(ban, "cidr"));
         output_cell(&table, value_text(ban, "by"));
-        output_cell(&table, sum_up(ban, text, sizeof text));
+        output_cell(&table, format_evidence(ban, text, sizeof text));
         output_cell(&table, value_text(ban, "reason"));
         output_cell(&table, value_text(ban, "since"));
         output_cell(&table, value_text(ban, "until"));
@@ -48,17 +48,17 @@ static void print_list(const struct answer *answer)
 
 static int run_bans_list(struct invocation *invocation)
 {
-    struct answer answer;
-    int exit_code = client_get(invocation, SLICE("/v1/bans"), &answer);
+    struct answer response;
+    int exit_code = client_get(invocation, SLICE("/v1/bans"), &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
     if (invocation->output == OUTPUT_NAME) {
-        output_names(value_get(answer.root, "bans"), "cidr");
-    } else if (!output_tree(invocation, answer.root)) {
-        print_list(&answer);
+        output_names(value_get(response.root, "bans"), "cidr");
+    } else if (!output_tree(invocation, response.root)) {
+        print_list(&response);
     }
-    answer_free(&answer);
+    answer_free(&response);
     return EXIT_OK;
 }
 
@@ -66,7 +66,7 @@ static int run_bans_add(struct invocation *invocation)
 {
     const char *reason = option_value(invocation, "--reason"),
                *time = option_value(invocation, "--for");
-    struct answer answer;
+    struct answer response;
     struct buffer body;
     struct emit emit;
 
@@ -83,13 +83,13 @@ static int run_bans_add(struct invocation *invocation)
     emit_cstring(&emit, reason);
     emit_object_end(&emit);
     int exit_code =
-        client_post(invocation, SLICE("/v1/bans"), buffer_slice(&body), &answer);
+        client_post(invocation, SLICE("/v1/bans"), buffer_slice(&body), &response);
     buffer_deinit(&body);
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (!output_tree(invocation, answer.root) && !invocation->quiet)
+    if (!output_tree(invocation, response.root) && !invocation->quiet)
         printf("%s is banned\n", invocation->arguments[0]);
-    answer_free(&answer);
+    answer_free(&response);
     return EXIT_OK;
 }
 

@@ -8,9 +8,9 @@
 
 #define NAME_SIZE 128 /* two names and a colon */
 
-static const struct value *first_of(const struct answer *answer, const char *list)
+static const struct value *first_of(const struct answer *response, const char *list)
 {
-    const struct value *items = value_get(answer->root, list);
+    const struct value *items = value_get(response->root, list);
 
     return items == NULL ? NULL : items->first;
 }
@@ -23,7 +23,7 @@ static struct slice or_dash(const struct value *item, const char *key)
 }
 
 /* Formats the votes behind the state, as "bad 2, well 1". */
-static struct slice sum_up(const struct value *item, char out[64])
+static struct slice format_evidence(const struct value *item, char out[64])
 {
     const struct value *evidence = value_get(item, "evidence");
     unsigned bad = 0, well = 0;
@@ -68,7 +68,7 @@ static void add_breaker(struct output_table *table, const struct value *item)
     output_cell(table, breaker_name(item, name));
     output_cell(table, value_text(item, "region"));
     output_cell(table, value_text(item, "state"));
-    output_cell(table, sum_up(item, text));
+    output_cell(table, format_evidence(item, text));
     output_cell(table, value_text(item, "reason"));
     output_cell(table, or_dash(item, "since"));
     output_cell(table, or_dash(item, "nextAt"));
@@ -86,7 +86,7 @@ static void add_health(struct output_table *table, const struct value *item)
     output_cell(table, or_dash(item, "since"));
 }
 
-static void print_list(const struct answer *answer, bool is_health)
+static void print_list(const struct answer *response, bool is_health)
 {
     static const char *const of_breakers[] = {"SERVICE", "REGION", "STATE", "EVIDENCE",
                                               "REASON",  "SINCE",  "NEXT"};
@@ -94,12 +94,12 @@ static void print_list(const struct answer *answer, bool is_health)
                                             "HEALTH",  "SEEN-FROM", "REASON",  "SINCE"};
     struct output_table table;
 
-    answer_tell_age(answer, stdout);
+    response_print_age(response, stdout);
     output_table_init(&table, is_health ? of_health : of_breakers, is_health ? 8 : 7);
-    for (const struct value *item = first_of(answer, is_health ? "items" : "breakers");
+    for (const struct value *item = first_of(response, is_health ? "items" : "breakers");
          item != NULL; item = item->next)
         (is_health ? add_health : add_breaker)(&table, item);
-    for (const struct value *item = first_of(answer, "routeBreakers"); item != NULL;
+    for (const struct value *item = first_of(response, "routeBreakers"); item != NULL;
          item = item->next)
         add_breaker(&table, item);
     output_table_print(&table);
@@ -108,7 +108,7 @@ static void print_list(const struct answer *answer, bool is_health)
 static int list(struct invocation *invocation, bool is_health)
 {
     const char *selector = is_health ? option_value(invocation, "--selector") : NULL;
-    struct answer answer;
+    struct answer response;
     struct buffer target;
 
     buffer_init(&target, 0);
@@ -117,21 +117,22 @@ static int list(struct invocation *invocation, bool is_health)
         buffer_append_slice(&target, SLICE("?selector="));
         target_encode(&target, slice_from_string(selector));
     }
-    int exit_code = client_get(invocation, buffer_slice(&target), &answer);
+    int exit_code = client_get(invocation, buffer_slice(&target), &response);
     buffer_deinit(&target);
     if (exit_code != EXIT_OK)
         return exit_code;
     if (invocation->output == OUTPUT_NAME) {
-        for (const struct value *item = first_of(&answer, is_health ? "items" : "breakers");
+        for (const struct value *item =
+                 first_of(&response, is_health ? "items" : "breakers");
              item != NULL; item = item->next)
             print_name(item, is_health);
-        for (const struct value *item = first_of(&answer, "routeBreakers"); item != NULL;
+        for (const struct value *item = first_of(&response, "routeBreakers"); item != NULL;
              item = item->next)
             print_name(item, false);
-    } else if (!output_tree(invocation, answer.root)) {
-        print_list(&answer, is_health);
+    } else if (!output_tree(invocation, response.root)) {
+        print_list(&response, is_health);
     }
-    answer_free(&answer);
+    answer_free(&response);
     return EXIT_OK;
 }
 
@@ -158,24 +159,25 @@ static void emit_option(struct emit *emit, const struct invocation *invocation,
     emit_cstring(emit, value);
 }
 
-static int send_order(struct invocation *invocation, struct buffer *target,
-                      struct buffer *body, const char *done)
+static int send_override(struct invocation *invocation, struct buffer *target,
+                         struct buffer *body, const char *done)
 {
-    struct answer answer;
+    struct answer response;
     int exit_code =
-        client_post(invocation, buffer_slice(target), buffer_slice(body), &answer);
+        client_post(invocation, buffer_slice(target), buffer_slice(body), &response);
 
     buffer_deinit(target);
     buffer_deinit(body);
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (!output_tree(invocation, answer.root) && !invocation->quiet)
+    if (!output_tree(invocation, response.root) && !invocation->quiet)
         printf("%s %s\n", invocation->arguments[0], done);
-    answer_free(&answer);
+    answer_free(&response);
     return EXIT_OK;
 }
 
-static int order(struct invocation *invocation, const char *verb, const char *done)
+static int override_breaker(struct invocation *invocation, const char *verb,
+                            const char *done)
 {
     bool needs_reason = option_value(invocation, "--reason") == NULL ||
                         option_value(invocation, "--for") == NULL;
@@ -194,23 +196,24 @@ static int order(struct invocation *invocation, const char *verb, const char *do
     emit_option(&emit, invocation, "--reason", "reason");
     emit_option(&emit, invocation, "--for", "for");
     emit_object_end(&emit);
-    return send_order(invocation, &target, &body, done);
+    return send_override(invocation, &target, &body, done);
 }
 
 static int run_breakers_trip(struct invocation *invocation)
 {
-    return order(invocation, "trip", "is held open");
+    return override_breaker(invocation, "trip", "is held open");
 }
 
 static int run_breakers_close(struct invocation *invocation)
 {
-    return order(invocation, "close", "is held closed");
+    return override_breaker(invocation, "close", "is held closed");
 }
 
 static int run_breakers_reset(struct invocation *invocation)
 {
-    return order(invocation, "reset",
-                 "is back under automatic control; the next probe may be sent at once");
+    return override_breaker(
+        invocation, "reset",
+        "is back under automatic control; the next probe may be sent at once");
 }
 
 static int run_health_set(struct invocation *invocation)
@@ -245,7 +248,7 @@ static int run_health_set(struct invocation *invocation)
     snprintf(done, sizeof done,
              is_auto ? "follows its health checks again" : "is held %.20s",
              invocation->arguments[1]);
-    return send_order(invocation, &target, &body, done);
+    return send_override(invocation, &target, &body, done);
 }
 
 #define OPTIONS_HOLD                                                                 \

@@ -13,7 +13,7 @@
 #define PAUSE_US 500000
 #define LOST_MS  30000 /* give up after this long without a response */
 
-static struct slice known(const struct value *item, const char *key)
+static struct slice text_or_dash(const struct value *item, const char *key)
 {
     const struct value *value = value_get(item, key);
 
@@ -37,20 +37,20 @@ static int run_drill_list(struct invocation *invocation)
     static const char *const headings[] = {"ID",  "TARGET", "AT",   "STATE", "END",
                                            "RTO", "RPO",    "LOST", "RESULT"};
     struct output_table table;
-    struct answer answer;
-    int exit_code = client_get(invocation, SLICE("/v1/drills"), &answer);
+    struct answer response;
+    int exit_code = client_get(invocation, SLICE("/v1/drills"), &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (output_tree(invocation, answer.root)) {
-        answer_free(&answer);
+    if (output_tree(invocation, response.root)) {
+        answer_free(&response);
         return EXIT_OK;
     }
-    const struct value *drills = value_get(answer.root, "drills");
-    answer_tell_age(&answer, stdout);
+    const struct value *drills = value_get(response.root, "drills");
+    response_print_age(&response, stdout);
     if (invocation->output == OUTPUT_NAME) {
         output_names(drills, "id");
-        answer_free(&answer);
+        answer_free(&response);
         return EXIT_OK;
     }
     output_table_init(&table, headings, 9);
@@ -62,17 +62,17 @@ static int run_drill_list(struct invocation *invocation)
         output_cell(&table, value_text(drill, "target"));
         output_cell(&table, value_text(drill, "at"));
         output_cell(&table, value_text(drill, "state"));
-        output_cell(&table, known(drill, "end"));
-        snprintf(text, sizeof text, "%.*sms", SLICE_ARG(known(report, "rtoMs")));
+        output_cell(&table, text_or_dash(drill, "end"));
+        snprintf(text, sizeof text, "%.*sms", SLICE_ARG(text_or_dash(report, "rtoMs")));
         output_cell(&table, slice_from_string(text[0] == '-' ? "-" : text));
-        output_cell(&table, known(report, "rpo"));
-        output_cell(&table, known(report, "lost"));
+        output_cell(&table, text_or_dash(report, "rpo"));
+        output_cell(&table, text_or_dash(report, "lost"));
         output_cell(&table, report == NULL           ? SLICE("-")
                             : is_true(report, "met") ? SLICE("met")
                                                      : SLICE("missed"));
     }
     output_table_print(&table);
-    answer_free(&answer);
+    answer_free(&response);
     return EXIT_OK;
 }
 
@@ -85,7 +85,7 @@ static void print_line(const char *what, struct slice value, const char *rest)
 }
 
 /* Prints the report of a drill, and returns the exit code. */
-static int tell(struct invocation *invocation, const struct value *drill)
+static int print_report(struct invocation *invocation, const struct value *drill)
 {
     const struct value *report = report_of(drill);
     bool is_met = is_true(report, "met");
@@ -93,28 +93,31 @@ static int tell(struct invocation *invocation, const struct value *drill)
     if (output_tree(invocation, drill))
         return is_met ? EXIT_OK : EXIT_DEGRADED;
     printf("%-12s %.*s, %.*s of %.*s ms\n", "drill", SLICE_ARG(value_text(drill, "id")),
-           SLICE_ARG(known(drill, "lastedMs")), SLICE_ARG(value_text(drill, "forMs")));
+           SLICE_ARG(text_or_dash(drill, "lastedMs")),
+           SLICE_ARG(value_text(drill, "forMs")));
     print_line("target", value_text(drill, "target"), "");
-    print_line("end", known(drill, "end"), "");
+    print_line("end", text_or_dash(drill, "end"), "");
     if (report == NULL) {
         printf("%-12s none: the drill is not over, or the node that ran it is lost\n",
                "report");
         return EXIT_DEGRADED;
     }
     if (slice_equal(value_text(drill, "kind"), SLICE("restore"))) {
-        print_line("restored in", known(report, "restoreMs"), " ms");
+        print_line("restored in", text_or_dash(report, "restoreMs"), " ms");
     } else {
-        print_line("RTO", known(report, "rtoMs"),
+        print_line("RTO", text_or_dash(report, "rtoMs"),
                    " ms until 99 % of requests succeeded for 10 s in a row");
-        print_line("agreement", known(report, "agreementMs"),
+        print_line("agreement", text_or_dash(report, "agreementMs"),
                    " ms until the cluster agreed on a decision");
-        printf("%-12s %.*s requests of %.*s\n", "lost", SLICE_ARG(known(report, "lost")),
-               SLICE_ARG(known(report, "requests")));
-        print_line("probes", known(report, "probes"), "");
+        printf("%-12s %.*s requests of %.*s\n", "lost",
+               SLICE_ARG(text_or_dash(report, "lost")),
+               SLICE_ARG(text_or_dash(report, "requests")));
+        print_line("probes", text_or_dash(report, "probes"), "");
     }
     printf("%-12s %.*s of %.*s acknowledged writes are missing\n", "RPO",
-           SLICE_ARG(known(report, "rpo")), SLICE_ARG(known(report, "acknowledged")));
-    print_line("silence", known(report, "silenceMs"),
+           SLICE_ARG(text_or_dash(report, "rpo")),
+           SLICE_ARG(text_or_dash(report, "acknowledged")));
+    print_line("silence", text_or_dash(report, "silenceMs"),
                " ms at most without an acknowledged write");
     if (is_met)
         printf("%-12s met: every objective\n", "result");
@@ -124,7 +127,7 @@ static int tell(struct invocation *invocation, const struct value *drill)
 }
 
 static int get(struct invocation *invocation, const char *id, bool waits,
-               struct answer *ret_answer)
+               struct answer *ret_response)
 {
     struct buffer target;
 
@@ -133,49 +136,50 @@ static int get(struct invocation *invocation, const char *id, bool waits,
     target_encode(&target, slice_from_string(id));
     if (waits)
         buffer_append_slice(&target, SLICE("?wait"));
-    int exit_code = client_get(invocation, buffer_slice(&target), ret_answer);
+    int exit_code = client_get(invocation, buffer_slice(&target), ret_response);
     buffer_deinit(&target);
     return exit_code;
 }
 
 static int run_drill_report(struct invocation *invocation)
 {
-    struct answer answer;
-    int exit_code = get(invocation, invocation->arguments[0], false, &answer);
+    struct answer response;
+    int exit_code = get(invocation, invocation->arguments[0], false, &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    exit_code = tell(invocation, answer.root);
-    answer_free(&answer);
+    exit_code = print_report(invocation, response.root);
+    answer_free(&response);
     return exit_code;
 }
 
 static int wait_for(struct invocation *invocation, const char *id)
 {
-    uint64_t heard_ms = time_monotonic_ms();
+    uint64_t last_response_ms = time_monotonic_ms();
 
     for (;;) {
-        struct answer answer;
-        int exit_code = get(invocation, id, true, &answer);
+        struct answer response;
+        int exit_code = get(invocation, id, true, &response);
         uint64_t now_ms = time_monotonic_ms();
         if (exit_code == EXIT_OK) {
-            heard_ms = now_ms;
-            struct slice state = value_text(answer.root, "state");
+            last_response_ms = now_ms;
+            struct slice state = value_text(response.root, "state");
             if (slice_equal(state, SLICE("done")) || slice_equal(state, SLICE("lost")))
-                exit_code = tell(invocation, answer.root);
+                exit_code = print_report(invocation, response.root);
             else
                 exit_code = -1;
-            answer_free(&answer);
+            answer_free(&response);
             if (exit_code >= 0)
                 return exit_code;
-        } else if (now_ms - heard_ms > LOST_MS) {
+        } else if (now_ms - last_response_ms > LOST_MS) {
             return exit_code;
         }
         progress_pause(PAUSE_US, "drill %s is running", id);
     }
 }
 
-static int ask(struct invocation *invocation, bool is_trial, struct answer *ret_answer)
+static int start_drill(struct invocation *invocation, bool is_dry_run,
+                       struct answer *ret_response)
 {
     const char *region = option_value(invocation, "--region");
     const char *duration = option_value(invocation, "--for");
@@ -196,18 +200,18 @@ static int ask(struct invocation *invocation, bool is_trial, struct answer *ret_
         emit_cstring(&emit, duration);
     }
     emit_key(&emit, "dryRun");
-    emit_bool(&emit, is_trial);
+    emit_bool(&emit, is_dry_run);
     emit_key(&emit, "detach");
     emit_bool(&emit, option_value(invocation, "--detach") != NULL);
     emit_object_end(&emit);
     int exit_code =
-        client_post(invocation, SLICE("/v1/drills"), buffer_slice(&body), ret_answer);
+        client_post(invocation, SLICE("/v1/drills"), buffer_slice(&body), ret_response);
     buffer_deinit(&body);
     return exit_code;
 }
 
 /* The node that runs a drill must not be its target. */
-static int hand_over(const struct invocation *invocation)
+static int transfer_leadership(const struct invocation *invocation)
 {
     struct invocation transfer = *invocation;
 
@@ -222,38 +226,38 @@ static int hand_over(const struct invocation *invocation)
 
 static int run_drill_run(struct invocation *invocation)
 {
-    struct answer answer;
+    struct answer response;
     char id[64], target[128];
-    int exit_code = ask(invocation, true, &answer);
+    int exit_code = start_drill(invocation, true, &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    bool must_hand_over = is_true(answer.root, "handOver");
+    bool must_transfer = is_true(response.root, "handOver");
     snprintf(target, sizeof target, "%.*s",
-             SLICE_ARG(must_hand_over ? SLICE("the next leader")
-                                      : value_text(answer.root, "target")));
+             SLICE_ARG(must_transfer ? SLICE("the next leader")
+                                     : value_text(response.root, "target")));
     if (option_value(invocation, "--dry-run") != NULL) {
-        if (!output_tree(invocation, answer.root))
+        if (!output_tree(invocation, response.root))
             printf("%s would affect %s for %.*s ms and is safe now (dry run)\n",
                    invocation->arguments[0], target,
-                   SLICE_ARG(value_text(answer.root, "forMs")));
-        answer_free(&answer);
+                   SLICE_ARG(value_text(response.root, "forMs")));
+        answer_free(&response);
         return EXIT_OK;
     }
-    answer_free(&answer);
-    if (must_hand_over && (exit_code = hand_over(invocation)) != EXIT_OK)
+    answer_free(&response);
+    if (must_transfer && (exit_code = transfer_leadership(invocation)) != EXIT_OK)
         return exit_code;
-    exit_code = ask(invocation, false, &answer);
+    exit_code = start_drill(invocation, false, &response);
     if (exit_code != EXIT_OK)
         return exit_code;
-    snprintf(id, sizeof id, "%.*s", SLICE_ARG(value_text(answer.root, "id")));
+    snprintf(id, sizeof id, "%.*s", SLICE_ARG(value_text(response.root, "id")));
     if (option_value(invocation, "--detach") != NULL) {
-        if (!output_tree(invocation, answer.root))
+        if (!output_tree(invocation, response.root))
             printf("%s\n", id);
-        answer_free(&answer);
+        answer_free(&response);
         return EXIT_OK;
     }
-    answer_free(&answer);
+    answer_free(&response);
     if (!invocation->quiet)
         fprintf(stderr,
                 "drill %s is running on %s; its faults are undone when this command ends\n",
@@ -264,19 +268,19 @@ static int run_drill_run(struct invocation *invocation)
 static int run_drill_abort(struct invocation *invocation)
 {
     struct buffer target;
-    struct answer answer;
+    struct answer response;
 
     buffer_init(&target, 1024);
     buffer_append_slice(&target, SLICE("/v1/drills/"));
     target_encode(&target, slice_from_string(invocation->arguments[0]));
     buffer_append_slice(&target, SLICE("/abort"));
-    int exit_code = client_post(invocation, buffer_slice(&target), SLICE(""), &answer);
+    int exit_code = client_post(invocation, buffer_slice(&target), SLICE(""), &response);
     buffer_deinit(&target);
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (!output_tree(invocation, answer.root) && !invocation->quiet)
+    if (!output_tree(invocation, response.root) && !invocation->quiet)
         printf("%s aborted\n", invocation->arguments[0]);
-    answer_free(&answer);
+    answer_free(&response);
     return EXIT_OK;
 }
 

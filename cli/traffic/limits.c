@@ -22,9 +22,9 @@ static void add_parts(struct output_table *table, const struct value *nodes)
     buffer_deinit(&text);
 }
 
-static const struct value *first_of(const struct answer *answer, const char *key)
+static const struct value *first_of(const struct answer *response, const char *key)
 {
-    const struct value *items = value_get(answer->root, key);
+    const struct value *items = value_get(response->root, key);
 
     return items == NULL ? NULL : items->first;
 }
@@ -71,19 +71,19 @@ static void print_quotas(const struct value *first)
     }
 }
 
-static void print_list(const struct answer *answer, bool has_key)
+static void print_list(const struct answer *response, bool has_key)
 {
-    const struct value *limits = first_of(answer, "items"),
-                       *quotas = first_of(answer, "quotas");
+    const struct value *limits = first_of(response, "items"),
+                       *quotas = first_of(response, "quotas");
 
-    answer_tell_age(answer, stdout);
+    response_print_age(response, stdout);
     if (limits != NULL || quotas == NULL)
         print_limits(limits, has_key);
     if (limits != NULL && quotas != NULL)
         printf("\n");
     if (quotas != NULL)
         print_quotas(quotas);
-    if (slice_equal(value_text(answer->root, "truncated"), SLICE("true")))
+    if (slice_equal(value_text(response->root, "truncated"), SLICE("true")))
         printf("the list is truncated; next: gwctl limits --policy NAME\n");
 }
 
@@ -91,7 +91,7 @@ static int run_limits_list(struct invocation *invocation)
 {
     const char *policy = option_value(invocation, "--policy"),
                *key = option_value(invocation, "--key");
-    struct answer answer;
+    struct answer response;
     struct buffer target;
 
     buffer_init(&target, 0);
@@ -99,15 +99,15 @@ static int run_limits_list(struct invocation *invocation)
     target_encode(&target, slice_from_string(policy == NULL ? "" : policy));
     buffer_append_slice(&target, SLICE("&key="));
     target_encode(&target, slice_from_string(key == NULL ? "" : key));
-    int exit_code = client_get(invocation, buffer_slice(&target), &answer);
+    int exit_code = client_get(invocation, buffer_slice(&target), &response);
     buffer_deinit(&target);
     if (exit_code != EXIT_OK)
         return exit_code;
     if (invocation->output == OUTPUT_NAME)
-        output_names(value_get(answer.root, "items"), "policy");
-    else if (!output_tree(invocation, answer.root))
-        print_list(&answer, key != NULL);
-    answer_free(&answer);
+        output_names(value_get(response.root, "items"), "policy");
+    else if (!output_tree(invocation, response.root))
+        print_list(&response, key != NULL);
+    answer_free(&response);
     return EXIT_OK;
 }
 

@@ -11,7 +11,7 @@
 #define PAUSE_US 200000
 #define WAIT_MS  3600000 /* a drain or a restore may be configured to be slow */
 
-static struct slice known(const struct value *item, const char *key)
+static struct slice text_or_unknown(const struct value *item, const char *key)
 {
     const struct value *value = value_get(item, key);
 
@@ -36,13 +36,13 @@ static void print_regions(const struct value *regions)
         snprintf(text, sizeof text, "%.*s/%.*s", SLICE_ARG(value_text(item, "live")),
                  SLICE_ARG(value_text(item, "nodes")));
         output_cell(&table, slice_from_string(text));
-        output_cell(&table, known(item, "desiredNodes"));
-        snprintf(text, sizeof text, "%.*s%s", SLICE_ARG(known(item, "busy")),
-                 slice_equal(known(item, "busy"), SLICE("?")) ? "" : "%");
+        output_cell(&table, text_or_unknown(item, "desiredNodes"));
+        snprintf(text, sizeof text, "%.*s%s", SLICE_ARG(text_or_unknown(item, "busy")),
+                 slice_equal(text_or_unknown(item, "busy"), SLICE("?")) ? "" : "%");
         output_cell(&table, slice_from_string(text));
-        output_cell(&table, known(item, "well"));
-        output_cell(&table, known(item, "load"));
-        output_cell(&table, known(item, "capacity"));
+        output_cell(&table, text_or_unknown(item, "well"));
+        output_cell(&table, text_or_unknown(item, "load"));
+        output_cell(&table, text_or_unknown(item, "capacity"));
         const bool is_suspended =
             slice_equal(value_text(item, "orderSuspended"), SLICE("true"));
         snprintf(text, sizeof text, "%.*s%s", SLICE_ARG(value_text(item, "reason")),
@@ -54,26 +54,26 @@ static void print_regions(const struct value *regions)
 
 static int run_region_list(struct invocation *invocation)
 {
-    struct answer answer;
-    int exit_code = client_get(invocation, SLICE("/v1/regions"), &answer);
+    struct answer response;
+    int exit_code = client_get(invocation, SLICE("/v1/regions"), &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
-    if (!output_tree(invocation, answer.root)) {
-        answer_tell_age(&answer, stdout);
-        const struct value *regions = value_get(answer.root, "regions");
+    if (!output_tree(invocation, response.root)) {
+        response_print_age(&response, stdout);
+        const struct value *regions = value_get(response.root, "regions");
         if (invocation->output == OUTPUT_NAME)
             output_names(regions, "name");
         else
             print_regions(regions);
     }
-    answer_free(&answer);
+    answer_free(&response);
     return EXIT_OK;
 }
 
-static const struct value *region_in(const struct answer *answer, const char *name)
+static const struct value *region_in(const struct answer *response, const char *name)
 {
-    const struct value *regions = value_get(answer->root, "regions");
+    const struct value *regions = value_get(response->root, "regions");
 
     for (const struct value *item = regions != NULL ? regions->first : NULL; item != NULL;
          item = item->next) {
@@ -83,8 +83,8 @@ static const struct value *region_in(const struct answer *answer, const char *na
     return NULL;
 }
 
-static int order(struct invocation *invocation, const char *verb, bool is_trial,
-                 struct answer *ret_answer)
+static int request_change(struct invocation *invocation, const char *verb, bool is_dry_run,
+                          struct answer *ret_response)
 {
     const char *over = option_value(invocation, "--over");
     struct buffer target, body;
@@ -104,19 +104,19 @@ static int order(struct invocation *invocation, const char *verb, bool is_trial,
     emit_key(&emit, "force");
     emit_bool(&emit, option_value(invocation, "--force") != NULL);
     emit_key(&emit, "dryRun");
-    emit_bool(&emit, is_trial);
+    emit_bool(&emit, is_dry_run);
     emit_object_end(&emit);
     int exit_code =
-        client_post(invocation, buffer_slice(&target), buffer_slice(&body), ret_answer);
+        client_post(invocation, buffer_slice(&target), buffer_slice(&body), ret_response);
     buffer_deinit(&target);
     buffer_deinit(&body);
     return exit_code;
 }
 
 /* Prints the regions that would receive the traffic: all other active ones. */
-static void print_receivers(const struct answer *answer, const char *name)
+static void print_receivers(const struct answer *response, const char *name)
 {
-    const struct value *regions = value_get(answer->root, "regions");
+    const struct value *regions = value_get(response->root, "regions");
 
     for (const struct value *item = regions != NULL ? regions->first : NULL; item != NULL;
          item = item->next) {
@@ -124,29 +124,30 @@ static void print_receivers(const struct answer *answer, const char *name)
             !slice_equal(value_text(item, "state"), SLICE("active")))
             continue;
         printf("%.*s serves %.*s requests per second now, and has capacity for %.*s\n",
-               SLICE_ARG(value_text(item, "name")), SLICE_ARG(known(item, "load")),
-               SLICE_ARG(known(item, "capacity")));
+               SLICE_ARG(value_text(item, "name")),
+               SLICE_ARG(text_or_unknown(item, "load")),
+               SLICE_ARG(text_or_unknown(item, "capacity")));
     }
 }
 
 static int wait_for(struct invocation *invocation, const char *name, const char *state,
-                    struct answer *answer)
+                    struct answer *response)
 {
     const uint64_t deadline_ms =
         time_monotonic_ms() +
         (invocation->has_timeout ? invocation->timeout_ms : (uint64_t)WAIT_MS);
 
-    while (!slice_equal(value_text(region_in(answer, name), "state"),
+    while (!slice_equal(value_text(region_in(response, name), "state"),
                         slice_from_string(state))) {
         if (time_monotonic_ms() >= deadline_ms)
             return fail(GW_TIMEOUT, "gwctl region list",
                         "region '%s' is still %.*s; the change remains in effect", name,
-                        SLICE_ARG(value_text(region_in(answer, name), "state")));
-        answer_free(answer);
+                        SLICE_ARG(value_text(region_in(response, name), "state")));
+        answer_free(response);
         progress_pause(PAUSE_US, "waiting for %s to be %s", name, state);
-        int exit_code = client_get(invocation, SLICE("/v1/regions"), answer);
+        int exit_code = client_get(invocation, SLICE("/v1/regions"), response);
         if (exit_code != EXIT_OK) {
-            answer_init(answer);
+            answer_init(response);
             return exit_code;
         }
     }
@@ -156,28 +157,29 @@ static int wait_for(struct invocation *invocation, const char *name, const char 
 static int run_verb(struct invocation *invocation, const char *verb, const char *state)
 {
     const char *name = invocation->arguments[0];
-    bool is_trial = option_value(invocation, "--dry-run") != NULL;
+    bool is_dry_run = option_value(invocation, "--dry-run") != NULL;
     bool is_plain = invocation->output == OUTPUT_TABLE || invocation->output == OUTPUT_WIDE;
-    struct answer answer;
-    int exit_code = order(invocation, verb, true, &answer);
+    struct answer response;
+    int exit_code = request_change(invocation, verb, true, &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
     if (is_plain && !invocation->quiet)
-        print_receivers(&answer, name);
-    if (!is_trial) {
-        answer_free(&answer);
-        exit_code = order(invocation, verb, false, &answer);
+        print_receivers(&response, name);
+    if (!is_dry_run) {
+        answer_free(&response);
+        exit_code = request_change(invocation, verb, false, &response);
         if (exit_code != EXIT_OK)
             return exit_code;
         if (option_value(invocation, "--wait") != NULL)
-            exit_code = wait_for(invocation, name, state, &answer);
+            exit_code = wait_for(invocation, name, state, &response);
     }
-    if (exit_code == EXIT_OK && !output_tree(invocation, answer.root) && !invocation->quiet)
+    if (exit_code == EXIT_OK && !output_tree(invocation, response.root) &&
+        !invocation->quiet)
         printf("%s %.*s%s\n", name,
-               SLICE_ARG(value_text(region_in(&answer, name), "state")),
-               is_trial ? ", unchanged (dry run)" : "");
-    answer_free(&answer);
+               SLICE_ARG(value_text(region_in(&response, name), "state")),
+               is_dry_run ? ", unchanged (dry run)" : "");
+    answer_free(&response);
     return exit_code;
 }
 
