@@ -30,10 +30,8 @@ static void next_words(const char *prefix, char separator)
 
 static void kinds(void)
 {
-    for (enum kind kind = 0; kind < KIND_COUNT; kind++) {
-        if (kind_is_supported(kind))
-            printf("%s ", kind_word(kind));
-    }
+    for (enum kind kind = 0; kind < KIND_COUNT; kind++)
+        printf("%s ", kind_word(kind));
 }
 
 static void options_of(const struct option *options)

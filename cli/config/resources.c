@@ -74,54 +74,6 @@ static void print_stale(const struct invocation *invocation, const struct answer
         fprintf(stderr, "stale: revision %s, age %s\n", response->revision, age);
 }
 
-/* What stands in the last column: enough to tell objects apart. */
-static void summarise(enum kind kind, const struct value *spec, struct buffer *out)
-{
-    const struct value *list;
-
-    switch (kind) {
-    case KIND_LISTENER:
-        buffer_append_slice(out, value_text(spec, "bind"));
-        break;
-    case KIND_WEBHOOK:
-        buffer_append_slice(out, value_text(spec, "url"));
-        break;
-    case KIND_CONSUMER:
-        output_join(out, value_get(spec, "groups"), NULL);
-        break;
-    case KIND_CERTIFICATE:
-        output_join(out, value_get(spec, "hosts"), NULL);
-        if (out->size == 0)
-            buffer_append_slice(out, SLICE("(its own names)"));
-        break;
-    case KIND_SERVICE:
-        list = value_get(spec, "endpoints");
-        buffer_printf(out, "%zu endpoints", list != NULL ? list->count : 0);
-        break;
-    case KIND_REGION:
-        list = value_get(spec, "failover");
-        for (const struct value *item = list != NULL ? list->first : NULL; item != NULL;
-             item = item->next)
-            buffer_printf(out, "%s%.*s", out->size > 0 ? " > " : "", SLICE_ARG(item->text));
-        break;
-    case KIND_ROUTE: {
-        const struct value *match = value_get(spec, "match");
-        output_join(out, value_get(match, "hosts"), NULL);
-        const struct value *path = value_get(match, "path");
-        for (const struct value *item = path != NULL ? path->first : NULL; item != NULL;
-             item = item->next)
-            buffer_printf(out, "%s%.*s %.*s", out->size > 0 ? " " : "",
-                          SLICE_ARG(item->key), SLICE_ARG(item->text));
-        break;
-    }
-    default:
-        for (const struct value *item = spec != NULL ? spec->first : NULL; item != NULL;
-             item = item->next)
-            buffer_printf(out, "%s%.*s", out->size > 0 ? "," : "", SLICE_ARG(item->key));
-        break;
-    }
-}
-
 static void add_row(struct output_table *table, const struct invocation *invocation,
                     const struct value *item)
 {
@@ -130,7 +82,7 @@ static void add_row(struct output_table *table, const struct invocation *invocat
     struct buffer summary;
 
     buffer_init(&summary, 0);
-    summarise(kind, value_get(item, "spec"), &summary);
+    kind_summarize(kind, value_get(item, "spec"), &summary);
     if (summary.size > SUMMARY_MAX) {
         summary.size = SUMMARY_MAX;
         while (summary.size > 0 &&

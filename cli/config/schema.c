@@ -4,6 +4,7 @@
 #include "cli/core/failure.h"
 #include "cli/core/output.h"
 #include "model/catalog/schema_json.h"
+#include "model/kinds/kind_type.h"
 
 #include <stdio.h>
 

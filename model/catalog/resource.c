@@ -181,17 +181,9 @@ static enum kind read_kind(const struct value *root, struct slice file, int32_t 
                    "kind is required");
         return KIND_NONE;
     }
-    for (int i = 0; i < KIND_COUNT; i++) {
-        if (!slice_equal(value->text, slice_from_string(kind_name((enum kind)i))))
-            continue;
-        if (kind_is_supported((enum kind)i))
+    for (int i = 0; i < KIND_COUNT; i++)
+        if (slice_equal(value->text, slice_from_string(kind_name((enum kind)i))))
             return (enum kind)i;
-        snprintf(text, sizeof text, "kind %s is not supported yet",
-                 kind_name((enum kind)i));
-        root_error(value, false, file, item, diagnostics, "unsupported_kind", NULL, "kind",
-                   text);
-        return KIND_NONE;
-    }
     const char *nearest = kind_suggest(value->text);
     snprintf(hint, sizeof hint, "did you mean '%s'?", nearest == NULL ? "" : nearest);
     snprintf(text, sizeof text, "unknown kind '%.*s'",
@@ -416,7 +408,7 @@ struct resource *resource_unpack(struct slice key, struct slice value,
 {
     enum kind kind;
     struct slice name;
-    if (!resource_key_parse(key, &kind, &name) || !kind_is_supported(kind)) {
+    if (!resource_key_parse(key, &kind, &name)) {
         error_set(err, GW_DAMAGED, "record '%.*s' is no resource", SLICE_ARG(key));
         return NULL;
     }

@@ -16,6 +16,7 @@
 #include "model/kinds/kind_region.h"
 #include "model/kinds/kind_route.h"
 #include "model/kinds/kind_service.h"
+#include "model/kinds/kind_type.h"
 #include "model/kinds/kind_webhook.h"
 #include "model/schema/kind.h"
 #include "model/schema/schema.h"
@@ -35,17 +36,9 @@ struct resource {
     ARRAY(struct pair) annotations;
     union { /* by kind */
         const void *spec;
-        const struct certificate_spec *certificate;
-        const struct cluster_spec *cluster;
-        const struct region_spec *region;
-        const struct listener_spec *listener;
-        const struct service_spec *service;
-        const struct route_spec *route;
-        const struct policy_spec *policy;
-        const struct webhook_spec *webhook;
-        const struct admin_spec *admin;
-        const struct consumer_spec *consumer;
-        const struct jwks_spec *jwks;
+#define X(constant, word, name, plural) const struct word##_spec *word; /* NOLINT */
+        GW_KINDS(X)
+#undef X
     };
     uint64_t create_revision; /* 0: not stored yet */
     uint64_t mod_revision;

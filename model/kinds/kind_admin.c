@@ -3,6 +3,7 @@
 #include "model/kinds/kind_admin.h"
 
 #include "base/time.h"
+#include "model/kinds/kind_type.h"
 #include "model/schema/schema_macros.h"
 
 static const char *const roles[] = {"viewer", "operator", "admin", NULL};
@@ -74,3 +75,5 @@ bool admin_is_usable(const struct admin_spec *spec, uint64_t wall_ms)
         has_any |= admin_token_is_good(&spec->tokens.items[i], wall_ms);
     return has_any && spec->role == ADMIN_ADMIN;
 }
+
+KIND_TYPE(admin, 5, KIND_WITHOUT_SECRETS, .summarize = NULL);

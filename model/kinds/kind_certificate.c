@@ -5,6 +5,7 @@
 #include "model/kinds/kind_certificate.h"
 
 #include "base/time.h"
+#include "model/kinds/kind_type.h"
 #include "model/schema/schema_macros.h"
 #include "model/schema/schema_url.h"
 #include "pki/certificate.h"
@@ -90,3 +91,12 @@ static void check(struct decode *decode, const void *object, const struct value 
 PUBLIC_SCHEMA(certificate_schema, struct certificate_spec, "Certificate", .fields = fields,
               .check = check,
               .help = "A certificate with its key, for Listeners and Services.");
+
+static void summarize(const struct value *spec, struct buffer *out)
+{
+    kind_summarize_list(value_get(spec, "hosts"), ",", out);
+    if (out->size == 0)
+        buffer_append_slice(out, SLICE("(its own names)"));
+}
+
+KIND_TYPE(certificate, 1, KIND_WITH_SECRETS, .summarize = summarize);

@@ -3,6 +3,7 @@
 
 #include "model/formats/units.h"
 #include "model/formats/url_format.h"
+#include "model/kinds/kind_type.h"
 #include "model/schema/schema_macros.h"
 
 static const char *const profiles[] = {"lan", "wan", NULL};
@@ -361,3 +362,5 @@ static const struct field fields[] = {
 
 PUBLIC_SCHEMA(cluster_schema, struct cluster_spec, "Cluster", .fields = fields,
               .help = "What holds for all nodes. One object; its name sticks.");
+
+KIND_TYPE(cluster, 1, KIND_WITH_SECRETS, .summarize = NULL);

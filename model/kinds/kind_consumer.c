@@ -3,6 +3,7 @@
 #include "model/kinds/kind_consumer.h"
 
 #include "model/formats/time_zone.h"
+#include "model/kinds/kind_type.h"
 #include "model/schema/schema_macros.h"
 #include "pki/password.h"
 
@@ -187,3 +188,10 @@ const struct consumer_spec *consumer_keep_revocations(struct arena *arena,
     }
     return kept;
 }
+
+static void summarize(const struct value *spec, struct buffer *out)
+{
+    kind_summarize_list(value_get(spec, "groups"), ",", out);
+}
+
+KIND_TYPE(consumer, 4, KIND_WITHOUT_SECRETS, .summarize = summarize);

@@ -6,6 +6,7 @@
 
 #include "model/formats/units.h"
 #include "model/formats/url_format.h"
+#include "model/kinds/kind_type.h"
 #include "model/schema/schema_macros.h"
 #include "pki/jwks.h"
 
@@ -140,3 +141,5 @@ static void check(struct decode *decode, const void *object, const struct value 
 
 PUBLIC_SCHEMA(jwks_schema, struct jwks_spec, "Jwks", .fields = fields, .check = check,
               .help = "A JWT issuer and its signing keys.");
+
+KIND_TYPE(jwks, 4, KIND_WITH_SECRETS, .summarize = NULL);

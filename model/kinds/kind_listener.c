@@ -3,6 +3,7 @@
 #include "model/kinds/ca_bundle.h"
 
 #include "base/table.h"
+#include "model/kinds/kind_type.h"
 #include "model/schema/schema_macros.h"
 #include "pki/certificate.h"
 
@@ -248,3 +249,10 @@ static void check(struct decode *decode, const void *object, const struct value 
 
 PUBLIC_SCHEMA(listener_schema, struct listener_spec, "Listener", .fields = fields,
               .check = check, .help = "An address that takes calls.");
+
+static void summarize(const struct value *spec, struct buffer *out)
+{
+    buffer_append_slice(out, value_text(spec, "bind"));
+}
+
+KIND_TYPE(listener, 1, KIND_WITH_SECRETS, .summarize = summarize);

@@ -2,6 +2,7 @@
  * regions, and with `clients` who is told by DNS of which region's nodes. */
 #include "model/kinds/kind_region.h"
 
+#include "model/kinds/kind_type.h"
 #include "model/schema/schema_macros.h"
 
 static const char *const failbacks[] = {"auto", "manual", NULL};
@@ -48,3 +49,10 @@ PUBLIC_SCHEMA(region_schema, struct region_spec, "Region", .fields = fields,
               .help =
                   "A place with nodes and endpoints. Once any exists, joins and endpoints "
                   "may name no other.");
+
+static void summarize(const struct value *spec, struct buffer *out)
+{
+    kind_summarize_list(value_get(spec, "failover"), " > ", out);
+}
+
+KIND_TYPE(region, 1, KIND_WITHOUT_SECRETS, .summarize = summarize);

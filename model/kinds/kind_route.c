@@ -3,6 +3,8 @@
 
 #include "model/formats/idn.h"
 #include "model/formats/units.h"
+#include "model/kinds/kind_type.h"
+#include "model/kinds/policy_format.h"
 #include "model/schema/schema_macros.h"
 #include "model/schema/schema_url.h"
 
@@ -294,3 +296,24 @@ static void check(struct decode *decode, const void *object, const struct value 
 
 PUBLIC_SCHEMA(route_schema, struct route_spec, "Route", .fields = fields, .check = check,
               .help = "Which calls it takes, and what becomes of them.");
+
+static void summarize(const struct value *spec, struct buffer *out)
+{
+    const struct value *match = value_get(spec, "match");
+    const struct value *path = value_get(match, "path");
+
+    kind_summarize_list(value_get(match, "hosts"), ",", out);
+    for (const struct value *item = path != NULL ? path->first : NULL; item != NULL;
+         item = item->next)
+        buffer_printf(out, "%s%.*s %.*s", out->size > 0 ? " " : "", SLICE_ARG(item->key),
+                      SLICE_ARG(item->text));
+}
+
+static uint64_t spec_format(const void *spec)
+{
+    const struct route_spec *route = spec;
+
+    return policy_format(&route->policy);
+}
+
+KIND_TYPE(route, 1, KIND_WITH_SECRETS, .summarize = summarize, .spec_format = spec_format);

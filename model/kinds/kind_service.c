@@ -5,6 +5,7 @@
 
 #include "model/formats/endpoint_address.h"
 #include "model/kinds/endpoint_url.h"
+#include "model/kinds/kind_type.h"
 #include "model/schema/schema_macros.h"
 #include "pki/certificate.h"
 
@@ -297,3 +298,12 @@ struct service_spec service_effective(const struct service_spec *service,
     }
     return result;
 }
+
+static void summarize(const struct value *spec, struct buffer *out)
+{
+    const struct value *list = value_get(spec, "endpoints");
+
+    buffer_printf(out, "%zu endpoints", list != NULL ? list->count : 0);
+}
+
+KIND_TYPE(service, 1, KIND_WITH_SECRETS, .summarize = summarize);

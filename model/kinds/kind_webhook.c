@@ -3,6 +3,7 @@
 #include "model/kinds/kind_webhook.h"
 
 #include "model/formats/url_format.h"
+#include "model/kinds/kind_type.h"
 #include "model/schema/schema_macros.h"
 
 static bool is_event(struct slice name)
@@ -72,3 +73,10 @@ bool webhook_wants(const struct webhook_spec *webhook, struct slice type,
         wants_region |= slice_equal(webhook->regions.items[i], region);
     return wants_type && wants_region;
 }
+
+static void summarize(const struct value *spec, struct buffer *out)
+{
+    buffer_append_slice(out, value_text(spec, "url"));
+}
+
+KIND_TYPE(webhook, 3, KIND_WITH_SECRETS, .summarize = summarize);

@@ -206,8 +206,6 @@ const struct field *schema_field(const struct schema *schema, struct slice name,
  * GW_NOT_FOUND with the nearest name. */
 enum result schema_describe(const struct schema *schema, struct slice path,
                             struct buffer *out, struct error *err);
-/* The reference in Markdown, of every kind: docs/reference/resources/README.md. */
-void schema_document(struct buffer *out);
 /* Text of a field's type for people: "dur", "[host]", "http|tcp". */
 void field_type_print(const struct field *field, struct buffer *out);
 

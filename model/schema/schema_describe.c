@@ -1,4 +1,4 @@
-/* Help and reference from the tables: `gwctl schema`, docs/reference/resources. */
+/* The text of `gwctl schema`, generated from the schema tables. */
 #include "model/schema/schema.h"
 
 #include "model/formats/units.h"
@@ -119,65 +119,4 @@ enum result schema_describe(const struct schema *schema, struct slice path,
     buffer_append_byte(out, '\n');
     describe(schema, out, 1);
     return out->failed ? error_set(err, GW_NO_MEMORY, "describe") : GW_OK;
-}
-
-static void document_rows(const struct schema *schema, struct buffer *out,
-                          const char *prefix)
-{
-    for (const struct field *field = schema->fields; field->name != NULL; field++) {
-        if (field->type == FIELD_INLINE) {
-            buffer_printf(out, "| `%s...` | | | any section of %s, inline |\n", prefix,
-                          field->schema->name);
-            continue;
-        }
-        char name[256];
-        snprintf(name, sizeof name, "%s%s", prefix, field->name);
-        buffer_printf(out, "| `%s`%s | ", name, field->required ? " **!**" : "");
-        struct buffer type;
-        buffer_init(&type, 0);
-        field_type_print(field, &type);
-        for (size_t i = 0; i < type.size; i++) {
-            if (type.data[i] == '|')
-                buffer_append_byte(out, '\\');
-            buffer_append_byte(out, type.data[i]);
-        }
-        buffer_deinit(&type);
-        buffer_printf(out, " | ");
-        if (field->initial != NULL)
-            buffer_printf(out, "`%s`", field->initial);
-        buffer_printf(out, " | %s", field->help == NULL ? "" : field->help);
-        field_bounds_print(field, out);
-        if (!field->honoured && field->type != FIELD_RESERVED)
-            buffer_printf(out, " *No effect yet.*");
-        else if (field->honoured_only != NULL)
-            buffer_printf(out, " *Only %s has an effect yet.*", field->honoured_only);
-        buffer_printf(out, " |\n");
-        if (field->schema == NULL)
-            continue;
-        char inner[280];
-        snprintf(inner, sizeof inner, "%s%s.", name,
-                 field->shape == FIELD_LIST ? "[]" : "");
-        document_rows(field->schema, out, inner);
-    }
-}
-
-void schema_document(struct buffer *out)
-{
-    buffer_printf(out,
-                  "# Resources\n\n"
-                  "Every field of every kind, made from the schema tables. "
-                  "**!**: required.\n[File formats](../file-formats.md) explains how to "
-                  "write the values.\n");
-    for (int i = 0; i < KIND_COUNT; i++) {
-        const struct schema *schema = kind_schema((enum kind)i);
-        buffer_printf(out, "\n## %s\n\n", kind_name((enum kind)i));
-        if (schema == NULL) {
-            buffer_printf(out, "Not supported yet.\n");
-            continue;
-        }
-        buffer_printf(out,
-                      "%s\n\n| field | type | default | |\n| --- | --- | --- | --- |\n",
-                      schema->help == NULL ? "" : schema->help);
-        document_rows(schema, out, "");
-    }
 }

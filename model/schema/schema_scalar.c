@@ -200,11 +200,6 @@ bool decode_check_template(struct decode *decode, const struct value *value)
 static bool check_ref(struct decode *decode, const struct field *field,
                       const struct value *value, struct slice text)
 {
-    if (!kind_is_supported((enum kind)field->ref))
-        return decode_report(
-            decode, value, false, "unsupported_kind", NULL,
-            "kind %s is not supported yet, so '%.*s' cannot be referred to",
-            kind_name((enum kind)field->ref), SLICE_ARG(text));
     return name_is_valid(text) || bad_value(decode, field, value);
 }
 

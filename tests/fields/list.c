@@ -3,6 +3,7 @@
 #include "node/cpus.c"
 #include "node/settings.c"
 
+#include "model/kinds/kind_type.h"
 #include "tests/fields/paths.h"
 
 static bool list(const struct schema *schema, const char *above)

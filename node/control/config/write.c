@@ -285,35 +285,6 @@ static void check_cluster_name(struct write *write)
     }
 }
 
-static uint64_t policy_format(const struct policy_spec *policy)
-{
-    const int list =
-        policy->addresses == NULL ? BLOB_NONE : policy->addresses->deny_list.form;
-
-    if (list == BLOB_SEALED || list == BLOB_NODE_FILE)
-        return 5;
-    for (size_t i = 0; policy->authorize != NULL && i < policy->authorize->rules.count; i++)
-        if (policy->authorize->rules.items[i].certificates.count > 0)
-            return 5;
-    return policy->auth != NULL || policy->authorize != NULL ? 4 : 1;
-}
-
-/* The stored format that it takes. A program of before stops at a record of a kind that it
- * does not know, and lets everybody pass where it is to ask who calls. */
-static uint64_t format_needed(const struct resource *resource)
-{
-    const struct policy_spec *policy = resource->kind == KIND_POLICY ? resource->policy
-                                       : resource->kind == KIND_ROUTE
-                                           ? &resource->route->policy
-                                           : NULL;
-    if (policy != NULL)
-        return policy_format(policy);
-    return resource->kind == KIND_ADMIN                                     ? 5
-           : resource->kind == KIND_CONSUMER || resource->kind == KIND_JWKS ? 4
-           : resource->kind == KIND_WEBHOOK                                 ? 3
-                                                                            : 1;
-}
-
 struct newer_field_report {
     struct write *write;
     const struct change_item *item;
@@ -340,7 +311,9 @@ static void check_formats(struct write *write)
             schema_newer_fields(kind_schema(item->kind), item->resource->spec, "spec",
                                 write->format, report_newer_field,
                                 &(struct newer_field_report){write, item});
-        uint64_t needed = item->resource == NULL ? 1 : format_needed(item->resource);
+        uint64_t needed = item->resource == NULL
+                              ? 1
+                              : kind_format_needed(item->kind, item->resource->spec);
         if (write->format >= needed)
             continue;
         const bool is_policy = item->kind == KIND_POLICY || item->kind == KIND_ROUTE;

@@ -1,5 +1,6 @@
 #include "tests/unit/model/fixture.h"
 
+#include "model/catalog/reference.h"
 #include "model/catalog/selector.h"
 #include "model/schema/schema_macros.h"
 
@@ -616,8 +617,8 @@ static void help_tells_types_defaults_and_what_has_no_effect(void **state)
     assert_int_equal(schema_describe(&listener_schema, SLICE("limtis"), &out, &err),
                      GW_NOT_FOUND);
     buffer_reset(&out);
-    schema_document(&out);
-    assert_true(slice_find(buffer_slice(&out), SLICE("## Route")) != SIZE_MAX);
+    reference_write_kind(KIND_ROUTE, &out);
+    assert_true(slice_find(buffer_slice(&out), SLICE("# Route")) != SIZE_MAX);
     assert_true(slice_find(buffer_slice(&out), SLICE("No effect yet")) == SIZE_MAX);
     buffer_deinit(&out);
 }
