@@ -4,6 +4,7 @@
 #include "cli/core/pages.h"
 #include "cli/core/progress.h"
 #include "model/catalog/config_limits.h"
+#include "model/review/catalog_check.h"
 
 static int conflict(const struct change_item *item, const char *revision)
 {

@@ -3,6 +3,7 @@
 
 #include "cli/core/client.h"
 #include "cli/core/progress.h"
+#include "model/review/catalog_check.h"
 #include "model/source/source_files.h"
 #include "model/value/problem_document.h"
 #include "pki/base64.h"

@@ -3,9 +3,9 @@
 
 #include "http/uri_path.h"
 #include "model/formats/endpoint_address.h"
+#include "model/formats/endpoint_url.h"
 #include "model/formats/idn.h"
 #include "model/formats/units.h"
-#include "model/kinds/endpoint_url.h"
 #include "model/schema/schema_url.h"
 
 #include <arpa/inet.h>

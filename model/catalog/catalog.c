@@ -186,3 +186,17 @@ const struct cluster_spec *catalog_settings(const struct catalog *catalog)
 
     return cluster != NULL ? cluster : schema_usual(&cluster_schema);
 }
+
+bool catalog_lacks_witness(const struct member_region *members, size_t count)
+{
+    size_t regions = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        bool is_new = members[i].is_voter && members[i].region.size > 0;
+        for (size_t k = 0; k < i && is_new; k++)
+            is_new =
+                !members[k].is_voter || !slice_equal(members[k].region, members[i].region);
+        regions += is_new;
+    }
+    return regions == 2;
+}

@@ -79,21 +79,12 @@ struct member_region {
 /* Voters stand in exactly two regions: neither can tell a lost one from a cut. */
 bool catalog_lacks_witness(const struct member_region *members, size_t count);
 
-/* Whether `after`, which is some catalog with `change` applied, may stand:
- * references, regions, exclusive fields, ambiguous routes, one Cluster, binds.
- * Reports every problem, placed at the objects of the change. Only what the
- * change can have broken is looked at: O(change); without an index one pass over the
- * routes if routes changed, one over the references if something was deleted. Regions
- * are few and seldom change: they cost a pass over the references always.
- * What is broken in the change is checked as far as it decoded; then always false.
- * `change` NULL: everything. `members` may be NULL: not known (gwctl). */
-bool catalog_check(const struct catalog *after, const struct change *change,
-                   const struct member_region *members, size_t member_count,
-                   struct diagnostics *diagnostics);
-
 /* catalog_index.c, for catalog.c and the checks. */
 bool catalog_index_put(struct catalog *catalog, const struct resource *resource);
 bool catalog_index_remove(struct catalog *catalog, const struct resource *resource);
 uint64_t catalog_reference_order(enum kind kind, struct slice name);
+/* Under this order, `referrers` lists the Routes and Policies that have a rate limit per
+ * consumer. No Consumer can have this name. */
+#define CATALOG_ORDER_CONSUMER_LIMITS catalog_reference_order(KIND_CONSUMER, SLICE("*"))
 
 #endif

@@ -5,9 +5,7 @@
 #include "model/catalog/catalog.h"
 
 #include "base/hash.h"
-#include "model/review/review_match.h"
-#include "model/review/route_clash.h"
-#include "model/review/route_shadow.h"
+#include "model/catalog/route_key.h"
 
 uint64_t catalog_reference_order(enum kind kind, struct slice name)
 {
@@ -49,18 +47,18 @@ static bool change_index(struct catalog *catalog, const struct resource *resourc
     visit.cow_set = &catalog->referrers;
     schema_references(kind_schema(resource->kind), resource->spec, "", visit_reference,
                       &visit);
-    const struct policy_spec *policy = review_match_policy(resource);
+    const struct policy_spec *policy = resource_policy(resource);
     if (policy != NULL && policy->rate_limit != NULL &&
         policy->rate_limit->key == KEY_CONSUMER)
-        change_item(&visit, REVIEW_ORDER_CONSUMER_LIMITS);
+        change_item(&visit, CATALOG_ORDER_CONSUMER_LIMITS);
     /* What a Route with missing values matches is not known. */
     if (resource->kind != KIND_ROUTE || resource->has_holes)
         return !visit.failed;
     const struct route_match *match = &resource->route->match;
     visit.cow_set = &catalog->matches;
-    for (size_t i = 0; i < route_clash_hosts(match); i++)
-        change_item(&visit, route_clash_order(resource, i));
-    return route_shadow_orders(resource, change_item, &visit) && !visit.failed;
+    for (size_t i = 0; i < route_key_host_count(match); i++)
+        change_item(&visit, route_key_bucket_order(resource, i));
+    return route_key_path_orders(resource, change_item, &visit) && !visit.failed;
 }
 
 bool catalog_index_put(struct catalog *catalog, const struct resource *resource)

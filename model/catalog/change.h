@@ -67,14 +67,6 @@ bool change_prune(struct change *change, const struct catalog *before,
  * something goes to *ret_changed. False if there was an error. */
 bool change_compare(struct change *change, const struct catalog *before, uint64_t now_ms,
                     struct slice by, size_t *ret_changed, struct diagnostics *diagnostics);
-/* The whole check of a change before it is proposed: compares, applies it to a
- * copy of `before`, checks the copy. *ret_after is the copy, to be ended by the
- * caller, also on failure. May be called after a failed change_decode, to find
- * what else is wrong; then still returns false. */
-bool change_validate(struct change *change, const struct catalog *before,
-                     const struct member_region *members, size_t member_count,
-                     uint64_t now_ms, struct slice by, struct catalog *ret_after,
-                     size_t *ret_changed, struct diagnostics *diagnostics);
 /* Remembers an object that did not decode, so that no reference to it is
  * reported as missing. */
 void change_note_failed(struct change *change, const struct value *root);

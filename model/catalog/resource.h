@@ -52,6 +52,15 @@ struct resource {
     struct arena arena;
 };
 
+/* Returns the spec of a Policy, or the inline policy of a Route. Returns NULL for other
+ * kinds and for NULL. */
+static inline const struct policy_spec *resource_policy(const struct resource *resource)
+{
+    if (resource != NULL && resource->kind == KIND_ROUTE)
+        return &resource->route->policy;
+    return resource != NULL && resource->kind == KIND_POLICY ? resource->policy : NULL;
+}
+
 /* The spec within a record's value, still packed; empty where the value is none. */
 struct slice resource_packed_spec(struct slice value);
 

@@ -4,8 +4,9 @@
 #include "model/kinds/ca_bundle.h"
 
 #include "model/formats/endpoint_address.h"
-#include "model/kinds/endpoint_url.h"
+#include "model/formats/endpoint_url.h"
 #include "model/kinds/kind_type.h"
+#include "model/schema/schema_internal.h"
 #include "model/schema/schema_macros.h"
 #include "pki/certificate.h"
 
@@ -245,6 +246,35 @@ static const struct field fields[] = {
 };
 static const struct field defaults_fields[] = {COMMON_ROWS};
 
+/* Reports each endpoint whose URL scheme contradicts the `tls` section. */
+static void check_schemes(struct decode *decode, const struct service_spec *service,
+                          const struct value *spec)
+{
+    const struct value *list = value_get(spec, "endpoints");
+    const struct value *item = list != NULL ? list->first : NULL;
+    const size_t outside = decode_path_push(decode, ".", SLICE("endpoints"));
+
+    for (size_t i = 0; item != NULL && i < service->endpoints.count;
+         item = item->next, i++) {
+        const struct slice address = value_text(item, "address");
+        const bool is_http = endpoint_url_is_http(address);
+        const size_t before = decode_path_index(decode, i);
+        service->endpoints.items[i].is_http_url = is_http;
+        /* Adding `tls: {}` here would replace the CA and client certificate of the
+         * Cluster's defaults. */
+        if (endpoint_url_is_https(address) && service->tls == NULL)
+            decode_error(
+                decode, item, "address", "contradiction",
+                "an https:// address needs TLS: add 'tls: {}' to the Service's spec");
+        else if (is_http && service->tls != NULL)
+            decode_error(decode, item, "address", "contradiction",
+                         "an http:// address contradicts spec.tls, which applies to every "
+                         "endpoint: write https://, or remove tls");
+        decode_path_pop(decode, before);
+    }
+    decode_path_pop(decode, outside);
+}
+
 static void check(struct decode *decode, const void *object, const struct value *value)
 {
     const struct service_spec *service = object;
@@ -257,7 +287,7 @@ static void check(struct decode *decode, const void *object, const struct value 
         field_is_set(&service->bulkhead, 1) && field_is_set(&service->bulkhead, 2))
         decode_error(decode, value, "bulkhead", "not_allowed",
                      "a queue needs an inFlight limit");
-    endpoint_url_check(decode, service, value);
+    check_schemes(decode, service, value);
     struct table names;
     table_init(&names);
     for (size_t i = 0; i < service->endpoints.count; i++) {

@@ -4,7 +4,7 @@
  * refers to what is deleted is found by the catalog's index, or without one by a
  * walk over all references. New Regions cost such a walk always. Routes that tie:
  * route_clash.c. Routes that their Listener cannot follow: route_passthrough.c. */
-#include "model/catalog/catalog.h"
+#include "model/review/catalog_check.h"
 
 #include "model/catalog/change.h"
 #include "model/formats/name_list.h"
@@ -416,20 +416,6 @@ static void check_time_zone(struct check *check, const struct resource *consumer
         diagnostics_add(check->diagnostics, &place, "bad_value", "%s", err.text);
     }
     arena_deinit(&arena);
-}
-
-bool catalog_lacks_witness(const struct member_region *members, size_t count)
-{
-    size_t regions = 0;
-
-    for (size_t i = 0; i < count; i++) {
-        bool is_new = members[i].is_voter && members[i].region.size > 0;
-        for (size_t k = 0; k < i && is_new; k++)
-            is_new =
-                !members[k].is_voter || !slice_equal(members[k].region, members[i].region);
-        regions += is_new;
-    }
-    return regions == 2;
 }
 
 static void refuse_auto_failover(struct check *check)

@@ -133,7 +133,7 @@ static bool check_deny_list(struct review *review, const struct allowed *allowed
 
 void review_addresses(struct review *review)
 {
-    const struct policy_spec *spec = review_match_policy(review->resource);
+    const struct policy_spec *spec = resource_policy(review->resource);
     const struct addresses_policy *policy = spec != NULL ? spec->addresses : NULL;
 
     if (policy == NULL || policy->allow.count == 0 ||

@@ -113,7 +113,7 @@ static void check_policy(struct review *review, const struct policy_spec *policy
 {
     static const struct policy_spec none = {.set = 0};
     const struct policy_spec *stored =
-        review->stored != NULL ? review_match_policy(review->stored) : &none;
+        review->stored != NULL ? resource_policy(review->stored) : &none;
     const bool is_patch = review->change != NULL && review->change->is_merged;
     const struct auth_policy *auth = policy->auth;
     const struct authorize_policy *authorize = policy->authorize;
@@ -142,7 +142,7 @@ void review_empty(struct review *review)
 {
     const struct resource *resource = review->resource;
     const struct schema *schema = kind_schema(resource->kind);
-    const struct policy_spec *policy = review_match_policy(resource);
+    const struct policy_spec *policy = resource_policy(resource);
     const struct listener_tls *tls =
         resource->kind == KIND_LISTENER ? resource->listener->tls : NULL;
 

@@ -22,7 +22,7 @@ static void check_list(struct review *review, const char *list, const struct sli
 
 void review_header_names(struct review *review)
 {
-    const struct policy_spec *policy = review_match_policy(review->resource);
+    const struct policy_spec *policy = resource_policy(review->resource);
 
     if (policy == NULL)
         return;

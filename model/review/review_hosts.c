@@ -89,7 +89,7 @@ static void check_redirects(struct review *review, const struct listener_spec *l
 
 void review_hosts(struct review *review)
 {
-    const struct policy_spec *policy = review_match_policy(review->resource);
+    const struct policy_spec *policy = resource_policy(review->resource);
 
     if (review->resource->kind == KIND_LISTENER)
         check_redirects(review, review->resource->listener);

@@ -87,7 +87,7 @@ static void report(struct review *review, const struct resource *owner, size_t i
  * So of a Policy only the rules that deny are reported: they let requests through. */
 static void check_rules(struct review *review, const struct resource *owner)
 {
-    const struct authorize_policy *authorize = review_match_policy(owner)->authorize;
+    const struct authorize_policy *authorize = resource_policy(owner)->authorize;
     unsigned identities = 0;
     bool is_known = false;
 
@@ -131,7 +131,7 @@ void review_consumer_limit(struct review *review)
         review->resource->consumer->rate_limit == NULL ||
         catalog_count(catalog, KIND_ROUTE) == 0)
         return;
-    const uint64_t order = REVIEW_ORDER_CONSUMER_LIMITS;
+    const uint64_t order = CATALOG_ORDER_CONSUMER_LIMITS;
     struct cow_set_cursor cursor = cow_set_seek(&catalog->referrers, order);
     if (cow_set_next_of(&cursor, order) == NULL)
         review_warning(review, "spec.rateLimit", "no_effect",

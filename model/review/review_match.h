@@ -9,19 +9,6 @@
 /* Limits a value that is quoted in a message. */
 #define REVIEW_SHOWN(text) SLICE_ARG(slice_sub(text, 0, 160))
 
-/* Under this order, the catalog's `referrers` list the Routes and Policies that have a rate
- * limit per consumer. No Consumer can have this name. */
-#define REVIEW_ORDER_CONSUMER_LIMITS catalog_reference_order(KIND_CONSUMER, SLICE("*"))
-
-/* The sections of a Policy or those inline in a Route. NULL for other kinds and for NULL.
- */
-static inline const struct policy_spec *review_match_policy(const struct resource *resource)
-{
-    if (resource != NULL && resource->kind == KIND_ROUTE)
-        return &resource->route->policy;
-    return resource != NULL && resource->kind == KIND_POLICY ? resource->policy : NULL;
-}
-
 /* Whether `listener` speaks HTTP and is one that the Route is for. */
 static inline bool review_match_is_served(const struct route_match *match,
                                           const struct resource *listener)

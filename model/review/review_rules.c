@@ -190,7 +190,7 @@ static void check_rule(struct review *review, const struct authorize_policy *pol
 void review_rules(struct review *review)
 {
     const struct resource *resource = review->resource;
-    const struct policy_spec *policy = review_match_policy(resource);
+    const struct policy_spec *policy = resource_policy(resource);
 
     if (policy == NULL)
         return;

@@ -5,10 +5,10 @@
  * limited to the case where a less protected Route with a shorter prefix sends "/admin" to
  * the same Service. */
 #include "model/catalog/effective.h"
+#include "model/catalog/route_key.h"
 #include "model/formats/match_form.h"
 #include "model/kinds/auth_strength.h"
 #include "model/review/review_match.h"
-#include "model/review/route_clash.h"
 #include "model/review/route_shadow.h"
 
 static bool sends_to(const struct route_spec *route, struct slice service)
@@ -61,7 +61,7 @@ void review_trailing_slash(struct review *review)
         return;
     const struct slice bare = slice_sub(prefix, 0, prefix.size - 1);
 
-    for (size_t host = 0; host < route_clash_hosts(&route->match); host++) {
+    for (size_t host = 0; host < route_key_host_count(&route->match); host++) {
         const struct resource *other = route_shadow_find_for_path(review, host, bare);
         if (other == NULL || !share_service(route, other->route) ||
             slice_equal(review_match_route_start(review, other->route->match.path), bare) ||

@@ -172,7 +172,7 @@ static void check_route(struct review *review, const struct route_spec *route)
 void review_variables(struct review *review)
 {
     const struct resource *resource = review->resource;
-    const struct policy_spec *policy = review_match_policy(resource);
+    const struct policy_spec *policy = resource_policy(resource);
 
     if (resource->kind == KIND_ROUTE)
         check_route(review, resource->route);

@@ -7,7 +7,7 @@
 #include "model/review/route_clash.h"
 
 #include "base/buffer.h"
-#include "base/hash.h"
+#include "model/catalog/route_key.h"
 #include "model/formats/match_form.h"
 #include "model/formats/name_list.h"
 #include "model/review/review.h"
@@ -225,75 +225,17 @@ static void report(const struct resource *a, const struct resource *b, struct sl
     buffer_deinit(&overlap);
 }
 
-/* What routes of one bucket have in common. */
-struct bucket {
-    int64_t priority;
-    size_t matches; /* of headers and query */
-    char kind;      /* of path: prefix, exact, regex */
-    struct slice path, host;
-};
-
-size_t route_clash_hosts(const struct route_match *match)
-{
-    return match->hosts.count == 0 ? 1 : match->hosts.count;
-}
-
-static struct slice host_of(struct arena *arena, const struct route_match *match, size_t i)
-{
-    return match->hosts.count == 0 ? SLICE("")
-                                   : match_form_host(arena, match->hosts.items[i]);
-}
-
-/* The path and the host are in normal form. */
-static struct bucket bucket_of(struct arena *arena, const struct route_spec *spec,
-                               size_t host)
-{
-    const struct route_match *match = &spec->match;
-    struct bucket bucket = {.priority = spec->priority,
-                            .matches = match->headers.count + match->query.count,
-                            .kind = 'p',
-                            .path = SLICE("/"),
-                            .host = host_of(arena, match, host)};
-
-    if (match->path != NULL && match->path->exact.size > 0) {
-        bucket.path = match->path->exact;
-        bucket.kind = 'e';
-    } else if (match->path != NULL && match->path->regex.size > 0) {
-        bucket.path = match->path->regex;
-        bucket.kind = 'r';
-    } else if (match->path != NULL && match->path->prefix.size > 0) {
-        bucket.path = match->path->prefix;
-    }
-    bucket.path = bucket.kind == 'r' ? match_form_regex(arena, bucket.path)
-                                     : match_form_path(arena, bucket.path);
-    return bucket;
-}
-
-static bool same_bucket(const struct bucket *a, const struct bucket *b)
+static bool same_bucket(const struct route_bucket *a, const struct route_bucket *b)
 {
     return a->priority == b->priority && a->matches == b->matches && a->kind == b->kind &&
            slice_equal(a->path, b->path) && slice_equal(a->host, b->host);
 }
 
-static struct slice bucket_key(struct arena *arena, const struct bucket *bucket)
+static struct slice bucket_key(struct arena *arena, const struct route_bucket *bucket)
 {
     return arena_printf(arena, "%lld %zu %.*s %c%.*s", (long long)bucket->priority,
                         bucket->matches, SLICE_ARG(bucket->host), bucket->kind,
                         SLICE_ARG(bucket->path));
-}
-
-uint64_t route_clash_order(const struct resource *route, size_t host)
-{
-    struct arena arena;
-
-    arena_init(&arena, 0, 0);
-    struct bucket bucket = bucket_of(&arena, route->route, host);
-    uint64_t seed =
-        (uint64_t)bucket.priority << 16 ^ bucket.matches << 8 ^ (uint8_t)bucket.kind;
-    const uint64_t order =
-        hash_stable_seeded(bucket.path, hash_stable_seeded(bucket.host, seed));
-    arena_deinit(&arena);
-    return order;
 }
 
 /* --- by the index --------------------------------------------------------------------- */
@@ -333,10 +275,10 @@ static void note_ties(struct ties *found, const struct resource *route, size_t h
 
     if (!ties(&route->route->match, match))
         return;
-    const struct bucket own = bucket_of(found->arena, route->route, host);
-    struct bucket theirs = bucket_of(found->arena, other->route, 0);
-    for (size_t i = 0; i < route_clash_hosts(match); i++) {
-        theirs.host = host_of(found->arena, match, i);
+    const struct route_bucket own = route_key_bucket(found->arena, route->route, host);
+    struct route_bucket theirs = route_key_bucket(found->arena, other->route, 0);
+    for (size_t i = 0; i < route_key_host_count(match); i++) {
+        theirs.host = route_key_host(found->arena, match, i);
         if (!same_bucket(&own, &theirs))
             continue;
         struct tie *tie = arena_grow(found->arena, (void **)&found->items, &found->count,
@@ -367,8 +309,8 @@ static bool check_by_index(const struct catalog *after, const struct change *cha
         const struct resource *route = change->items[i].resource, *other;
         if (route == NULL || route->kind != KIND_ROUTE || route->has_holes)
             continue;
-        for (size_t host = 0; host < route_clash_hosts(&route->route->match); host++) {
-            uint64_t order = route_clash_order(route, host);
+        for (size_t host = 0; host < route_key_host_count(&route->route->match); host++) {
+            uint64_t order = route_key_bucket_order(route, host);
             struct cow_set_cursor cursor = cow_set_seek(&after->matches, order);
             while ((other = cow_set_next_of(&cursor, order)) != NULL)
                 if (other != route)
@@ -381,7 +323,8 @@ static bool check_by_index(const struct catalog *after, const struct change *cha
         const struct tie *tie = &found.items[i];
         if (i > 0 && compare_ties(tie, tie - 1) == 0)
             continue; /* found from both sides */
-        struct slice host = bucket_of(&arena, tie->later->route, tie->later_host).host;
+        struct slice host =
+            route_key_bucket(&arena, tie->later->route, tie->later_host).host;
         if (is_changed(change, tie->later))
             report(tie->earlier, tie->later, host, change, diagnostics);
         else
@@ -400,8 +343,8 @@ void review_tied_routes(struct review *review)
 
     if (route->kind != KIND_ROUTE || review->change != NULL)
         return;
-    for (size_t host = 0; host < route_clash_hosts(&route->route->match); host++) {
-        const uint64_t order = route_clash_order(route, host);
+    for (size_t host = 0; host < route_key_host_count(&route->route->match); host++) {
+        const uint64_t order = route_key_bucket_order(route, host);
         struct cow_set_cursor cursor = cow_set_seek(&review->catalog->matches, order);
         while (found.count == 0 && (other = cow_set_next_of(&cursor, order)) != NULL)
             if (slice_compare(other->name, route->name) < 0)
@@ -443,8 +386,8 @@ static bool check_all(const struct catalog *after, const struct change *change,
             continue; /* broken: what it matches is not known */
         const struct route_match *match = &route->route->match;
         bool is_new = is_changed(change, route);
-        for (size_t i = 0; i < route_clash_hosts(match) && !no_memory; i++) {
-            struct bucket bucket = bucket_of(&arena, route->route, i);
+        for (size_t i = 0; i < route_key_host_count(match) && !no_memory; i++) {
+            struct route_bucket bucket = route_key_bucket(&arena, route->route, i);
             struct slice key = bucket_key(&arena, &bucket);
             struct entry *entry = arena_zalloc(&arena, sizeof *entry);
             if (key.data == NULL || entry == NULL) {

@@ -6,79 +6,21 @@
  * with a positive priority is compared with all others. */
 #include "model/review/route_shadow.h"
 
-#include "base/hash.h"
+#include "model/catalog/route_key.h"
 #include "model/formats/match_form.h"
 #include "model/formats/regex_token.h"
 #include "model/review/review.h"
-#include "model/review/route_clash.h"
 
-#define ORDER_OUTRANKABLE 0x5ad0 /* arbitrary, as the other orders are hashes */
 /* Above this product of changed objects and stored Routes, only `doctor` finds the stored
  * Routes that a change hides. */
 #define COMPARISONS_MAX 500000
 
-enum path_type { PATH_PREFIX, PATH_EXACT, PATH_REGEX };
-
-struct path {
-    enum path_type type;
-    struct slice text; /* in normal form */
-};
-
-static struct path path_of(struct arena *arena, const struct route_match *match)
-{
-    const struct path_match *path = match->path;
-
-    if (path != NULL && path->exact.size > 0)
-        return (struct path){PATH_EXACT, match_form_path(arena, path->exact)};
-    if (path != NULL && path->regex.size > 0)
-        return (struct path){PATH_REGEX, match_form_regex(arena, path->regex)};
-    if (path != NULL && path->prefix.size > 0)
-        return (struct path){PATH_PREFIX, match_form_path(arena, path->prefix)};
-    return (struct path){PATH_PREFIX, SLICE("/")};
-}
-
-/* "a.example", ".example" for a wildcard, or "" for any host. */
-static struct slice host_of(struct arena *arena, const struct route_match *match, size_t i)
-{
-    const struct slice host =
-        match->hosts.count == 0 ? SLICE("") : match_form_host(arena, match->hosts.items[i]);
-
-    return slice_starts_with(host, SLICE("*.")) ? slice_from(host, 1) : host;
-}
-
-static uint64_t order_of(struct slice host, struct path path)
-{
-    return hash_stable_seeded(path.text,
-                              hash_stable_seeded(host, ORDER_OUTRANKABLE + path.type));
-}
-
-bool route_shadow_orders(const struct resource *route, route_shadow_order_fn visit,
-                         void *context)
-{
-    const struct route_match *match = &route->route->match;
-    struct arena arena;
-
-    arena_init(&arena, 0, 0);
-    const struct path path = path_of(&arena, match);
-    bool is_ok = path.text.data != NULL;
-    for (size_t i = 0; is_ok && i < route_clash_hosts(match); i++) {
-        const struct slice host = host_of(&arena, match, i);
-        is_ok = host.data != NULL;
-        if (is_ok)
-            visit(context, order_of(host, path));
-    }
-    if (path.type == PATH_REGEX || route->route->priority < 0)
-        visit(context, ORDER_OUTRANKABLE);
-    arena_deinit(&arena);
-    return is_ok;
-}
-
 /* --- whether one match includes another ------------------------------------ */
 
 /* The whole segments that every matching path starts with: "/api/" for "^/api/v[12]". */
-static struct slice fixed_segments(struct arena *arena, struct path path)
+static struct slice fixed_segments(struct arena *arena, struct route_path path)
 {
-    if (path.type != PATH_REGEX)
+    if (path.type != ROUTE_PATH_REGEX)
         return path.text;
     char *text = arena_alloc(arena, path.text.size + 1);
     size_t size = 0, whole = 0;
@@ -176,7 +118,7 @@ static bool includes_rest(const struct route_match *wide, const struct route_mat
 struct search {
     struct review *review;
     const struct route_spec *route; /* that may be hidden */
-    struct path path;
+    struct route_path path;
     struct slice segments, host;
 };
 
@@ -196,11 +138,11 @@ static bool passes_through(const struct search *search)
 
 /* A Route with this host and path that takes all requests of the searched one. */
 static const struct resource *find_at(const struct search *search, struct slice host,
-                                      struct path path)
+                                      struct route_path path)
 {
-    const bool wins_tie = search->path.type == PATH_REGEX && path.type == PATH_PREFIX &&
-                          slice_equal(host, search->host);
-    const uint64_t order = order_of(host, path);
+    const bool wins_tie = search->path.type == ROUTE_PATH_REGEX &&
+                          path.type == ROUTE_PATH_PREFIX && slice_equal(host, search->host);
+    const uint64_t order = route_key_path_order(host, path);
     struct cow_set_cursor cursor = cow_set_seek(&search->review->catalog->matches, order);
 
     for (const struct resource *other; (other = cow_set_next_of(&cursor, order)) != NULL;) {
@@ -216,13 +158,13 @@ static const struct resource *find_at(const struct search *search, struct slice 
 static const struct resource *find_for_host(const struct search *search, struct slice host)
 {
     const struct resource *found =
-        search->path.type == PATH_PREFIX ? NULL : find_at(search, host, search->path);
+        search->path.type == ROUTE_PATH_PREFIX ? NULL : find_at(search, host, search->path);
     const struct slice segments = search->segments;
 
     for (size_t end = segments.size; found == NULL && end > 0; end--) {
         const struct slice prefix = slice_sub(segments, 0, end);
         if (match_form_covers(prefix, segments))
-            found = find_at(search, host, (struct path){PATH_PREFIX, prefix});
+            found = find_at(search, host, (struct route_path){ROUTE_PATH_PREFIX, prefix});
     }
     return found;
 }
@@ -252,12 +194,12 @@ static const struct resource *find_shadow(struct review *review,
                                           const struct resource *wanted)
 {
     const struct route_match *match = &route->route->match;
-    struct search search = {review, route->route, path_of(review->scratch, match)};
+    struct search search = {review, route->route, route_key_path(review->scratch, match)};
     const struct resource *result = NULL;
 
     search.segments = fixed_segments(review->scratch, search.path);
-    for (size_t i = 0; i < route_clash_hosts(match); i++) {
-        search.host = host_of(review->scratch, match, i);
+    for (size_t i = 0; i < route_key_host_count(match); i++) {
+        search.host = route_key_host_suffix(review->scratch, match, i);
         const struct resource *found =
             search.host.data == NULL || search.path.text.data == NULL ? NULL
                                                                       : find_cover(&search);
@@ -273,11 +215,12 @@ const struct resource *route_shadow_find_for_path(struct review *review, size_t 
                                                   struct slice path)
 {
     struct route_spec lowest = *review->resource->route;
-    const struct search search = {review,
-                                  &lowest,
-                                  {PATH_EXACT, path},
-                                  path,
-                                  host_of(review->scratch, &lowest.match, host)};
+    const struct search search = {
+        review,
+        &lowest,
+        {ROUTE_PATH_EXACT, path},
+        path,
+        route_key_host_suffix(review->scratch, &lowest.match, host)};
 
     lowest.priority = INT64_MIN;
     return search.host.data == NULL ? NULL : find_cover(&search);
@@ -295,8 +238,8 @@ static const char *hint_for(struct review *review, const struct resource *hidden
 static bool shares_host(struct arena *arena, const struct table *hosts,
                         const struct route_match *narrow)
 {
-    for (size_t i = 0; i < route_clash_hosts(narrow); i++) {
-        const struct slice host = host_of(arena, narrow, i);
+    for (size_t i = 0; i < route_key_host_count(narrow); i++) {
+        const struct slice host = route_key_host_suffix(arena, narrow, i);
         for (size_t at = 0; at <= host.size; at++)
             if (starts_pattern(host, at) && table_get(hosts, slice_from(host, at)) != NULL)
                 return true;
@@ -325,18 +268,19 @@ static void review_stored_routes(struct review *review)
     const struct catalog *catalog = review->catalog;
     const struct route_match *match = &review->resource->route->match;
     const bool is_raised = review->resource->route->priority > 0;
-    struct cow_set_cursor cursor = is_raised
-                                       ? cow_set_first(&catalog->shelves[KIND_ROUTE])
-                                       : cow_set_seek(&catalog->matches, ORDER_OUTRANKABLE);
+    struct cow_set_cursor cursor =
+        is_raised ? cow_set_first(&catalog->shelves[KIND_ROUTE])
+                  : cow_set_seek(&catalog->matches, ROUTE_KEY_OUTRANKABLE);
     struct table hosts;
 
     table_init(&hosts);
-    for (size_t i = 0; i < route_clash_hosts(match); i++)
-        if (!table_put(&hosts, host_of(review->scratch, match, i), review))
+    for (size_t i = 0; i < route_key_host_count(match); i++)
+        if (!table_put(&hosts, route_key_host_suffix(review->scratch, match, i), review))
             review_error(review, "spec.match.hosts", "no_memory", NULL, "out of memory");
     for (size_t left = COMPARISONS_MAX / review->change->count; left > 0; left--) {
         const struct resource *other =
-            is_raised ? cow_set_next(&cursor) : cow_set_next_of(&cursor, ORDER_OUTRANKABLE);
+            is_raised ? cow_set_next(&cursor)
+                      : cow_set_next_of(&cursor, ROUTE_KEY_OUTRANKABLE);
         if (other == NULL)
             break;
         if (!other->has_holes &&

@@ -7,13 +7,6 @@
 
 #include "model/catalog/resource.h"
 
-typedef void (*route_shadow_order_fn)(void *context, uint64_t order);
-
-/* Calls `visit` with each order under which the index must list `route`. False: out of
- * memory. */
-bool route_shadow_orders(const struct resource *route, route_shadow_order_fn visit,
-                         void *context);
-
 struct review;
 /* Returns the most specific Route that would match all requests of the reviewed Route for
  * its host number `host`, if their path were `path` (in normal form). NULL: there is none.

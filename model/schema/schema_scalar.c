@@ -5,10 +5,10 @@
 #include "model/schema/schema_internal.h"
 
 #include "base/time.h"
+#include "model/formats/endpoint_url.h"
 #include "model/formats/password_mask.h"
 #include "model/formats/units.h"
 #include "model/formats/variables.h"
-#include "model/kinds/endpoint_url.h"
 #include "model/schema/spelling.h"
 
 #include <pcre2.h>

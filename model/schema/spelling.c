@@ -1,7 +1,7 @@
 #include "model/schema/spelling.h"
 
+#include "model/formats/endpoint_url.h"
 #include "model/formats/units.h"
-#include "model/kinds/endpoint_url.h"
 #include "model/schema/schema_internal.h"
 
 #include <inttypes.h>

@@ -1,5 +1,6 @@
 #include "model/source/rollout.h"
 
+#include "model/review/catalog_check.h"
 #include "model/source/rollout_order.h"
 
 #define SPLIT_ADVICE                                                                      \

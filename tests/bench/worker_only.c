@@ -5,6 +5,7 @@
  * Compiles the file, opens its Listeners and serves until SIGTERM or SIGINT;
  * SIGUSR1 prints the metrics. To measure the data path by itself. */
 #include "base/log.h"
+#include "model/review/catalog_check.h"
 #include "model/source/source.h"
 #include "net/socket/listener.h"
 #include "node/health_state/health_state.h"

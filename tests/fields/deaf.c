@@ -10,6 +10,7 @@
  * for it. A node is deaf only to what it reads from its store and from gwd.yaml: what it is
  * sent is checked and stored as it is. Any thread. */
 #include "model/catalog/catalog.h"
+#include "model/review/catalog_check.h"
 #include "model/schema/schema_internal.h"
 #include "tests/fields/paths.h"
 

@@ -2,6 +2,7 @@
  * however busy. A step is a basic block of base/ and model/, which this program has of its
  * own, compiled to call the counter below (tests/unit/CMakeLists.txt). What libraries do is
  * not counted. */
+#include "model/review/catalog_check.h"
 #include "tests/unit/model/fixture.h"
 
 static uint64_t steps;

@@ -4,6 +4,7 @@
 #include "tests/unit/model/fixture.h"
 
 #include "base/rng.h"
+#include "model/review/catalog_check.h"
 
 #define ROUNDS 3000
 

@@ -2,6 +2,7 @@
 
 #include "model/catalog/diff.h"
 #include "model/catalog/effective.h"
+#include "model/review/catalog_check.h"
 
 static struct catalog before, after;
 static struct change change;

@@ -1,6 +1,7 @@
 /* Warnings and errors for Routes that weaken what they inherit. */
 #include "tests/unit/model/fixture.h"
 
+#include "model/review/catalog_check.h"
 #include "model/review/review.h"
 
 #define DOC(kind, name, spec) \

@@ -1,6 +1,7 @@
 /* The review: which changes its errors block, and its warnings about shadowed Routes. */
 #include "tests/unit/model/fixture.h"
 
+#include "model/review/catalog_check.h"
 #include "model/review/review.h"
 
 #define ROUTE(name, spec) \

@@ -4,6 +4,7 @@
 #include "base/rng.h"
 #include "model/catalog/effective.h"
 #include "model/formats/match_form.h"
+#include "model/review/catalog_check.h"
 #include "tests/unit/model/fixture.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))

@@ -1,5 +1,6 @@
 #include "tests/unit/model/fixture.h"
 
+#include "model/review/catalog_check.h"
 #include "model/value/environment.h"
 
 static struct source source;

@@ -2,6 +2,7 @@
 #ifndef GW_TESTS_UNIT_NODE_CONTROL_CONFIGURED_FIXTURE_H
 #define GW_TESTS_UNIT_NODE_CONTROL_CONFIGURED_FIXTURE_H
 
+#include "model/review/catalog_check.h"
 #include "model/source/source.h"
 #include "node/control/core/control_internal.h"
 

@@ -4,6 +4,7 @@
 #define GW_TESTS_UNIT_NODE_PROXY_FIXTURE_H
 
 #include "base/list.h"
+#include "model/review/catalog_check.h"
 #include "model/source/source.h"
 #include "node/health_state/health_state.h"
 #include "node/proxy/worker/worker.h"

@@ -3,6 +3,7 @@
  * e2e/config_limits_test.sh serves traffic at the limits. */
 #include "model/catalog/config_limits.h"
 
+#include "model/review/catalog_check.h"
 #include "node/balance/spill.h"
 #include "node/control/doctor/findings.h"
 #include "node/control/publish/file_cache.h"

@@ -1,9 +1,8 @@
-#include "model/kinds/endpoint_url.h"
+/* Parses endpoint addresses that are written as URLs. */
+#include "model/formats/endpoint_url.h"
 
 #include "model/formats/units.h"
 #include "model/formats/url_format.h"
-#include "model/review/review.h"
-#include "model/schema/schema_internal.h"
 
 #define HTTP  SLICE("http://")
 #define HTTPS SLICE("https://")
@@ -67,46 +66,12 @@ const char *endpoint_url_hint(struct slice text)
     return is_host(text) ? "add a port, such as :80" : NULL;
 }
 
-void endpoint_url_check(struct decode *decode, const struct service_spec *service,
-                        const struct value *spec)
+bool endpoint_url_is_http(struct slice text)
 {
-    const struct value *list = value_get(spec, "endpoints");
-    const struct value *item = list != NULL ? list->first : NULL;
-    const size_t outside = decode_path_push(decode, ".", SLICE("endpoints"));
-
-    for (size_t i = 0; item != NULL && i < service->endpoints.count;
-         item = item->next, i++) {
-        const struct slice address = value_text(item, "address");
-        const bool is_http = has_scheme(address, HTTP);
-        const size_t before = decode_path_index(decode, i);
-        service->endpoints.items[i].is_http_url = is_http;
-        /* Adding `tls: {}` here would replace the CA and client certificate of the
-         * Cluster's defaults. */
-        if (has_scheme(address, HTTPS) && service->tls == NULL)
-            decode_error(
-                decode, item, "address", "contradiction",
-                "an https:// address needs TLS: add 'tls: {}' to the Service's spec");
-        else if (is_http && service->tls != NULL)
-            decode_error(decode, item, "address", "contradiction",
-                         "an http:// address contradicts spec.tls, which applies to every "
-                         "endpoint: write https://, or remove tls");
-        decode_path_pop(decode, before);
-    }
-    decode_path_pop(decode, outside);
+    return has_scheme(text, HTTP);
 }
 
-void review_endpoint_urls(struct review *review)
+bool endpoint_url_is_https(struct slice text)
 {
-    if (review->resource->kind != KIND_SERVICE)
-        return;
-    const struct service_spec *service = review->resource->service;
-    for (size_t i = 0; i < service->endpoints.count; i++)
-        if (service->endpoints.items[i].is_http_url &&
-            catalog_settings(review->catalog)->defaults.service.tls != NULL)
-            review_error(
-                review, review_text(review, "spec.endpoints[%zu].address", i),
-                "contradiction",
-                "write host:port to use TLS, or move tls from the defaults to the "
-                "Services that need it",
-                "an http:// address contradicts the Cluster's defaults.service.tls");
+    return has_scheme(text, HTTPS);
 }
