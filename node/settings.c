@@ -34,12 +34,12 @@ static bool is_mode(struct slice text)
 }
 
 static const struct field node_fields[] = {
-    STRING(1, struct settings_node, name, "name", .honoured = true,
+    STRING(1, struct settings_node, name, "name",
            .help = "The node's name. It must match the data directory's identity."),
-    STRING(2, struct settings_node, region, "region", .honoured = true,
-           .check = name_is_valid, .expected = "a name of a-z, 0-9 and '-'",
+    STRING(2, struct settings_node, region, "region", .check = name_is_valid,
+           .expected = "a name of a-z, 0-9 and '-'",
            .help = "The region that the node runs in."),
-    STRING(3, struct settings_node, zone, "zone", .honoured = true, .check = name_is_valid,
+    STRING(3, struct settings_node, zone, "zone", .check = name_is_valid,
            .expected = "a name of a-z, 0-9 and '-'",
            .help = "The availability zone within the region."),
     END,
@@ -47,11 +47,11 @@ static const struct field node_fields[] = {
 SCHEMA(node_schema, struct settings_node, "node", .fields = node_fields);
 
 static const struct field peer_fields[] = {
-    BIND(1, struct settings_peer, listen, "listen", .initial = ":7000", .honoured = true,
+    BIND(1, struct settings_peer, listen, "listen", .initial = ":7000",
          .help = "The address to listen on for other nodes."),
-    ADDRESS(2, struct settings_peer, advertise, "advertise", .honoured = true,
+    ADDRESS(2, struct settings_peer, advertise, "advertise",
             .help = "The address that other nodes connect to."),
-    LIST(ADDRESS, 3, struct settings_peer, seeds, "seeds", .honoured = true,
+    LIST(ADDRESS, 3, struct settings_peer, seeds, "seeds",
          .help = "Peer addresses to try while a member does not respond at its recorded "
                  "address."),
     END,
@@ -60,16 +60,15 @@ SCHEMA(peer_schema, struct settings_peer, "peer", .fields = peer_fields);
 
 static const struct field admin_fields[] = {
     BIND(1, struct settings_admin, listen, "listen", .initial = "127.0.0.1:7001",
-         .honoured = true, .help = "The address of the admin API (TLS)."),
-    LIST(HOST, 2, struct settings_admin, names, "names", .honoured = true,
-         .check = certificate_name_is_fit, .expected = "a host name or an IP address",
+         .help = "The address of the admin API (TLS)."),
+    LIST(HOST, 2, struct settings_admin, names, "names", .check = certificate_name_is_fit,
+         .expected = "a host name or an IP address",
          .help = "Extra host names and IP addresses for the node's certificate."),
-    STRING(3, struct settings_admin, socket, "socket", .honoured = true,
+    STRING(3, struct settings_admin, socket, "socket",
            .help =
                "The path of the admin socket (default: admin.sock in the data directory)."),
     STRING(4, struct settings_admin, socket_mode, "socketMode", .initial = "0660",
-           .honoured = true, .check = is_mode,
-           .expected = "four octal digits, such as \"0660\"",
+           .check = is_mode, .expected = "four octal digits, such as \"0660\"",
            .help =
                "The socket's file mode. Any user that can open it is an administrator."),
     END,
@@ -78,7 +77,6 @@ SCHEMA(admin_schema, struct settings_admin, "admin", .fields = admin_fields);
 
 static const struct field health_fields[] = {
     BIND(1, struct settings_health, listen, "listen", .initial = "127.0.0.1:7002",
-         .honoured = true,
          .help = "The address that serves /livez, /readyz and /metrics (plain HTTP)."),
     {.name = "metricsFrom",
      .number = 2,
@@ -87,14 +85,13 @@ static const struct field health_fields[] = {
      .offset = offsetof(struct settings_health, metrics_from),
      .item_size = sizeof(struct cidr),
      .initial = "[127.0.0.0/8, \"::1\"]",
-     .honoured = true,
      .help = "The networks that may read /metrics."},
     END,
 };
 SCHEMA(health_schema, struct settings_health, "health", .fields = health_fields);
 
 static const struct field listen_fields[] = {
-    BIND(1, struct settings_listen, listen, "listen", .honoured = true,
+    BIND(1, struct settings_listen, listen, "listen",
          .help = "The address to listen on. Without it the server is off."),
     END,
 };
@@ -107,24 +104,21 @@ static bool is_ip(struct slice text)
 }
 
 static const struct field entry_fields[] = {
-    LIST(HOST, 1, struct settings_entry, addresses, "addresses", .honoured = true,
-         .check = is_ip, .expected = "an IP address",
+    LIST(HOST, 1, struct settings_entry, addresses, "addresses", .check = is_ip,
+         .expected = "an IP address",
          .help = "The IP addresses that DNS responses give for this node."),
-    RATE(2, struct settings_entry, capacity, "capacity", .honoured = true,
+    RATE(2, struct settings_entry, capacity, "capacity",
          .help = "The request rate that the node can handle, such as 5000/1s."),
     NUMBER(3, struct settings_entry, weight, "weight", .initial = "100", .min = 0,
-           .max = 1000, .honoured = true,
-           .help = "The node's weight among the nodes of its region."),
+           .max = 1000, .help = "The node's weight among the nodes of its region."),
     END,
 };
 SCHEMA(entry_schema, struct settings_entry, "entry", .fields = entry_fields);
 
 static const struct field store_fields[] = {
     SIZE(1, struct settings_store, map_size, "mapSize", .initial = "8GiB", .min = 16 << 20,
-         .max = INT64_MAX, .honoured = true,
-         .help = "The maximum size of the database (LMDB map size)."),
+         .max = INT64_MAX, .help = "The maximum size of the database (LMDB map size)."),
     SIZE(2, struct settings_store, min_free, "minFree", .initial = "512MiB",
-         .honoured = true,
          .help =
              "The free disk space that the node needs to be leader. 0 disables the check."),
     END,
@@ -132,9 +126,9 @@ static const struct field store_fields[] = {
 SCHEMA(store_schema, struct settings_store, "store", .fields = store_fields);
 
 static const struct field drain_fields[] = {
-    DURATION(1, struct settings_drain, delay_ms, "delay", .initial = "5s", .honoured = true,
+    DURATION(1, struct settings_drain, delay_ms, "delay", .initial = "5s",
              .help = "How long to keep accepting connections after SIGTERM."),
-    DURATION(2, struct settings_drain, wait_ms, "wait", .initial = "30s", .honoured = true,
+    DURATION(2, struct settings_drain, wait_ms, "wait", .initial = "30s",
              .help = "How long to wait for requests in flight."),
     END,
 };
@@ -142,12 +136,12 @@ SCHEMA(drain_schema, struct settings_drain, "drain", .fields = drain_fields);
 
 static const struct field backup_fields[] = {
     DURATION(1, struct settings_backup, every_ms, "every", .min = 1000,
-             .max = 366ll * 24 * 3600 * 1000, .honoured = true,
+             .max = 366ll * 24 * 3600 * 1000,
              .help = "The interval between backups. Required for backups."),
-    STRING(2, struct settings_backup, dir, "dir", .honoured = true,
+    STRING(2, struct settings_backup, dir, "dir",
            .help = "An existing directory to write to. Required for backups."),
     NUMBER(3, struct settings_backup, keep, "keep", .initial = "7", .min = 1, .max = 10000,
-           .honoured = true, .help = "How many of this node's backups to keep."),
+           .help = "How many of this node's backups to keep."),
     END,
 };
 SCHEMA(backup_schema, struct settings_backup, "backup", .fields = backup_fields);
@@ -159,7 +153,7 @@ static bool is_absolute(struct slice path)
 
 static const struct field node_files_fields[] = {
     LIST(STRING, SETTINGS_NODE_FILES_DIRECTORIES, struct settings_node_files, directories,
-         "directories", .honoured = true, .empty = EMPTY_NOT_NULL, .check = is_absolute,
+         "directories", .empty = EMPTY_NOT_NULL, .check = is_absolute,
          .expected = "an absolute path",
          .help = "The directories that a nodeFile must be in (default: any). An empty list "
                  "allows none."),
@@ -172,9 +166,9 @@ static const char *const levels[] = {"info", "debug", "warn", "error", NULL};
 static const char *const formats[] = {"json", "text", NULL};
 static const struct field log_fields[] = {
     CHOICE(1, struct settings_log, level, "level", .initial = "info", .values = levels,
-           .honoured = true, .help = "The lowest severity that is logged."),
+           .help = "The lowest severity that is logged."),
     CHOICE(2, struct settings_log, format, "format", .initial = "json", .values = formats,
-           .honoured = true, .help = "JSON lines, or key=value text."),
+           .help = "JSON lines, or key=value text."),
     END,
 };
 SCHEMA(log_schema, struct settings_log, "log", .fields = log_fields);
@@ -182,44 +176,44 @@ SCHEMA(log_schema, struct settings_log, "log", .fields = log_fields);
 static const char *const fences[] = {"none", "minority", NULL};
 static const char *const disk_errors[] = {"serve", "exit", NULL};
 static const struct field document_fields[] = {
-    STRUCT(1, struct settings_document, node, "node", node_schema, .honoured = true,
+    STRUCT(1, struct settings_document, node, "node", node_schema,
            .help = "The node's name and location."),
-    STRUCT(2, struct settings_document, peer, "peer", peer_schema, .honoured = true,
+    STRUCT(2, struct settings_document, peer, "peer", peer_schema,
            .help = "Connections between nodes."),
-    STRUCT(3, struct settings_document, admin, "admin", admin_schema, .honoured = true,
+    STRUCT(3, struct settings_document, admin, "admin", admin_schema,
            .help = "The admin API."),
-    STRUCT(4, struct settings_document, health, "health", health_schema, .honoured = true,
+    STRUCT(4, struct settings_document, health, "health", health_schema,
            .help = "Health and metrics."),
-    STRUCT(5, struct settings_document, dns, "dns", listen_schema, .honoured = true,
+    STRUCT(5, struct settings_document, dns, "dns", listen_schema,
            .help = "The built-in DNS server that steers clients to nodes."),
     STRUCT(6, struct settings_document, agent_check, "agentCheck", listen_schema,
-           .honoured = true, .help = "The server for HAProxy's agent-check protocol."),
-    STRUCT(7, struct settings_document, entry, "entry", entry_schema, .honoured = true,
+           .help = "The server for HAProxy's agent-check protocol."),
+    STRUCT(7, struct settings_document, entry, "entry", entry_schema,
            .help = "How DNS steering and the agent check send clients to this node."),
     STRING(8, struct settings_document, workers, "workers", .initial = "auto",
-           .honoured = true, .check = is_workers, .expected = "auto, or 1 to 256",
+           .check = is_workers, .expected = "auto, or 1 to 256",
            .help =
                "The number of worker threads, 1 to 256, or auto for one per usable CPU."),
-    MAP(STRING, 9, struct settings_document, listeners, "listeners", .honoured = true,
+    MAP(STRING, 9, struct settings_document, listeners, "listeners",
         .help = "Bind addresses by Listener name. They override the Listener's own on this "
                 "node."),
-    CHOICE(10, struct settings_document, fence, "fence", .values = fences, .honoured = true,
+    CHOICE(10, struct settings_document, fence, "fence", .values = fences,
            .help = "Overrides the Cluster's fence. With minority, a node without a quorum "
                    "is not ready."),
     CHOICE(11, struct settings_document, on_disk_error, "onDiskError", .initial = "serve",
-           .values = disk_errors, .honoured = true,
+           .values = disk_errors,
            .help =
                "Whether to keep serving or to exit after a write error on the Raft log."),
-    STRUCT(12, struct settings_document, store, "store", store_schema, .honoured = true,
+    STRUCT(12, struct settings_document, store, "store", store_schema,
            .help = "The database."),
-    STRUCT(13, struct settings_document, drain, "drain", drain_schema, .honoured = true,
+    STRUCT(13, struct settings_document, drain, "drain", drain_schema,
            .help = "Graceful shutdown."),
-    STRUCT(14, struct settings_document, backup, "backup", backup_schema, .honoured = true,
+    STRUCT(14, struct settings_document, backup, "backup", backup_schema,
            .help = "Periodic backups taken by this node."),
-    STRUCT(15, struct settings_document, log, "log", log_schema, .honoured = true,
+    STRUCT(15, struct settings_document, log, "log", log_schema,
            .help = "The log on standard error."),
     STRUCT(16, struct settings_document, node_files, "nodeFiles", node_files_schema,
-           .honoured = true, .empty = EMPTY_NOT_NULL,
+           .empty = EMPTY_NOT_NULL,
            .help = "The files that resources may make this node read."),
     END,
 };

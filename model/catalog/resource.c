@@ -29,17 +29,16 @@ struct metadata {
 };
 
 static const struct field metadata_fields[] = {
-    STRING(1, struct metadata, name, "name", .required = true, HONOURED,
-           .check = name_is_valid,
+    STRING(1, struct metadata, name, "name", .required = true, .check = name_is_valid,
            .expected = "a name (lower-case letters, digits, '-', 63 at most)"),
-    MAP(STRING, 2, struct metadata, labels, "labels", HONOURED),
-    MAP(STRING, 3, struct metadata, annotations, "annotations", HONOURED),
+    MAP(STRING, 2, struct metadata, labels, "labels"),
+    MAP(STRING, 3, struct metadata, annotations, "annotations"),
     /* The server's: printed by get, ignored by apply. */
-    STRING(4, struct metadata, ignored[0], "revision", HONOURED),
-    STRING(5, struct metadata, ignored[1], "createdAt", HONOURED),
-    STRING(6, struct metadata, ignored[2], "updatedAt", HONOURED),
-    STRING(7, struct metadata, ignored[3], "updatedBy", HONOURED),
-    STRING(8, struct metadata, ignored[4], "createRevision", HONOURED),
+    STRING(4, struct metadata, ignored[0], "revision"),
+    STRING(5, struct metadata, ignored[1], "createdAt"),
+    STRING(6, struct metadata, ignored[2], "updatedAt"),
+    STRING(7, struct metadata, ignored[3], "updatedBy"),
+    STRING(8, struct metadata, ignored[4], "createRevision"),
     END,
 };
 

@@ -178,8 +178,6 @@ static void emit_description(struct writer *writer, const struct field *field)
     field_bounds_print(field, &text);
     if (field->initial != NULL)
         buffer_printf(&text, " Default: %s.", field->initial);
-    if (!field->honoured)
-        buffer_printf(&text, " It has no effect yet.");
     if (text.size != 0)
         emit_text(writer->emit, "description", slice_from(buffer_slice(&text), 1));
     writer->emit->buffer->failed |= text.failed;

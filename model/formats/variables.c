@@ -1,15 +1,10 @@
 /* Variable names by table; those ending in '.' take a name behind the dot. */
 #include "model/formats/variables.h"
 
-static const struct {
-    const char *name;
-    bool honoured;
-} variables[] = {
-    {"region", true},       {"zone", true},     {"node", true},     {"request.id", true},
-    {"client.ip", true},    {"method", true},   {"scheme", true},   {"host", true},
-    {"path", true},         {"query", true},    {"route", true},    {"service", true},
-    {"header.", true},      {"capture.", true}, {"consumer", true}, {"jwt.", true},
-    {"cert.subject", true},
+static const char *const variables[] = {
+    "region",  "zone",     "node",     "request.id", "client.ip",    "method",
+    "scheme",  "host",     "path",     "query",      "route",        "service",
+    "header.", "capture.", "consumer", "jwt.",       "cert.subject",
 };
 
 bool variables_next(struct slice *rest, struct slice *ret_piece, bool *ret_is_variable)
@@ -39,11 +34,10 @@ bool variables_next(struct slice *rest, struct slice *ret_piece, bool *ret_is_va
     return true;
 }
 
-bool variable_is_known(struct slice name, bool *ret_honoured)
+bool variable_is_known(struct slice name)
 {
     for (size_t i = 0; i < sizeof variables / sizeof *variables; i++) {
-        struct slice known = slice_from_string(variables[i].name);
-        *ret_honoured = variables[i].honoured;
+        struct slice known = slice_from_string(variables[i]);
         if (known.data[known.size - 1] != '.') {
             if (slice_equal(name, known))
                 return true;
@@ -64,10 +58,10 @@ const char *variable_suggest(struct slice name)
     const char *best = NULL;
     size_t nearest = 3;
     for (size_t i = 0; i < sizeof variables / sizeof *variables; i++) {
-        size_t distance = slice_distance(name, slice_from_string(variables[i].name), 2);
+        size_t distance = slice_distance(name, slice_from_string(variables[i]), 2);
         if (distance < nearest) {
             nearest = distance;
-            best = variables[i].name;
+            best = variables[i];
         }
     }
     return best;

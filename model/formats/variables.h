@@ -10,8 +10,7 @@
  * "$${" gives the literal "${". False at the end. An unclosed "${" is a
  * variable with an empty name. */
 bool variables_next(struct slice *rest, struct slice *ret_piece, bool *ret_is_variable);
-/* Whether there is such a variable; *ret_honoured: whether it has a value yet. */
-bool variable_is_known(struct slice name, bool *ret_honoured);
+bool variable_is_known(struct slice name);
 /* The nearest name, or NULL. */
 const char *variable_suggest(struct slice name);
 

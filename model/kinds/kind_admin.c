@@ -21,12 +21,12 @@ static bool is_kind(struct slice text)
 }
 
 static const struct field token_fields[] = {
-    STRING(1, struct admin_token, id, "id", .required = true, HONOURED,
+    STRING(1, struct admin_token, id, "id", .required = true,
            .help = "Identifies this token among the Admin's tokens, and in the log."),
     STRING(2, struct admin_token, sha256, "sha256", .required = true, .check = is_sha256,
-           .expected = "64 hex digits: printf %s TOKEN | sha256sum", HONOURED,
+           .expected = "64 hex digits: printf %s TOKEN | sha256sum",
            .help = "SHA-256 of the token, in hex."),
-    TIME(3, struct admin_token, expires, "expires", HONOURED, .empty = EMPTY_NOT_NULL,
+    TIME(3, struct admin_token, expires, "expires", .empty = EMPTY_NOT_NULL,
          .help = "Until when it is good."),
     END,
 };
@@ -34,17 +34,16 @@ SCHEMA(token_schema, struct admin_token, "token", .noun = "token", .fields = tok
 
 static const struct field fields[] = {
     CHOICE(1, struct admin_spec, role, "role", .initial = "viewer", .values = roles,
-           HONOURED,
            .help = "viewer reads; operator also writes resources, breakers, health, bans, "
                    "regions and drills; admin also members, Admins, keys and snapshots."),
-    STRUCT_LIST(2, struct admin_spec, tokens, "tokens", token_schema, HONOURED,
+    STRUCT_LIST(2, struct admin_spec, tokens, "tokens", token_schema,
                 .help = "Sent as `authorization: Bearer TOKEN`; gwctl admins makes them."),
-    LIST(STRING, 3, struct admin_spec, certificates, "certificates", HONOURED,
+    LIST(STRING, 3, struct admin_spec, certificates, "certificates",
          .empty = EMPTY_NOT_NULL,
          .help = "Subject of a client certificate that the cluster's authority signed."),
-    LIST(CIDR, 4, struct admin_spec, sources, "sources", HONOURED, .empty = EMPTY_REJECTED,
+    LIST(CIDR, 4, struct admin_spec, sources, "sources", .empty = EMPTY_REJECTED,
          .help = "Client addresses that may use this Admin; default: any."),
-    LIST(STRING, 5, struct admin_spec, kinds, "kinds", .check = is_kind, HONOURED,
+    LIST(STRING, 5, struct admin_spec, kinds, "kinds", .check = is_kind,
          .empty = EMPTY_REJECTED, .expected = "a kind of resource, as Route",
          .help = "Kinds that this Admin may write; default: all that its role allows."),
     END,

@@ -13,27 +13,25 @@
 
 static const struct field internal_fields[] = {
     DURATION(1, struct certificate_internal, lifetime_ms, "lifetime", .initial = "90d",
-             .min = 60000, .max = 825 * INT64_C(86400000), HONOURED,
+             .min = 60000, .max = 825 * INT64_C(86400000),
              .help = "Validity of each certificate. It is renewed after two thirds."),
     END,
 };
 SCHEMA(internal_schema, struct certificate_internal, "internal", .fields = internal_fields);
 
 static const struct field fields[] = {
-    LIST(PATTERN, 1, struct certificate_spec, hosts, "hosts", HONOURED,
+    LIST(PATTERN, 1, struct certificate_spec, hosts, "hosts",
          .convert = schema_url_drop_dot,
          .help = "Names that it answers; default: all in the certificate."),
     BLOB(2, struct certificate_spec, chain, "chain", .required_unless = "internal",
-         HONOURED,
          .help = "PEM: the leaf first, then its issuers. Required unless internal is set."),
-    SECRET(3, struct certificate_spec, key, "key", .required_unless = "internal", HONOURED,
+    SECRET(3, struct certificate_spec, key, "key", .required_unless = "internal",
            .help = "Its private key, PEM without passphrase. Required with chain."),
-    BLOB(4, struct certificate_spec, ocsp, "ocsp", HONOURED, .is_binary = true,
+    BLOB(4, struct certificate_spec, ocsp, "ocsp", .is_binary = true,
          .help = "Response that is stapled: DER, or base64 of it."),
     DURATION(5, struct certificate_spec, warn_before_ms, "warnBefore", .initial = "14d",
-             HONOURED, .help = "Before it runs out: certs check says so."),
-    SECTION(6, struct certificate_spec, internal, "internal", internal_schema, HONOURED,
-            .format = 7,
+             .help = "Before it runs out: certs check says so."),
+    SECTION(6, struct certificate_spec, internal, "internal", internal_schema, .format = 7,
             .help = "Issue and renew a certificate for hosts from the internal CA."),
     END,
 };

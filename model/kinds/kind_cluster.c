@@ -16,17 +16,15 @@ static const char *const parents[] = {"honour", "ignore", NULL};
 
 static const struct field raft_fields[] = {
     CHOICE(1, struct cluster_raft, profile, "profile", .values = profiles, .initial = "lan",
-           HONOURED,
            .help = "lan: heartbeat 50ms, election 300ms; wan: by round-trip time."),
     DURATION(2, struct cluster_raft, heartbeat_ms, "heartbeat", .min = 20, .max = 2000,
-             HONOURED, .help = "Overrides the profile."),
+             .help = "Overrides the profile."),
     DURATION(3, struct cluster_raft, election_timeout_ms, "electionTimeout", .min = 100,
-             .max = 60000, HONOURED,
-             .help = "Overrides the profile; at least 5 heartbeats."),
+             .max = 60000, .help = "Overrides the profile; at least 5 heartbeats."),
     CHOICE(4, struct cluster_raft, voters, "voters", .values = voters, .initial = "auto",
-           HONOURED, .help = "Nodes of role auto fill up to this."),
+           .help = "Nodes of role auto fill up to this."),
     DURATION(5, struct cluster_raft, replace_after_ms, "replaceAfter", .initial = "10s",
-             .min = 1000, .max = 86400000, HONOURED,
+             .min = 1000, .max = 86400000,
              .help = "An unseen voter gives way to a standby."),
     END,
 };
@@ -55,38 +53,37 @@ SCHEMA(raft_schema, struct cluster_raft, "raft", .fields = raft_fields,
 
 static const struct field damping_fields[] = {
     NUMBER(1, struct cluster_damping, penalty, "penalty", .initial = "1000", .min = 0,
-           .max = 1000000, HONOURED, .help = "Per evacuation."),
+           .max = 1000000, .help = "Per evacuation."),
     NUMBER(2, struct cluster_damping, suppress, "suppress", .initial = "2000", .min = 0,
-           .max = 1000000, HONOURED, .help = "No failback above this."),
+           .max = 1000000, .help = "No failback above this."),
     NUMBER(3, struct cluster_damping, reuse, "reuse", .initial = "750", .min = 0,
-           .max = 1000000, HONOURED, .help = "Failback again below this."),
+           .max = 1000000, .help = "Failback again below this."),
     DURATION(4, struct cluster_damping, half_life_ms, "halfLife", .initial = "15m",
-             .min = 1000, .max = 604800000, HONOURED, .help = "Of the penalty."),
+             .min = 1000, .max = 604800000, .help = "Of the penalty."),
     NUMBER(5, struct cluster_damping, cap, "cap", .initial = "12000", .min = 0,
-           .max = 10000000, HONOURED, .help = "Largest penalty."),
+           .max = 10000000, .help = "Largest penalty."),
     END,
 };
 SCHEMA(damping_schema, struct cluster_damping, "damping", .fields = damping_fields);
 
 static const struct field failover_fields[] = {
-    CHOICE(1, struct cluster_failover, mode, "mode", .values = modes, HONOURED,
+    CHOICE(1, struct cluster_failover, mode, "mode", .values = modes,
            .help = "Default auto, but manual while the nodes that may vote stand in "
                    "exactly two regions."),
     DURATION(2, struct cluster_failover, evacuate_after_ms, "evacuateAfter",
-             .initial = "15s", .min = 1000, .max = 86400000, HONOURED,
+             .initial = "15s", .min = 1000, .max = 86400000,
              .help = "A region lost for this long."),
     CHOICE(3, struct cluster_failover, failback, "failback", .values = modes,
-           .initial = "auto", HONOURED,
+           .initial = "auto",
            .help = "Whether traffic returns automatically or by an operator's command."),
     DURATION(4, struct cluster_failover, clean_for_ms, "cleanFor", .initial = "300s",
-             .min = 0, .max = 604800000, HONOURED,
-             .help = "Healthy this long before failback."),
+             .min = 0, .max = 604800000, .help = "Healthy this long before failback."),
     LIST(SHARE, 5, struct cluster_failover, steps, "steps",
-         .initial = "[10%, 25%, 50%, 100%]", .min = 1, .max = 10000, HONOURED,
+         .initial = "[10%, 25%, 50%, 100%]", .min = 1, .max = 10000,
          .help = "Of traffic on the way back, 8 at most."),
     DURATION(6, struct cluster_failover, step_time_ms, "stepTime", .initial = "60s",
-             .min = 1000, .max = 86400000, HONOURED, .help = "Between steps."),
-    STRUCT(7, struct cluster_failover, damping, "damping", damping_schema, HONOURED,
+             .min = 1000, .max = 86400000, .help = "Between steps."),
+    STRUCT(7, struct cluster_failover, damping, "damping", damping_schema,
            .help = "Against flapping."),
     END,
 };
@@ -103,70 +100,66 @@ SCHEMA(failover_schema, struct cluster_failover, "failover", .fields = failover_
        .check = check_failover);
 
 static const struct field relay_fields[] = {
-    BOOL(1, struct cluster_relay, enabled, "enabled", .initial = "true", HONOURED,
+    BOOL(1, struct cluster_relay, enabled, "enabled", .initial = "true",
          .help = "One hop through a region that still reaches the service."),
     SHARE(2, struct cluster_relay, spare, "spare", .initial = "30%", .min = 0, .max = 10000,
-          HONOURED, .help = "Of the room a node has left, for what others relay to it."),
+          .help = "Of the room a node has left, for what others relay to it."),
     END,
 };
 SCHEMA(relay_schema, struct cluster_relay, "relay", .fields = relay_fields);
 
 static const struct field verdicts_fields[] = {
     DURATION(1, struct cluster_verdicts, evidence_ms, "evidence", .initial = "10s",
-             .min = 1000, .max = 600000, HONOURED, .help = "How old evidence may be."),
+             .min = 1000, .max = 600000, .help = "How old evidence may be."),
     DURATION(2, struct cluster_verdicts, confirm_ms, "confirm", .initial = "2s", .min = 0,
-             .max = 600000, HONOURED,
+             .max = 600000,
              .help = "An older bad vote counts only if that node finds the same again."),
     DURATION(3, struct cluster_verdicts, local_eject_ms, "overlay", .initial = "10s",
-             .min = 0, .max = 600000, HONOURED,
+             .min = 0, .max = 600000,
              .help = "How long a node acts on its own view; 0s: it only votes."),
-    RATE(4, struct cluster_verdicts, node_rate, "nodeRate", .initial = "20/1s", HONOURED,
+    RATE(4, struct cluster_verdicts, node_rate, "nodeRate", .initial = "20/1s",
          .help = "Batches of up to 64 votes per node."),
-    RATE(5, struct cluster_verdicts, rate, "rate", .initial = "200/1s", HONOURED,
+    RATE(5, struct cluster_verdicts, rate, "rate", .initial = "200/1s",
          .help = "Verdicts of the cluster."),
     NUMBER(6, struct cluster_verdicts, burst, "burst", .initial = "2000", .min = 1,
-           .max = 1000000, HONOURED, .help = "Verdicts at once."),
+           .max = 1000000, .help = "Verdicts at once."),
     SHARE(7, struct cluster_verdicts, region_path, "regionPath", .initial = "20%", .min = 0,
-          .max = 10000, HONOURED,
+          .max = 10000,
           .help = "Above this share of services (and at least 5) it is the way out of the "
                   "region that is broken; 0%: never."),
     SHARE(8, struct cluster_verdicts, client_share, "clientShare", .initial = "50%",
-          .min = 0, .max = 10000, HONOURED,
-          .help = "Most weight of one client in evidence."),
+          .min = 0, .max = 10000, .help = "Most weight of one client in evidence."),
     END,
 };
 SCHEMA(verdicts_schema, struct cluster_verdicts, "verdicts", .fields = verdicts_fields);
 
 static const struct field quotas_fields[] = {
     DURATION(1, struct cluster_quotas, ownership_ms, "ownership", .initial = "5s",
-             .min = 500, .max = 600000, HONOURED,
-             .help = "Lease of a strict limit's owner."),
+             .min = 500, .max = 600000, .help = "Lease of a strict limit's owner."),
     DURATION(2, struct cluster_quotas, grant_ms, "grant", .initial = "2s", .min = 100,
-             .max = 600000, HONOURED, .help = "Lease of the tokens that an owner grants."),
+             .max = 600000, .help = "Lease of the tokens that an owner grants."),
     END,
 };
 SCHEMA(quotas_schema, struct cluster_quotas, "quotas", .fields = quotas_fields);
 
 static const struct field proof_fields[] = {
     DURATION(1, struct cluster_proof, interval_ms, "interval", .initial = "10s",
-             .min = 1000, .max = 3600000, HONOURED,
-             .help = "Between comparisons of digests."),
+             .min = 1000, .max = 3600000, .help = "Between comparisons of digests."),
     DURATION(2, struct cluster_proof, lag_warning_ms, "lagWarning", .initial = "5s",
-             .min = 100, .max = 3600000, HONOURED,
-             .help = "A node this far behind is a finding."),
+             .min = 100, .max = 3600000, .help = "A node this far behind is a finding."),
     END,
 };
 SCHEMA(proof_schema, struct cluster_proof, "proof", .fields = proof_fields);
 
 static const struct field overload_fields[] = {
     DURATION(1, struct cluster_overload, loop_lag_ms, "loopLag", .initial = "250ms",
-             .min = 10, .max = 60000, HONOURED, .help = "A worker this late sheds."),
+             .min = 10, .max = 60000, .help = "A worker this late sheds."),
     SHARE(2, struct cluster_overload, buffer_memory, "bufferMemory", .initial = "25%",
-          .min = 1, .max = 10000, HONOURED, .help = "Of the memory, for buffers."),
+          .min = 1, .max = 10000, .help = "Of the memory, for buffers."),
     SHARE(3, struct cluster_overload, keep_alive_off, "keepAliveOff", .initial = "92%",
-          .min = 1, .max = 10000, HONOURED, .help = "Of the memory: no more keep-alive."),
+          .min = 1, .max = 10000, .help = "Of the memory: no more keep-alive."),
     SHARE(4, struct cluster_overload, reject, "reject", .initial = "95%", .min = 1,
-          .max = 10000, HONOURED, .help = "Of the memory: refuse."),
+          .max = 10000, .help = "Of the memory: refuse."),
     END,
 };
 SCHEMA(overload_schema, struct cluster_overload, "overload", .fields = overload_fields);
@@ -185,20 +178,20 @@ static bool is_domain(struct slice text)
 }
 
 static const struct field dns_fields[] = {
-    HOST(1, struct cluster_dns, zone, "zone", HONOURED, .check = is_zone,
+    HOST(1, struct cluster_dns, zone, "zone", .check = is_zone,
          .expected = "a domain of at most 180 letters, no address",
          .help = "Zone that is answered for."),
     DURATION(2, struct cluster_dns, ttl_ms, "ttl", .initial = "20s", .min = 10000,
-             .max = 30000, HONOURED, .help = "Of answers."),
+             .max = 30000, .help = "Of answers."),
     NUMBER(3, struct cluster_dns, answers, "answers", .initial = "4", .min = 1, .max = 16,
-           HONOURED, .help = "Addresses in one answer."),
-    LIST(HOST, 4, struct cluster_dns, nameservers, "nameservers", HONOURED,
-         .check = is_domain, .expected = "a domain, no address",
+           .help = "Addresses in one answer."),
+    LIST(HOST, 4, struct cluster_dns, nameservers, "nameservers", .check = is_domain,
+         .expected = "a domain, no address",
          .help = "NS records, 13 at most; default: the nodes that answer."),
-    HOST(5, struct cluster_dns, contact, "contact", HONOURED, .check = is_domain,
+    HOST(5, struct cluster_dns, contact, "contact", .check = is_domain,
          .expected = "a domain: ops.example.com for ops@example.com",
          .help = "SOA contact; default: hostmaster in the zone."),
-    RATE(6, struct cluster_dns, rate, "rate", .initial = "200/1s", HONOURED,
+    RATE(6, struct cluster_dns, rate, "rate", .initial = "200/1s",
          .help = "Answers to a /24 of IPv4 or a /56 of IPv6, by UDP."),
     END,
 };
@@ -216,22 +209,21 @@ SCHEMA(dns_schema, struct cluster_dns, "dns", .fields = dns_fields, .check = che
 static const struct field defaults_fields[] = {
     DURATION(
         1, struct cluster_defaults, timeout_ms, "timeout", .min = 0, .max = 86400000,
-        HONOURED,
         .help =
             "Whole request, unless a Policy or Route sets one; 0s none (default: none)."),
-    REF_LIST(2, struct cluster_defaults, policies, "policies", KIND_POLICY, HONOURED,
+    REF_LIST(2, struct cluster_defaults, policies, "policies", KIND_POLICY,
              .empty = EMPTY_NOT_NULL, .help = "For every Route, before its own."),
     STRUCT(3, struct cluster_defaults, service, "service", service_defaults_schema,
-           HONOURED, .help = "Any Service field but endpoints and dns."),
+           .help = "Any Service field but endpoints and dns."),
     END,
 };
 SCHEMA(defaults_schema, struct cluster_defaults, "defaults", .fields = defaults_fields);
 
 static const struct field metrics_fields[] = {
     NUMBER(1, struct cluster_metrics, max_series, "maxSeries", .initial = "50000",
-           .min = 1000, .max = 10000000, HONOURED, .help = "More go to _other."),
+           .min = 1000, .max = 10000000, .help = "More go to _other."),
     BOOL(2, struct cluster_metrics, endpoint_label, "endpointLabel", .initial = "true",
-         HONOURED, .help = "Series per endpoint."),
+         .help = "Series per endpoint."),
     END,
 };
 SCHEMA(metrics_schema, struct cluster_metrics, "metrics", .fields = metrics_fields);
@@ -244,22 +236,21 @@ static bool is_redaction(struct slice text)
 }
 
 static const struct field access_log_fields[] = {
-    BOOL(1, struct cluster_access_log, enabled, "enabled", .initial = "true", HONOURED,
+    BOOL(1, struct cluster_access_log, enabled, "enabled", .initial = "true",
          .help = "Or not."),
     CHOICE(2, struct cluster_access_log, format, "format", .values = log_formats,
-           .initial = "json", HONOURED, .help = "Of a line."),
+           .initial = "json", .help = "Of a line."),
     SHARE(3, struct cluster_access_log, sample, "sample", .initial = "100%", .min = 0,
-          .max = 10000, HONOURED, .help = "Of requests."),
+          .max = 10000, .help = "Of requests."),
     SHARE(4, struct cluster_access_log, errors, "errors", .initial = "100%", .min = 0,
-          .max = 10000, HONOURED, .help = "Of requests that failed."),
+          .max = 10000, .help = "Of requests that failed."),
     LIST(STRING, 5, struct cluster_access_log, redact, "redact", .check = is_redaction,
-         .expected = "query.NAME, header.NAME or cookie.NAME", HONOURED,
-         .empty = EMPTY_NOT_NULL, .help = "Values hidden."),
-    LIST(HEADER, 6, struct cluster_access_log, headers, "headers", HONOURED,
-         .help = "Also logged."),
+         .expected = "query.NAME, header.NAME or cookie.NAME", .empty = EMPTY_NOT_NULL,
+         .help = "Values hidden."),
+    LIST(HEADER, 6, struct cluster_access_log, headers, "headers", .help = "Also logged."),
     CHOICE(7, struct cluster_access_log, to, "to", .values = log_targets,
-           .initial = "stdout", HONOURED, .help = "Where to."),
-    STRING(8, struct cluster_access_log, file, "file", HONOURED, .help = "Its path."),
+           .initial = "stdout", .help = "Where to."),
+    STRING(8, struct cluster_access_log, file, "file", .help = "Its path."),
     END,
 };
 
@@ -274,89 +265,82 @@ SCHEMA(access_log_schema, struct cluster_access_log, "accessLog",
        .fields = access_log_fields, .check = check_access_log);
 
 static const struct field otlp_fields[] = {
-    URL(1, struct cluster_otlp, endpoint, "endpoint", HONOURED, .value_format = url_format,
+    URL(1, struct cluster_otlp, endpoint, "endpoint", .value_format = url_format,
         .help = "Collector, OTLP over HTTP."),
     SHARE(2, struct cluster_otlp, sample, "sample", .initial = "5%", .min = 0, .max = 10000,
-          HONOURED, .help = "Of requests."),
+          .help = "Of requests."),
     CHOICE(3, struct cluster_otlp, parent, "parent", .values = parents, .initial = "honour",
-           HONOURED, .help = "The caller's decision."),
-    SECRET_MAP(4, struct cluster_otlp, headers, "headers", HONOURED, .help = "Sent along."),
+           .help = "The caller's decision."),
+    SECRET_MAP(4, struct cluster_otlp, headers, "headers", .help = "Sent along."),
     DURATION(5, struct cluster_otlp, timeout_ms, "timeout", .initial = "5s", .min = 100,
-             .max = 600000, HONOURED, .help = "Of an export."),
+             .max = 600000, .help = "Of an export."),
     NUMBER(6, struct cluster_otlp, queue, "queue", .initial = "4096", .min = 1,
-           .max = 1000000, HONOURED, .help = "Spans waiting."),
+           .max = 1000000, .help = "Spans waiting."),
     END,
 };
 SCHEMA(otlp_schema, struct cluster_otlp, "otlp", .fields = otlp_fields);
 
 static const struct field telemetry_fields[] = {
-    STRUCT(1, struct cluster_telemetry, metrics, "metrics", metrics_schema, HONOURED,
+    STRUCT(1, struct cluster_telemetry, metrics, "metrics", metrics_schema,
            .help = "Metrics."),
     STRUCT(2, struct cluster_telemetry, access_log, "accessLog", access_log_schema,
-           HONOURED, .help = "Access log."),
-    SECTION(3, struct cluster_telemetry, otlp, "otlp", otlp_schema, HONOURED,
-            .help = "Traces."),
+           .help = "Access log."),
+    SECTION(3, struct cluster_telemetry, otlp, "otlp", otlp_schema, .help = "Traces."),
     END,
 };
 SCHEMA(telemetry_schema, struct cluster_telemetry, "telemetry", .fields = telemetry_fields);
 
 static const struct field history_fields[] = {
     NUMBER(1, struct cluster_history, keep, "keep", .initial = "1000", .min = 10,
-           .max = 100000, HONOURED, .help = "Revisions for history and rollback."),
+           .max = 100000, .help = "Revisions for history and rollback."),
     END,
 };
 SCHEMA(history_schema, struct cluster_history, "history", .fields = history_fields);
 
 static const struct field events_fields[] = {
     NUMBER(1, struct cluster_history, keep, "keep", .initial = "10000", .min = 100,
-           .max = 1000000, HONOURED, .help = "Events kept."),
+           .max = 1000000, .help = "Events kept."),
     END,
 };
 SCHEMA(events_schema, struct cluster_history, "events", .fields = events_fields);
 
 static const struct field drills_fields[] = {
-    DURATION(1, struct cluster_drills, overdue_ms, "overdue", .initial = "30d", HONOURED,
+    DURATION(1, struct cluster_drills, overdue_ms, "overdue", .initial = "30d",
              .help = "A finding after this long without."),
     SHARE(2, struct cluster_drills, abort_errors, "abortErrors", .initial = "1%", .min = 0,
-          .max = 10000, HONOURED, .help = "Of requests that ends a drill."),
+          .max = 10000, .help = "Of requests that ends a drill."),
     END,
 };
 SCHEMA(drills_schema, struct cluster_drills, "drills", .fields = drills_fields);
 
 static const struct field fields[] = {
-    STRUCT(1, struct cluster_spec, raft, "raft", raft_schema, HONOURED,
-           .help = "Agreement."),
+    STRUCT(1, struct cluster_spec, raft, "raft", raft_schema, .help = "Agreement."),
     CHOICE(2, struct cluster_spec, fence, "fence", .values = fences, .initial = "none",
-           HONOURED, .empty = EMPTY_NOT_NULL,
+           .empty = EMPTY_NOT_NULL,
            .help = "minority: /readyz fails without quorum; gwd.yaml overrides."),
-    STRUCT(3, struct cluster_spec, failover, "failover", failover_schema, HONOURED,
+    STRUCT(3, struct cluster_spec, failover, "failover", failover_schema,
            .help = "Between regions."),
-    STRUCT(4, struct cluster_spec, relay, "relay", relay_schema, HONOURED,
-           .help = "Between nodes."),
-    STRUCT(5, struct cluster_spec, verdicts, "verdicts", verdicts_schema, HONOURED,
+    STRUCT(4, struct cluster_spec, relay, "relay", relay_schema, .help = "Between nodes."),
+    STRUCT(5, struct cluster_spec, verdicts, "verdicts", verdicts_schema,
            .help = "How the cluster judges."),
-    STRUCT(6, struct cluster_spec, quotas, "quotas", quotas_schema, HONOURED,
+    STRUCT(6, struct cluster_spec, quotas, "quotas", quotas_schema,
            .help = "Leases of cluster rate limits."),
-    STRUCT(7, struct cluster_spec, proof, "proof", proof_schema, HONOURED,
+    STRUCT(7, struct cluster_spec, proof, "proof", proof_schema,
            .help = "That all nodes have the same."),
-    STRUCT(8, struct cluster_spec, overload, "overload", overload_schema, HONOURED,
+    STRUCT(8, struct cluster_spec, overload, "overload", overload_schema,
            .help = "Shedding by importance."),
-    SECTION(9, struct cluster_spec, dns, "dns", dns_schema, HONOURED,
-            .help = "Entry steering."),
-    STRUCT(10, struct cluster_spec, defaults, "defaults", defaults_schema, HONOURED,
+    SECTION(9, struct cluster_spec, dns, "dns", dns_schema, .help = "Entry steering."),
+    STRUCT(10, struct cluster_spec, defaults, "defaults", defaults_schema,
            .help = "For all Routes and Services."),
-    LIST(CIDR, 11, struct cluster_spec, never_ban, "neverBan", HONOURED,
-         .help = "Wins over bans."),
+    LIST(CIDR, 11, struct cluster_spec, never_ban, "neverBan", .help = "Wins over bans."),
     BOOL(12, struct cluster_spec, reason_header, "reasonHeader", .initial = "true",
-         HONOURED, .help = "gw-reason on responses the gateway made."),
-    STRUCT(13, struct cluster_spec, telemetry, "telemetry", telemetry_schema, HONOURED,
+         .help = "gw-reason on responses the gateway made."),
+    STRUCT(13, struct cluster_spec, telemetry, "telemetry", telemetry_schema,
            .help = "What it tells."),
-    STRUCT(14, struct cluster_spec, history, "history", history_schema, HONOURED,
+    STRUCT(14, struct cluster_spec, history, "history", history_schema,
            .help = "Revisions."),
-    STRUCT(15, struct cluster_spec, events, "events", events_schema, HONOURED,
-           .help = "Events."),
-    STRUCT(16, struct cluster_spec, drills, "drills", drills_schema, HONOURED,
-           .help = "Exercises."),
+    STRUCT(15, struct cluster_spec, events, "events", events_schema, .help = "Events."),
+    STRUCT(16, struct cluster_spec, drills, "drills", drills_schema, .help = "Exercises."),
     END,
 };
 

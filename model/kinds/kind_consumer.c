@@ -30,26 +30,25 @@ static bool is_subject(struct slice text)
 #define API_KEYS 3
 
 static const struct field key_fields[] = {
-    STRING(1, struct consumer_api_key, id, "id", .required = true, HONOURED,
+    STRING(1, struct consumer_api_key, id, "id", .required = true,
            .help = "Identifies this key among the Consumer's keys."),
     STRING(2, struct consumer_api_key, sha256, "sha256", .required = true,
            .check = is_sha256, .expected = "64 hex digits: printf %s KEY | sha256sum",
-           HONOURED, .help = "SHA-256 of the key, in hex."),
-    TIME(3, struct consumer_api_key, not_before, "notBefore", HONOURED,
-         .empty = EMPTY_NOT_NULL, .help = "From when it is good."),
-    TIME(4, struct consumer_api_key, expires, "expires", HONOURED, .empty = EMPTY_NOT_NULL,
+           .help = "SHA-256 of the key, in hex."),
+    TIME(3, struct consumer_api_key, not_before, "notBefore", .empty = EMPTY_NOT_NULL,
+         .help = "From when it is good."),
+    TIME(4, struct consumer_api_key, expires, "expires", .empty = EMPTY_NOT_NULL,
          .help = "Until when: keys overlap while the caller changes over."),
     END,
 };
 SCHEMA(key_schema, struct consumer_api_key, "apiKey", .noun = "key", .fields = key_fields);
 
 static const struct field basic_fields[] = {
-    STRING(1, struct consumer_basic, user, "user", .required = true, HONOURED,
-           .help = "User name."),
+    STRING(1, struct consumer_basic, user, "user", .required = true, .help = "User name."),
     STRING(2, struct consumer_basic, scrypt, "scrypt", .check = password_hash_is_valid,
-           .expected = "$scrypt$ln=15,r=8,p=1$SALT$HASH, of 64 MiB at most", HONOURED,
+           .expected = "$scrypt$ln=15,r=8,p=1$SALT$HASH, of 64 MiB at most",
            .help = "scrypt hash of the password. Set this or `bcrypt`."),
-    STRING(3, struct consumer_basic, bcrypt, "bcrypt", HONOURED, .format = 7,
+    STRING(3, struct consumer_basic, bcrypt, "bcrypt", .format = 7,
            .help =
                "bcrypt hash of the password, as `htpasswd -B` writes it; cost 4 to 14."),
     END,
@@ -78,9 +77,8 @@ SCHEMA(basic_schema, struct consumer_basic, "basic", .fields = basic_fields,
        .check = check_basic);
 
 static const struct field limit_fields[] = {
-    RATE(1, struct consumer_limit, rate, "rate", .required = true, HONOURED,
-         .help = "At most."),
-    NUMBER(2, struct consumer_limit, burst, "burst", .min = 1, .max = 1000000000, HONOURED,
+    RATE(1, struct consumer_limit, rate, "rate", .required = true, .help = "At most."),
+    NUMBER(2, struct consumer_limit, burst, "burst", .min = 1, .max = 1000000000,
            .help = "At once after a quiet time; default: the rate's count."),
     END,
 };
@@ -90,43 +88,42 @@ const char *const quota_periods[] = {"day", "month", NULL};
 
 static const struct field quota_fields[] = {
     NUMBER(1, struct consumer_quota, limit, "limit", .required = true, .min = 1,
-           .max = 1000000000000, HONOURED,
-           .help = "Requests in one period, on all nodes together."),
+           .max = 1000000000000, .help = "Requests in one period, on all nodes together."),
     CHOICE(2, struct consumer_quota, per, "per", .values = quota_periods, .required = true,
-           HONOURED, .help = "The calendar period. It begins at local midnight."),
+           .help = "The calendar period. It begins at local midnight."),
     STRING(3, struct consumer_quota, time_zone, "timeZone", .initial = "UTC",
            .check = time_zone_name_is_valid,
-           .expected = "an IANA time zone such as Europe/Berlin", HONOURED,
+           .expected = "an IANA time zone such as Europe/Berlin",
            .help = "IANA time zone of the calendar."),
     END,
 };
 SCHEMA(quota_schema, struct consumer_quota, "quota", .fields = quota_fields);
 
 static const struct field fields[] = {
-    LIST(STRING, 1, struct consumer_spec, groups, "groups", HONOURED,
+    LIST(STRING, 1, struct consumer_spec, groups, "groups",
          .help = "For rules of authorize."),
-    BOOL(DISABLED, struct consumer_spec, disabled, "disabled", .initial = "false", HONOURED,
+    BOOL(DISABLED, struct consumer_spec, disabled, "disabled", .initial = "false",
          .empty = EMPTY_NOT_NULL, .help = "Rejects all of the Consumer's credentials."),
-    STRUCT_LIST(API_KEYS, struct consumer_spec, api_keys, "apiKeys", key_schema, HONOURED,
+    STRUCT_LIST(API_KEYS, struct consumer_spec, api_keys, "apiKeys", key_schema,
                 .empty = EMPTY_NOT_NULL,
                 .help = "Several, so that one can replace another without a gap."),
-    SECTION(4, struct consumer_spec, basic, "basic", basic_schema, HONOURED,
+    SECTION(4, struct consumer_spec, basic, "basic", basic_schema,
             .help = "Name and password."),
     LIST(STRING, 5, struct consumer_spec, jwt_subjects, "jwtSubjects", .check = is_subject,
-         HONOURED, .expected = "ISSUER|SUB", .help = "Of tokens: issuer|sub."),
-    LIST(STRING, 6, struct consumer_spec, certificates, "certificates", HONOURED,
+         .expected = "ISSUER|SUB", .help = "Of tokens: issuer|sub."),
+    LIST(STRING, 6, struct consumer_spec, certificates, "certificates",
          .help = "Subject of a client certificate, or a name in it."),
-    SECTION(7, struct consumer_spec, rate_limit, "rateLimit", limit_schema, HONOURED,
+    SECTION(7, struct consumer_spec, rate_limit, "rateLimit", limit_schema,
             .empty = EMPTY_NOT_NULL,
             .help = "Instead of the Policy's, where that counts consumers."),
     CHOICE(8, struct consumer_spec, importance, "importance", .values = importances,
-           HONOURED, .help = "Instead of the Route's."),
+           .help = "Instead of the Route's."),
     DURATION(9, struct consumer_spec, fail_closed_after_ms, "failClosedAfter", .min = 1000,
-             .max = 2592000000, HONOURED, .empty = EMPTY_NOT_NULL,
+             .max = 2592000000, .empty = EMPTY_NOT_NULL,
              .help = "Without quorum for this long, the credentials stop working."),
     SECTION(
-        10, struct consumer_spec, quota, "quota", quota_schema, HONOURED,
-        .empty = EMPTY_NOT_NULL, .format = 7,
+        10, struct consumer_spec, quota, "quota", quota_schema, .empty = EMPTY_NOT_NULL,
+        .format = 7,
         .help =
             "Requests per calendar day or month, over all routes that authenticate it."),
     END,

@@ -12,11 +12,10 @@ static const char *const split_bys[] = {"request", "consumer", "client-ip", "coo
 static const char *const schemes[] = {"http", "https", NULL};
 
 static const struct field path_fields[] = {
-    PATH(MATCH_EXACT, struct path_match, exact, "exact", HONOURED,
-         .help = "The whole path."),
-    PATH(MATCH_PREFIX, struct path_match, prefix, "prefix", HONOURED,
+    PATH(MATCH_EXACT, struct path_match, exact, "exact", .help = "The whole path."),
+    PATH(MATCH_PREFIX, struct path_match, prefix, "prefix",
          .help = "/a matches /a and /a/..., never /ab."),
-    REGEX(MATCH_REGEX, struct path_match, regex, "regex", HONOURED, .empty = EMPTY_REJECTED,
+    REGEX(MATCH_REGEX, struct path_match, regex, "regex", .empty = EMPTY_REJECTED,
           .help = "PCRE2, with a match limit."),
     END,
 };
@@ -24,16 +23,16 @@ SCHEMA(path_schema, struct path_match, "path", .fields = path_fields, .one_of = 
        .help = "One of.");
 
 static const struct field header_fields[] = {
-    HEADER(MATCH_NAME, struct header_match, name, "name", .required = true, HONOURED,
+    HEADER(MATCH_NAME, struct header_match, name, "name", .required = true,
            .help = "Any case."),
-    STRING(MATCH_EXACT, struct header_match, exact, "exact", HONOURED, .empty = EMPTY_WARNS,
+    STRING(MATCH_EXACT, struct header_match, exact, "exact", .empty = EMPTY_WARNS,
            .help = "The value."),
-    STRING(MATCH_PREFIX, struct header_match, prefix, "prefix", HONOURED,
-           .empty = EMPTY_REJECTED, .help = "Its beginning."),
-    REGEX(MATCH_REGEX, struct header_match, regex, "regex", HONOURED,
-          .empty = EMPTY_REJECTED, .help = "PCRE2."),
+    STRING(MATCH_PREFIX, struct header_match, prefix, "prefix", .empty = EMPTY_REJECTED,
+           .help = "Its beginning."),
+    REGEX(MATCH_REGEX, struct header_match, regex, "regex", .empty = EMPTY_REJECTED,
+          .help = "PCRE2."),
     BOOL(MATCH_PRESENT, struct header_match, present, "present", .initial = "true",
-         HONOURED, .empty = EMPTY_NOT_NULL, .help = "There, or not."),
+         .empty = EMPTY_NOT_NULL, .help = "There, or not."),
     END,
 };
 
@@ -50,13 +49,13 @@ SCHEMA(header_schema, struct header_match, "header", .noun = "header",
        .fields = header_fields, .check = check_one_way);
 
 static const struct field query_fields[] = {
-    STRING(MATCH_NAME, struct query_match, name, "name", .required = true, HONOURED,
+    STRING(MATCH_NAME, struct query_match, name, "name", .required = true,
            .help = "Of the parameter."),
-    STRING(MATCH_EXACT, struct query_match, exact, "exact", HONOURED,
-           .empty = EMPTY_NOT_NULL, .help = "The value."),
-    REGEX(MATCH_REGEX, struct query_match, regex, "regex", HONOURED,
-          .empty = EMPTY_REJECTED, .help = "PCRE2."),
-    BOOL(MATCH_PRESENT, struct query_match, present, "present", .initial = "true", HONOURED,
+    STRING(MATCH_EXACT, struct query_match, exact, "exact", .empty = EMPTY_NOT_NULL,
+           .help = "The value."),
+    REGEX(MATCH_REGEX, struct query_match, regex, "regex", .empty = EMPTY_REJECTED,
+          .help = "PCRE2."),
+    BOOL(MATCH_PRESENT, struct query_match, present, "present", .initial = "true",
          .empty = EMPTY_NOT_NULL, .help = "There, or not."),
     END,
 };
@@ -64,26 +63,26 @@ SCHEMA(query_schema, struct query_match, "query", .noun = "query", .fields = que
        .check = check_one_way);
 
 static const struct field match_fields[] = {
-    LIST(PATTERN, 1, struct route_match, hosts, "hosts", HONOURED, .empty = EMPTY_WARNS,
+    LIST(PATTERN, 1, struct route_match, hosts, "hosts", .empty = EMPTY_WARNS,
          .help = "Exact or *.suffix; empty: any."),
-    SECTION(2, struct route_match, path, "path", path_schema, HONOURED,
-            .empty = EMPTY_NOT_NULL, .help = "Default: prefix /."),
-    LIST(METHOD, 3, struct route_match, methods, "methods", HONOURED, .empty = EMPTY_WARNS,
+    SECTION(2, struct route_match, path, "path", path_schema, .empty = EMPTY_NOT_NULL,
+            .help = "Default: prefix /."),
+    LIST(METHOD, 3, struct route_match, methods, "methods", .empty = EMPTY_WARNS,
          .help = "Empty: any."),
-    STRUCT_LIST(4, struct route_match, headers, "headers", header_schema, HONOURED,
+    STRUCT_LIST(4, struct route_match, headers, "headers", header_schema,
                 .empty = EMPTY_NOT_NULL, .help = "All must match."),
-    STRUCT_LIST(5, struct route_match, query, "query", query_schema, HONOURED,
+    STRUCT_LIST(5, struct route_match, query, "query", query_schema,
                 .empty = EMPTY_NOT_NULL, .help = "All must match."),
-    REF_LIST(6, struct route_match, listeners, "listeners", KIND_LISTENER, HONOURED,
+    REF_LIST(6, struct route_match, listeners, "listeners", KIND_LISTENER,
              .empty = EMPTY_WARNS, .help = "Empty: all."),
     END,
 };
 SCHEMA(match_schema, struct route_match, "match", .fields = match_fields);
 
 static const struct field when_fields[] = {
-    HEADER(1, struct split_when, header, "header", HONOURED, .help = "This header,"),
-    TOKEN(2, struct split_when, cookie, "cookie", HONOURED, .help = "or this cookie,"),
-    STRING(3, struct split_when, exact, "exact", HONOURED, .empty = EMPTY_NOT_NULL,
+    HEADER(1, struct split_when, header, "header", .help = "This header,"),
+    TOKEN(2, struct split_when, cookie, "cookie", .help = "or this cookie,"),
+    STRING(3, struct split_when, exact, "exact", .empty = EMPTY_NOT_NULL,
            .help = "with this value; absent: any."),
     END,
 };
@@ -97,11 +96,11 @@ static void check_when(struct decode *decode, const void *object, const struct v
 SCHEMA(when_schema, struct split_when, "when", .fields = when_fields, .check = check_when);
 
 static const struct field split_fields[] = {
-    REF(1, struct split_part, service, "service", KIND_SERVICE, .required = true, HONOURED,
+    REF(1, struct split_part, service, "service", KIND_SERVICE, .required = true,
         .help = "Goes there."),
     NUMBER(2, struct split_part, weight, "weight", .required = true, .min = 0,
-           .max = 1000000, HONOURED, .help = "Its part of the sum."),
-    SECTION(3, struct split_part, when, "when", when_schema, HONOURED,
+           .max = 1000000, .help = "Its part of the sum."),
+    SECTION(3, struct split_part, when, "when", when_schema,
             .help = "True: this one, whatever its weight."),
     END,
 };
@@ -115,13 +114,12 @@ static bool is_redirect(int64_t status)
 
 static const struct field redirect_fields[] = {
     NUMBER(1, struct redirect_spec, status, "status", .initial = "308", .min = 301,
-           .max = 308, HONOURED, .help = "301, 302, 303, 307 or 308."),
-    CHOICE(2, struct redirect_spec, scheme, "scheme", .values = schemes, HONOURED,
+           .max = 308, .help = "301, 302, 303, 307 or 308."),
+    CHOICE(2, struct redirect_spec, scheme, "scheme", .values = schemes,
            .help = "Default: the request's."),
-    HOST(3, struct redirect_spec, host, "host", HONOURED,
-         .help = "Default: the request's."),
-    PORT(4, struct redirect_spec, port, "port", HONOURED, .help = "Default: the scheme's."),
-    TEMPLATE(5, struct redirect_spec, path, "path", HONOURED, .convert = schema_url_escape,
+    HOST(3, struct redirect_spec, host, "host", .help = "Default: the request's."),
+    PORT(4, struct redirect_spec, port, "port", .help = "Default: the scheme's."),
+    TEMPLATE(5, struct redirect_spec, path, "path", .convert = schema_url_escape,
              .check = target_is_valid,
              .expected = "a text that may stand in a URL (visible ASCII without '#')",
              .help = "Default: the request's; variables are filled in."),
@@ -142,10 +140,10 @@ SCHEMA(redirect_schema, struct redirect_spec, "redirect", .fields = redirect_fie
 
 #define RESPOND_ROWS(initial_status)                                                      \
     NUMBER(1, struct respond_spec, status, "status", .initial = initial_status,           \
-           .min = 200, .max = 599, HONOURED, .help = "Of the answer."),                   \
-        MAP(TEMPLATE, 2, struct respond_spec, headers, "headers", HONOURED,               \
+           .min = 200, .max = 599, .help = "Of the answer."),                             \
+        MAP(TEMPLATE, 2, struct respond_spec, headers, "headers",                         \
             .check_name = header_is_free, .help = "Variables are filled in."),            \
-        BLOB(3, struct respond_spec, body, "body", HONOURED, .has_variables = true,       \
+        BLOB(3, struct respond_spec, body, "body", .has_variables = true,                 \
              .help = "{inline} may use variables. A file or {base64} is sent as it is."), \
         END
 
@@ -156,20 +154,19 @@ SCHEMA(fallback_respond_schema, struct respond_spec, "respond",
        .fields = fallback_respond_fields);
 
 static const struct field rewrite_fields[] = {
-    TEMPLATE(1, struct rewrite_spec, host, "host", HONOURED, .convert = idn_to_ascii,
+    TEMPLATE(1, struct rewrite_spec, host, "host", .convert = idn_to_ascii,
              .check = target_is_valid,
              .expected = "a text that may stand in a URL (visible ASCII without '#')",
              .help = "Host sent upstream."),
-    PATH(2, struct rewrite_spec, prefix, "prefix", HONOURED, .convert = schema_url_escape,
+    PATH(2, struct rewrite_spec, prefix, "prefix", .convert = schema_url_escape,
          .check = target_path_is_valid, .help = "Replaces the matched prefix."),
-    REGEX(3, struct rewrite_spec, regex, "regex", HONOURED, .empty = EMPTY_REJECTED,
+    REGEX(3, struct rewrite_spec, regex, "regex", .empty = EMPTY_REJECTED,
           .help = "Searched in the path,"),
-    TEMPLATE(4, struct rewrite_spec, path, "path", HONOURED, .convert = schema_url_escape,
+    TEMPLATE(4, struct rewrite_spec, path, "path", .convert = schema_url_escape,
              .check = target_is_valid,
              .expected = "a text that may stand in a URL (visible ASCII without '#')",
              .help = "and the path it becomes, with ${capture.N}."),
-    BOOL(5, struct rewrite_spec, location, "location", .initial = "false", HONOURED,
-         .format = 7,
+    BOOL(5, struct rewrite_spec, location, "location", .initial = "false", .format = 7,
          .help = "Map Location, Content-Location and Refresh back to the client's URL."),
     END,
 };
@@ -195,18 +192,17 @@ SCHEMA(rewrite_schema, struct rewrite_spec, "rewrite", .fields = rewrite_fields,
        .check = check_rewrite);
 
 static const struct field mirror_fields[] = {
-    REF(1, struct mirror_spec, service, "service", KIND_SERVICE, .required = true, HONOURED,
+    REF(1, struct mirror_spec, service, "service", KIND_SERVICE, .required = true,
         .help = "Its answers are dropped; never retried."),
     SHARE(2, struct mirror_spec, share, "share", .initial = "100%", .min = 0, .max = 10000,
-          HONOURED, .help = "Of requests."),
+          .help = "Of requests."),
     END,
 };
 SCHEMA(mirror_schema, struct mirror_spec, "mirror", .fields = mirror_fields);
 
 static const struct field fallback_fields[] = {
-    REF(1, struct fallback_spec, service, "service", KIND_SERVICE, HONOURED,
-        .help = "This,"),
-    SECTION(2, struct fallback_spec, respond, "respond", fallback_respond_schema, HONOURED,
+    REF(1, struct fallback_spec, service, "service", KIND_SERVICE, .help = "This,"),
+    SECTION(2, struct fallback_spec, respond, "respond", fallback_respond_schema,
             .help = "or this."),
     END,
 };
@@ -214,12 +210,11 @@ SCHEMA(fallback_schema, struct fallback_spec, "fallback", .fields = fallback_fie
        .one_of = true);
 
 static const struct field maintenance_fields[] = {
-    BOOL(1, struct maintenance_spec, enabled, "enabled", .initial = "false", HONOURED,
+    BOOL(1, struct maintenance_spec, enabled, "enabled", .initial = "false",
          .empty = EMPTY_NOT_NULL, .help = "Answers 503."),
     DURATION(2, struct maintenance_spec, retry_after_ms, "retryAfter", .initial = "60s",
-             HONOURED, .help = "Told to clients."),
-    LIST(CIDR, 3, struct maintenance_spec, allow, "allow", HONOURED,
-         .help = "Pass all the same."),
+             .help = "Told to clients."),
+    LIST(CIDR, 3, struct maintenance_spec, allow, "allow", .help = "Pass all the same."),
     END,
 };
 SCHEMA(maintenance_schema, struct maintenance_spec, "maintenance",
@@ -227,48 +222,46 @@ SCHEMA(maintenance_schema, struct maintenance_spec, "maintenance",
 
 static const struct field bulkhead_fields[] = {
     NUMBER(1, struct bulkhead_spec, in_flight, "inFlight", .initial = "0", .min = 0,
-           .max = 1000000, HONOURED, .help = "Requests in flight; 0 unlimited."),
+           .max = 1000000, .help = "Requests in flight; 0 unlimited."),
     NUMBER(2, struct bulkhead_spec, queue, "queue", .initial = "0", .min = 0,
-           .max = 1000000, HONOURED, .help = "Requests waiting."),
+           .max = 1000000, .help = "Requests waiting."),
     DURATION(3, struct bulkhead_spec, wait_ms, "wait", .initial = "250ms", .min = 0,
-             .max = 600000, HONOURED, .help = "Longest wait."),
+             .max = 600000, .help = "Longest wait."),
     END,
 };
 SCHEMA(bulkhead_schema, struct bulkhead_spec, "bulkhead", .fields = bulkhead_fields);
 
 static const struct field fields[] = {
-    STRUCT(1, struct route_spec, match, "match", match_schema, HONOURED,
-           .empty = EMPTY_NOT_NULL, .help = "Which calls it takes."),
+    STRUCT(1, struct route_spec, match, "match", match_schema, .empty = EMPTY_NOT_NULL,
+           .help = "Which calls it takes."),
     NUMBER(2, struct route_spec, priority, "priority", .initial = "0", .min = -1000,
-           .max = 1000, HONOURED, .help = "Precedence; nothing to do with importance."),
-    REF(3, struct route_spec, service, "service", KIND_SERVICE, HONOURED,
+           .max = 1000, .help = "Precedence; nothing to do with importance."),
+    REF(3, struct route_spec, service, "service", KIND_SERVICE,
         .help = "One of service, split, redirect, respond."),
-    STRUCT_LIST(4, struct route_spec, split, "split", split_schema, HONOURED,
+    STRUCT_LIST(4, struct route_spec, split, "split", split_schema,
                 .help = "Several services, by weight."),
-    SECTION(5, struct route_spec, redirect, "redirect", redirect_schema, HONOURED,
+    SECTION(5, struct route_spec, redirect, "redirect", redirect_schema,
             .help = "Sends the client elsewhere."),
-    SECTION(6, struct route_spec, respond, "respond", respond_schema, HONOURED,
+    SECTION(6, struct route_spec, respond, "respond", respond_schema,
             .help = "Answers itself."),
     CHOICE(7, struct route_spec, split_by, "splitBy", .values = split_bys,
-           .initial = "request", HONOURED,
-           .help = "Keeps a caller on one side; cookie gw-split."),
-    SECTION(8, struct route_spec, rewrite, "rewrite", rewrite_schema, HONOURED,
+           .initial = "request", .help = "Keeps a caller on one side; cookie gw-split."),
+    SECTION(8, struct route_spec, rewrite, "rewrite", rewrite_schema,
             .help = "Of host and path, before the service."),
-    SECTION(9, struct route_spec, mirror, "mirror", mirror_schema, HONOURED,
-            .help = "A copy."),
-    SECTION(10, struct route_spec, fallback, "fallback", fallback_schema, HONOURED,
+    SECTION(9, struct route_spec, mirror, "mirror", mirror_schema, .help = "A copy."),
+    SECTION(10, struct route_spec, fallback, "fallback", fallback_schema,
             .help = "When breaker, panic or region leave nothing."),
-    SECTION(11, struct route_spec, maintenance, "maintenance", maintenance_schema, HONOURED,
+    SECTION(11, struct route_spec, maintenance, "maintenance", maintenance_schema,
             .help = "Closed for work."),
     LIST(TOKEN, 12, struct route_spec, upgrades, "upgrades", .initial = "[websocket]",
-         HONOURED, .help = "Upgrade tokens let through."),
-    STRUCT(13, struct route_spec, bulkhead, "bulkhead", bulkhead_schema, HONOURED,
+         .help = "Upgrade tokens let through."),
+    STRUCT(13, struct route_spec, bulkhead, "bulkhead", bulkhead_schema,
            .help = "Requests in flight and queued, per node."),
-    REF_LIST(14, struct route_spec, policies, "policies", KIND_POLICY, HONOURED,
+    REF_LIST(14, struct route_spec, policies, "policies", KIND_POLICY,
              .empty = EMPTY_NOT_NULL, .help = "In order, after the Listener's."),
     INLINE(15, struct route_spec, policy, policy_schema),
     BOOL(16, struct route_spec, overrides_auth, "overridesAuth", .initial = "false",
-         HONOURED, .format = 7,
+         .format = 7,
          .help = "Confirm that this Route's `auth` is meant to weaken or replace the one "
                  "that it inherits. Without it, apply and doctor warn."),
     END,

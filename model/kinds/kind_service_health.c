@@ -17,35 +17,31 @@ static const char *const panic_modes[] = {"spill", "all", "none", NULL};
 
 static const struct field health_fields[] = {
     CHOICE(1, struct service_health, type, "type", .values = health_types,
-           .initial = "auto", HONOURED,
+           .initial = "auto",
            .help = "auto: tcp without path, else https with tls, else http. https without "
                    "tls believes any certificate; grpc goes by tls."),
-    PATH(2, struct service_health, path, "path", .check = target_is_valid, HONOURED,
+    PATH(2, struct service_health, path, "path", .check = target_is_valid,
          .convert = schema_url_escape, .help = "What is asked for."),
-    HOST(3, struct service_health, host, "host", HONOURED,
-         .help = "Default: the endpoint's."),
-    METHOD(4, struct service_health, method, "method", .initial = "GET", HONOURED,
-           .help = "How."),
-    PORT(5, struct service_health, port, "port", HONOURED,
-         .help = "Default: the endpoint's."),
+    HOST(3, struct service_health, host, "host", .help = "Default: the endpoint's."),
+    METHOD(4, struct service_health, method, "method", .initial = "GET", .help = "How."),
+    PORT(5, struct service_health, port, "port", .help = "Default: the endpoint's."),
     LIST(STATUS, 6, struct service_health, expect, "expect", .initial = "[2xx, 3xx]",
-         HONOURED, .help = "Answers that count as healthy."),
+         .help = "Answers that count as healthy."),
     DURATION(7, struct service_health, interval_ms, "interval", .initial = "2s", .min = 100,
-             .max = 3600000, HONOURED,
+             .max = 3600000,
              .help = "Between checks, 10 % more or less. If unset, a failed connection is "
                      "tried again after 250ms."),
     DURATION(8, struct service_health, timeout_ms, "timeout", .initial = "2s", .min = 1,
-             .max = 600000, HONOURED,
+             .max = 600000,
              .help = "Time limit of one check. If unset, a check that connects and then "
                      "times out does not count while requests succeed."),
     NUMBER(9, struct service_health, fall, "fall", .initial = "3", .min = 1, .max = 100,
-           HONOURED, .help = "Failures in a row until down."),
+           .help = "Failures in a row until down."),
     NUMBER(10, struct service_health, rise, "rise", .initial = "2", .min = 1, .max = 100,
-           HONOURED,
            .help = "Successes in a row until up. If unset, one passed probe brings back an "
                    "endpoint that is down."),
     NUMBER(11, struct service_health, probers, "probers", .initial = "3", .min = 1,
-           .max = 100, HONOURED, .help = "Nodes that check an endpoint."),
+           .max = 100, .help = "Nodes that check an endpoint."),
     END,
 };
 PUBLIC_SCHEMA(service_health_schema, struct service_health, "health",
@@ -53,16 +49,16 @@ PUBLIC_SCHEMA(service_health_schema, struct service_health, "health",
 
 static const struct field open_fields[] = {
     DURATION(1, struct breaker_open, base_ms, "base", .initial = "500ms", .min = 100,
-             .max = 86400000, HONOURED,
+             .max = 86400000,
              .help = "Time before the first trial request; doubles when the ramp fails. If "
                      "set, it also delays checks, and doubles with each failed trial."),
     DURATION(2, struct breaker_open, max_ms, "max", .initial = "8s", .min = 100,
-             .max = 86400000, HONOURED,
+             .max = 86400000,
              .help = "Longest time open. If unset, at least 16 times base, up to 300s."),
     SHARE(3, struct breaker_open, jitter, "jitter", .initial = "20%", .min = 0,
-          .max = 10000, HONOURED, .help = "Random variation of the open time."),
+          .max = 10000, .help = "Random variation of the open time."),
     DURATION(4, struct breaker_open, decay_ms, "decay", .initial = "60s", .min = 0,
-             .max = 86400000, HONOURED,
+             .max = 86400000,
              .help = "Time with successful requests that undoes one doubling."),
     END,
 };
@@ -70,15 +66,14 @@ SCHEMA(open_schema, struct breaker_open, "open", .fields = open_fields);
 
 static const struct field ramp_fields[] = {
     LIST(SHARE, 1, struct breaker_ramp, steps, "steps", .initial = "[10%, 25%, 50%, 100%]",
-         .min = 1, .max = 10000, HONOURED,
+         .min = 1, .max = 10000,
          .help = "Shares of traffic during recovery. The rest is diverted if it can be. "
                  "Otherwise it is served with bounded concurrency."),
     DURATION(2, struct breaker_ramp, step_time_ms, "stepTime", .initial = "1s", .min = 100,
-             .max = 3600000, HONOURED, .help = "Shortest time at a step."),
+             .max = 3600000, .help = "Shortest time at a step."),
     NUMBER(3, struct breaker_ramp, min_requests, "minRequests", .initial = "20", .min = 0,
-           .max = 1000000, HONOURED, .help = "Requests that end a step after stepTime."),
+           .max = 1000000, .help = "Requests that end a step after stepTime."),
     NUMBER(4, struct breaker_ramp, extend, "extend", .initial = "3", .min = 0, .max = 100,
-           HONOURED,
            .help = "With fewer requests, a step lasts this many times stepTime; without "
                    "any, the ramp then ends."),
     END,
@@ -92,42 +87,39 @@ static bool is_failure(struct slice text)
 }
 
 static const struct field breaker_fields[] = {
-    BOOL(1, struct service_breaker, enabled, "enabled", .initial = "true", HONOURED,
+    BOOL(1, struct service_breaker, enabled, "enabled", .initial = "true",
          .help = "false: failures open no breaker of the Service or its routes."),
     CHOICE(2, struct service_breaker, scope, "scope", .values = scopes,
-           .initial = "cluster", HONOURED,
+           .initial = "cluster",
            .help =
                "cluster: the nodes of a region agree; node: each node decides for itself."),
     DURATION(3, struct service_breaker, window_ms, "window", .initial = "10s", .min = 1000,
-             .max = 3600000, HONOURED,
-             .help = "Time over which the failure ratio is measured."),
+             .max = 3600000, .help = "Time over which the failure ratio is measured."),
     NUMBER(4, struct service_breaker, min_requests, "minRequests", .initial = "20",
-           .min = 1, .max = 1000000, HONOURED,
+           .min = 1, .max = 1000000,
            .help = "Fewest requests in the window for the ratio to count. By default, this "
                    "many failures in a row also open it if they last for 1s."),
     SHARE(5, struct service_breaker, failure_ratio, "failureRatio", .initial = "95%",
-          .min = 1, .max = 10000, HONOURED,
+          .min = 1, .max = 10000,
           .help = "Share of failed requests that opens it. Unless this or minRequests is "
                   "set, the failures must also last for 1s and be too many for chance."),
     NUMBER(6, struct service_breaker, consecutive, "consecutive", .initial = "5", .min = 1,
-           .max = 1000000, HONOURED,
+           .max = 1000000,
            .help = "Failures in a row that open it while requests < minRequests. Unless "
                    "this or failures is set, only connection failures do."),
     LIST(STRING, 7, struct service_breaker, failures, "failures",
          .initial = "[connect-failure, timeout, reset, 502, 503, 504]", .check = is_failure,
          .expected = "connect-failure, timeout, reset or a status such as 503 or 5xx",
-         HONOURED,
          .help = "What counts as a failure; reset: before a response. By default, any "
                  "other 5xx counts against an endpoint whose siblings succeed."),
-    STRUCT(8, struct service_breaker, open, "open", open_schema, HONOURED,
+    STRUCT(8, struct service_breaker, open, "open", open_schema,
            .help = "How long it stays open."),
     NUMBER(
         9, struct service_breaker, probes, "probes", .initial = "3", .min = 1, .max = 100,
-        HONOURED,
         .help =
             "Successful probes in a row that start the ramp. If unset, one is enough after "
             "a connection failure, and for a Service or route with default thresholds."),
-    STRUCT(10, struct service_breaker, ramp, "ramp", ramp_schema, HONOURED,
+    STRUCT(10, struct service_breaker, ramp, "ramp", ramp_schema,
            .help = "How traffic returns."),
     END,
 };
@@ -135,11 +127,11 @@ PUBLIC_SCHEMA(service_breaker_schema, struct service_breaker, "breaker",
               .fields = breaker_fields);
 
 static const struct field outlier_fields[] = {
-    BOOL(1, struct service_outlier, enabled, "enabled", .initial = "true", HONOURED,
+    BOOL(1, struct service_outlier, enabled, "enabled", .initial = "true",
          .help = "false: failed requests eject no endpoint, and hung endpoints are not "
                  "detected."),
     SHARE(2, struct service_outlier, max_ejected, "maxEjected", .initial = "100%", .min = 0,
-          .max = 10000, HONOURED,
+          .max = 10000,
           .help = "Share of the endpoints that failed requests may eject. Unless it is "
                   "set, one endpoint always stays."),
     END,
@@ -149,11 +141,9 @@ PUBLIC_SCHEMA(service_outlier_schema, struct service_outlier, "outlier",
 
 static const struct field panic_fields[] = {
     SHARE(1, struct service_panic, below, "below", .initial = "50%", .min = 0, .max = 10000,
-          HONOURED,
           .help =
               "A region is in panic if a smaller share of its endpoints is up; 0%: never."),
     CHOICE(2, struct service_panic, mode, "mode", .values = panic_modes, .initial = "spill",
-           HONOURED,
            .help = "spill: use another region, else all endpoints; all: use all endpoints; "
                    "none: refuse. If unset: like spill, but only the endpoints that are up "
                    "while there are any."),
@@ -163,14 +153,14 @@ PUBLIC_SCHEMA(service_panic_schema, struct service_panic, "panic", .fields = pan
 
 static const struct field bulkhead_fields[] = {
     NUMBER(1, struct bulkhead_spec, in_flight, "inFlight", .initial = "0", .min = 0,
-           .max = 1000000, HONOURED,
+           .max = 1000000,
            .help = "Requests in flight; 0 unlimited. If only queue or wait is set: 1024, "
                    "without long-lived streams. If unset, the Service also cannot use "
                    "up the node's sockets or memory."),
     NUMBER(2, struct bulkhead_spec, queue, "queue", .initial = "128", .min = 0,
-           .max = 1000000, HONOURED, .help = "Requests waiting."),
+           .max = 1000000, .help = "Requests waiting."),
     DURATION(3, struct bulkhead_spec, wait_ms, "wait", .initial = "250ms", .min = 0,
-             .max = 600000, HONOURED, .help = "Longest wait; never past the deadline."),
+             .max = 600000, .help = "Longest wait; never past the deadline."),
     END,
 };
 PUBLIC_SCHEMA(service_bulkhead_schema, struct bulkhead_spec, "bulkhead",

@@ -35,26 +35,25 @@ static bool is_event(struct slice name)
 }
 
 static const struct field fields[] = {
-    URL(1, struct webhook_spec, url, "url", .required = true, HONOURED,
-        .value_format = url_format,
+    URL(1, struct webhook_spec, url, "url", .required = true, .value_format = url_format,
         .help = "Where events are posted to, each by itself, as JSON."),
     LIST(STRING, 2, struct webhook_spec, events, "events", .initial = "['*']",
-         .check = is_event, HONOURED,
+         .check = is_event,
          .expected =
              "*, leader-change, member-change, breaker-open, breaker-closed, "
              "endpoint-down, endpoint-up, region-state, config-applied, "
              "certificate-expiring, desired-nodes, ban, anomaly, divergence, disk-low, "
              "webhook-failed or drill",
          .help = "Which; * is all."),
-    REF_LIST(3, struct webhook_spec, regions, "regions", KIND_REGION, HONOURED,
+    REF_LIST(3, struct webhook_spec, regions, "regions", KIND_REGION,
              .help = "Of which regions; default: all, and what has none."),
-    SECRET(4, struct webhook_spec, secret, "secret", HONOURED, .empty = EMPTY_NOT_NULL,
+    SECRET(4, struct webhook_spec, secret, "secret", .empty = EMPTY_NOT_NULL,
            .help = "Signs: gw-signature has an HMAC-SHA256 of time and body."),
-    SECRET_MAP(5, struct webhook_spec, headers, "headers", HONOURED, .help = "Sent along."),
+    SECRET_MAP(5, struct webhook_spec, headers, "headers", .help = "Sent along."),
     DURATION(6, struct webhook_spec, timeout_ms, "timeout", .initial = "5s", .min = 100,
-             .max = 60000, HONOURED, .help = "Until it has answered."),
+             .max = 60000, .help = "Until it has answered."),
     NUMBER(7, struct webhook_spec, retries, "retries", .initial = "8", .min = 0, .max = 100,
-           HONOURED, .help = "After 1 s, 2 s, and so on, 5 m at most; then it is dropped."),
+           .help = "After 1 s, 2 s, and so on, 5 m at most; then it is dropped."),
     END,
 };
 

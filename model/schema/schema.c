@@ -11,8 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-const struct field schema_secret_value = {
-    .name = "value", .type = FIELD_SECRET, .honoured = true};
+const struct field schema_secret_value = {.name = "value", .type = FIELD_SECRET};
 
 static void absent(const struct field *field, void *slot)
 {

@@ -83,12 +83,10 @@ struct field {
     const struct schema *schema; /* of structs */
     const char *required_unless; /* required if this sibling field is absent */
     bool required;
-    bool honoured;             /* something acts on it; else using it is a warning */
-    const char *honoured_only; /* the values something acts on, space between; NULL: all */
-    bool is_binary;            /* of content: a file that is DER becomes base64 */
-    bool has_variables;        /* of content: {inline} is a template; files are escaped */
-    bool takes_secrets;        /* of a map of texts: a value may be a secret instead */
-    uint8_t empty;             /* enum field_empty */
+    bool is_binary;     /* of content: a file that is DER becomes base64 */
+    bool has_variables; /* of content: {inline} is a template; files are escaped */
+    bool takes_secrets; /* of a map of texts: a value may be a secret instead */
+    uint8_t empty;      /* enum field_empty */
     /* Turns another spelling of a text into the stored one, before it is checked. */
     struct slice (*convert)(struct arena *arena, struct slice text);
     const char *reserved;                  /* values that are reserved, space between */

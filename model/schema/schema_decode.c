@@ -2,8 +2,7 @@
  *
  * A field with an error is left at its default and the walk goes on, so people
  * see all errors at once. A misspelt field is read as the one that was meant, so
- * that what depends on it is judged rightly. Warnings ("no effect yet") come once per kind
- * and path, not once per object. */
+ * that what depends on it is judged rightly. */
 #include "model/schema/schema.h"
 
 #include "model/formats/units.h"
@@ -356,7 +355,7 @@ static bool decode_entry(struct decode *decode, const struct schema *schema,
     if (field == NULL)
         return unknown_field(decode, schema, map, entry, whole);
     size_t before = decode_path_push(decode, ".", entry->key);
-    bool ok = true, was_quiet = decode->quiet;
+    bool ok = true;
     if (field->type == FIELD_RESERVED) {
         ok = decode_report(decode, entry, true, "reserved", NULL,
                            "this field is reserved until it is built");
@@ -367,12 +366,7 @@ static bool decode_entry(struct decode *decode, const struct schema *schema,
         empty_map.type = VALUE_MAP;
         if (entry->type == VALUE_NULL)
             entry = &empty_map;
-        if (!field->honoured) {
-            decode_warn(decode, entry, true, SLICE(""));
-            decode->quiet = true;
-        }
         ok = decode_field(decode, field, entry, object + field->offset);
-        decode->quiet = was_quiet;
         if (ok || is_walked(field, entry))
             *(uint64_t *)(void *)object |= (uint64_t)1 << field->number;
     }

@@ -80,10 +80,6 @@ static void describe(const struct schema *schema, struct buffer *out, unsigned d
         if (field->help != NULL)
             buffer_printf(out, "  # %s", field->help);
         field_bounds_print(field, out);
-        if (!field->honoured && field->type != FIELD_RESERVED)
-            buffer_printf(out, " (no effect yet)");
-        else if (field->honoured_only != NULL)
-            buffer_printf(out, " (only %s has an effect yet)", field->honoured_only);
         buffer_append_byte(out, '\n');
         if (field->schema != NULL)
             describe(field->schema, out, depth + 1);

@@ -31,9 +31,6 @@ bool decode_report(struct decode *decode, const struct value *value, bool at_key
 /* A warning at the entry `key` of `value`. */
 void decode_warning(struct decode *decode, const struct value *value, const char *key,
                     const char *code, const char *text);
-/* "has no effect yet", of the field or of one word in it, once per kind and path. */
-void decode_warn(struct decode *decode, const struct value *value, bool at_key,
-                 struct slice word);
 /* "did you mean 'NAME'?" in `out`; NULL for NULL. */
 const char *decode_suggestion(const char *name, char *out, size_t size);
 /* What the field's type wants, "a duration such as ...". */

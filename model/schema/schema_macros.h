@@ -1,6 +1,6 @@
 /* The words that rows of a schema are written in; for kind_*.c only.
  *
- *   DURATION(3, struct limits, idle_ms, "idle", .initial = "60s", .honoured = true,
+ *   DURATION(3, struct limits, idle_ms, "idle", .initial = "60s",
  *            .help = "Silence after which a connection is closed."),
  *
  * A member of another type than the row's does not compile. */
@@ -110,10 +110,10 @@
         .offset = offsetof(s, m), .item_size = sizeof(*ROW_MEMBER(s, m).items), \
         .schema = &(table), __VA_ARGS__                                         \
     }
-#define INLINE(n, s, m, table)                                                       \
-    {                                                                                \
-        .name = "", .number = n, .type = FIELD_INLINE, .offset = offsetof(s, m),     \
-        .item_size = sizeof(ROW_MEMBER(s, m)), .schema = &(table), .honoured = true, \
+#define INLINE(n, s, m, table)                                                   \
+    {                                                                            \
+        .name = "", .number = n, .type = FIELD_INLINE, .offset = offsetof(s, m), \
+        .item_size = sizeof(ROW_MEMBER(s, m)), .schema = &(table),               \
     }
 #define RESERVED(n, json)                                 \
     {                                                     \
@@ -124,8 +124,8 @@
         .name = NULL \
     }
 
-/* What the spine acts on; a field without it is stored, with a warning. */
-#define HONOURED .honoured = true
+/* Has no effect. */
+#define HONOURED .is_binary = false
 
 /* A table of this file, and one that others see. */
 #define SCHEMA(variable, s, title, ...)          \

@@ -171,36 +171,6 @@ void decode_warning(struct decode *decode, const struct value *value, const char
     decode_path_pop(decode, before);
 }
 
-/* The path without indexes, under the kind: what a warning is given once for. */
-void decode_warn(struct decode *decode, const struct value *value, bool at_key,
-                 struct slice word)
-{
-    if (decode->quiet)
-        return;
-    char key[640], whole[WHERE_SIZE];
-    size_t size = 0, slash = slice_find_byte(decode->object, '/');
-    struct slice kind = slice_sub(decode->object, 0, slash);
-    size += (size_t)snprintf(key, sizeof key, "%.*s ", SLICE_ARG(kind));
-    bool inside = false;
-    for (size_t i = 0; i < decode->path_size && size + 1 < sizeof key; i++) {
-        char c = decode->path[i];
-        inside = c == '[' ? true : inside;
-        if (!inside)
-            key[size++] = c;
-        inside = c == ']' ? false : inside;
-    }
-    if (word.size > 0 && size + word.size + 1 < sizeof key)
-        size += (size_t)snprintf(key + size, sizeof key - size, "=%.*s", SLICE_ARG(word));
-    decode_where(decode, whole, sizeof whole);
-    struct problem place = decode_place(decode, value, at_key);
-    if (word.size > 0)
-        diagnostics_warn_once(decode->diagnostics, &place, slice_of(key, size), "no_effect",
-                              "%s: '%.*s' has no effect yet", whole, SLICE_ARG(word));
-    else
-        diagnostics_warn_once(decode->diagnostics, &place, slice_of(key, size), "no_effect",
-                              "%s has no effect yet", whole);
-}
-
 const char *decode_suggestion(const char *name, char *out, size_t size)
 {
     if (name == NULL)

@@ -178,12 +178,12 @@ static bool check_regex(struct decode *decode, const struct value *value, struct
 bool decode_check_template(struct decode *decode, const struct value *value)
 {
     struct slice rest = value->text, piece;
-    bool is_variable, honoured, ok = true;
+    bool is_variable, ok = true;
     char hint[96];
     while (variables_next(&rest, &piece, &is_variable)) {
         if (!is_variable)
             continue;
-        if (!variable_is_known(piece, &honoured))
+        if (!variable_is_known(piece))
             ok =
                 decode_report(decode, value, false, "unknown_variable",
                               decode_suggestion(variable_suggest(piece), hint, sizeof hint),
@@ -191,8 +191,6 @@ bool decode_check_template(struct decode *decode, const struct value *value)
                               slice_starts_with(piece, SLICE("capture."))
                                   ? ": captures are numbered 0 to 9"
                                   : "");
-        else if (!honoured)
-            decode_warn(decode, value, false, piece);
     }
     return ok;
 }
@@ -309,8 +307,6 @@ static bool decode_text(struct decode *decode, const struct field *field,
         return false;
     if (field->values != NULL && !check_words(decode, field, value, &index))
         return false;
-    if (field->honoured_only != NULL && !has_word(field->honoured_only, text))
-        decode_warn(decode, value, false, text);
     *slot = text;
     return true;
 }
@@ -380,8 +376,6 @@ bool decode_scalar(struct decode *decode, const struct field *field,
         int index = -1;
         if (!check_words(decode, field, value, &index))
             return false;
-        if (field->honoured_only != NULL && !has_word(field->honoured_only, text))
-            decode_warn(decode, value, false, text);
         *(int *)slot = index;
         return true;
     }

@@ -76,7 +76,7 @@ try() { # FIELD
 
 walk() { # PATTERN
     local all field
-    all=$("$build/tests/fields/fields") || echo "not ok schema: not every field is honoured"
+    all=$("$build/tests/fields/fields") || echo "not ok schema: the fields could not be listed"
     awk -F '[ =]' '!/^#|^$/ { print $1 }' "$shown"/*.txt | sort | comm -23 - <(sort <<<"$all") |
         sed 's/.*/not ok &: it is named twice, or is no field/'
     for field in $(grep -E "$1" <<<"$all"); do

@@ -429,39 +429,6 @@ static void all_errors_come_at_once(void **state)
     diagnostics_deinit(&diagnostics);
 }
 
-/* No kind has such a field. */
-struct later {
-    uint64_t set;
-    uint64_t wait_ms;
-};
-static const struct field later_fields[] = {
-    DURATION(1, struct later, wait_ms, "wait", .help = "Nothing honours it."),
-    END,
-};
-SCHEMA(later_schema, struct later, "Later", .fields = later_fields);
-
-static void what_has_no_effect_yet_is_a_warning_once(void **state)
-{
-    (void)state;
-    struct diagnostics diagnostics;
-    diagnostics_init(&diagnostics);
-    struct arena arena;
-    arena_init(&arena, 0, 0);
-    const struct value *roots =
-        yaml_read(&arena, SLICE("test.yaml"), SLICE("wait: 1s\n"), &diagnostics);
-    for (int i = 0; i < 1000; i++) {
-        struct decode decode = {
-            .arena = &arena, .diagnostics = &diagnostics, .object = SLICE("Later/x")};
-        struct later later = {0};
-        assert_true(schema_decode(&decode, &later_schema, roots->first, &later));
-    }
-    arena_deinit(&arena);
-    assert_int_equal(diagnostics.errors, 0);
-    assert_int_equal(diagnostics.warnings, 1);
-    assert_true(has_problem(&diagnostics, "no_effect", "wait has no effect yet"));
-    diagnostics_deinit(&diagnostics);
-}
-
 static void diagnostics_print_as_compilers_do(void **state)
 {
     (void)state;
@@ -602,7 +569,7 @@ static void kinds_are_found_in_any_case_and_number(void **state)
     assert_string_equal(kind_suggest(SLICE("rout")), "Route");
 }
 
-static void help_tells_types_defaults_and_what_has_no_effect(void **state)
+static void help_shows_types_and_defaults(void **state)
 {
     (void)state;
     struct buffer out;
@@ -611,15 +578,11 @@ static void help_tells_types_defaults_and_what_has_no_effect(void **state)
     assert_int_equal(schema_describe(&listener_schema, SLICE("limits"), &out, &err), GW_OK);
     assert_true(slice_find(buffer_slice(&out), SLICE("headerBytes: size = 32KiB")) !=
                 SIZE_MAX);
-    buffer_reset(&out);
-    assert_int_equal(schema_describe(&later_schema, SLICE(""), &out, &err), GW_OK);
-    assert_true(slice_find(buffer_slice(&out), SLICE("(no effect yet)")) != SIZE_MAX);
     assert_int_equal(schema_describe(&listener_schema, SLICE("limtis"), &out, &err),
                      GW_NOT_FOUND);
     buffer_reset(&out);
     reference_write_kind(KIND_ROUTE, &out);
     assert_true(slice_find(buffer_slice(&out), SLICE("# Route")) != SIZE_MAX);
-    assert_true(slice_find(buffer_slice(&out), SLICE("No effect yet")) == SIZE_MAX);
     buffer_deinit(&out);
 }
 
@@ -632,14 +595,13 @@ int main(void)
         cmocka_unit_test(defaults_are_there_without_being_set),
         cmocka_unit_test(errors_stand_where_they_are_and_suggest),
         cmocka_unit_test(all_errors_come_at_once),
-        cmocka_unit_test(what_has_no_effect_yet_is_a_warning_once),
         cmocka_unit_test(diagnostics_print_as_compilers_do),
         cmocka_unit_test(unknown_numbers_of_a_newer_version_are_skipped_and_counted),
         cmocka_unit_test(every_cut_of_a_record_is_refused),
         cmocka_unit_test(selectors_choose_by_label),
         cmocka_unit_test(a_selector_that_would_be_misread_is_rejected),
         cmocka_unit_test(kinds_are_found_in_any_case_and_number),
-        cmocka_unit_test(help_tells_types_defaults_and_what_has_no_effect),
+        cmocka_unit_test(help_shows_types_and_defaults),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
