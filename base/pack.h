@@ -1,6 +1,6 @@
 /* Writes msgpack to a buffer with msgpack-c's packer. Check the buffer's `failed` at the
  * end. Numbers and lengths use their shortest form, so equal values have equal bytes on
- * every node. The readers do not use msgpack-c (see model/formats/msgpack_read.h). Any
+ * every node. The readers do not use msgpack-c (see base/unpack.h). Any
  * thread. */
 #ifndef GW_BASE_PACK_H
 #define GW_BASE_PACK_H

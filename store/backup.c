@@ -3,7 +3,7 @@
 #include "store/backup.h"
 
 #include "base/hash.h"
-#include "store/unpack.h"
+#include "base/unpack.h"
 
 #include <stddef.h>
 

@@ -2,8 +2,8 @@
  * (store/env.c). */
 #include "store/format.h"
 
+#include "base/unpack.h"
 #include "store/records.h"
-#include "store/unpack.h"
 
 #include <stdio.h>
 

@@ -4,8 +4,8 @@
 #ifndef GW_STORE_HISTORY_H
 #define GW_STORE_HISTORY_H
 
+#include "base/unpack.h"
 #include "store/env.h"
-#include "store/unpack.h"
 
 #define HISTORY_LISTED      1000 /* the most entries in one response */
 #define HISTORY_BYTES_LIMIT (64ull << 20)

@@ -5,8 +5,8 @@
 #include "store/staging.h"
 
 #include "base/hash.h"
+#include "base/unpack.h"
 #include "store/dump.h"
-#include "store/unpack.h"
 
 #define STATE       SLICE("state")
 #define KEY_SIZE    9

@@ -5,8 +5,8 @@
 #include "model/catalog/resource.h"
 
 #include "base/time.h"
+#include "base/unpack.h"
 #include "model/catalog/resource_emit.h"
-#include "model/formats/msgpack_read.h"
 #include "model/formats/units.h"
 #include "model/schema/schema_macros.h"
 

@@ -6,7 +6,7 @@
  * version: it is skipped and counted, and the field keeps its default. */
 #include "model/schema/schema.h"
 
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "model/formats/units.h"
 #include "model/schema/schema_internal.h"
 
@@ -103,16 +103,17 @@ void schema_pack(struct buffer *out, const struct schema *schema, const void *ob
 
 /* --- unpack ------------------------------------------------------------------------ */
 
-struct unpack {
+struct unpacker {
     struct arena *arena;
     struct wire wire;
     size_t unknown;
     bool no_memory;
 };
 
-static bool unpack_struct(struct unpack *unpack, const struct schema *schema, void *object);
+static bool unpack_struct(struct unpacker *unpack, const struct schema *schema,
+                          void *object);
 
-static bool take_u64(struct unpack *unpack, uint64_t max, uint64_t *ret_value)
+static bool take_u64(struct unpacker *unpack, uint64_t max, uint64_t *ret_value)
 {
     uint64_t value;
     if (!wire_read_u64(&unpack->wire, &value))
@@ -125,7 +126,7 @@ static bool take_u64(struct unpack *unpack, uint64_t max, uint64_t *ret_value)
     return true;
 }
 
-static bool take_text(struct unpack *unpack, struct slice *slot)
+static bool take_text(struct unpacker *unpack, struct slice *slot)
 {
     struct slice text;
     if (!wire_read_string(&unpack->wire, &text))
@@ -143,7 +144,7 @@ static bool take_text(struct unpack *unpack, struct slice *slot)
 }
 
 /* Sets *ret_known to false for a word of a newer version. */
-static bool unpack_scalar(struct unpack *unpack, const struct field *field, void *slot,
+static bool unpack_scalar(struct unpacker *unpack, const struct field *field, void *slot,
                           bool *ret_known)
 {
     struct wire *wire = &unpack->wire;
@@ -208,7 +209,7 @@ static bool unpack_scalar(struct unpack *unpack, const struct field *field, void
     return false;
 }
 
-static bool unpack_one(struct unpack *unpack, const struct field *field, void *slot,
+static bool unpack_one(struct unpacker *unpack, const struct field *field, void *slot,
                        bool *ret_known)
 {
     if (field->type == FIELD_STRUCT || field->type == FIELD_INLINE)
@@ -233,7 +234,7 @@ static bool is_secret_next(struct wire wire)
     return wire_read_array(&wire, &count);
 }
 
-static bool unpack_secret_value(struct unpack *unpack, struct pair *pair)
+static bool unpack_secret_value(struct unpacker *unpack, struct pair *pair)
 {
     bool known = true;
 
@@ -245,7 +246,7 @@ static bool unpack_secret_value(struct unpack *unpack, struct pair *pair)
 }
 
 /* The run grows as items are read: a claimed count alone takes no memory. */
-static bool unpack_run(struct unpack *unpack, const struct field *field, void *slot)
+static bool unpack_run(struct unpacker *unpack, const struct field *field, void *slot)
 {
     void *items = NULL;
     size_t count, done = 0, capacity = 0;
@@ -286,7 +287,8 @@ static bool unpack_run(struct unpack *unpack, const struct field *field, void *s
     return true;
 }
 
-static bool unpack_struct(struct unpack *unpack, const struct schema *schema, void *object)
+static bool unpack_struct(struct unpacker *unpack, const struct schema *schema,
+                          void *object)
 {
     size_t count;
     schema_defaults(schema, object);
@@ -326,7 +328,7 @@ enum result schema_unpack(struct arena *arena, const struct schema *schema,
                           struct slice bytes, void *object, size_t *ret_unknown,
                           struct error *err)
 {
-    struct unpack unpack = {.arena = arena};
+    struct unpacker unpack = {.arena = arena};
     wire_init(&unpack.wire, bytes);
     if (!unpack_struct(&unpack, schema, object)) {
         if (unpack.no_memory)

@@ -5,7 +5,7 @@
  * record is proposed at start and only where it differs. */
 #include "base/log.h"
 #include "base/time.h"
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "node/control/api/admin.h"
 #include "node/control/core/control_internal.h"
 #include "node/control/doctor/findings.h"

@@ -6,7 +6,7 @@
  * anomalies, 'U' a write for the audit, 'J' a joiner (join.c). Answers never go further: a
  * node that does not lead says so, and the asker looks for the leader again. */
 #include "base/time.h"
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "node/control/api/admin.h"
 #include "node/control/events/events.h"
 #include "node/control/keys/cert_renew.h"

@@ -3,7 +3,7 @@
 #include "node/control/restart.h"
 
 #include "base/time.h"
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "node/control/api/admin.h"
 #include "node/control/traffic/steering_internal.h"
 

@@ -6,7 +6,7 @@
 #include "node/health/health_internal.h"
 
 #include "base/time.h"
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 
 #include <stdlib.h>
 

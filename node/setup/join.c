@@ -2,7 +2,7 @@
  * Every attempt repeats the same join request, so a lost response is harmless: the cluster
  * returns the same node ID again. */
 #include "base/time.h"
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "net/stream/blocking.h"
 #include "node/setup/join_request.h"
 #include "node/setup/replace.h"

@@ -2,7 +2,7 @@
  * raft/fsm/node_record.c. Armed faults are kept in a plain array, because there are few. */
 #include "raft/fsm/fault_point.h"
 
-#include "store/unpack.h"
+#include "base/unpack.h"
 
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
  * raft/fsm/node_record.c. */
 #include "raft/fsm/key_inventory.h"
 
-#include "store/unpack.h"
+#include "base/unpack.h"
 
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
 #include "raft/fsm/tombstones.h"
 
 #include "base/buffer.h"
-#include "store/unpack.h"
+#include "base/unpack.h"
 
 #include <stdio.h>
 

@@ -2,8 +2,8 @@
  * libraft calls a batch and frees as one. */
 #include "raft/replica/wire.h"
 
+#include "base/unpack.h"
 #include "raft/replica/conf.h"
-#include "store/unpack.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 #include "raft/replica/wire_acked.h"
 
+#include "base/unpack.h"
 #include "raft/replica/wire.h"
-#include "store/unpack.h"
 
 #define FORMAT 1
 #define FIELDS 6

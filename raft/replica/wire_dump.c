@@ -3,7 +3,7 @@
 #include "raft/replica/wire_dump.h"
 
 #include "base/hash.h"
-#include "store/unpack.h"
+#include "base/unpack.h"
 
 #define FORMAT      1
 #define INDEX_LIMIT (1ull << 62)

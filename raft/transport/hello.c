@@ -2,7 +2,7 @@
  * skip what it does not know. Its cost is paid once per connection. */
 #include "raft/transport/hello.h"
 
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 
 #include <stdio.h>
 

@@ -6,7 +6,7 @@
  * there is a leader, each node records its own address (node/control/node_status.c). */
 #include "raft/transport/peers.h"
 
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 
 #include <stdio.h>
 

@@ -6,7 +6,7 @@
 #ifndef GW_RESILIENCE_BREAKER_RULES_H
 #define GW_RESILIENCE_BREAKER_RULES_H
 
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "model/kinds/kind_cluster.h"
 #include "model/kinds/kind_service.h"
 

@@ -8,7 +8,7 @@
 #define GW_RESILIENCE_BREAKER_VOTE_H
 
 #include "base/buffer.h"
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 
 #define VOTES_MAX       32  /* nodes of a cluster */
 #define VERDICT_KEY_MAX 420 /* bytes */

@@ -4,7 +4,7 @@
 
 #include "base/hash.h"
 #include "base/injected_bug.h"
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 
 #include <string.h>
 

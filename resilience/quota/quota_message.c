@@ -1,7 +1,7 @@
 /* Arrays of numbers, whose order is part of the format. */
 #include "resilience/quota/quota_message.h"
 
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 
 #define TIME_MAX   (UINT64_MAX / 4) /* sums of two never overflow */
 #define SPAN_MAX   (1ull << 42)     /* us: fifty days, so that parts x span fit 64 bits */

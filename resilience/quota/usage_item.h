@@ -2,7 +2,7 @@
 #ifndef GW_RESILIENCE_QUOTA_USAGE_ITEM_H
 #define GW_RESILIENCE_QUOTA_USAGE_ITEM_H
 
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "resilience/quota/bucket.h"
 
 #define USAGE_ITEMS 2048u /* in one report or checkpoint */

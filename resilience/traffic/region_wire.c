@@ -1,6 +1,6 @@
 /* Regions as records and as entries: arrays of numbers and names, whose order is part of
  * the format. What is unpacked has passed the checks that regions_decide relies on. */
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "resilience/traffic/region.h"
 
 #include <string.h>

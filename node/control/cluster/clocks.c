@@ -5,7 +5,7 @@
 #include "node/control/cluster/clocks.h"
 
 #include "base/time.h"
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "node/control/doctor/findings.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 #include "node/control/cluster/member_problems.h"
 
 #include "base/log.h"
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "node/control/doctor/findings.h"
 
 #include <stdio.h>

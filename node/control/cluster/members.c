@@ -1,6 +1,6 @@
 /* How all nodes are, as this one sees it: records say who there is, Raft's
  * configuration who votes, the links and their status who is there. */
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "node/control/api/admin.h"
 #include "node/control/traffic/steering.h"
 

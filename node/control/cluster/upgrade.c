@@ -6,7 +6,7 @@
  * while every member is there and reads the new format: afterwards nobody older can
  * take part, and there is no way back. */
 #include "base/time.h"
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "node/control/api/admin.h"
 #include "raft/fsm/system.h"
 #include "raft/transport/hello.h"

@@ -6,7 +6,7 @@
 #include "node/control/core/request_internal.h"
 
 #include "base/injected_bug.h"
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "node/control/cluster/quarantine.h"
 
 #include <stdio.h>

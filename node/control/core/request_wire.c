@@ -1,7 +1,7 @@
 /* A request as bytes between nodes, and its answer: msgpack. */
 #include "node/control/core/request_internal.h"
 
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 
 #define HEAD_FIELD_MAX 4096
 

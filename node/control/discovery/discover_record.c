@@ -1,7 +1,7 @@
 /* Addresses stand in their order, each once, so equal sets have equal bytes. */
 #include "node/control/discovery/discover_record.h"
 
-#include "store/unpack.h"
+#include "base/unpack.h"
 
 #include <stdio.h>
 #include <string.h>

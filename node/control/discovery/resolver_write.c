@@ -2,10 +2,10 @@
 #include "node/control/discovery/resolver_write.h"
 
 #include "base/time.h"
+#include "base/unpack.h"
 #include "node/control/discovery/discover_record.h"
 #include "node/control/discovery/resolver.h"
 #include "raft/fsm/system.h"
-#include "store/unpack.h"
 
 #include <string.h>
 

@@ -3,7 +3,7 @@
 #include "node/control/doctor/findings.h"
 
 #include "base/time.h"
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* An act of a drill on its way to the log: proposed where this node leads, else handed to
  * the leader, which adds what only it knows. The answer comes back the same either way. */
 #include "base/time.h"
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "node/control/api/admin.h"
 
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  * first. Only ages are sent, so the nodes' clocks need not agree. */
 #include "node/control/drill/drill_traffic.h"
 
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "node/control/api/admin.h"
 
 #include <stdlib.h>

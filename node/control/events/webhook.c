@@ -4,8 +4,8 @@
 
 #include "base/log.h"
 #include "base/time.h"
+#include "base/unpack.h"
 #include "model/catalog/config_limits.h"
-#include "model/formats/msgpack_read.h"
 #include "net/http/http_client.h"
 #include "node/control/api/admin.h"
 #include "node/control/core/outgoing_secrets.h"

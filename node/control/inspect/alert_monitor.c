@@ -3,7 +3,7 @@
 #include "node/control/inspect/alert_monitor.h"
 
 #include "base/time.h"
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "node/control/api/admin.h"
 #include "node/control/events/events.h"
 #include "node/control/keys/expiry.h"

@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "base/table.h"
 #include "base/time.h"
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "net/tls/tls_server.h"
 #include "net/tls/tls_upstream.h"
 #include "node/control/api/admin.h"

@@ -6,7 +6,7 @@
  * after a lost answer gets the same id again and not "token used". */
 #include "base/log.h"
 #include "base/time.h"
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "model/formats/units.h"
 #include "node/control/api/admin.h"
 #include "node/control/keys/cluster_ca.h"

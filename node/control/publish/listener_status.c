@@ -2,7 +2,7 @@
  * cause, bind address and error text. */
 #include "node/control/publish/listener_status.h"
 
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "model/formats/units.h"
 #include "node/control/api/admin.h"
 

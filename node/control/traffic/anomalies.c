@@ -4,10 +4,10 @@
 
 #include "base/hash.h"
 #include "base/log.h"
+#include "base/unpack.h"
 #include "node/control/core/control_internal.h"
 #include "node/control/events/events.h"
 #include "node/policy/limits/shared_counters.h"
-#include "store/unpack.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #include "node/control/traffic/autoscale.h"
 
 #include "base/log.h"
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "model/kinds/kind_region.h"
 #include "node/control/api/admin.h"
 #include "node/control/events/events.h"

@@ -5,7 +5,7 @@
 #include "node/control/traffic/cordon.h"
 
 #include "base/log.h"
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "node/control/api/admin.h"
 #include "node/control/events/events.h"
 #include "node/control/traffic/steering.h"

@@ -6,11 +6,11 @@
  * asked for its own part ('P'). That needs no quorum, and a node that does not answer is
  * listed without one. */
 #include "base/time.h"
+#include "base/unpack.h"
 #include "node/control/api/admin.h"
 #include "node/control/traffic/calendar_quotas.h"
 #include "node/policy/limits/shared_counters.h"
 #include "raft/fsm/quotas.h"
-#include "store/unpack.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* What nodes tell each other for steering, in the status that each sends every second. */
 #include "node/control/traffic/steering_internal.h"
 
-#include "model/formats/msgpack_read.h"
+#include "base/unpack.h"
 #include "model/formats/units.h"
 #include "node/control/restart.h"
 
