@@ -1,4 +1,4 @@
-/* Shelves of shared resources, and what keeps the index in step with them. */
+/* The catalog's sets of resources. Every put and delete also updates the index. */
 #include "model/catalog/catalog.h"
 
 #include "model/catalog/change.h"

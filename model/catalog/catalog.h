@@ -1,9 +1,8 @@
-/* The resources of one revision, decoded: what is compiled, listed, checked.
+/* The catalog: the decoded resources of one configuration revision.
  *
- * A shelf per kind, sorted by name, which a clone shares. With an index, the check
- * of a change finds who refers to what it deletes, and which routes could tie with
- * its own, without a walk. One thread changes a catalog; once no longer changed,
- * any may read it. */
+ * Each kind has a copy-on-write set, sorted by name, which clones share. An optional
+ * index lets the validation of a change find referrers and competing routes without a
+ * scan. One thread modifies a catalog; after that, any thread may read it. */
 #ifndef GW_MODEL_CATALOG_CATALOG_H
 #define GW_MODEL_CATALOG_CATALOG_H
 
@@ -14,7 +13,7 @@ struct catalog {
     uint64_t revision;
     struct cow_set shelves[KIND_COUNT]; /* by name */
     bool is_indexed;
-    struct cow_set referrers; /* who refers to something, by the hash of that: its own */
+    struct cow_set referrers; /* referring resources, by the hash of their target */
     struct cow_set matches;   /* routes, by the hashes of what they match */
 };
 
@@ -22,42 +21,42 @@ struct change;
 
 void catalog_init(struct catalog *catalog);
 void catalog_deinit(struct catalog *catalog);
-/* Shares everything, so it cannot fail. */
+/* The copy shares all data with the original, so this cannot fail. */
 void catalog_clone(const struct catalog *catalog, struct catalog *ret_copy);
-/* Makes the index, which puts and deletes keep from then on: once a microsecond per
- * resource. False: out of memory; the catalog is then without. */
+/* Builds the index, in about a microsecond per resource. Later puts and deletes maintain
+ * it. Returns false, leaving no index, if out of memory. */
 bool catalog_index(struct catalog *catalog);
 
-/* Shares the resource, which replaces one of its key. False: out of memory, or the
- * resource is broken. */
+/* Adds a reference to the resource, replacing any with the same key. Returns false if
+ * out of memory or if the resource is broken. */
 bool catalog_put(struct catalog *catalog, const struct resource *resource);
-/* False if there was none. */
+/* Returns false if there was no such resource. */
 bool catalog_delete(struct catalog *catalog, enum kind kind, struct slice name);
-/* Puts and deletes of a change. False: out of memory, and some may be done. With
- * `undo` (may be NULL; from `arena`) it can be taken back as long as the change is there.
- */
+/* catalog_apply() performs the puts and deletes of a change. It returns false if out of
+ * memory, possibly after some of them. If `undo` is not NULL, it is filled from `arena`,
+ * and can revert the change for as long as the change exists. */
 struct catalog_undo {
-    const struct resource **olds; /* references, an item of the change each; NULL: none */
+    const struct resource **olds; /* the previous version of each item, or NULL; owned */
     size_t count;
 };
 bool catalog_apply(struct catalog *catalog, const struct change *change,
                    struct arena *arena, struct catalog_undo *undo);
-/* Puts back what was there. False: out of memory, the catalog is then no use. */
+/* Reverts catalog_apply(). Returns false if out of memory; the catalog is then unusable. */
 bool catalog_undo(struct catalog *catalog, const struct change *change,
                   struct catalog_undo *undo);
-/* Lets go of it. */
+/* Releases `undo` without reverting. */
 void catalog_undo_forget(struct catalog_undo *undo);
 
-/* For catalog_check alone: a copy of `after`, without index, in which what is broken in
- * `change` stands too, so that all else is judged as if it were right. False: out of
- * memory; *ret_copy is then empty. */
+/* For catalog_check(): copies `after`, without its index, and adds the broken resources
+ * of `change`, so that they cause no follow-on errors. Returns false, with an empty
+ * *ret_copy, if out of memory. */
 bool catalog_with_broken(const struct catalog *after, const struct change *change,
                          struct catalog *ret_copy);
 
-/* Borrowed: valid while the catalog holds it. NULL if there is none. */
+/* Returns the resource, borrowed from the catalog, or NULL. */
 const struct resource *catalog_get(const struct catalog *catalog, enum kind kind,
                                    struct slice name);
-/* All of a kind in order of name. */
+/* Iterates over the resources of a kind in name order. */
 #define catalog_each(catalog, kind, resource)                                            \
     for (struct cow_set_cursor resource##_at = cow_set_first(&(catalog)->shelves[kind]); \
          ((resource) = cow_set_next(&resource##_at)) != NULL;)
@@ -65,21 +64,23 @@ static inline size_t catalog_count(const struct catalog *catalog, enum kind kind
 {
     return cow_set_count(&catalog->shelves[kind]);
 }
-/* The only or first one of a kind, borrowed, or NULL. */
+/* Returns the first resource of a kind, borrowed, or NULL. */
 const struct resource *catalog_any(const struct catalog *catalog, enum kind kind);
 /* The one Cluster object's spec, or NULL. */
 const struct cluster_spec *catalog_cluster(const struct catalog *catalog);
-/* The same, or the defaults where there is none; `catalog` may be NULL. Never NULL. */
+/* Like catalog_cluster(), but returns the defaults instead of NULL. `catalog` may be
+ * NULL. */
 const struct cluster_spec *catalog_settings(const struct catalog *catalog);
 
 struct member_region {
     struct slice node, region;
     bool is_voter;
 };
-/* Voters stand in exactly two regions: neither can tell a lost one from a cut. */
+/* Whether the voters are in exactly two regions. Neither region can then distinguish the
+ * loss of the other from a network partition. */
 bool catalog_lacks_witness(const struct member_region *members, size_t count);
 
-/* catalog_index.c, for catalog.c and the checks. */
+/* Index maintenance and keys (catalog_index.c), for catalog.c and model/review. */
 bool catalog_index_put(struct catalog *catalog, const struct resource *resource);
 bool catalog_index_remove(struct catalog *catalog, const struct resource *resource);
 uint64_t catalog_reference_order(enum kind kind, struct slice name);

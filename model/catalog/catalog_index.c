@@ -1,7 +1,8 @@
-/* What the check of a change would otherwise walk all resources for.
+/* The catalog's two indexes, which spare the validation of a change a scan of all
+ * resources.
  *
- * Both indexes are by hash, so who looks something up compares as well: a
- * collision costs time and decides nothing. */
+ * Both are keyed by hash, so every lookup must also compare the items. A collision then
+ * costs only time. */
 #include "model/catalog/catalog.h"
 
 #include "base/hash.h"

@@ -1,4 +1,4 @@
-/* Change sets: from an apply body, compared with what is there. */
+/* Decodes change sets from an apply body, and compares them with the stored resources. */
 #include "model/catalog/change.h"
 
 #include "model/catalog/selector.h"

@@ -1,10 +1,9 @@
-/* Two levels are enough: with 100,000 items the list has some 1,500 pages, and
- * making it anew takes a tenth of a millisecond; a change of a shelf that nobody
- * shares takes a microsecond.
+/* The set has two levels. With 100,000 items the list has about 1,500 pages, and copying
+ * it takes 0.1 ms; modifying an unshared set takes a microsecond.
  *
- * Pages are filled to the brim when items come in order, as a walk gives them;
- * elsewhere a full page becomes two. A page that empties goes; neighbours are
- * not merged, so many deletions leave pages part empty: that costs memory only. */
+ * Pages are filled completely when items arrive in order, as they do from the store.
+ * Otherwise a full page is split in two. An empty page is freed, but neighbours are not
+ * merged, so many deletions leave partly empty pages. That costs only memory. */
 #include "model/catalog/cow_set.h"
 
 #include "model/catalog/resource.h"

@@ -1,9 +1,9 @@
-/* A sorted set of resources whose copies share what they have in common.
+/* A sorted copy-on-write set of resources.
  *
- * Pages of items below one list of pages, both counted: a copy costs one count,
- * and a change of a copy makes anew the list and the page it touches. What only
- * one shelf holds is changed in place. One thread changes a shelf; once no
- * longer changed, any may read it and copy it. */
+ * Items are stored in pages under one page list, and both are reference-counted. Copying
+ * a set increments one count. Modifying a shared set copies the list and the affected
+ * page; unshared parts are modified in place. One thread modifies a set; after that, any
+ * thread may read and copy it. */
 #ifndef GW_MODEL_CATALOG_COW_SET_H
 #define GW_MODEL_CATALOG_COW_SET_H
 
@@ -16,8 +16,9 @@ struct cow_set {
     struct cow_set_body *body; /* NULL: empty */
 };
 
-/* Items stand by `order`, then kind, then name: what is sought by name has the order
- * of cow_set_name_order, an index some hash. An item is there once per order. */
+/* Items are sorted by `order`, then kind, then name. A set that is searched by name uses
+ * this function for the order, and an index uses a hash. A resource appears at most once
+ * per order. */
 uint64_t cow_set_name_order(struct slice name);
 
 void cow_set_init(struct cow_set *cow_set);
@@ -25,12 +26,13 @@ void cow_set_deinit(struct cow_set *cow_set);
 void cow_set_share(const struct cow_set *cow_set, struct cow_set *ret_copy);
 size_t cow_set_count(const struct cow_set *cow_set);
 
-/* Shares the resource, which replaces one of its order and key. False: out of memory. */
+/* Adds a reference to the resource, replacing any with the same order and key. Returns
+ * false if out of memory. */
 bool cow_set_put(struct cow_set *cow_set, uint64_t order, const struct resource *resource);
-/* False: out of memory. *ret_found: whether it was there. */
+/* Returns false if out of memory. *ret_found says whether the item existed. */
 bool cow_set_remove(struct cow_set *cow_set, uint64_t order, enum kind kind,
                     struct slice name, bool *ret_found);
-/* Borrowed: valid while the shelf holds it. NULL: not there. */
+/* Returns the resource, borrowed from the set, or NULL. */
 const struct resource *cow_set_get(const struct cow_set *cow_set, uint64_t order,
                                    enum kind kind, struct slice name);
 
@@ -40,11 +42,11 @@ struct cow_set_cursor {
     unsigned at;
 };
 struct cow_set_cursor cow_set_first(const struct cow_set *cow_set);
-/* Before the first item of this order, or where it would stand. */
+/* Returns a cursor before the first item whose order is at least `order`. */
 struct cow_set_cursor cow_set_seek(const struct cow_set *cow_set, uint64_t order);
-/* The item there, borrowed, and goes on; NULL at the end. */
+/* Returns the next item, borrowed, and advances. Returns NULL at the end. */
 const struct resource *cow_set_next(struct cow_set_cursor *cursor);
-/* The same, as long as they have this order. */
+/* Like cow_set_next(), but returns NULL at an item of another order. */
 const struct resource *cow_set_next_of(struct cow_set_cursor *cursor, uint64_t order);
 
 #endif

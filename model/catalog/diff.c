@@ -1,6 +1,6 @@
-/* Differences, field by field over the exported trees: what people wrote, not
- * what it means. Lists of scalars are one value; lists of maps with names are
- * compared by name, so that one more endpoint is one line. */
+/* Compares the exported trees of two resources field by field, so it shows what was
+ * written and not the defaults. A list of scalars is one value. Lists of named maps are
+ * compared by name, so that one added endpoint is one line. */
 #include "model/catalog/diff.h"
 
 #include "base/escape.h"

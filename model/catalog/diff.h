@@ -1,4 +1,4 @@
-/* What differs between two resources, for people: a line per field,
+/* A readable diff of two resources, with one line per field:
  *   spec.timeout: 2s -> 800ms
  *   + spec.retry: {"max": 2}
  *   - metadata.labels.team: apps                                            */
@@ -7,7 +7,8 @@
 
 #include "model/catalog/resource.h"
 
-/* Either may be NULL. Two spaces of indent. The number of lines. */
+/* Appends the differences, indented by two spaces, and returns the number of lines.
+ * Either resource may be NULL. */
 size_t diff_print(struct buffer *out, const struct resource *before,
                   const struct resource *after);
 

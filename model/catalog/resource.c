@@ -1,7 +1,7 @@
-/* Building, packing and printing resources.
+/* Decodes, packs and prints resources.
  *
- * A record's value: [format, created, updated, by, labels, annotations, spec].
- * More elements, of a newer version, are passed over. */
+ * A record's value is [format, created, updated, by, labels, annotations, spec]. Further
+ * elements, written by a newer version, are skipped. */
 #include "model/catalog/resource.h"
 
 #include "base/time.h"

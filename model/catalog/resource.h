@@ -1,8 +1,8 @@
-/* A resource: one object of the configuration, decoded and checked by itself.
+/* A resource: one configuration object, decoded and validated in isolation.
  *
- * Never changes once built, so any thread may read it; shared by an atomic
- * count, and one arena owns all it points at. Revisions are those of the
- * record's envelope in the store; times and author are part of its value. */
+ * A resource is immutable, so any thread may read it. It has an atomic reference count,
+ * and one arena owns everything that it points to. The revisions come from the record's
+ * envelope in the store; the times and the author are part of the record's value. */
 #ifndef GW_MODEL_CATALOG_RESOURCE_H
 #define GW_MODEL_CATALOG_RESOURCE_H
 
@@ -31,7 +31,7 @@
 struct resource {
     enum kind kind;
     struct slice name;
-    struct slice key; /* of its record: "route/hello" */
+    struct slice key; /* of its stored record: "route/hello" */
     ARRAY(struct pair) labels;
     ARRAY(struct pair) annotations;
     union { /* by kind */
@@ -45,8 +45,8 @@ struct resource {
     uint64_t created_ms; /* wall time, for display */
     uint64_t updated_ms;
     struct slice updated_by;
-    bool is_broken; /* had errors: for catalog_check alone, never stored or served */
-    bool has_holes; /* broken, and values of its spec are missing for their errors */
+    bool is_broken; /* had errors; only validated, never stored or served */
+    bool has_holes; /* broken, and some values of its spec are missing */
     /* private */
     unsigned references; /* atomic */
     struct arena arena;
@@ -61,48 +61,51 @@ static inline const struct policy_spec *resource_policy(const struct resource *r
     return resource != NULL && resource->kind == KIND_POLICY ? resource->policy : NULL;
 }
 
-/* The spec within a record's value, still packed; empty where the value is none. */
+/* Returns the packed spec within a record's value, or an empty slice if it is malformed. */
 struct slice resource_packed_spec(struct slice value);
 
-/* From a document's root: {apiVersion, kind, metadata, spec}. Every problem is
- * reported; NULL if one was an error. `item` as in struct problem, or 0. The
- * caller owns the one reference. */
+/* Decodes a document of the form {apiVersion, kind, metadata, spec} and reports every
+ * problem. Returns NULL on an error; otherwise the caller owns the reference. `item` is
+ * as in struct problem, or 0. */
 struct resource *resource_decode(const struct value *root, struct slice file, int32_t item,
                                  struct diagnostics *diagnostics);
-/* The same, but what had errors is given too, broken: with the fields that did
- * decode, and its name as it was written, valid or not. NULL: no kind, or no memory. */
+/* Like resource_decode(), but after errors it returns a broken resource, with the fields
+ * that did decode and the name as written. Returns NULL if the kind is unknown or memory
+ * runs out. */
 struct resource *resource_decode_broken(const struct value *root, struct slice file,
                                         int32_t item, struct diagnostics *diagnostics);
 struct resource *resource_ref(const struct resource *resource);
 void resource_unref(const struct resource *resource);
 
-/* Before it is shared: takes created_ms and revisions from `old` (may be NULL),
- * and notes when and by whom. */
+/* Copies created_ms and the revisions from `old`, which may be NULL, and records the
+ * time and author of the update. Call it before the resource is shared. */
 void resource_stamp(struct resource *resource, const struct resource *old, uint64_t now_ms,
                     struct slice by);
 /* Whether labels, annotations and spec are the same. */
 bool resource_equal(const struct resource *a, const struct resource *b);
 
-/* The record's value; a broken resource has none (the buffer fails). Unpacking checks every
- * length, never the references. */
+/* Convert to and from the value of the stored record. Packing a broken resource fails
+ * the buffer. Unpacking checks every length, but not references to other resources. */
 void resource_pack(struct buffer *out, const struct resource *resource);
 struct resource *resource_unpack(struct slice key, struct slice value,
                                  uint64_t create_revision, uint64_t mod_revision,
                                  struct error *err);
 
 enum resource_view {
-    RESOURCE_EXPORT,   /* what was given, as `export` and `diff` want it */
-    RESOURCE_GET,      /* and what the server adds to metadata */
-    RESOURCE_EFFECTIVE /* and every default */
+    RESOURCE_EXPORT,   /* the fields that were set, for `export` and `diff` */
+    RESOURCE_GET,      /* also the metadata that the server adds */
+    RESOURCE_EFFECTIVE /* also every default */
 };
 void resource_emit(struct emit *emit, const struct resource *resource,
                    enum resource_view view);
-/* The same as a tree, for merge patches and `gwctl edit`. NULL: out of memory. */
+/* Returns the resource as a document tree, for merge patches and `gwctl edit`. Returns
+ * NULL if out of memory. */
 struct value *resource_value(struct arena *arena, const struct resource *resource);
 
-/* "route/hello" into RESOURCE_KEY_MAX bytes; false if it does not fit. */
+/* Writes a key such as "route/hello" to `out` (RESOURCE_KEY_MAX bytes). Returns false if
+ * it does not fit. */
 bool resource_key(enum kind kind, struct slice name, char *out);
-/* The reverse; false for other records' keys. */
+/* The reverse of resource_key(). Returns false for the key of any other record. */
 bool resource_key_parse(struct slice key, enum kind *ret_kind, struct slice *ret_name);
 
 #endif

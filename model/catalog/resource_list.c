@@ -1,3 +1,4 @@
+/* Flattens documents that hold several resources. */
 #include "model/catalog/resource_list.h"
 
 #include "model/schema/schema_internal.h"

@@ -1,3 +1,4 @@
+/* Converts internationalised domain names with libidn2. */
 #include "model/formats/idn.h"
 
 #include <idn2.h>

@@ -1,3 +1,4 @@
+/* Converts the paths, hosts and regexes of rules to their normal form. */
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include "model/formats/match_form.h"
 

@@ -1,3 +1,4 @@
+/* Finds and masks passwords in URLs and addresses. */
 #include "model/formats/password_mask.h"
 
 #include <ctype.h>

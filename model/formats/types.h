@@ -1,9 +1,9 @@
-/* The value types that specs are built of. Plain data; what they point at is
- * owned by the arena of the resource they stand in.
+/* The value types of specs. They are plain data, and the resource's arena owns what they
+ * point to.
  *
- * Absent values of fields without a default: GW_ABSENT for durations, sizes
- * and numbers that may be 0, GW_ABSENT_SHARE, -1 for choices, port 0, an
- * empty slice, a rate with per_ms 0, a blob with form BLOB_NONE. */
+ * An unset field without a default holds an absent value: GW_ABSENT for a duration or
+ * size, GW_ABSENT_NUMBER, GW_ABSENT_SHARE, -1 for a choice, port 0, an empty slice, a
+ * rate with per_ms 0, or a blob with form BLOB_NONE. */
 #ifndef GW_MODEL_FORMATS_TYPES_H
 #define GW_MODEL_FORMATS_TYPES_H
 
@@ -16,7 +16,7 @@
 /* Shares are counted in hundredths of a percent: "20%" is 2000. */
 #define GW_SHARE_ALL 10000u
 
-/* A run of items, for lists and maps. */
+/* An array with its length, for lists and maps. */
 #define ARRAY(type)   \
     struct {          \
         type *items;  \
@@ -41,8 +41,8 @@ struct pair {
     struct blob *secret; /* instead of `value`, in a map that takes secrets; else NULL */
 };
 
-/* Content and secrets: by exactly one of these. Only sealed, node-file and
- * inline ever reach the store; file and env are read by gwctl. */
+/* The source of content or of a secret. Only sealed, node-file and inline values reach
+ * the store; gwctl resolves file and env. */
 enum blob_form {
     BLOB_NONE,
     BLOB_FILE,

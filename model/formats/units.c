@@ -1,4 +1,4 @@
-/* Parsing and printing units: plain loops over the text, no locale, no strtod. */
+/* Parses and prints shares, statuses and addresses. Nothing here depends on the locale. */
 #include "model/formats/units.h"
 
 #include "base/text.h"

@@ -17,8 +17,8 @@ void status_print(uint16_t status, char *out);
 bool status_matches(uint16_t pattern, unsigned status);
 /* An address alone is a prefix of all its bits. Bits outside the prefix are cleared. */
 bool cidr_parse(struct slice text, struct cidr *ret_cidr);
-/* Prefixes of a text, one a line; '#' begins a comment. Into `out`, NULL: they are only
- * counted. Returns the number of the first line that is none, 0: all are. */
+/* Parses one prefix per line into `out`, or only counts them if `out` is NULL. '#'
+ * starts a comment. Returns the number of the first invalid line, or 0 if all are valid. */
 size_t cidr_lines(struct slice text, struct cidr *out, size_t *ret_count);
 void cidr_print(const struct cidr *cidr, char *out);
 /* `address`: 4 or 16 bytes in network order. ::ffff:a.b.c.d counts as a.b.c.d. */
@@ -28,26 +28,27 @@ bool port_parse(struct slice text, uint16_t *ret_port);
  * (":8443", a bind). The host comes without brackets and borrows `text`. */
 bool host_port_parse(struct slice text, bool may_be_empty, struct slice *ret_host,
                      uint16_t *ret_port);
-/* Where others find a port that listens at `listen`: there, but one on all addresses at
- * the host of `advertise`. What cannot be read is copied. */
+/* Writes the address at which other hosts reach `listen`: the same address, but with the
+ * host of `advertise` in place of a wildcard. Text that cannot be parsed is copied. */
 void host_port_outside(struct slice listen, struct slice advertise, char *out, size_t size);
-/* A DNS name or an IP address; `wildcard` also lets "*.suffix" through. */
+/* Accepts a DNS name or an IP address, and with `wildcard` also "*.suffix". */
 bool host_is_valid(struct slice text, bool wildcard);
 bool url_is_valid(struct slice text);          /* http or https, a host */
 bool token_is_valid(struct slice text);        /* RFC 9110 token: header names, methods */
 bool header_value_is_valid(struct slice text); /* no control characters but tab */
 /* https, or http to this machine (W3C Secure Contexts §3.1). */
 bool url_is_trustworthy(struct slice text);
-/* Header fields that frame a message or end at a hop (RFC 9110 section 7.6.1): no
- * configuration may touch them, or it could smuggle requests. */
+/* Whether the configuration may change this header. Framing and hop-by-hop headers (RFC
+ * 9110 §7.6.1) are excluded, because changing them would allow request smuggling. */
 bool header_is_free(struct slice lower_case_name);
-/* Visible ASCII without '#': what may stand in a request target, variables too.
- * The second refuses '?' as well. */
+/* Accept visible ASCII without '#', as in a request target; variables are allowed. The
+ * second also rejects '?'. */
 bool target_is_valid(struct slice text);
 bool target_path_is_valid(struct slice text);
 bool name_is_valid(struct slice text); /* RFC 1123 label, 63 at most */
 
-/* What a retry or a breaker counts, of texts such as "connect-failure", "503", "5xx". */
+/* The failures that a retry or breaker counts, parsed from texts such as
+ * "connect-failure", "503" and "5xx". */
 struct conditions {
     bool connect_failure, reset, timeout, grpc_unavailable;
     uint64_t statuses[10]; /* bit per status 0 to 639 */

@@ -1,4 +1,5 @@
-/* Variable names by table; those ending in '.' take a name behind the dot. */
+/* The table of template variables. A name that ends in '.' takes an argument after the
+ * dot. */
 #include "model/formats/variables.h"
 
 static const char *const variables[] = {

@@ -1,6 +1,5 @@
-/* The names of per-request variables in templates: ${region}, ${header.NAME}.
- *
- * Only what a template may say stands here; the proxy expands them. */
+/* Per-request variables in templates, such as ${region} and ${header.NAME}. This module
+ * parses and validates them; the proxy expands them. */
 #ifndef GW_MODEL_FORMATS_VARIABLES_H
 #define GW_MODEL_FORMATS_VARIABLES_H
 

@@ -1,3 +1,4 @@
+/* Compares the strictness of two `auth` sections. */
 #include "model/kinds/auth_strength.h"
 
 #include "model/formats/name_list.h"

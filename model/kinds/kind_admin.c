@@ -1,5 +1,5 @@
-/* The fields of Admin. As with Consumers only hashes are stored: who reads the log or a
- * backup cannot come as him. */
+/* The fields of Admin. Only hashes of tokens are stored, so the Raft log and backups
+ * reveal no credentials. */
 #include "model/kinds/kind_admin.h"
 
 #include "base/time.h"

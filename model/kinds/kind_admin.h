@@ -1,4 +1,4 @@
-/* Admin: who may use the admin API, and for what. */
+/* Admin: a user of the admin API, with its role and credentials. */
 #ifndef GW_MODEL_KINDS_KIND_ADMIN_H
 #define GW_MODEL_KINDS_KIND_ADMIN_H
 
@@ -6,7 +6,7 @@
 
 struct schema;
 
-/* Each may do what those before it may. */
+/* Each role includes the rights of the roles before it. */
 enum admin_role { ADMIN_VIEWER, ADMIN_OPERATOR, ADMIN_ADMIN };
 
 struct admin_token {
@@ -21,17 +21,18 @@ struct admin_spec {
     int role; /* enum admin_role */
     ARRAY(struct admin_token) tokens;
     ARRAY(struct slice)
-    certificates;               /* "CN=ann,O=Shop", or the name that the cluster gave */
+    certificates;               /* "CN=ann,O=Shop", or a name that the cluster issued */
     ARRAY(struct cidr) sources; /* empty: from anywhere */
-    ARRAY(struct slice) kinds;  /* that he may write; empty: all */
+    ARRAY(struct slice) kinds;  /* kinds that it may write; empty: all */
 };
 
 extern const struct schema admin_schema;
 
-/* "operator". */
+/* Returns the role's name, such as "operator". */
 const char *admin_role_word(enum admin_role role);
 bool admin_token_is_good(const struct admin_token *token, uint64_t wall_ms);
-/* Whether he has a token that is good at this time, or a certificate, and is an admin. */
+/* Whether it has the admin role, and a certificate or a token that is valid at
+ * `wall_ms`. */
 bool admin_is_usable(const struct admin_spec *spec, uint64_t wall_ms);
 
 #endif

@@ -1,7 +1,7 @@
-/* The fields of Certificate. What stands in the object is looked at here, by gwctl and by
- * the leader alike; whether the key belongs to it, where the key is to be seen
- * (model/source/source.c, node/control/util/secrets.c); what a node reads from its own
- * files, there. */
+/* The fields of Certificate. Both gwctl and the leader validate inline content here. The
+ * key is matched against the chain where it is available in clear
+ * (model/source/source.c, node/control/util/secrets.c). Each node checks its own files
+ * when it reads them. */
 #include "model/kinds/kind_certificate.h"
 
 #include "base/time.h"

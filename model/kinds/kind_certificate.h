@@ -1,4 +1,4 @@
-/* Certificate: what a listener shows for names, or the gateway to an endpoint. */
+/* Certificate: a chain and key that a Listener or Service presents in TLS handshakes. */
 #ifndef GW_MODEL_KINDS_KIND_CERTIFICATE_H
 #define GW_MODEL_KINDS_KIND_CERTIFICATE_H
 
@@ -18,7 +18,7 @@ struct certificate_spec {
     uint64_t set;
     ARRAY(struct slice) hosts; /* empty: the names in the certificate */
     struct blob chain;         /* PEM, leaf first */
-    struct blob key;           /* PEM; sealed, or of the node's file */
+    struct blob key;           /* PEM; sealed, or a file on the node */
     struct blob ocsp;          /* DER as base64 */
     uint64_t warn_before_ms;
     const struct certificate_internal *internal; /* NULL: `chain` and `key` are given */

@@ -1,4 +1,4 @@
-/* Cluster: what holds for all nodes. One object at most. */
+/* Cluster: settings that apply to all nodes. There is at most one. */
 #ifndef GW_MODEL_KINDS_KIND_CLUSTER_H
 #define GW_MODEL_KINDS_KIND_CLUSTER_H
 
@@ -30,7 +30,7 @@ struct cluster_damping {
 
 struct cluster_failover {
     uint64_t set;
-    int mode; /* -1: not given: auto, but manual with voters in exactly two regions */
+    int mode; /* -1: auto, but manual with voters in exactly two regions */
     uint64_t evacuate_after_ms;
     int failback;
     uint64_t clean_for_ms;

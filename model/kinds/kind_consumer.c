@@ -1,5 +1,5 @@
-/* The fields of Consumer. What is stored of a secret is its hash: nobody who reads the log,
- * a backup or this object can call as him. */
+/* The fields of Consumer. Only hashes of keys and passwords are stored, so the Raft log
+ * and backups reveal no credentials. */
 #include "model/kinds/kind_consumer.h"
 
 #include "model/formats/time_zone.h"

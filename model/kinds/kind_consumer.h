@@ -1,4 +1,4 @@
-/* Consumer: who calls, and by what he is known. */
+/* Consumer: a client identity and its credentials. */
 #ifndef GW_MODEL_KINDS_KIND_CONSUMER_H
 #define GW_MODEL_KINDS_KIND_CONSUMER_H
 
@@ -42,7 +42,7 @@ struct consumer_spec {
     ARRAY(struct consumer_api_key) api_keys;
     const struct consumer_basic *basic; /* NULL: none */
     ARRAY(struct slice) jwt_subjects;   /* "issuer|sub" */
-    ARRAY(struct slice) certificates;   /* a subject or a name of it */
+    ARRAY(struct slice) certificates;   /* subjects or subject alternative names */
     const struct consumer_limit *rate_limit;
     int importance;                     /* -1: the Route's */
     uint64_t fail_closed_after_ms;      /* GW_ABSENT: never */
@@ -52,15 +52,16 @@ struct consumer_spec {
 extern const struct schema consumer_schema;
 
 struct arena;
-/* `spec` with the API keys of `old`, copied into `arena`; NULL: out of memory. */
+/* Returns a copy of `spec`, in `arena`, with the API keys of `old`. NULL if out of
+ * memory. */
 const struct consumer_spec *consumer_keep_keys(struct arena *arena,
                                                const struct consumer_spec *spec,
                                                const struct consumer_spec *old);
-/* The same, and disabled where `old` is: what was revoked. */
+/* Like consumer_keep_keys(), and the copy is also disabled if `old` is. */
 const struct consumer_spec *consumer_keep_revocations(struct arena *arena,
                                                       const struct consumer_spec *spec,
                                                       const struct consumer_spec *old);
-/* Whether the object says which keys there are; else those that there are stay. */
+/* Whether the spec sets `apiKeys`. If it does not, a write keeps the stored keys. */
 bool consumer_says_keys(const struct consumer_spec *spec);
 
 #endif

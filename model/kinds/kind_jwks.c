@@ -1,6 +1,6 @@
-/* The fields of Jwks. Keys that stand in the object are read here, by gwctl and by the
- * leader alike. Symmetric ones would let everybody sign who reads the log or a backup, so
- * they have to come sealed, or from a file of each node. */
+/* The fields of Jwks. Both gwctl and the leader validate inline keys here. A symmetric
+ * key in the Raft log or a backup would let any reader sign tokens, so it must be sealed
+ * or come from a file on each node. */
 #include "model/kinds/kind_jwks.h"
 #include "model/kinds/ca_bundle.h"
 

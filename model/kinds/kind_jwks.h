@@ -1,4 +1,4 @@
-/* Jwks: who signs tokens, and with which keys. */
+/* Jwks: a JWT issuer and its signing keys. */
 #ifndef GW_MODEL_KINDS_KIND_JWKS_H
 #define GW_MODEL_KINDS_KIND_JWKS_H
 
@@ -9,7 +9,7 @@ struct schema;
 struct jwks_spec {
     uint64_t set;
     struct slice issuer;
-    struct slice url; /* empty: `keys`, or found at the issuer */
+    struct slice url; /* empty: use `keys`, or discovery at the issuer */
     struct blob keys;
     struct blob ca;
     ARRAY(struct slice) algorithms;

@@ -1,4 +1,4 @@
-/* Listener: an address that takes calls, its limits and its TLS. */
+/* Listener: an address that accepts connections, with its limits and TLS settings. */
 #ifndef GW_MODEL_KINDS_KIND_LISTENER_H
 #define GW_MODEL_KINDS_KIND_LISTENER_H
 
@@ -40,7 +40,7 @@ struct listener_limits {
     uint64_t body_bytes; /* 0: unlimited */
     uint64_t header_timeout_ms;
     uint64_t idle_ms;
-    uint64_t body_rate;     /* least bytes per second */
+    uint64_t body_rate;     /* minimum, in bytes per second */
     uint64_t body_grace_ms; /* GW_ABSENT: see listener_body_grace_ms */
     uint64_t write_stall_ms;
     uint64_t half_close_ms; /* 0: unlimited */

@@ -1,5 +1,6 @@
-/* The fields of Region. The failover list and weights order the endpoints of other
- * regions, and with `clients` who is told by DNS of which region's nodes. */
+/* The fields of Region. The failover list and the weights order the endpoints of other
+ * regions. Together with `clients`, they also decide which region's nodes DNS steering
+ * returns to a client. */
 #include "model/kinds/kind_region.h"
 
 #include "model/kinds/kind_type.h"

@@ -1,4 +1,4 @@
-/* Region: a place with nodes and endpoints, and where its traffic may go. */
+/* Region: a location with nodes and endpoints, and its failover order. */
 #ifndef GW_MODEL_KINDS_KIND_REGION_H
 #define GW_MODEL_KINDS_KIND_REGION_H
 

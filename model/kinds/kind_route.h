@@ -1,4 +1,4 @@
-/* Route: which calls it takes, and what becomes of them. */
+/* Route: which requests it matches, and how they are handled. */
 #ifndef GW_MODEL_KINDS_KIND_ROUTE_H
 #define GW_MODEL_KINDS_KIND_ROUTE_H
 
@@ -7,13 +7,14 @@
 
 enum split_by { SPLIT_REQUEST, SPLIT_CONSUMER, SPLIT_CLIENT_IP, SPLIT_COOKIE };
 
-/* One of the three; all empty in a match without `path`: any path. */
+/* Exactly one member is set. */
 struct path_match {
     uint64_t set;
     struct slice exact, prefix, regex;
 };
 
-/* One of exact, prefix, regex, present; none of them: must be present. */
+/* At most one of exact, prefix, regex and present is set. With none, the header must be
+ * present. */
 struct header_match {
     uint64_t set;
     struct slice name; /* lower case */
@@ -49,7 +50,7 @@ struct route_match {
 
 struct split_when {
     uint64_t set;
-    struct slice header, cookie, exact; /* exact empty and not set: present is enough */
+    struct slice header, cookie, exact; /* `exact` not set: any value matches */
 };
 
 struct split_part {

@@ -1,5 +1,5 @@
-/* The fields of Service: the endpoints and what the proxy does with them. Health
- * and breaker stand in kind_service_health.c. */
+/* The fields of Service: its endpoints, and how the proxy uses them. Health checks and
+ * breakers are in kind_service_health.c. */
 #include "model/kinds/kind_service.h"
 #include "model/kinds/ca_bundle.h"
 

@@ -1,4 +1,4 @@
-/* Service: a set of endpoints that do the same, and how they are called. */
+/* Service: a group of interchangeable endpoints, and how requests are sent to them. */
 #ifndef GW_MODEL_KINDS_KIND_SERVICE_H
 #define GW_MODEL_KINDS_KIND_SERVICE_H
 
@@ -105,7 +105,7 @@ struct service_breaker {
     int64_t min_requests;
     uint32_t failure_ratio;
     int64_t consecutive;
-    ARRAY(struct slice) failures; /* conditions_add */
+    ARRAY(struct slice) failures; /* parsed by conditions_add() */
     struct breaker_open open;
     int64_t probes;
     struct breaker_ramp ramp;
@@ -184,16 +184,16 @@ struct service_spec {
     uint64_t connect_timeout_ms;
     uint64_t drain_ms;
     int proxy_protocol;
-    const struct service_tls *tls; /* NULL: plain */
+    const struct service_tls *tls; /* NULL: no TLS */
     bool buffer_requests;
 };
 
 extern const struct schema service_schema;
-/* The same without endpoints and dns, for Cluster.defaults.service. */
+/* The Service schema without endpoints and dns, for Cluster.defaults.service. */
 extern const struct schema service_defaults_schema;
 
-/* `service` with the fields it leaves out taken from `defaults`, which may be
- * NULL. A shallow copy: what it points at stays theirs. */
+/* Returns `service` with its unset fields taken from `defaults`, which may be NULL. The
+ * copy is shallow and borrows from both. */
 struct service_spec service_effective(const struct service_spec *service,
                                       const struct service_spec *defaults);
 

@@ -1,5 +1,5 @@
-/* The fields of Service that judge endpoints: health, breaker, outlier, panic, and
- * the bulkhead. resilience/breaker/rules.h and the health thread go by them. */
+/* The fields of Service for failure handling: health, breaker, outlier, panic and
+ * bulkhead. They configure resilience/breaker/rules.h and the health thread. */
 #include "model/kinds/kind_service.h"
 
 #include "model/formats/units.h"

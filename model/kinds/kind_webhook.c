@@ -1,5 +1,5 @@
-/* The fields of Webhook. Names of events are those of raft/fsm/events.h, which this folder
- * does not see. */
+/* The fields of Webhook. The event names repeat those of raft/fsm/events.h, which this
+ * folder may not include. */
 #include "model/kinds/kind_webhook.h"
 
 #include "model/formats/url_format.h"

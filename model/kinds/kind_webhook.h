@@ -1,4 +1,4 @@
-/* Webhook: who is called when something happens in the cluster. */
+/* Webhook: an HTTP receiver of cluster events. */
 #ifndef GW_MODEL_KINDS_KIND_WEBHOOK_H
 #define GW_MODEL_KINDS_KIND_WEBHOOK_H
 
@@ -19,7 +19,7 @@ struct webhook_spec {
 
 extern const struct schema webhook_schema;
 
-/* Whether it wants to hear of such an event; `region` is empty for what has none. */
+/* Whether the Webhook subscribes to this event. `region` is empty if the event has none. */
 bool webhook_wants(const struct webhook_spec *webhook, struct slice type,
                    struct slice region);
 

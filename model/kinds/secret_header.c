@@ -1,3 +1,4 @@
+/* Converts the content of a secret to a header value. */
 #include "model/kinds/secret_header.h"
 
 #include "base/text.h"

@@ -1,9 +1,9 @@
-/* Whether a catalog may stand: what no object can know by itself.
+/* Checks the constraints that span several resources.
  *
- * References are looked up by binary search for the objects of the change only; who
- * refers to what is deleted is found by the catalog's index, or without one by a
- * walk over all references. New Regions cost such a walk always. Routes that tie:
- * route_clash.c. Routes that their Listener cannot follow: route_passthrough.c. */
+ * References are resolved by binary search, and only for the objects of the change. The
+ * referrers of a deleted object come from the catalog's index or, without one, from a
+ * scan of all references. New Regions always need such a scan. See also route_clash.c
+ * and route_passthrough.c. */
 #include "model/review/catalog_check.h"
 
 #include "model/catalog/change.h"

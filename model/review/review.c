@@ -1,3 +1,4 @@
+/* Runs the checks of review_checks.h and reports their findings. */
 #include "model/review/review.h"
 
 #include <stdio.h>

@@ -1,9 +1,8 @@
-/* Every route stands in a bucket per (priority, host, path, count of matches); only
- * routes of one bucket are compared with each other. Without an index of the
- * catalog one pass sorts all routes into buckets; with it, only the buckets of the
- * changed routes are looked at, and what is found is told in the order of the
- * pass. Price: a bucket with n routes that differ by headers alone costs n squared
- * cheap comparisons, of pairs with a changed route. */
+/* Each route is in one bucket per (priority, host, path, number of conditions), and only
+ * routes in the same bucket are compared. Without a catalog index, one pass sorts all
+ * routes into buckets. With it, only the buckets of changed routes are examined, and
+ * ties are reported in the same order. A bucket of n routes that differ only in headers
+ * costs up to n squared cheap comparisons, of pairs that include a changed route. */
 #include "model/review/route_clash.h"
 
 #include "base/buffer.h"

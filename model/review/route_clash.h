@@ -1,6 +1,6 @@
-/* Routes that a request could not choose between: same priority, host, path,
- * method and number of header and query matches, and no match that tells them
- * apart. A tie is an error at apply. */
+/* Detects ambiguous Routes: those with the same priority, host, path, method and number
+ * of header and query conditions, where no condition separates them. Applying such a
+ * pair is an error. */
 #ifndef GW_MODEL_REVIEW_ROUTE_CLASH_H
 #define GW_MODEL_REVIEW_ROUTE_CLASH_H
 

@@ -1,5 +1,5 @@
-/* A change that puts such a Listener costs a walk over all Routes; others are rare enough
- * for that, and a change of Routes looks at its own alone. */
+/* A change to a passthrough Listener scans all Routes, which is acceptable because it is
+ * rare. A change to Routes checks only those Routes. */
 #include "model/review/route_passthrough.h"
 
 #include <stdio.h>

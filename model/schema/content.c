@@ -1,3 +1,4 @@
+/* Normalizes, escapes and encodes the bytes of content fields. */
 #include "model/schema/content.h"
 
 #include "base/text.h"

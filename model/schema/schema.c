@@ -1,8 +1,7 @@
-/* Walking tables: defaults, finding fields, references, equality.
+/* Walks schema tables: defaults, field lookup, references and equality.
  *
- * Defaults are decoded once per table into an image and copied from there, so a
- * struct costs a memcpy, not a parse of every default. Images live as long as
- * the process: they are as constant as the tables. */
+ * The defaults of a table are decoded once into an image, so initializing a struct costs
+ * one memcpy. Images are constant and live as long as the process. */
 #include "model/schema/schema.h"
 
 #include "model/schema/schema_internal.h"

@@ -1,13 +1,13 @@
-/* The schema: one const table of fields per struct, and what walks it.
+/* Schema tables: one constant table of fields per struct, and the functions that walk
+ * them.
  *
- * A kind is described once, in kind_*.c: number, name, type, place in the
- * struct, default, bounds, help, and whether anything honours the field yet.
- * From that come decoding with all its errors, JSON and msgpack both ways,
- * help and the reference. Tables are read-only; any thread may walk them.
+ * Each kind is described once, in model/kinds: the number, name, type, offset, default,
+ * bounds and help of every field. Decoding, validation, JSON, msgpack, help and the
+ * reference all derive from that. Any thread may walk the tables.
  *
- * Every struct begins with `uint64_t set`: bit n is field number n. A field
- * not set holds its default (or its absent value, types.h), so readers of a
- * spec need no `set` but where absent and default differ in meaning. */
+ * Every struct begins with `uint64_t set`, in which bit n says that field number n was
+ * given. An unset field holds its default or its absent value (model/formats/types.h),
+ * so a reader needs `set` only where "absent" and "default" differ in meaning. */
 #ifndef GW_MODEL_SCHEMA_SCHEMA_H
 #define GW_MODEL_SCHEMA_SCHEMA_H
 
@@ -28,7 +28,7 @@ enum field_type {
     FIELD_CIDR,     /* struct cidr */
     FIELD_PORT,     /* uint16_t */
     FIELD_CHOICE,   /* int: index in `values` */
-    /* all these: struct slice */
+    /* The types from here to FIELD_REF are stored as struct slice. */
     FIELD_STRING,
     FIELD_HOST,    /* lower case */
     FIELD_PATTERN, /* a host, or "*.suffix"; lower case */
@@ -36,7 +36,7 @@ enum field_type {
     FIELD_BIND,    /* address:port, the address may be left out */
     FIELD_URL,
     FIELD_TIME,     /* RFC 3339, kept as text */
-    FIELD_REGEX,    /* PCRE2, compiles */
+    FIELD_REGEX,    /* a valid PCRE2 pattern */
     FIELD_PATH,     /* begins with '/' */
     FIELD_TOKEN,    /* RFC 9110 token: header, cookie name */
     FIELD_HEADER,   /* a token in lower case */
@@ -47,8 +47,8 @@ enum field_type {
     FIELD_SECRET,   /* struct blob */
     FIELD_STRUCT,   /* embedded struct: defaults apply when it is left out */
     FIELD_SECTION,  /* pointer to a struct: NULL when it is left out */
-    FIELD_INLINE,   /* embedded struct whose fields stand among its parent's */
-    FIELD_RESERVED, /* an error until built */
+    FIELD_INLINE,   /* embedded struct whose fields are written in its parent */
+    FIELD_RESERVED, /* not implemented; using it is an error */
 };
 
 enum field_shape {
@@ -71,7 +71,7 @@ struct schema;
 
 struct field {
     const char *name;
-    uint8_t number; /* 1 to 63, for ever: it is the key in msgpack */
+    uint8_t number; /* 1 to 63; the key in msgpack, so it never changes */
     uint8_t type;   /* enum field_type */
     uint8_t shape;  /* enum field_shape */
     uint8_t ref;    /* enum kind, of a FIELD_REF */
@@ -83,16 +83,16 @@ struct field {
     const struct schema *schema; /* of structs */
     const char *required_unless; /* required if this sibling field is absent */
     bool required;
-    bool is_binary;     /* of content: a file that is DER becomes base64 */
-    bool has_variables; /* of content: {inline} is a template; files are escaped */
-    bool takes_secrets; /* of a map of texts: a value may be a secret instead */
+    bool is_binary;     /* content: a DER file is converted to base64 */
+    bool has_variables; /* content: {inline} is a template; files are escaped */
+    bool takes_secrets; /* string map: a value may be a secret instead */
     uint8_t empty;      /* enum field_empty */
     /* Turns another spelling of a text into the stored one, before it is checked. */
     struct slice (*convert)(struct arena *arena, struct slice text);
-    const char *reserved;                  /* values that are reserved, space between */
-    bool (*check)(struct slice text);      /* of a string beyond its type, or of content */
-    const char *expected;                  /* what `check` wants, for the message */
-    bool (*check_name)(struct slice name); /* of a map's names, in lower case */
+    const char *reserved;                  /* reserved values, separated by spaces */
+    bool (*check)(struct slice text);      /* extra check of a string or of content */
+    const char *expected;                  /* describes what `check` accepts */
+    bool (*check_name)(struct slice name); /* checks a map's keys, in lower case */
     uint8_t format; /* the stored format that introduced the field; 0: every format */
     /* The stored format that a value needs, where only some values are new. `value` points
      * to the field's member, or to one item of a list. */
@@ -114,14 +114,14 @@ struct schema {
     bool one_of;                /* exactly one field must be set */
     const char *help;
     struct schema_blank *blank;
-    /* Checks between fields; reports by decode_error. */
+    /* Checks that involve several fields. Reports with decode_error(). */
     void (*check)(struct decode *decode, const void *object, const struct value *value);
 };
 
 /* Describes a secret that is a value in a map with `takes_secrets`. */
 extern const struct field schema_secret_value;
 
-/* True where the field of this number was given. `object` begins with `set`. */
+/* Whether the field with this number was given. `object` begins with `set`. */
 static inline bool field_is_set(const void *object, unsigned number)
 {
     uint64_t set;
@@ -132,50 +132,51 @@ static inline bool field_is_set(const void *object, unsigned number)
 /* --- from a document ------------------------------------------------------ */
 
 struct decode {
-    struct arena *arena;             /* takes what the struct points at */
-    struct diagnostics *diagnostics; /* takes every problem */
+    struct arena *arena;             /* owns what the decoded struct points to */
+    struct diagnostics *diagnostics; /* collects errors and warnings */
     struct slice file;
     struct slice object; /* "Route/catalog" */
     int32_t item;        /* as in struct problem */
-    char path[512];      /* of the value at hand: "spec.match" */
+    char path[512];      /* of the current value: "spec.match" */
     size_t path_size;
-    char label[128];   /* of the list item at hand, "endpoint cart-us-1", or empty */
+    char label[128];   /* of the current list item, "endpoint cart-us-1", or empty */
     size_t label_path; /* bytes of `path` that lead to that item */
     bool quiet;        /* no warnings */
-    size_t holes;      /* fields whose value is not known, for its error */
+    size_t holes;      /* number of fields that are unknown because of an error */
 };
 
 #define LIST_ITEMS_MAX 100000 /* of one list or map */
 
-/* Fills `object` (schema->size bytes) with defaults and what `value` sets.
- * False if there were errors; `object` then holds what could be read: enough to
- * look at its references, and with `holes` 0 to compare it with others. */
+/* Fills `object` (schema->size bytes) from `value` and the defaults. Returns false if
+ * there were errors. `object` then holds what could be decoded: its references can be
+ * checked, and if `holes` is 0 it can be compared with other objects. */
 bool schema_decode(struct decode *decode, const struct schema *schema,
                    const struct value *value, void *object);
-/* For schema->check: an error at the entry `key` of `value`, or at `value`. */
+/* For schema->check: reports an error at the entry `key` of `value`, or at `value`
+ * itself. */
 void decode_error(struct decode *decode, const struct value *value, const char *key,
                   const char *code, const char *format, ...)
     __attribute__((format(printf, 5, 6)));
-/* Only the defaults. `object` has schema->size bytes. */
+/* Fills `object` (schema->size bytes) with the defaults. */
 void schema_defaults(const struct schema *schema, void *object);
-/* The same object, shared and never changed. */
+/* Returns a shared, constant object that holds the defaults. */
 const void *schema_usual(const struct schema *schema);
 
 /* --- to JSON and msgpack --------------------------------------------------- */
 
-/* The object as JSON: fields that are set, units in canonical form; with
- * `effective` those with a default too. Secrets are never printed. */
+/* Writes the fields that are set as JSON, with units in canonical form. With
+ * `effective`, it also writes defaults. Secrets are never written. */
 void schema_emit(struct emit *emit, const struct schema *schema, const void *object,
                  bool effective);
-/* Text that is no template: a literal "${" is written "$${", as it was read. */
+/* Writes text that is not a template, escaping a literal "${" as "$${". */
 void schema_emit_text(struct emit *emit, struct slice text);
 /* One field's value, as schema_emit prints it. */
 void schema_emit_field(struct emit *emit, const struct field *field, const void *object,
                        bool effective);
-/* Numbered fields that are set; canonical: equal objects give equal bytes. */
+/* Writes the fields that are set as msgpack. Equal objects give equal bytes. */
 void schema_pack(struct buffer *out, const struct schema *schema, const void *object);
-/* The reverse. Unknown numbers, of a newer version, are skipped and counted.
- * Never reads outside `bytes`; strings are copied into `arena`. */
+/* The reverse of schema_pack(). Unknown field numbers, which come from a newer version,
+ * are skipped and counted. Strings are copied into `arena`. */
 enum result schema_unpack(struct arena *arena, const struct schema *schema,
                           struct slice bytes, void *object, size_t *ret_unknown,
                           struct error *err);
@@ -197,14 +198,15 @@ void schema_blobs(const struct schema *schema, void *object, const char *path,
 typedef void (*format_fn)(void *context, const char *path, uint64_t needed);
 void schema_newer_fields(const struct schema *schema, const void *object, const char *path,
                          uint64_t format, format_fn visit, void *context);
-/* By name, inline ones too; *ret_object is moved to the struct that holds it. */
+/* Finds a field by name, also in inline structs. If `object` is not NULL, *object is
+ * advanced to the struct that holds the field. */
 const struct field *schema_field(const struct schema *schema, struct slice name,
                                  const void **object);
-/* Help for `gwctl schema`: the fields below `path` ("match.path", or empty).
- * GW_NOT_FOUND with the nearest name. */
+/* Writes the text of `gwctl schema` for the fields below `path` ("match.path", or
+ * empty). Returns GW_NOT_FOUND for an unknown field. */
 enum result schema_describe(const struct schema *schema, struct slice path,
                             struct buffer *out, struct error *err);
-/* Text of a field's type for people: "dur", "[host]", "http|tcp". */
+/* Appends the field's type as help shows it: "dur", "[host]", "http|tcp". */
 void field_type_print(const struct field *field, struct buffer *out);
 
 #endif

@@ -1,8 +1,8 @@
-/* From a document to a struct, by its table: one walk that reports every problem.
+/* Decodes a document into a struct, in one pass that reports every problem.
  *
- * A field with an error is left at its default and the walk goes on, so people
- * see all errors at once. A misspelt field is read as the one that was meant, so
- * that what depends on it is judged rightly. */
+ * A field with an error keeps its default and decoding continues, so the user sees all
+ * errors at once. A misspelt field is decoded as the field that was meant, to avoid
+ * follow-on errors. */
 #include "model/schema/schema.h"
 
 #include "model/formats/units.h"

@@ -1,5 +1,5 @@
-/* From a struct to JSON, by its table: what was set, in the order of the table,
- * units in canonical form. What it writes decodes to the same struct. */
+/* Writes a struct as JSON: the fields that are set, in table order, with units in
+ * canonical form. The output decodes to the same struct. */
 #include "model/schema/schema.h"
 
 #include "model/formats/units.h"

@@ -1,3 +1,4 @@
+/* Checks null values and empty environment variables during decoding. */
 #include "model/schema/schema_empty.h"
 
 #include "model/schema/schema_internal.h"

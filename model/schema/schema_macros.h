@@ -1,9 +1,9 @@
-/* The words that rows of a schema are written in; for kind_*.c only.
+/* Macros for the rows of schema tables. For example:
  *
  *   DURATION(3, struct limits, idle_ms, "idle", .initial = "60s",
  *            .help = "Silence after which a connection is closed."),
  *
- * A member of another type than the row's does not compile. */
+ * A row whose type differs from its struct member's does not compile. */
 #ifndef GW_MODEL_SCHEMA_SCHEMA_MACROS_H
 #define GW_MODEL_SCHEMA_SCHEMA_MACROS_H
 
@@ -36,7 +36,7 @@
 #define CTYPE_BLOB     struct blob
 #define CTYPE_SECRET   struct blob
 
-/* 0, or no program at all if the expression's type is not `type`. */
+/* Evaluates to 0, and fails to compile if the expression's type is not `type`. */
 #define ROW_TYPED(expression, type) \
     (0 * sizeof(char[__builtin_types_compatible_p(__typeof__(expression), type) ? 1 : -1]))
 #define ROW_MEMBER(s, m) (((s *)0)->m)
@@ -52,8 +52,7 @@
         .offset = offsetof(s, m) + ROW_TYPED(*ROW_MEMBER(s, m).items, CTYPE_##t), \
         .item_size = sizeof(*ROW_MEMBER(s, m).items), __VA_ARGS__                 \
     }
-/* A map from names to values of type `t`, a text. With TEMPLATE the names are
- * those of headers; else any text. */
+/* A map from names to strings of type `t`. With TEMPLATE, the names are header names. */
 #define MAP(t, n, s, m, json, ...)                                                  \
     {                                                                               \
         .name = json, .number = n, .type = FIELD_##t, .shape = FIELD_MAP,           \
@@ -127,7 +126,8 @@
 /* Has no effect. */
 #define HONOURED .is_binary = false
 
-/* A table of this file, and one that others see. */
+/* Defines a table: SCHEMA() with internal linkage, PUBLIC_SCHEMA() with external
+ * linkage. */
 #define SCHEMA(variable, s, title, ...)          \
     static struct schema_blank variable##_blank; \
     static const struct schema variable = {      \

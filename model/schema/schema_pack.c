@@ -1,9 +1,9 @@
-/* From a struct to msgpack and back, by its table.
+/* Converts a struct to msgpack and back.
  *
- * A struct is a map from field numbers to what is set, in the table's order, so
- * equal structs give equal bytes. Choices travel as words: a list of values may
- * be reordered between versions. An unknown number or word is of a newer
- * version: it is skipped and counted, and the field keeps its default. */
+ * A struct is a map from field numbers to the values that are set, in table order, so
+ * equal structs give equal bytes. Choices are stored as words, so their order may change
+ * between versions. An unknown number or word comes from a newer version: it is skipped
+ * and counted, and the field keeps its default. */
 #include "model/schema/schema.h"
 
 #include "base/unpack.h"

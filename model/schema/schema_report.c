@@ -1,5 +1,4 @@
-/* Where a decoder stands, and telling what is wrong there: paths, labels, places,
- * errors and warnings. For the decoders of schema_*.c. */
+/* Tracks the decoder's position in a document, and reports errors and warnings there. */
 #include "model/schema/schema_internal.h"
 
 #include <stdio.h>

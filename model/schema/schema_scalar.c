@@ -1,6 +1,5 @@
-/* Texts to typed values, with bounds, words, regexes, templates and references.
- *
- * A value with an error leaves its slot as it was. */
+/* Decodes scalars into typed values, and checks bounds, choices, regexes, templates and
+ * references. An invalid value leaves its slot unchanged. */
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include "model/schema/schema_internal.h"
 

@@ -1,3 +1,4 @@
+/* Converts hosts and paths during decoding, and explains misplaced URLs. */
 #include "model/schema/schema_url.h"
 
 #include "http/uri.h"

@@ -1,3 +1,4 @@
+/* Converts alternative spellings of values to the canonical one. */
 #include "model/schema/spelling.h"
 
 #include "model/formats/endpoint_url.h"

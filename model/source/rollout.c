@@ -1,3 +1,4 @@
+/* Packs the ordered items of a change into transactions. */
 #include "model/source/rollout.h"
 
 #include "model/review/catalog_check.h"

@@ -1,4 +1,4 @@
-/* The files given to gwctl and where everything in them stands. */
+/* Loads, resolves and decodes resource files, and maps problems to positions in them. */
 #include "model/source/source.h"
 
 #include "base/text.h"

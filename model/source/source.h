@@ -1,7 +1,6 @@
-/* The files that gwctl was given: their texts and the objects in them, so that
- * every problem, a server's too, gets its file, line and column.
- *
- * Owns the texts' copies and all trees. One thread. */
+/* The resource files given to gwctl: their texts and parsed objects. They are kept so
+ * that every problem, including one that the server reports, can be shown with its file,
+ * line and column. Owns copies of the texts and all trees. One thread. */
 #ifndef GW_MODEL_SOURCE_SOURCE_H
 #define GW_MODEL_SOURCE_SOURCE_H
 
@@ -29,24 +28,26 @@ struct source {
 
 void source_init(struct source *source);
 void source_deinit(struct source *source);
-/* Reads the documents of one file (copied). Problems are reported. */
+/* Copies and parses the text of one file, and reports any problems. */
 bool source_add(struct source *source, struct slice file, struct slice text,
                 struct diagnostics *diagnostics);
 /* Replaces ${GW_NAME} in all objects. */
 bool source_substitute(struct source *source, const struct environment *environment,
                        struct diagnostics *diagnostics);
 
-/* Reads {file: P} and {env: N} of content fields into {inline: ...}. `read` gives
- * the bytes of a path relative to `file`, in `arena`; false with a sentence. */
+/* source_load_content() replaces {file: P} and {env: N} in content fields with {inline:
+ * ...}. `read` returns the bytes of a path relative to `file`, in `arena`, or false and
+ * an error. */
 typedef bool (*source_read_fn)(void *context, struct arena *arena, struct slice file,
                                struct slice path, struct slice *ret_content,
                                struct error *err);
 bool source_load_content(struct source *source, source_read_fn read, void *context,
                          const struct environment *environment,
                          struct diagnostics *diagnostics);
-/* The same for secrets, afterwards: those of a Certificate are looked at beside its chain,
- * then `seal` makes the text of {sealed: ...}, in `arena`; false with a sentence. NULL:
- * they are looked at only, and stand as sealed to nobody. */
+/* source_seal_secrets() then does the same for secrets. It checks a Certificate's key
+ * against its chain, and calls `seal`, which returns the text of {sealed: ...} in
+ * `arena`, or false and an error. If `seal` is NULL, secrets are only checked, and are
+ * replaced by a placeholder. */
 typedef bool (*source_seal_fn)(void *context, struct arena *arena, struct slice plain,
                                struct slice *ret_sealed, struct error *err);
 bool source_seal_secrets(struct source *source, source_read_fn read, source_seal_fn seal,
@@ -56,13 +57,14 @@ bool source_seal_secrets(struct source *source, source_read_fn read, source_seal
 /* Decodes every object into `change`. False if there was an error. */
 bool source_decode(struct source *source, struct change *change,
                    struct diagnostics *diagnostics);
-/* The body of POST /v1/apply, without deletes: {"objects": [...]} is left open
- * after the list, so that the caller may add members before the end. */
+/* Writes the start of a body for POST /v1/apply: {"objects": [...]. The caller may add
+ * members, and must close the object. */
 void source_emit_objects(struct emit *emit, const struct source *source);
-/* Gives file, line, column and width to problems that have an item or an object
- * but no line yet, and puts them in order of place. */
+/* Adds the file, line, column and width to problems that name an item or object but have
+ * no line, and sorts the problems by position. */
 void source_locate(const struct source *source, struct diagnostics *diagnostics);
-/* Problems with their source lines, and "2 errors; nothing applied" if any. */
+/* Prints the problems with their source lines, then "2 errors; nothing applied" if there
+ * were errors. */
 void source_print(const struct source *source, const struct diagnostics *diagnostics,
                   struct buffer *out);
 

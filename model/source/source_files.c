@@ -1,3 +1,4 @@
+/* Reads resource files from disk. */
 #include "model/source/source_files.h"
 
 #include "pki/keyfile.h"

@@ -1,3 +1,4 @@
+/* Walks directories of resource files. */
 #include "model/source/source_walk.h"
 
 #include "base/text.h"

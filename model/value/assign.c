@@ -1,5 +1,5 @@
-/* One walk along the path; what is missing on the way is made, since an absent map
- * is one with nothing in it. */
+/* Walks the path once and creates missing nodes, because an absent map equals an empty
+ * one. */
 #include "model/value/assign.h"
 
 #include "model/value/diagnostics.h"

@@ -1,4 +1,4 @@
-/* Kinds are those of JSON; what a text or a number may say is the reader's to judge. */
+/* Only JSON types are checked here. The handler validates the values. */
 #include "model/value/body_fields.h"
 
 #include <stdio.h>

@@ -1,8 +1,8 @@
-/* The fields of a request's body that is read by hand: which there are, and of what kind.
+/* Validates the fields of an admin API request body that has no schema table.
  *
- * A field that is passed over, or of another kind taken for absent, makes a wish wider
- * than it was meant: a list of one endpoint would read as all of them. So a body is an
- * object, a field that is not known is refused by name, and null alone is absent. */
+ * Ignoring an unknown or mistyped field could widen a request: a list of one endpoint
+ * would be read as "all endpoints". So the body must be an object, unknown fields are
+ * rejected by name, and only null counts as absent. */
 #ifndef GW_MODEL_VALUE_BODY_FIELDS_H
 #define GW_MODEL_VALUE_BODY_FIELDS_H
 
@@ -12,7 +12,7 @@
 
 enum form_kind {
     FORM_TEXT = 1,
-    FORM_NUMBER = 2, /* with FORM_TEXT: as "3", too, as numbers are in our answers */
+    FORM_NUMBER = 2, /* with FORM_TEXT, also "3", as numbers appear in responses */
     FORM_FLAG = 4,   /* true or false */
     FORM_LIST = 8,
 };
@@ -29,8 +29,8 @@ struct form_field {
 
 struct form {
     struct form_field fields[FORM_FIELDS_MAX];
-    enum result refusal; /* of what is JSON, but not this */
-    bool may_be_missing; /* nothing at all reads as no field */
+    enum result refusal; /* returned for valid JSON that does not fit the form */
+    bool may_be_missing; /* an empty body is read as {} */
 };
 
 /* Checks one object; err names the field. */

@@ -1,4 +1,4 @@
-/* Collecting problems, and printing them as compilers do. */
+/* Collects problems, and prints them in the style of a compiler. */
 #include "model/value/diagnostics.h"
 
 #include "base/escape.h"

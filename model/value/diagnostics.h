@@ -1,5 +1,5 @@
-/* What is wrong with a text or a change: errors and warnings with the place,
- * all of them, up to a limit. Owns copies of everything. One thread. */
+/* Collects the errors and warnings of a file or change, with their positions, up to a
+ * limit. Owns copies of all texts. One thread. */
 #ifndef GW_MODEL_VALUE_DIAGNOSTICS_H
 #define GW_MODEL_VALUE_DIAGNOSTICS_H
 
@@ -30,19 +30,19 @@ struct diagnostics {
     struct arena arena;
     struct problem *items;
     size_t count, capacity;
-    size_t errors, warnings; /* all, those dropped too */
-    struct table seen;       /* of warnings given once per path */
+    size_t errors, warnings; /* totals, including those dropped at the limits */
+    struct table seen;       /* keys of diagnostics_warn_once() */
 };
 
 void diagnostics_init(struct diagnostics *diagnostics);
 void diagnostics_deinit(struct diagnostics *diagnostics);
 
-/* Adds an error (or a warning if `place->is_warning`) at `place`, whose file,
- * line, column, width, object, path, hint and item are taken over (may be NULL). */
+/* Adds an error, or a warning if `place->is_warning`. The file, line, column, width,
+ * object, path, hint and item are copied from `place`, which may be NULL. */
 void diagnostics_add(struct diagnostics *diagnostics, const struct problem *place,
                      const char *code, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
-/* A warning, once per `key`. */
+/* Adds a warning, unless one with this `key` was already added. */
 void diagnostics_warn_once(struct diagnostics *diagnostics, const struct problem *place,
                            struct slice key, const char *code, const char *format, ...)
     __attribute__((format(printf, 5, 6)));
@@ -53,8 +53,8 @@ static inline bool diagnostics_failed(const struct diagnostics *diagnostics)
     return diagnostics->errors != 0;
 }
 
-/* As compilers do, then the source line with the place underlined, where
- * `text` gives a file's text (may be NULL):
+/* diagnostics_print() prints each problem as a compiler does. If `text` is not NULL and
+ * returns the text of the file, the source line follows with the position underlined:
  *   gateway.yaml:113:3: error: unknown field 'timeot' in ... (did you mean 'timeout'?)
  *     113 |   timeot: 800ms
  *         |   ^~~~~~
@@ -62,11 +62,12 @@ static inline bool diagnostics_failed(const struct diagnostics *diagnostics)
 typedef struct slice (*diagnostics_text_fn)(void *context, struct slice file);
 void diagnostics_print(const struct diagnostics *diagnostics, struct buffer *out,
                        diagnostics_text_fn text, void *context);
-/* The array of a problem document's `errors`, or of an answer's `warnings`.
- * A path begins "objects[3]." where the object's place in a change is known. */
+/* Writes the `errors` array of a problem document, or the `warnings` array of a
+ * response. A path starts with "objects[3]." if the object's index in the change is
+ * known. */
 void diagnostics_emit(const struct diagnostics *diagnostics, struct emit *emit,
                       bool warnings);
-/* Takes in what diagnostics_emit wrote. */
+/* Adds the problems that diagnostics_emit() wrote. */
 void diagnostics_read(struct diagnostics *diagnostics, const struct value *list,
                       bool warnings);
 /* The first error in one line, for a log or a problem's `detail`. */

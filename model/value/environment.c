@@ -1,6 +1,5 @@
-/* ${GW_NAME} in scalar values. One pass over the tree; a text without "${" is
- * not touched. The value put in is not looked at again, so it cannot refer to
- * other variables. */
+/* Expands ${GW_NAME} in one pass over the tree. Substituted text is not scanned again,
+ * so it cannot refer to other variables. */
 #include "model/value/environment.h"
 
 #include "model/value/diagnostics.h"

@@ -1,9 +1,9 @@
-/* Environment variables inside scalar values, by gwctl, after parsing: so a
- * value can never inject structure. Keys are left alone.
+/* Expands environment variables in scalar values. gwctl does this after parsing, so a
+ * variable cannot inject structure. Keys are not expanded.
  *
- * ${GW_NAME} and ${GW_NAME:-default}; other upper-case names only if allowed.
- * Lower-case names are the gateway's own, per request, and stay; so does $${,
- * the escape, which the decoder understands. */
+ * The forms are ${GW_NAME} and ${GW_NAME:-default}; other upper-case names must be
+ * allowed explicitly. Lower-case names are per-request variables and are left unchanged,
+ * as is the escape $${, which the decoder handles. */
 #ifndef GW_MODEL_VALUE_ENVIRONMENT_H
 #define GW_MODEL_VALUE_ENVIRONMENT_H
 

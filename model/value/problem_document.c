@@ -1,5 +1,5 @@
-/* The list of results in base/error.h decides status, code and title; only the
- * sentence and the lists are this call's. */
+/* The result code determines the status, code and title (base/error.h). The caller
+ * supplies only the message and the lists. */
 #include "model/value/problem_document.h"
 
 #include "base/problem_head.h"

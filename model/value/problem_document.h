@@ -1,5 +1,5 @@
-/* What went wrong, as application/problem+json (RFC 9457): every key always present.
- * gwd answers with it, gwctl prints it under -o json. Any thread. */
+/* Errors as application/problem+json (RFC 9457), with every key always present. gwd
+ * responds with this format, and gwctl prints it with -o json. Any thread. */
 #ifndef GW_MODEL_VALUE_PROBLEM_DOCUMENT_H
 #define GW_MODEL_VALUE_PROBLEM_DOCUMENT_H
 

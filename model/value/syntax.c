@@ -1,3 +1,4 @@
+/* Syntax checks that the YAML and JSON parsers share. */
 #include "model/value/syntax.h"
 
 #include "base/table.h"

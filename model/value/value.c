@@ -1,5 +1,5 @@
-/* The document tree: finding, making, merging. Maps are searched linearly; what
- * reads them looks up a handful of keys, and walks the rest in order. */
+/* Searches, builds and merges document trees. Maps are searched linearly, because
+ * readers look up only a few keys and iterate over the rest. */
 #include "model/value/value.h"
 
 struct value *value_new(struct arena *arena, enum value_type type)

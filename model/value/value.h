@@ -1,8 +1,9 @@
-/* A document as read: a tree of lists, maps and scalars with positions.
+/* A parsed YAML or JSON document: a tree of lists, maps and scalars with their
+ * positions.
  *
- * YAML and JSON both become this; no types yet, since those come from the
- * schema: a scalar is its text and whether it was quoted. Nodes and texts live
- * in the arena given to the reader. Owned by one thread. */
+ * Scalars are untyped, because types come from the schema. A scalar is its text and
+ * whether it was quoted. Nodes and texts live in the arena given to the reader. One
+ * thread owns a tree. */
 #ifndef GW_MODEL_VALUE_VALUE_H
 #define GW_MODEL_VALUE_VALUE_H
 
@@ -32,30 +33,31 @@ struct value {
     size_t count;               /* of children */
 };
 
-/* Reads every document of a YAML (or JSON) text; gives a list of their roots,
- * empty documents left out. Problems get `file`, line and column. NULL when
- * there was an error; what was wrong is in `problems`. */
+/* Parses YAML or JSON text, and returns a list of the roots of its non-empty documents.
+ * Returns NULL on an error, which is added to `diagnostics` with `file`, line and
+ * column. */
 struct value *yaml_read(struct arena *arena, struct slice file, struct slice text,
                         struct diagnostics *diagnostics);
 
-/* Reads one JSON text, without positions: duplicate keys, depth and size are
- * refused. NULL on error. */
+/* Parses one JSON value. Duplicate keys and excessive depth or size are errors. Returns
+ * NULL on an error. */
 struct value *json_read(struct arena *arena, struct slice text, struct error *err);
 
 /* The entry of a map, or NULL (also when `map` is NULL or no map). */
 struct value *value_get(const struct value *map, const char *key);
 /* Text of a scalar entry, or the empty slice. */
 struct slice value_text(const struct value *map, const char *key);
-/* Follows "spec.endpoints[2].region" as far as it exists; the last node met. */
+/* Follows a path such as "spec.endpoints[2].region" as far as it exists, and returns the
+ * last node reached. */
 const struct value *value_at(const struct value *root, struct slice path);
-/* As JSON: scalars as strings, but plain numbers and true, false as they are. */
+/* Writes the tree as JSON. Scalars become strings, except unquoted numbers and booleans. */
 void value_emit(struct emit *emit, const struct value *value);
-/* RFC 7396 merge patch of `patch` onto `target`, in `arena`; both are left as
- * they were. NULL when out of memory. */
+/* Returns `target` with the merge patch `patch` applied (RFC 7396), allocated in
+ * `arena`. Neither input is modified. Returns NULL if out of memory. */
 struct value *value_merge(struct arena *arena, const struct value *target,
                           const struct value *patch);
 
-/* Nodes made by hand. NULL when out of memory. */
+/* Build trees in code. The constructors return NULL if out of memory. */
 struct value *value_new(struct arena *arena, enum value_type type);
 struct value *value_scalar(struct arena *arena, struct slice text, bool quoted);
 void value_append(struct value *parent, struct value *child);
