@@ -9,6 +9,16 @@
 
 #define GENERATED "<!-- Generated from the schema tables in model/kinds. Do not edit. -->\n"
 
+/* Escapes '|', which would end a cell of the table. */
+static void append_cell(struct buffer *out, struct slice text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.data[i] == '|')
+            buffer_append_byte(out, '\\');
+        buffer_append_byte(out, text.data[i]);
+    }
+}
+
 static void document_rows(const struct schema *schema, struct buffer *out,
                           const char *prefix)
 {
@@ -24,16 +34,14 @@ static void document_rows(const struct schema *schema, struct buffer *out,
         struct buffer type;
         buffer_init(&type, 0);
         field_type_print(field, &type);
-        for (size_t i = 0; i < type.size; i++) {
-            if (type.data[i] == '|')
-                buffer_append_byte(out, '\\');
-            buffer_append_byte(out, type.data[i]);
-        }
+        append_cell(out, buffer_slice(&type));
         buffer_deinit(&type);
         buffer_printf(out, " | ");
         if (field->initial != NULL)
             buffer_printf(out, "`%s`", field->initial);
-        buffer_printf(out, " | %s", field->help == NULL ? "" : field->help);
+        buffer_printf(out, " | ");
+        if (field->help != NULL)
+            append_cell(out, slice_from_string(field->help));
         field_bounds_print(field, out);
         buffer_printf(out, " |\n");
         if (field->schema == NULL)

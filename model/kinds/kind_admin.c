@@ -27,20 +27,23 @@ static const struct field token_fields[] = {
            .expected = "64 hex digits: printf %s TOKEN | sha256sum",
            .help = "SHA-256 of the token, in hex."),
     TIME(3, struct admin_token, expires, "expires", .empty = EMPTY_NOT_NULL,
-         .help = "Until when it is good."),
+         .help = "Time at which the token expires."),
     END,
 };
 SCHEMA(token_schema, struct admin_token, "token", .noun = "token", .fields = token_fields);
 
 static const struct field fields[] = {
     CHOICE(1, struct admin_spec, role, "role", .initial = "viewer", .values = roles,
-           .help = "viewer reads; operator also writes resources, breakers, health, bans, "
-                   "regions and drills; admin also members, Admins, keys and snapshots."),
+           .help = "viewer can read. operator can also write resources, breakers, health, "
+                   "bans, regions and drills. admin can also manage members, Admins, keys "
+                   "and snapshots."),
     STRUCT_LIST(2, struct admin_spec, tokens, "tokens", token_schema,
-                .help = "Sent as `authorization: Bearer TOKEN`; gwctl admins makes them."),
+                .help = "Bearer tokens, sent as `authorization: Bearer TOKEN`. `gwctl "
+                        "admins` creates them."),
     LIST(STRING, 3, struct admin_spec, certificates, "certificates",
          .empty = EMPTY_NOT_NULL,
-         .help = "Subject of a client certificate that the cluster's authority signed."),
+         .help = "Subjects of client certificates, signed by the cluster's CA, that "
+                 "authenticate this Admin."),
     LIST(CIDR, 4, struct admin_spec, sources, "sources", .empty = EMPTY_REJECTED,
          .help = "Client addresses that may use this Admin; default: any."),
     LIST(STRING, 5, struct admin_spec, kinds, "kinds", .check = is_kind,

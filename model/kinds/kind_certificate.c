@@ -22,15 +22,17 @@ SCHEMA(internal_schema, struct certificate_internal, "internal", .fields = inter
 static const struct field fields[] = {
     LIST(PATTERN, 1, struct certificate_spec, hosts, "hosts",
          .convert = schema_url_drop_dot,
-         .help = "Names that it answers; default: all in the certificate."),
+         .help = "Host names that the certificate is served for (default: all names in the "
+                 "certificate)."),
     BLOB(2, struct certificate_spec, chain, "chain", .required_unless = "internal",
-         .help = "PEM: the leaf first, then its issuers. Required unless internal is set."),
+         .help = "The certificate chain in PEM: the leaf first, then its issuers. Required "
+                 "unless internal is set."),
     SECRET(3, struct certificate_spec, key, "key", .required_unless = "internal",
-           .help = "Its private key, PEM without passphrase. Required with chain."),
+           .help = "The private key, in PEM without a passphrase. Required with chain."),
     BLOB(4, struct certificate_spec, ocsp, "ocsp", .is_binary = true,
-         .help = "Response that is stapled: DER, or base64 of it."),
+         .help = "OCSP response to staple, in DER or base64."),
     DURATION(5, struct certificate_spec, warn_before_ms, "warnBefore", .initial = "14d",
-             .help = "Before it runs out: certs check says so."),
+             .help = "How long before expiry the certificate is reported as expiring."),
     SECTION(6, struct certificate_spec, internal, "internal", internal_schema, .format = 7,
             .help = "Issue and renew a certificate for hosts from the internal CA."),
     END,

@@ -36,9 +36,10 @@ static const struct field key_fields[] = {
            .check = is_sha256, .expected = "64 hex digits: printf %s KEY | sha256sum",
            .help = "SHA-256 of the key, in hex."),
     TIME(3, struct consumer_api_key, not_before, "notBefore", .empty = EMPTY_NOT_NULL,
-         .help = "From when it is good."),
+         .help = "Time from which the key is valid."),
     TIME(4, struct consumer_api_key, expires, "expires", .empty = EMPTY_NOT_NULL,
-         .help = "Until when: keys overlap while the caller changes over."),
+         .help = "Time at which the key expires. Let the old and new keys overlap during a "
+                 "rotation."),
     END,
 };
 SCHEMA(key_schema, struct consumer_api_key, "apiKey", .noun = "key", .fields = key_fields);
@@ -77,9 +78,11 @@ SCHEMA(basic_schema, struct consumer_basic, "basic", .fields = basic_fields,
        .check = check_basic);
 
 static const struct field limit_fields[] = {
-    RATE(1, struct consumer_limit, rate, "rate", .required = true, .help = "At most."),
+    RATE(1, struct consumer_limit, rate, "rate", .required = true,
+         .help = "Allowed request rate."),
     NUMBER(2, struct consumer_limit, burst, "burst", .min = 1, .max = 1000000000,
-           .help = "At once after a quiet time; default: the rate's count."),
+           .help = "Number of requests allowed in a burst after an idle period (default: "
+                   "the rate's count)."),
     END,
 };
 SCHEMA(limit_schema, struct consumer_limit, "rateLimit", .fields = limit_fields);
@@ -101,26 +104,30 @@ SCHEMA(quota_schema, struct consumer_quota, "quota", .fields = quota_fields);
 
 static const struct field fields[] = {
     LIST(STRING, 1, struct consumer_spec, groups, "groups",
-         .help = "For rules of authorize."),
+         .help = "Groups that `authorize` rules can match."),
     BOOL(DISABLED, struct consumer_spec, disabled, "disabled", .initial = "false",
          .empty = EMPTY_NOT_NULL, .help = "Rejects all of the Consumer's credentials."),
     STRUCT_LIST(API_KEYS, struct consumer_spec, api_keys, "apiKeys", key_schema,
                 .empty = EMPTY_NOT_NULL,
-                .help = "Several, so that one can replace another without a gap."),
+                .help = "API keys. A Consumer can have several, so that a key can be "
+                        "rotated without downtime."),
     SECTION(4, struct consumer_spec, basic, "basic", basic_schema,
-            .help = "Name and password."),
+            .help = "User name and password for HTTP Basic authentication."),
     LIST(STRING, 5, struct consumer_spec, jwt_subjects, "jwtSubjects", .check = is_subject,
-         .expected = "ISSUER|SUB", .help = "Of tokens: issuer|sub."),
+         .expected = "ISSUER|SUB",
+         .help = "JWT identities of this Consumer, each written as issuer|sub."),
     LIST(STRING, 6, struct consumer_spec, certificates, "certificates",
-         .help = "Subject of a client certificate, or a name in it."),
+         .help = "Client certificates of this Consumer, each identified by its subject or "
+                 "a subject alternative name."),
     SECTION(7, struct consumer_spec, rate_limit, "rateLimit", limit_schema,
             .empty = EMPTY_NOT_NULL,
-            .help = "Instead of the Policy's, where that counts consumers."),
+            .help = "Replaces the rate of limits that have `key: consumer`."),
     CHOICE(8, struct consumer_spec, importance, "importance", .values = importances,
-           .help = "Instead of the Route's."),
+           .help = "Overrides the Route's importance for this Consumer's requests."),
     DURATION(9, struct consumer_spec, fail_closed_after_ms, "failClosedAfter", .min = 1000,
              .max = 2592000000, .empty = EMPTY_NOT_NULL,
-             .help = "Without quorum for this long, the credentials stop working."),
+             .help =
+                 "A node rejects the credentials once it has had no quorum for this long."),
     SECTION(
         10, struct consumer_spec, quota, "quota", quota_schema, .empty = EMPTY_NOT_NULL,
         .format = 7,

@@ -63,13 +63,13 @@ static const struct field fields[] = {
         .help =
             "The exact `iss` of a token. It must be a URL unless `url` or `keys` is set."),
     URL(2, struct jwks_spec, url, "url", .value_format = url_format,
-        .help =
-            "Where the keys are, by https; default: the issuer says so (OpenID Connect)."),
+        .help = "HTTPS URL of the key set (default: found by OpenID Connect discovery at "
+                "the issuer)."),
     BLOB(3, struct jwks_spec, keys, "keys", .value_format = keys_format,
-         .help = "Or the keys themselves: a JWKS document."),
+         .help = "The key set itself, as a JWKS document, instead of url."),
     BLOB(4, struct jwks_spec, ca, "ca", .empty = EMPTY_NOT_NULL,
          .value_format = ca_bundle_format,
-         .help = "The CAs that verify url; default: the system's."),
+         .help = "CA certificates that verify the server at url (default: the system's)."),
     LIST(
         STRING, 5, struct jwks_spec, algorithms, "algorithms",
         .initial = "[RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384, ES512, EdDSA]",
@@ -78,16 +78,18 @@ static const struct field fields[] = {
             "RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384, ES512, EdDSA or HS256",
         .help = "Accepted signature algorithms. HS256 may be added with `keys`."),
     DURATION(6, struct jwks_spec, leeway_ms, "leeway", .initial = "60s", .min = 0,
-             .max = 3600000, .help = "That clocks may differ by."),
+             .max = 3600000,
+             .help = "Allowed clock skew when a token's times are checked."),
     DURATION(7, struct jwks_spec, refresh_ms, "refresh", .initial = "10m", .min = 10000,
-             .max = 86400000, .help = "Keys are fetched again."),
+             .max = 86400000, .help = "Interval at which the keys are fetched again."),
     DURATION(8, struct jwks_spec, refetch_every_ms, "refetchEvery", .initial = "30s",
              .min = 1000, .max = 3600000,
              .help = "The shortest interval between fetches for an unknown key id."),
     DURATION(9, struct jwks_spec, stale_for_ms, "staleFor", .initial = "24h", .min = 0,
-             .max = 2592000000, .help = "They go on being used while none can be fetched."),
+             .max = 2592000000,
+             .help = "How long the last keys stay in use while fetches fail."),
     DURATION(10, struct jwks_spec, timeout_ms, "timeout", .initial = "5s", .min = 100,
-             .max = 60000, .help = "Of a fetch."),
+             .max = 60000, .help = "Time limit of one fetch."),
     END,
 };
 

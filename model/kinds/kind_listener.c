@@ -20,22 +20,30 @@ static const char *const forwardeds[] = {"x-forwarded", "rfc7239", "both", "none
 static const struct field tls_fields[] = {
     REF_LIST(1, struct listener_tls, certificates, "certificates", KIND_CERTIFICATE,
              .required = true,
-             .help = "Chosen by SNI, then key type; the first one answers unknown names."),
+             .help = "Server certificates, selected by SNI and then by key type. The first "
+                     "one is the default for unknown names."),
     CHOICE(2, struct listener_tls, unknown_name, "unknownName", .values = unknown_names,
            .initial = "first", .empty = EMPTY_NOT_NULL,
-           .help = "What a name without certificate gets."),
+           .help = "For a server name without a certificate: use the first certificate, or "
+                   "reject the handshake."),
     CHOICE(3, struct listener_tls, min_version, "minVersion", .values = tls_versions,
-           .initial = "1.2", .empty = EMPTY_NOT_NULL, .help = "Oldest TLS version."),
+           .initial = "1.2", .empty = EMPTY_NOT_NULL,
+           .help = "Lowest accepted TLS version."),
     CHOICE(
         4, struct listener_tls, ciphers, "ciphers", .values = ciphers, .initial = "modern",
         .help = "modern: AEAD with ECDHE; compatible: nothing weaker than AES-CBC-SHA2."),
-    CHOICE(5, struct listener_tls, client_auth, "clientAuth", .values = client_auths,
-           .initial = "none", .empty = EMPTY_NOT_NULL, .help = "Client certificates."),
+    CHOICE(
+        5, struct listener_tls, client_auth, "clientAuth", .values = client_auths,
+        .initial = "none", .empty = EMPTY_NOT_NULL,
+        .help =
+            "Whether clients are asked for a certificate, and whether they must send one."),
     BLOB(6, struct listener_tls, client_ca, "clientCa", .empty = EMPTY_NOT_NULL,
          .check = certificate_is_pem, .value_format = ca_bundle_format,
-         .expected = "certificates in PEM", .help = "CAs of client certificates."),
+         .expected = "certificates in PEM",
+         .help = "CA certificates that verify client certificates."),
     BOOL(7, struct listener_tls, tickets, "tickets", .initial = "true",
-         .help = "Session tickets; keys shared by all nodes, rotated every 12h."),
+         .help = "Enable TLS session tickets. All nodes share the ticket keys, which are "
+                 "rotated every 12h."),
     END,
 };
 
@@ -55,40 +63,44 @@ SCHEMA(tls_schema, struct listener_tls, "tls", .fields = tls_fields, .check = ch
 
 static const struct field limits_fields[] = {
     SIZE(1, struct listener_limits, header_bytes, "headerBytes", .initial = "32KiB",
-         .min = 1024, .max = HEAD_MAX, .help = "All header fields of a request."),
+         .min = 1024, .max = HEAD_MAX,
+         .help = "Limit on the total size of a request's header fields."),
     NUMBER(2, struct listener_limits, header_count, "headerCount", .initial = "200",
            .min = 1, .max = LINES_MAX,
-           .help = "Header fields of a request; HTTP/2 cookie fields count as one."),
+           .help = "Limit on the number of header fields in a request. HTTP/2 cookie "
+                   "fields count as one."),
     SIZE(3, struct listener_limits, target_bytes, "targetBytes", .initial = "8KiB",
-         .min = 64, .max = HEAD_MAX, .help = "Request target."),
+         .min = 64, .max = HEAD_MAX, .help = "Limit on the size of the request target."),
     SIZE(4, struct listener_limits, body_bytes, "bodyBytes", .initial = "10MiB",
-         .help = "Request body; 0B unlimited."),
+         .help = "Limit on the size of a request body; 0B means no limit."),
     DURATION(5, struct listener_limits, header_timeout_ms, "headerTimeout",
              .initial = "60s", .min = 1, .max = 3600000,
-             .help = "Until the header is complete."),
+             .help = "Time limit for receiving the request headers."),
     DURATION(6, struct listener_limits, idle_ms, "idle", .initial = "60s", .min = 1,
-             .max = 86400000, .help = "Silence between requests."),
+             .max = 86400000,
+             .help = "How long a connection may be idle between requests."),
     SIZE(7, struct listener_limits, body_rate, "bodyRate", .initial = "16B",
-         .help = "Lowest average rate of a request body, per second; 0B none."),
+         .help = "Lowest average rate of a request body, per second; 0B means no minimum."),
     DURATION(8, struct listener_limits, write_stall_ms, "writeStall", .initial = "60s",
              .min = 1, .max = 3600000,
-             .help = "Longest time in which a client accepts no byte of a response."),
+             .help = "How long a client may go without reading any of a response."),
     NUMBER(9, struct listener_limits, connections, "connections", .initial = "0", .min = 0,
-           .max = 10000000, .help = "Connections per node; 0 unlimited."),
+           .max = 10000000, .help = "Limit on connections per node; 0 means no limit."),
     NUMBER(10, struct listener_limits, address_connections, "addressConnections",
            .initial = "10000", .min = 0, .max = 10000000,
-           .help = "Connections per client (/64 for IPv6); trusted proxies exempt."),
+           .help = "Limit on connections per client address (per /64 for IPv6). Trusted "
+                   "proxies are exempt."),
     RATE(11, struct listener_limits, address_handshakes, "addressHandshakes",
          .initial = "10000/10s",
-         .help = "TLS handshakes per client; trusted proxies exempt."),
+         .help = "Limit on TLS handshakes per client. Trusted proxies are exempt."),
     DURATION(12, struct listener_limits, body_grace_ms, "bodyGrace", .min = 100,
              .max = 3600000, .format = 7,
              .help = "Time before bodyRate applies to a body (default: 50s, or 5s if "
                      "bodyRate is set)."),
     DURATION(13, struct listener_limits, half_close_ms, "halfClose", .initial = "1500ms",
              .min = 0, .max = 86400000, .format = 7,
-             .help = "Wait for a response after an HTTP/1 client's FIN, then cancel the "
-                     "request; 0s never cancels."),
+             .help = "How long to wait for a response after an HTTP/1 client's FIN before "
+                     "the request is cancelled; 0s never cancels."),
     DURATION(
         14, struct listener_limits, linger_ms, "linger", .initial = "30s", .min = 100,
         .max = 3600000, .format = 7,
@@ -107,7 +119,7 @@ uint64_t listener_body_grace_ms(const struct listener_limits *limits)
 
 static const struct field http2_fields[] = {
     NUMBER(1, struct listener_http2, streams, "streams", .initial = "100", .min = 1,
-           .max = 100000, .help = "Concurrent streams of a connection."),
+           .max = 100000, .help = "Limit on concurrent streams per connection."),
     SIZE(2, struct listener_http2, stream_window, "streamWindow", .initial = "64KiB",
          .min = 65535, .max = 0x7fffffff,
          .help = "Upload window of a stream. If unset, it grows for fast uploads."),
@@ -148,33 +160,42 @@ SCHEMA(https_redirect_schema, struct https_redirect, "httpsRedirect",
 
 static const struct field fields[] = {
     BIND(1, struct listener_spec, bind, "bind", .required = true,
-         .help = "Address and port, such as ':8443'; gwd.yaml may override it per node."),
+         .help = "Address and port, such as ':8443'. gwd.yaml can override it per node."),
     CHOICE(2, struct listener_spec, mode, "mode", .values = modes, .initial = "http",
-           .help = "tls-passthrough: Routes match by hosts (SNI) alone."),
+           .help = "How connections are proxied. With tls-passthrough, Routes match on "
+                   "hosts (SNI) only."),
     LIST(CHOICE, 3, struct listener_spec, protocols, "protocols", .values = protocols,
          .initial = "[h2, http/1.1]", .reserved = "h3",
-         .help = "ALPN order; without tls h2 means prior knowledge."),
+         .help = "HTTP versions, in ALPN order. Without tls, h2 requires prior knowledge."),
     REF_LIST(4, struct listener_spec, regions, "regions", KIND_REGION,
-             .empty = EMPTY_NOT_NULL, .help = "Where it listens; default: everywhere."),
-    REF(5, struct listener_spec, service, "service", KIND_SERVICE, .help = "tcp only."),
-    REF_LIST(6, struct listener_spec, policies, "policies", KIND_POLICY,
-             .empty = EMPTY_NOT_NULL, .help = "After the Cluster's, before the Route's."),
+             .empty = EMPTY_NOT_NULL,
+             .help = "Regions whose nodes open this Listener (default: all)."),
+    REF(5, struct listener_spec, service, "service", KIND_SERVICE,
+        .help = "The Service that gets every connection. Only for mode tcp."),
+    REF_LIST(
+        6, struct listener_spec, policies, "policies", KIND_POLICY, .empty = EMPTY_NOT_NULL,
+        .help = "Policies that apply after the Cluster's defaults and before the Route's."),
     SECTION(7, struct listener_spec, tls, "tls", tls_schema, .empty = EMPTY_NOT_NULL,
-            .help = "Absent: plain text."),
+            .help = "TLS termination. If absent, the Listener does not terminate TLS."),
     CHOICE(8, struct listener_spec, proxy_protocol, "proxyProtocol",
            .values = proxy_protocols, .initial = "none",
-           .help = "The PROXY protocol's header, taken from trustedProxies only."),
+           .help = "Accepted PROXY protocol version. The header is accepted only from "
+                   "trustedProxies."),
     LIST(CIDR, 9, struct listener_spec, trusted_proxies, "trustedProxies",
-         .help =
-             "Whose X-Forwarded-* and Forwarded are believed; all others' are replaced."),
+         .help = "Addresses whose X-Forwarded-* and Forwarded headers are trusted. For "
+                 "other clients, these headers are replaced."),
     CHOICE(10, struct listener_spec, forwarded, "forwarded", .values = forwardeds,
-           .initial = "x-forwarded", .help = "What is sent upstream."),
+           .initial = "x-forwarded",
+           .help = "Which forwarding headers are sent upstream: X-Forwarded-*, Forwarded "
+                   "(RFC 7239), both or none."),
     DURATION(11, struct listener_spec, drain_ms, "drain", .initial = "30s", .min = 0,
-             .max = 86400000, .help = "Calls in flight may finish."),
+             .max = 86400000,
+             .help =
+                 "Time that requests in flight get to finish when the Listener closes."),
     STRUCT(12, struct listener_spec, limits, "limits", limits_schema,
-           .help = "Bounds of what clients may send and hold."),
+           .help = "Limits on request sizes, client timeouts and connections."),
     STRUCT(13, struct listener_spec, http2, "http2", http2_schema,
-           .help = "Bounds of HTTP/2 connections."),
+           .help = "Limits on HTTP/2 connections."),
     STRUCT_LIST(14, struct listener_spec, https_redirects, "httpsRedirects",
                 https_redirect_schema, .empty = EMPTY_NOT_NULL, .format = 7,
                 .help = "Redirect plain HTTP to HTTPS (308), before any Route is matched."),
@@ -244,7 +265,8 @@ static void check(struct decode *decode, const void *object, const struct value 
 }
 
 PUBLIC_SCHEMA(listener_schema, struct listener_spec, "Listener", .fields = fields,
-              .check = check, .help = "An address that takes calls.");
+              .check = check,
+              .help = "An address and port that accepts client connections.");
 
 static void summarize(const struct value *spec, struct buffer *out)
 {

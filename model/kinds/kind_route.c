@@ -12,27 +12,28 @@ static const char *const split_bys[] = {"request", "consumer", "client-ip", "coo
 static const char *const schemes[] = {"http", "https", NULL};
 
 static const struct field path_fields[] = {
-    PATH(MATCH_EXACT, struct path_match, exact, "exact", .help = "The whole path."),
+    PATH(MATCH_EXACT, struct path_match, exact, "exact",
+         .help = "Matches exactly this path."),
     PATH(MATCH_PREFIX, struct path_match, prefix, "prefix",
-         .help = "/a matches /a and /a/..., never /ab."),
+         .help = "Matches whole segments: /a matches /a and /a/b, but not /ab."),
     REGEX(MATCH_REGEX, struct path_match, regex, "regex", .empty = EMPTY_REJECTED,
-          .help = "PCRE2, with a match limit."),
+          .help = "Matches a PCRE2 regular expression, which runs with a match limit."),
     END,
 };
 SCHEMA(path_schema, struct path_match, "path", .fields = path_fields, .one_of = true,
-       .help = "One of.");
+       .help = "Set exactly one of these fields.");
 
 static const struct field header_fields[] = {
     HEADER(MATCH_NAME, struct header_match, name, "name", .required = true,
-           .help = "Any case."),
+           .help = "Header name, case-insensitive."),
     STRING(MATCH_EXACT, struct header_match, exact, "exact", .empty = EMPTY_WARNS,
-           .help = "The value."),
+           .help = "The value must equal this."),
     STRING(MATCH_PREFIX, struct header_match, prefix, "prefix", .empty = EMPTY_REJECTED,
-           .help = "Its beginning."),
+           .help = "The value must start with this."),
     REGEX(MATCH_REGEX, struct header_match, regex, "regex", .empty = EMPTY_REJECTED,
-          .help = "PCRE2."),
+          .help = "The value must match this PCRE2 regular expression."),
     BOOL(MATCH_PRESENT, struct header_match, present, "present", .initial = "true",
-         .empty = EMPTY_NOT_NULL, .help = "There, or not."),
+         .empty = EMPTY_NOT_NULL, .help = "Whether the header must be present or absent."),
     END,
 };
 
@@ -50,13 +51,14 @@ SCHEMA(header_schema, struct header_match, "header", .noun = "header",
 
 static const struct field query_fields[] = {
     STRING(MATCH_NAME, struct query_match, name, "name", .required = true,
-           .help = "Of the parameter."),
+           .help = "Name of the query parameter."),
     STRING(MATCH_EXACT, struct query_match, exact, "exact", .empty = EMPTY_NOT_NULL,
-           .help = "The value."),
+           .help = "The value must equal this."),
     REGEX(MATCH_REGEX, struct query_match, regex, "regex", .empty = EMPTY_REJECTED,
-          .help = "PCRE2."),
+          .help = "The value must match this PCRE2 regular expression."),
     BOOL(MATCH_PRESENT, struct query_match, present, "present", .initial = "true",
-         .empty = EMPTY_NOT_NULL, .help = "There, or not."),
+         .empty = EMPTY_NOT_NULL,
+         .help = "Whether the parameter must be present or absent."),
     END,
 };
 SCHEMA(query_schema, struct query_match, "query", .noun = "query", .fields = query_fields,
@@ -64,26 +66,30 @@ SCHEMA(query_schema, struct query_match, "query", .noun = "query", .fields = que
 
 static const struct field match_fields[] = {
     LIST(PATTERN, 1, struct route_match, hosts, "hosts", .empty = EMPTY_WARNS,
-         .help = "Exact or *.suffix; empty: any."),
+         .help = "Host names, exact or *.suffix (default: any host)."),
     SECTION(2, struct route_match, path, "path", path_schema, .empty = EMPTY_NOT_NULL,
-            .help = "Default: prefix /."),
+            .help = "Condition on the path (default: prefix /)."),
     LIST(METHOD, 3, struct route_match, methods, "methods", .empty = EMPTY_WARNS,
-         .help = "Empty: any."),
+         .help = "Request methods (default: any)."),
     STRUCT_LIST(4, struct route_match, headers, "headers", header_schema,
-                .empty = EMPTY_NOT_NULL, .help = "All must match."),
+                .empty = EMPTY_NOT_NULL, .help = "Conditions on headers. All must hold."),
     STRUCT_LIST(5, struct route_match, query, "query", query_schema,
-                .empty = EMPTY_NOT_NULL, .help = "All must match."),
+                .empty = EMPTY_NOT_NULL,
+                .help = "Conditions on query parameters. All must hold."),
     REF_LIST(6, struct route_match, listeners, "listeners", KIND_LISTENER,
-             .empty = EMPTY_WARNS, .help = "Empty: all."),
+             .empty = EMPTY_WARNS,
+             .help = "Listeners that serve the Route (default: all)."),
     END,
 };
 SCHEMA(match_schema, struct route_match, "match", .fields = match_fields);
 
 static const struct field when_fields[] = {
-    HEADER(1, struct split_when, header, "header", .help = "This header,"),
-    TOKEN(2, struct split_when, cookie, "cookie", .help = "or this cookie,"),
+    HEADER(1, struct split_when, header, "header",
+           .help = "Name of the header to test. Set this or cookie."),
+    TOKEN(2, struct split_when, cookie, "cookie",
+          .help = "Name of the cookie to test. Set this or header."),
     STRING(3, struct split_when, exact, "exact", .empty = EMPTY_NOT_NULL,
-           .help = "with this value; absent: any."),
+           .help = "The value that it must have (default: any)."),
     END,
 };
 
@@ -97,11 +103,13 @@ SCHEMA(when_schema, struct split_when, "when", .fields = when_fields, .check = c
 
 static const struct field split_fields[] = {
     REF(1, struct split_part, service, "service", KIND_SERVICE, .required = true,
-        .help = "Goes there."),
+        .help = "The Service that gets this part of the traffic."),
     NUMBER(2, struct split_part, weight, "weight", .required = true, .min = 0,
-           .max = 1000000, .help = "Its part of the sum."),
+           .max = 1000000,
+           .help = "Share of the traffic, relative to the sum of all weights."),
     SECTION(3, struct split_part, when, "when", when_schema,
-            .help = "True: this one, whatever its weight."),
+            .help = "A request that meets this condition goes to this Service regardless "
+                    "of the weights."),
     END,
 };
 SCHEMA(split_schema, struct split_part, "split", .fields = split_fields);
@@ -114,15 +122,19 @@ static bool is_redirect(int64_t status)
 
 static const struct field redirect_fields[] = {
     NUMBER(1, struct redirect_spec, status, "status", .initial = "308", .min = 301,
-           .max = 308, .help = "301, 302, 303, 307 or 308."),
+           .max = 308, .help = "Redirect status: 301, 302, 303, 307 or 308."),
     CHOICE(2, struct redirect_spec, scheme, "scheme", .values = schemes,
-           .help = "Default: the request's."),
-    HOST(3, struct redirect_spec, host, "host", .help = "Default: the request's."),
-    PORT(4, struct redirect_spec, port, "port", .help = "Default: the scheme's."),
-    TEMPLATE(5, struct redirect_spec, path, "path", .convert = schema_url_escape,
-             .check = target_is_valid,
-             .expected = "a text that may stand in a URL (visible ASCII without '#')",
-             .help = "Default: the request's; variables are filled in."),
+           .help = "Scheme of the target URL (default: the request's)."),
+    HOST(3, struct redirect_spec, host, "host",
+         .help = "Host of the target URL (default: the request's)."),
+    PORT(4, struct redirect_spec, port, "port",
+         .help = "Port of the target URL (default: the scheme's)."),
+    TEMPLATE(
+        5, struct redirect_spec, path, "path", .convert = schema_url_escape,
+        .check = target_is_valid,
+        .expected = "a text that may stand in a URL (visible ASCII without '#')",
+        .help =
+            "Path of the target URL, which may use variables (default: the request's)."),
     END,
 };
 
@@ -138,13 +150,15 @@ static void check_redirect(struct decode *decode, const void *object,
 SCHEMA(redirect_schema, struct redirect_spec, "redirect", .fields = redirect_fields,
        .check = check_redirect);
 
-#define RESPOND_ROWS(initial_status)                                                      \
-    NUMBER(1, struct respond_spec, status, "status", .initial = initial_status,           \
-           .min = 200, .max = 599, .help = "Of the answer."),                             \
-        MAP(TEMPLATE, 2, struct respond_spec, headers, "headers",                         \
-            .check_name = header_is_free, .help = "Variables are filled in."),            \
-        BLOB(3, struct respond_spec, body, "body", .has_variables = true,                 \
-             .help = "{inline} may use variables. A file or {base64} is sent as it is."), \
+#define RESPOND_ROWS(initial_status)                                                     \
+    NUMBER(1, struct respond_spec, status, "status", .initial = initial_status,          \
+           .min = 200, .max = 599, .help = "Response status."),                          \
+        MAP(TEMPLATE, 2, struct respond_spec, headers, "headers",                        \
+            .check_name = header_is_free,                                                \
+            .help = "Response headers. The values may use variables."),                  \
+        BLOB(3, struct respond_spec, body, "body", .has_variables = true,                \
+             .help = "Response body. {inline} may use variables; a file or {base64} is " \
+                     "sent unchanged."),                                                 \
         END
 
 static const struct field respond_fields[] = {RESPOND_ROWS("200")};
@@ -157,15 +171,15 @@ static const struct field rewrite_fields[] = {
     TEMPLATE(1, struct rewrite_spec, host, "host", .convert = idn_to_ascii,
              .check = target_is_valid,
              .expected = "a text that may stand in a URL (visible ASCII without '#')",
-             .help = "Host sent upstream."),
+             .help = "Host header to send upstream."),
     PATH(2, struct rewrite_spec, prefix, "prefix", .convert = schema_url_escape,
-         .check = target_path_is_valid, .help = "Replaces the matched prefix."),
+         .check = target_path_is_valid, .help = "Replaces the matched path prefix."),
     REGEX(3, struct rewrite_spec, regex, "regex", .empty = EMPTY_REJECTED,
-          .help = "Searched in the path,"),
+          .help = "Regular expression that is searched for in the path. Requires path."),
     TEMPLATE(4, struct rewrite_spec, path, "path", .convert = schema_url_escape,
              .check = target_is_valid,
              .expected = "a text that may stand in a URL (visible ASCII without '#')",
-             .help = "and the path it becomes, with ${capture.N}."),
+             .help = "The new path. ${capture.N} refers to a regex group."),
     BOOL(5, struct rewrite_spec, location, "location", .initial = "false", .format = 7,
          .help = "Map Location, Content-Location and Refresh back to the client's URL."),
     END,
@@ -193,17 +207,19 @@ SCHEMA(rewrite_schema, struct rewrite_spec, "rewrite", .fields = rewrite_fields,
 
 static const struct field mirror_fields[] = {
     REF(1, struct mirror_spec, service, "service", KIND_SERVICE, .required = true,
-        .help = "Its answers are dropped; never retried."),
+        .help = "The Service that gets the copies. Its responses are discarded, and copies "
+                "are never retried."),
     SHARE(2, struct mirror_spec, share, "share", .initial = "100%", .min = 0, .max = 10000,
-          .help = "Of requests."),
+          .help = "Share of requests that are mirrored."),
     END,
 };
 SCHEMA(mirror_schema, struct mirror_spec, "mirror", .fields = mirror_fields);
 
 static const struct field fallback_fields[] = {
-    REF(1, struct fallback_spec, service, "service", KIND_SERVICE, .help = "This,"),
+    REF(1, struct fallback_spec, service, "service", KIND_SERVICE,
+        .help = "Send the request to this Service. Set this or respond."),
     SECTION(2, struct fallback_spec, respond, "respond", fallback_respond_schema,
-            .help = "or this."),
+            .help = "Send this fixed response. Set this or service."),
     END,
 };
 SCHEMA(fallback_schema, struct fallback_spec, "fallback", .fields = fallback_fields,
@@ -211,10 +227,11 @@ SCHEMA(fallback_schema, struct fallback_spec, "fallback", .fields = fallback_fie
 
 static const struct field maintenance_fields[] = {
     BOOL(1, struct maintenance_spec, enabled, "enabled", .initial = "false",
-         .empty = EMPTY_NOT_NULL, .help = "Answers 503."),
+         .empty = EMPTY_NOT_NULL, .help = "Respond to requests with 503."),
     DURATION(2, struct maintenance_spec, retry_after_ms, "retryAfter", .initial = "60s",
-             .help = "Told to clients."),
-    LIST(CIDR, 3, struct maintenance_spec, allow, "allow", .help = "Pass all the same."),
+             .help = "Value of the Retry-After header."),
+    LIST(CIDR, 3, struct maintenance_spec, allow, "allow",
+         .help = "Client addresses that are still served."),
     END,
 };
 SCHEMA(maintenance_schema, struct maintenance_spec, "maintenance",
@@ -222,43 +239,52 @@ SCHEMA(maintenance_schema, struct maintenance_spec, "maintenance",
 
 static const struct field bulkhead_fields[] = {
     NUMBER(1, struct bulkhead_spec, in_flight, "inFlight", .initial = "0", .min = 0,
-           .max = 1000000, .help = "Requests in flight; 0 unlimited."),
+           .max = 1000000, .help = "Limit on requests in flight; 0 means no limit."),
     NUMBER(2, struct bulkhead_spec, queue, "queue", .initial = "0", .min = 0,
-           .max = 1000000, .help = "Requests waiting."),
+           .max = 1000000, .help = "Limit on queued requests."),
     DURATION(3, struct bulkhead_spec, wait_ms, "wait", .initial = "250ms", .min = 0,
-             .max = 600000, .help = "Longest wait."),
+             .max = 600000, .help = "Longest time that a request waits in the queue."),
     END,
 };
 SCHEMA(bulkhead_schema, struct bulkhead_spec, "bulkhead", .fields = bulkhead_fields);
 
 static const struct field fields[] = {
     STRUCT(1, struct route_spec, match, "match", match_schema, .empty = EMPTY_NOT_NULL,
-           .help = "Which calls it takes."),
-    NUMBER(2, struct route_spec, priority, "priority", .initial = "0", .min = -1000,
-           .max = 1000, .help = "Precedence; nothing to do with importance."),
+           .help = "The requests that the Route matches."),
+    NUMBER(
+        2, struct route_spec, priority, "priority", .initial = "0", .min = -1000,
+        .max = 1000,
+        .help =
+            "Among matching Routes, the highest priority wins. Unrelated to importance."),
     REF(3, struct route_spec, service, "service", KIND_SERVICE,
-        .help = "One of service, split, redirect, respond."),
+        .help = "The Service to proxy to. Set exactly one of service, split, redirect and "
+                "respond."),
     STRUCT_LIST(4, struct route_spec, split, "split", split_schema,
-                .help = "Several services, by weight."),
+                .help = "Splits the traffic between several Services by weight."),
     SECTION(5, struct route_spec, redirect, "redirect", redirect_schema,
-            .help = "Sends the client elsewhere."),
+            .help = "Responds with a redirect."),
     SECTION(6, struct route_spec, respond, "respond", respond_schema,
-            .help = "Answers itself."),
+            .help = "Responds directly, without an upstream."),
     CHOICE(7, struct route_spec, split_by, "splitBy", .values = split_bys,
-           .initial = "request", .help = "Keeps a caller on one side; cookie gw-split."),
+           .initial = "request",
+           .help = "What keeps a client on the same Service of a split. With request, each "
+                   "request is assigned separately; cookie uses the cookie gw-split."),
     SECTION(8, struct route_spec, rewrite, "rewrite", rewrite_schema,
-            .help = "Of host and path, before the service."),
-    SECTION(9, struct route_spec, mirror, "mirror", mirror_schema, .help = "A copy."),
+            .help = "Rewrites the host and path before the request is sent upstream."),
+    SECTION(9, struct route_spec, mirror, "mirror", mirror_schema,
+            .help = "Sends a copy of requests to another Service."),
     SECTION(10, struct route_spec, fallback, "fallback", fallback_schema,
-            .help = "When breaker, panic or region leave nothing."),
+            .help = "Used when a breaker, panic mode or region state leaves no endpoint "
+                    "for the request."),
     SECTION(11, struct route_spec, maintenance, "maintenance", maintenance_schema,
-            .help = "Closed for work."),
+            .help = "Maintenance mode."),
     LIST(TOKEN, 12, struct route_spec, upgrades, "upgrades", .initial = "[websocket]",
-         .help = "Upgrade tokens let through."),
+         .help = "Protocols that a client may request in the Upgrade header."),
     STRUCT(13, struct route_spec, bulkhead, "bulkhead", bulkhead_schema,
-           .help = "Requests in flight and queued, per node."),
+           .help = "Limits on the Route's requests in flight and queued, per node."),
     REF_LIST(14, struct route_spec, policies, "policies", KIND_POLICY,
-             .empty = EMPTY_NOT_NULL, .help = "In order, after the Listener's."),
+             .empty = EMPTY_NOT_NULL,
+             .help = "Policies to apply, in order, after the Listener's."),
     INLINE(15, struct route_spec, policy, policy_schema),
     BOOL(16, struct route_spec, overrides_auth, "overridesAuth", .initial = "false",
          .format = 7,
@@ -288,7 +314,7 @@ static void check(struct decode *decode, const void *object, const struct value 
 }
 
 PUBLIC_SCHEMA(route_schema, struct route_spec, "Route", .fields = fields, .check = check,
-              .help = "Which calls it takes, and what becomes of them.");
+              .help = "Matches requests, and proxies, redirects or responds to them.");
 
 static void summarize(const struct value *spec, struct buffer *out)
 {

@@ -18,30 +18,34 @@ static const char *const panic_modes[] = {"spill", "all", "none", NULL};
 static const struct field health_fields[] = {
     CHOICE(1, struct service_health, type, "type", .values = health_types,
            .initial = "auto",
-           .help = "auto: tcp without path, else https with tls, else http. https without "
-                   "tls believes any certificate; grpc goes by tls."),
+           .help = "Type of check. auto means tcp if there is no path, otherwise https if "
+                   "the Service has tls, otherwise http. Without tls, https accepts any "
+                   "certificate. grpc uses TLS if the Service has tls."),
     PATH(2, struct service_health, path, "path", .check = target_is_valid,
-         .convert = schema_url_escape, .help = "What is asked for."),
-    HOST(3, struct service_health, host, "host", .help = "Default: the endpoint's."),
-    METHOD(4, struct service_health, method, "method", .initial = "GET", .help = "How."),
-    PORT(5, struct service_health, port, "port", .help = "Default: the endpoint's."),
+         .convert = schema_url_escape, .help = "Path to request."),
+    HOST(3, struct service_health, host, "host",
+         .help = "Host header of the check (default: the endpoint's host)."),
+    METHOD(4, struct service_health, method, "method", .initial = "GET",
+           .help = "HTTP method of the check."),
+    PORT(5, struct service_health, port, "port",
+         .help = "Port to check (default: the endpoint's)."),
     LIST(STATUS, 6, struct service_health, expect, "expect", .initial = "[2xx, 3xx]",
-         .help = "Answers that count as healthy."),
+         .help = "Response statuses that count as healthy."),
     DURATION(7, struct service_health, interval_ms, "interval", .initial = "2s", .min = 100,
              .max = 3600000,
-             .help = "Between checks, 10 % more or less. If unset, a failed connection is "
-                     "tried again after 250ms."),
+             .help = "Time between checks, with 10% jitter. If unset, a failed connection "
+                     "is tried again after 250ms."),
     DURATION(8, struct service_health, timeout_ms, "timeout", .initial = "2s", .min = 1,
              .max = 600000,
              .help = "Time limit of one check. If unset, a check that connects and then "
                      "times out does not count while requests succeed."),
     NUMBER(9, struct service_health, fall, "fall", .initial = "3", .min = 1, .max = 100,
-           .help = "Failures in a row until down."),
+           .help = "Consecutive failed checks that mark an endpoint down."),
     NUMBER(10, struct service_health, rise, "rise", .initial = "2", .min = 1, .max = 100,
-           .help = "Successes in a row until up. If unset, one passed probe brings back an "
-                   "endpoint that is down."),
+           .help = "Consecutive passed checks that mark an endpoint up. If unset, one "
+                   "passed probe brings back an endpoint that is down."),
     NUMBER(11, struct service_health, probers, "probers", .initial = "3", .min = 1,
-           .max = 100, .help = "Nodes that check an endpoint."),
+           .max = 100, .help = "Number of nodes that check each endpoint."),
     END,
 };
 PUBLIC_SCHEMA(service_health_schema, struct service_health, "health",
@@ -54,7 +58,8 @@ static const struct field open_fields[] = {
                      "set, it also delays checks, and doubles with each failed trial."),
     DURATION(2, struct breaker_open, max_ms, "max", .initial = "8s", .min = 100,
              .max = 86400000,
-             .help = "Longest time open. If unset, at least 16 times base, up to 300s."),
+             .help = "Longest time that the breaker stays open. If unset, at least 16 "
+                     "times base, up to 300s."),
     SHARE(3, struct breaker_open, jitter, "jitter", .initial = "20%", .min = 0,
           .max = 10000, .help = "Random variation of the open time."),
     DURATION(4, struct breaker_open, decay_ms, "decay", .initial = "60s", .min = 0,
@@ -88,7 +93,7 @@ static bool is_failure(struct slice text)
 
 static const struct field breaker_fields[] = {
     BOOL(1, struct service_breaker, enabled, "enabled", .initial = "true",
-         .help = "false: failures open no breaker of the Service or its routes."),
+         .help = "If false, failures open no breaker of the Service or its routes."),
     CHOICE(2, struct service_breaker, scope, "scope", .values = scopes,
            .initial = "cluster",
            .help =
@@ -98,29 +103,33 @@ static const struct field breaker_fields[] = {
     NUMBER(4, struct service_breaker, min_requests, "minRequests", .initial = "20",
            .min = 1, .max = 1000000,
            .help = "Fewest requests in the window for the ratio to count. By default, this "
-                   "many failures in a row also open it if they last for 1s."),
-    SHARE(5, struct service_breaker, failure_ratio, "failureRatio", .initial = "95%",
-          .min = 1, .max = 10000,
-          .help = "Share of failed requests that opens it. Unless this or minRequests is "
-                  "set, the failures must also last for 1s and be too many for chance."),
+                   "many consecutive failures also open the breaker if they last for 1s."),
+    SHARE(
+        5, struct service_breaker, failure_ratio, "failureRatio", .initial = "95%",
+        .min = 1, .max = 10000,
+        .help =
+            "Share of failed requests that opens the breaker. Unless this or minRequests "
+            "is set, the failures must also last for 1s and be statistically significant."),
     NUMBER(6, struct service_breaker, consecutive, "consecutive", .initial = "5", .min = 1,
            .max = 1000000,
-           .help = "Failures in a row that open it while requests < minRequests. Unless "
-                   "this or failures is set, only connection failures do."),
+           .help = "Consecutive failures that open the breaker while there are fewer than "
+                   "minRequests requests. Unless this or failures is set, only connection "
+                   "failures count."),
     LIST(STRING, 7, struct service_breaker, failures, "failures",
          .initial = "[connect-failure, timeout, reset, 502, 503, 504]", .check = is_failure,
          .expected = "connect-failure, timeout, reset or a status such as 503 or 5xx",
-         .help = "What counts as a failure; reset: before a response. By default, any "
-                 "other 5xx counts against an endpoint whose siblings succeed."),
+         .help = "What counts as a failure; reset means a reset before the response. By "
+                 "default, any other 5xx counts against an endpoint while the other "
+                 "endpoints succeed."),
     STRUCT(8, struct service_breaker, open, "open", open_schema,
-           .help = "How long it stays open."),
+           .help = "How long the breaker stays open."),
     NUMBER(
         9, struct service_breaker, probes, "probes", .initial = "3", .min = 1, .max = 100,
         .help =
             "Successful probes in a row that start the ramp. If unset, one is enough after "
             "a connection failure, and for a Service or route with default thresholds."),
     STRUCT(10, struct service_breaker, ramp, "ramp", ramp_schema,
-           .help = "How traffic returns."),
+           .help = "How traffic returns after the breaker was open."),
     END,
 };
 PUBLIC_SCHEMA(service_breaker_schema, struct service_breaker, "breaker",
@@ -128,7 +137,7 @@ PUBLIC_SCHEMA(service_breaker_schema, struct service_breaker, "breaker",
 
 static const struct field outlier_fields[] = {
     BOOL(1, struct service_outlier, enabled, "enabled", .initial = "true",
-         .help = "false: failed requests eject no endpoint, and hung endpoints are not "
+         .help = "If false, failed requests eject no endpoint, and hung endpoints are not "
                  "detected."),
     SHARE(2, struct service_outlier, max_ejected, "maxEjected", .initial = "100%", .min = 0,
           .max = 10000,
@@ -154,13 +163,15 @@ PUBLIC_SCHEMA(service_panic_schema, struct service_panic, "panic", .fields = pan
 static const struct field bulkhead_fields[] = {
     NUMBER(1, struct bulkhead_spec, in_flight, "inFlight", .initial = "0", .min = 0,
            .max = 1000000,
-           .help = "Requests in flight; 0 unlimited. If only queue or wait is set: 1024, "
-                   "without long-lived streams. If unset, the Service also cannot use "
-                   "up the node's sockets or memory."),
+           .help = "Limit on requests in flight; 0 means no limit. If only queue or wait "
+                   "is set, it is 1024, not counting long-lived streams. If unset, the "
+                   "Service also cannot use up the node's sockets or memory."),
     NUMBER(2, struct bulkhead_spec, queue, "queue", .initial = "128", .min = 0,
-           .max = 1000000, .help = "Requests waiting."),
+           .max = 1000000, .help = "Limit on queued requests."),
     DURATION(3, struct bulkhead_spec, wait_ms, "wait", .initial = "250ms", .min = 0,
-             .max = 600000, .help = "Longest wait; never past the deadline."),
+             .max = 600000,
+             .help = "Longest time that a request waits in the queue. It never waits past "
+                     "its deadline."),
     END,
 };
 PUBLIC_SCHEMA(service_bulkhead_schema, struct bulkhead_spec, "bulkhead",

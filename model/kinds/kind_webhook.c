@@ -36,7 +36,7 @@ static bool is_event(struct slice name)
 
 static const struct field fields[] = {
     URL(1, struct webhook_spec, url, "url", .required = true, .value_format = url_format,
-        .help = "Where events are posted to, each by itself, as JSON."),
+        .help = "URL that events are posted to as JSON, one event per request."),
     LIST(STRING, 2, struct webhook_spec, events, "events", .initial = "['*']",
          .check = is_event,
          .expected =
@@ -44,21 +44,26 @@ static const struct field fields[] = {
              "endpoint-down, endpoint-up, region-state, config-applied, "
              "certificate-expiring, desired-nodes, ban, anomaly, divergence, disk-low, "
              "webhook-failed or drill",
-         .help = "Which; * is all."),
+         .help = "Event types to send; * means all."),
     REF_LIST(3, struct webhook_spec, regions, "regions", KIND_REGION,
-             .help = "Of which regions; default: all, and what has none."),
+             .help = "Send only events of these regions (default: all events, including "
+                     "those without a region)."),
     SECRET(4, struct webhook_spec, secret, "secret", .empty = EMPTY_NOT_NULL,
-           .help = "Signs: gw-signature has an HMAC-SHA256 of time and body."),
-    SECRET_MAP(5, struct webhook_spec, headers, "headers", .help = "Sent along."),
+           .help = "Signing key. The gw-signature header then has an HMAC-SHA256 of the "
+                   "time and the body."),
+    SECRET_MAP(5, struct webhook_spec, headers, "headers",
+               .help = "Headers to send with each request."),
     DURATION(6, struct webhook_spec, timeout_ms, "timeout", .initial = "5s", .min = 100,
-             .max = 60000, .help = "Until it has answered."),
+             .max = 60000, .help = "Time limit of one delivery."),
     NUMBER(7, struct webhook_spec, retries, "retries", .initial = "8", .min = 0, .max = 100,
-           .help = "After 1 s, 2 s, and so on, 5 m at most; then it is dropped."),
+           .help = "Number of retries before the event is dropped. The delay starts at 1s "
+                   "and doubles up to 5m."),
     END,
 };
 
 PUBLIC_SCHEMA(webhook_schema, struct webhook_spec, "Webhook", .fields = fields,
-              .help = "A receiver of events. Sent by the leader, in order, at least once.");
+              .help = "An HTTP receiver of cluster events. The leader delivers them in "
+                      "order, at least once.");
 
 bool webhook_wants(const struct webhook_spec *webhook, struct slice type,
                    struct slice region)
