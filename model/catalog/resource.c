@@ -30,7 +30,7 @@ struct metadata {
 
 static const struct field metadata_fields[] = {
     STRING(1, struct metadata, name, "name", .required = true, .check = name_is_valid,
-           .expected = "a name (lower-case letters, digits, '-', 63 at most)"),
+           .expected = "a name (at most 63 lower-case letters, digits and '-')"),
     MAP(STRING, 2, struct metadata, labels, "labels"),
     MAP(STRING, 3, struct metadata, annotations, "annotations"),
     /* The server's: printed by get, ignored by apply. */
@@ -408,7 +408,7 @@ struct resource *resource_unpack(struct slice key, struct slice value,
     enum kind kind;
     struct slice name;
     if (!resource_key_parse(key, &kind, &name)) {
-        error_set(err, GW_DAMAGED, "record '%.*s' is no resource", SLICE_ARG(key));
+        error_set(err, GW_DAMAGED, "record '%.*s' is not a resource", SLICE_ARG(key));
         return NULL;
     }
     struct resource *resource = resource_new(kind);

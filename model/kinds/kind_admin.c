@@ -47,7 +47,7 @@ static const struct field fields[] = {
     LIST(CIDR, 4, struct admin_spec, sources, "sources", .empty = EMPTY_REJECTED,
          .help = "Client addresses that may use this Admin; default: any."),
     LIST(STRING, 5, struct admin_spec, kinds, "kinds", .check = is_kind,
-         .empty = EMPTY_REJECTED, .expected = "a kind of resource, as Route",
+         .empty = EMPTY_REJECTED, .expected = "a resource kind, such as Route",
          .help = "Kinds that this Admin may write; default: all that its role allows."),
     END,
 };

@@ -44,7 +44,7 @@ static void check_hosts(struct decode *decode, const struct certificate_spec *ce
     for (size_t i = 0; i < certificate->hosts.count; i++)
         if (!chain_covers(chain, certificate->hosts.items[i]))
             decode_error(decode, value, "hosts", "bad_content",
-                         "the certificate is not for '%.*s'",
+                         "the certificate is not valid for '%.*s'",
                          SLICE_ARG(certificate->hosts.items[i]));
 }
 

@@ -102,7 +102,7 @@ static void check_failover(struct decode *decode, const void *object,
     const struct cluster_failover *failover = object;
 
     if (failover->steps.count > 8) /* as many as an entry of the log carries */
-        decode_error(decode, value, "steps", "out_of_bounds", "has more than 8");
+        decode_error(decode, value, "steps", "out_of_bounds", "has more than 8 steps");
 }
 SCHEMA(failover_schema, struct cluster_failover, "failover", .fields = failover_fields,
        .check = check_failover);
@@ -199,17 +199,18 @@ static bool is_domain(struct slice text)
 
 static const struct field dns_fields[] = {
     HOST(1, struct cluster_dns, zone, "zone", .check = is_zone,
-         .expected = "a domain of at most 180 letters, no address",
+         .expected =
+             "a domain name of at most 180 characters (IP addresses are not allowed)",
          .help = "The DNS zone that the nodes serve."),
     DURATION(2, struct cluster_dns, ttl_ms, "ttl", .initial = "20s", .min = 10000,
              .max = 30000, .help = "TTL of the records."),
     NUMBER(3, struct cluster_dns, answers, "answers", .initial = "4", .min = 1, .max = 16,
            .help = "Number of addresses in one DNS response."),
     LIST(HOST, 4, struct cluster_dns, nameservers, "nameservers", .check = is_domain,
-         .expected = "a domain, no address",
+         .expected = "a domain name (IP addresses are not allowed)",
          .help = "NS records, at most 13 (default: the nodes that serve DNS)."),
     HOST(5, struct cluster_dns, contact, "contact", .check = is_domain,
-         .expected = "a domain: ops.example.com for ops@example.com",
+         .expected = "a domain name, such as ops.example.com for ops@example.com",
          .help = "SOA contact (default: hostmaster in the zone)."),
     RATE(6, struct cluster_dns, rate, "rate", .initial = "200/1s",
          .help = "Limit on UDP responses to one IPv4 /24 or IPv6 /56."),
@@ -222,7 +223,8 @@ static void check_dns(struct decode *decode, const void *object, const struct va
     const struct cluster_dns *dns = object;
 
     if (dns->nameservers.count > 13)
-        decode_error(decode, value, "nameservers", "out_of_bounds", "has more than 13");
+        decode_error(decode, value, "nameservers", "out_of_bounds",
+                     "has more than 13 name servers");
 }
 SCHEMA(dns_schema, struct cluster_dns, "dns", .fields = dns_fields, .check = check_dns);
 
@@ -285,7 +287,8 @@ static void check_access_log(struct decode *decode, const void *object,
 {
     const struct cluster_access_log *log = object;
     if (log->to == ACCESS_FILE && log->file.size == 0)
-        decode_error(decode, value, "file", "required", "a path, with 'to: file'");
+        decode_error(decode, value, "file", "required",
+                     "a path is required with 'to: file'");
 }
 SCHEMA(access_log_schema, struct cluster_access_log, "accessLog",
        .fields = access_log_fields, .check = check_access_log);

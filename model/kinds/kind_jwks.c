@@ -111,21 +111,24 @@ static void check(struct decode *decode, const void *object, const struct value 
     for (size_t i = 0; i < spec->algorithms.count; i++)
         is_symmetric |= jwt_algorithm_of(spec->algorithms.items[i]) == JWT_HS256;
     if (spec->url.size > 0 && spec->keys.form != BLOB_NONE)
-        decode_error(decode, value, "url", "bad_value", "either url or keys, not both");
+        decode_error(decode, value, "url", "bad_value", "set either url or keys, not both");
     if (!is_safe(spec->url))
-        decode_error(decode, value, "url", "bad_value",
-                     "keys are fetched by https, but from the node itself");
+        decode_error(
+            decode, value, "url", "bad_value",
+            "keys must be fetched over https, unless the server is on the node itself");
     if (needs_discovery && !url_is_valid(spec->issuer))
         decode_error(
             decode, value, "issuer", "bad_value",
             "'%.*s' is not a URL, so its keys cannot be discovered: set url or keys",
             SLICE_ARG(spec->issuer));
     else if (needs_discovery && !is_safe(spec->issuer))
-        decode_error(decode, value, "issuer", "bad_value",
-                     "keys are fetched by https, but from the node itself");
+        decode_error(
+            decode, value, "issuer", "bad_value",
+            "keys must be fetched over https, unless the server is on the node itself");
     if (is_symmetric && spec->keys.form == BLOB_NONE)
         decode_error(decode, value, "algorithms", "bad_value",
-                     "HS256 is for keys that stand here: who can fetch one can sign");
+                     "HS256 requires the keys field, because anyone who can fetch a "
+                     "symmetric key can sign tokens");
     if (spec->keys.form != BLOB_INLINE)
         return;
     if (jwks_from_json(spec->keys.value, &jwks, &err) != GW_OK) {
@@ -134,7 +137,7 @@ static void check(struct decode *decode, const void *object, const struct value 
     } else if (jwks->has_secrets) {
         decode_error(
             decode, value, "keys", "bad_content",
-            "a key of HS256 is a secret: it has to come as {sealed: …} of gwctl seal");
+            "an HS256 key is a secret: encrypt it with gwctl seal and write {sealed: …}");
     }
     jwks_unref(jwks);
 }

@@ -52,7 +52,7 @@ static void check_tls(struct decode *decode, const void *object, const struct va
     const struct listener_tls *tls = object;
     if (tls->client_auth != CLIENT_AUTH_NONE && tls->client_ca.form == BLOB_NONE)
         decode_error(decode, value, "clientAuth", "required",
-                     "clientAuth needs clientCa: who signs the clients' certificates");
+                     "clientAuth needs clientCa, the CAs that sign client certificates");
 }
 SCHEMA(tls_schema, struct listener_tls, "tls", .fields = tls_fields, .check = check_tls);
 
@@ -247,13 +247,15 @@ static void check(struct decode *decode, const void *object, const struct value 
 {
     const struct listener_spec *listener = object;
     if (listener->service.size > 0 && listener->mode != LISTENER_TCP)
-        decode_error(decode, value, "service", "not_allowed", "only with mode tcp");
+        decode_error(decode, value, "service", "not_allowed",
+                     "is only allowed with mode tcp");
     if (listener->proxy_protocol != PROXY_NONE && listener->trusted_proxies.count == 0)
         decode_error(decode, value, "proxyProtocol", "required",
-                     "is taken from trustedProxies only: name who sends it");
+                     "needs trustedProxies: list the addresses that send the PROXY header");
     if (listener->mode == LISTENER_TLS_PASSTHROUGH && listener->tls != NULL)
-        decode_error(decode, value, "tls", "not_allowed",
-                     "the certificate is that of who the connection is passed through to");
+        decode_error(
+            decode, value, "tls", "not_allowed",
+            "is not allowed with mode tls-passthrough, where the upstream terminates TLS");
     if (listener->mode == LISTENER_TCP && listener->service.size == 0)
         decode_error(decode, value, NULL, "required", "mode tcp needs a service");
     if (listener->https_redirects.count > 0 &&

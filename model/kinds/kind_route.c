@@ -44,7 +44,8 @@ static void check_one_way(struct decode *decode, const void *object,
     for (unsigned i = MATCH_EXACT; i <= MATCH_PRESENT; i++)
         ways += field_is_set(object, i);
     if (ways > 1)
-        decode_error(decode, value, NULL, "one_of", "needs one way to match, not %u", ways);
+        decode_error(decode, value, NULL, "one_of",
+                     "expected one condition on the value, not %u", ways);
 }
 SCHEMA(header_schema, struct header_match, "header", .noun = "header",
        .fields = header_fields, .check = check_one_way);
@@ -131,8 +132,7 @@ static const struct field redirect_fields[] = {
          .help = "Port of the target URL (default: the scheme's)."),
     TEMPLATE(
         5, struct redirect_spec, path, "path", .convert = schema_url_escape,
-        .check = target_is_valid,
-        .expected = "a text that may stand in a URL (visible ASCII without '#')",
+        .check = target_is_valid, .expected = "valid in a URL (visible ASCII without '#')",
         .help =
             "Path of the target URL, which may use variables (default: the request's)."),
     END,
@@ -144,7 +144,7 @@ static void check_redirect(struct decode *decode, const void *object,
     const struct redirect_spec *redirect = object;
     if (!is_redirect(redirect->status))
         decode_error(decode, value, "status", "bad_value",
-                     "'%lld' is none of 308, 301, 302, 303, 307",
+                     "'%lld' is not one of 308, 301, 302, 303, 307",
                      (long long)redirect->status);
 }
 SCHEMA(redirect_schema, struct redirect_spec, "redirect", .fields = redirect_fields,
@@ -170,7 +170,7 @@ SCHEMA(fallback_respond_schema, struct respond_spec, "respond",
 static const struct field rewrite_fields[] = {
     TEMPLATE(1, struct rewrite_spec, host, "host", .convert = idn_to_ascii,
              .check = target_is_valid,
-             .expected = "a text that may stand in a URL (visible ASCII without '#')",
+             .expected = "valid in a URL (visible ASCII without '#')",
              .help = "Host header to send upstream."),
     PATH(2, struct rewrite_spec, prefix, "prefix", .convert = schema_url_escape,
          .check = target_path_is_valid, .help = "Replaces the matched path prefix."),
@@ -178,7 +178,7 @@ static const struct field rewrite_fields[] = {
           .help = "Regular expression that is searched for in the path. Requires path."),
     TEMPLATE(4, struct rewrite_spec, path, "path", .convert = schema_url_escape,
              .check = target_is_valid,
-             .expected = "a text that may stand in a URL (visible ASCII without '#')",
+             .expected = "valid in a URL (visible ASCII without '#')",
              .help = "The new path. ${capture.N} refers to a regex group."),
     BOOL(5, struct rewrite_spec, location, "location", .initial = "false", .format = 7,
          .help = "Map Location, Content-Location and Refresh back to the client's URL."),
@@ -193,7 +193,7 @@ static void check_rewrite(struct decode *decode, const void *object,
         decode_error(decode, value, "regex", "required", "regex needs a path");
     if (rewrite->prefix.size > 0 && rewrite->path.size > 0)
         decode_error(decode, value, "path", "not_allowed",
-                     "either prefix or path, not both");
+                     "set either prefix or path, not both");
     if (rewrite->location && rewrite->path.size > 0)
         decode_error(
             decode, value, "location", "not_allowed",

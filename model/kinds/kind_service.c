@@ -71,7 +71,7 @@ static void check_dns(struct decode *decode, const void *object, const struct va
         decode_error(decode, value, NULL, "required",
                      "port is required unless type is srv");
     if (dns->min_ttl_ms > dns->max_ttl_ms)
-        decode_error(decode, value, "minTtl", "out_of_bounds", "larger than maxTtl");
+        decode_error(decode, value, "minTtl", "out_of_bounds", "is larger than maxTtl");
 }
 SCHEMA(dns_schema, struct service_dns, "dns", .noun = "dns", .fields = dns_fields,
        .check = check_dns);
@@ -92,7 +92,7 @@ static void check_hash(struct decode *decode, const void *object, const struct v
     bool wants_name = hash->by == HASH_HEADER || hash->by == HASH_COOKIE;
     if (wants_name && hash->name.size == 0)
         decode_error(decode, value, NULL, "required",
-                     "name is required by header and cookie");
+                     "name is required to hash by header or cookie");
 }
 SCHEMA(hash_schema, struct service_hash, "hash", .fields = hash_fields,
        .check = check_hash);
@@ -294,7 +294,7 @@ static void check(struct decode *decode, const void *object, const struct value 
     const struct service_spec *service = object;
     if (service->balance == BALANCE_HASH && service->hash == NULL)
         decode_error(decode, value, "balance", "required",
-                     "balance hash needs a hash section");
+                     "'balance: hash' needs a hash section");
     /* `gwctl get --effective` prints both defaults, and its output can be applied. */
     if (service->bulkhead.in_flight == 0 && service->bulkhead.queue > 0 &&
         service->bulkhead.queue != SERVICE_BULKHEAD_QUEUE &&
@@ -308,8 +308,7 @@ static void check(struct decode *decode, const void *object, const struct value 
         struct endpoint_spec *endpoint = &service->endpoints.items[i];
         if (table_get(&names, endpoint->name) != NULL)
             decode_error(decode, value, "endpoints", "duplicate_name",
-                         "endpoint name '%.*s' stands here twice",
-                         SLICE_ARG(endpoint->name));
+                         "duplicate endpoint name '%.*s'", SLICE_ARG(endpoint->name));
         table_put(&names, endpoint->name, endpoint);
     }
     table_deinit(&names);

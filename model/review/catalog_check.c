@@ -266,7 +266,8 @@ static void check_cluster(struct check *check)
             place_of(check, resource, "metadata.name", object, sizeof object);
         if (other != NULL)
             diagnostics_add(check->diagnostics, &place, "other_cluster",
-                            "%s: this cluster is '%.*s'; another cluster's file is refused",
+                            "%s: this cluster is named '%.*s', so a file for another "
+                            "cluster cannot be applied",
                             object, SLICE_ARG(other->name));
         else
             diagnostics_add(check->diagnostics, &place, "other_cluster",
@@ -371,7 +372,7 @@ static void check_members(struct check *check, const struct member_region *membe
             catalog_get(check->after, KIND_REGION, members[i].region) == NULL &&
             !is_failed(check, KIND_REGION, members[i].region))
             diagnostics_add(check->diagnostics, &place, "member_region",
-                            "the Regions leave region '%.*s' of node '%.*s' undefined",
+                            "no Region defines region '%.*s' of node '%.*s'",
                             SLICE_ARG(members[i].region), SLICE_ARG(members[i].node));
 }
 
@@ -392,7 +393,8 @@ static void check_quota_shares(struct check *check)
     }
     if (sum > 10000)
         diagnostics_add(check->diagnostics, &place, "out_of_range",
-                        "quotaShare of all Regions together is %g%%, more than the whole",
+                        "the quotaShare of all Regions adds up to %g%%, which is more than "
+                        "the whole limit",
                         (double)sum / 100);
 }
 
@@ -429,11 +431,10 @@ static void refuse_auto_failover(struct check *check)
             continue;
         struct problem place =
             place_of(check, resource, "spec.failover.mode", object, sizeof object);
-        diagnostics_add(
-            check->diagnostics, &place, "no_witness",
-            "%s: failover.mode 'auto' with voters in two regions; join a witness "
-            "at a third site first",
-            object);
+        diagnostics_add(check->diagnostics, &place, "no_witness",
+                        "%s: failover.mode 'auto' is unsafe with voters in two regions; "
+                        "join a witness at a third site first",
+                        object);
     }
 }
 

@@ -51,11 +51,11 @@ static void check_route(const struct catalog *after, const struct change *change
             .object = slice_from_string(object),
             .path = slice_from_string(path),
             .item = item == NULL ? 0 : item->place,
-            .hint = SLICE("match by hosts alone, and lead to a service or a split"),
+            .hint = SLICE("match on hosts only, and use a service or a split"),
         };
         diagnostics_add(diagnostics, &place, "not_allowed",
-                        "%s %s: Listener/%.*s passes TLS through and sees a name alone; %s "
-                        "cannot be done there",
+                        "%s %s: Listener/%.*s passes TLS through and sees only the server "
+                        "name, so %s is not possible",
                         object, path, SLICE_ARG(match->listeners.items[i]), fault);
     }
 }

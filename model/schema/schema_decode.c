@@ -66,7 +66,7 @@ static bool decode_blob(struct decode *decode, const struct field *field,
             decode->file.size > 0)
             return decode_report(
                 decode, entry, true, "secret_in_file", NULL,
-                "a secret must not stand in a file; use {file}, {env} or {sealed}");
+                "a secret must not be written inline; use {file}, {env} or {sealed}");
         if (decode->file.size == 0 &&
             (forms[i].form == BLOB_FILE || forms[i].form == BLOB_ENV))
             return decode_report(decode, entry, true, "content_not_read", NULL,
@@ -84,7 +84,7 @@ static bool decode_blob(struct decode *decode, const struct field *field,
                decode_inline(decode, field, value, &slot->value);
     }
     return decode_report(decode, entry, true, "unknown_field", NULL,
-                         "'%.*s' is none of file, env, sealed, nodeFile, inline%s",
+                         "'%.*s' is not one of file, env, sealed, nodeFile, inline%s",
                          SLICE_ARG(entry->key), field->has_variables ? ", base64" : "");
 }
 
@@ -222,9 +222,10 @@ static bool decode_map(struct decode *decode, const struct field *field,
             ok = decode_report(decode, v, true, "bad_value", NULL,
                                "a name cannot contain a NUL character");
         else if (field->check_name != NULL && !field->check_name(*name))
-            ok = decode_report(decode, v, true, "reserved_header", NULL,
-                               "header '%.*s' is the gateway's own and cannot be changed",
-                               SLICE_ARG(*name));
+            ok = decode_report(
+                decode, v, true, "reserved_header", NULL,
+                "header '%.*s' is managed by the gateway and cannot be changed",
+                SLICE_ARG(*name));
         void *content = item + (is_secret ? offsetof(struct secret_pair, value)
                                           : offsetof(struct pair, value));
         if (field->takes_secrets && v->type == VALUE_MAP)
@@ -241,7 +242,7 @@ static bool decode_map(struct decode *decode, const struct field *field,
         const struct slice *b = (const void *)(items + i * field->item_size);
         if (slice_equal(*a, *b))
             ok = decode_report(decode, value, false, "duplicate_key", NULL,
-                               "'%.*s' stands here twice", SLICE_ARG(*a));
+                               "'%.*s' is listed twice", SLICE_ARG(*a));
     }
     map->items = items;
     map->count = index;
@@ -358,7 +359,7 @@ static bool decode_entry(struct decode *decode, const struct schema *schema,
     bool ok = true;
     if (field->type == FIELD_RESERVED) {
         ok = decode_report(decode, entry, true, "reserved", NULL,
-                           "this field is reserved until it is built");
+                           "this field is reserved and not implemented");
     } else if (!schema_empty_check(decode, field, entry)) {
         ok = false;
     } else if (entry->type != VALUE_NULL || field->empty == EMPTY_ENABLES) {

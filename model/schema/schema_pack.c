@@ -337,7 +337,7 @@ enum result schema_unpack(struct arena *arena, const struct schema *schema,
                          schema->name, bytes.size - unpack.wire.rest.size, bytes.size);
     }
     if (unpack.wire.rest.size > 0)
-        return error_set(err, GW_DAMAGED, "unpack %s: %zu bytes too many", schema->name,
+        return error_set(err, GW_DAMAGED, "unpack %s: %zu trailing bytes", schema->name,
                          unpack.wire.rest.size);
     if (ret_unknown != NULL)
         *ret_unknown = unpack.unknown;

@@ -66,13 +66,13 @@ static bool check_words(struct decode *decode, const struct field *field,
         }
     if (has_word(field->reserved, value->text))
         return decode_report(decode, value, false, "reserved", NULL,
-                             "'%.*s' is reserved until it is built",
+                             "'%.*s' is reserved and not implemented",
                              SLICE_ARG(value->text));
     choices(field, list, sizeof list);
     return decode_report(
         decode, value, false, "bad_value",
         decode_suggestion(nearest(field->values, value->text), hint, sizeof hint),
-        "'%.*s' is none of %s", value->text.size > 80 ? 80 : (int)value->text.size,
+        "'%.*s' is not one of %s", value->text.size > 80 ? 80 : (int)value->text.size,
         value->text.data, list);
 }
 
@@ -167,7 +167,7 @@ static bool check_regex(struct decode *decode, const struct value *value, struct
         PCRE2_UCHAR message[120];
         pcre2_get_error_message(code, message, sizeof message);
         return decode_report(decode, value, false, "bad_regex", NULL,
-                             "not a regular expression at offset %zu: %s", (size_t)offset,
+                             "invalid regular expression at offset %zu: %s", (size_t)offset,
                              (const char *)message);
     }
     pcre2_code_free(regex);
@@ -233,7 +233,8 @@ static bool check_text(struct decode *decode, const struct field *field,
     uint64_t time;
     bool ok = true;
     if (memchr(text.data, '\0', text.size) != NULL)
-        return decode_report(decode, value, false, "bad_value", NULL, "holds a NUL");
+        return decode_report(decode, value, false, "bad_value", NULL,
+                             "contains a NUL character");
     switch ((enum field_type)field->type) {
     case FIELD_HOST:
         ok = host_is_valid(text, false);

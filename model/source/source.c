@@ -132,7 +132,8 @@ static bool check_key(struct loading *loading, const struct value *entry,
     bool fits = pem.size == 0 || chain_from_pem(pem, &chain, &err) != GW_OK ||
                 certificate_key_matches(chain.items[0], key);
     if (!fits)
-        load_error(loading, entry, "the key is not that of the chain's first certificate");
+        load_error(loading, entry,
+                   "the private key does not match the first certificate of the chain");
     chain_deinit(&chain);
     key_free(key);
     return fits;

@@ -14,8 +14,8 @@ struct step {
 static enum result malformed(struct error *err, struct slice path)
 {
     return error_set(err, GW_USAGE,
-                     "'%.*s' is no field: as timeout, endpoints[0].weight, "
-                     "endpoints[NAME].weight or metadata.labels.team",
+                     "invalid field path '%.*s': expected a path such as timeout, "
+                     "endpoints[0].weight, endpoints[NAME].weight or metadata.labels.team",
                      SLICE_ARG(path));
 }
 
@@ -138,8 +138,8 @@ static enum result walk(struct arena *arena, struct value *at, struct slice path
             return malformed(err, whole);
         if (!become(at, step.type == STEP_KEY ? VALUE_MAP : VALUE_LIST))
             return error_set(err, GW_USAGE, "'%.*s': %s is not a %s", SLICE_ARG(whole),
-                             step.type == STEP_KEY ? "what '.' stands behind"
-                                                   : "what '[' stands behind",
+                             step.type == STEP_KEY ? "the value before '.'"
+                                                   : "the value before '['",
                              step.type == STEP_KEY ? "map" : "list");
         struct value *next = find(at, &step);
         if (path.size == 0)

@@ -57,16 +57,17 @@ enum result form_check(const struct form *form, const struct value *object,
 
     name_all(form, names, sizeof names);
     if (object->type != VALUE_MAP)
-        return error_set(err, form->refusal, "the body is an object: %s", names);
+        return error_set(err, form->refusal,
+                         "the body must be an object with these fields: %s", names);
     for (const struct value *v = object->first; v != NULL; v = v->next) {
         const struct form_field *field = find(form, v->key);
         if (field == NULL)
             return error_set(err, form->refusal,
-                             "unknown field '%.*s' in the body; there are: %s",
+                             "unknown field '%.*s' in the body; expected one of: %s",
                              v->key.size > NAME_SHOWN ? NAME_SHOWN : (int)v->key.size,
                              v->key.data, names);
         if (v->type != VALUE_NULL && (kind_of(v) & field->kinds) == 0)
-            return error_set(err, form->refusal, "%s: %s is needed", field->name,
+            return error_set(err, form->refusal, "%s: expected %s", field->name,
                              kinds_text(field->kinds));
     }
     return GW_OK;

@@ -67,7 +67,8 @@ static void variable(struct pass *pass, const struct value *value, size_t offset
     }
     if (!is_allowed(pass->environment, name)) {
         report(pass, value, offset, size, "variable_not_allowed",
-               "names begin GW_; allow others by --env NAME", "is not allowed", name);
+               "only names that start with GW_ are expanded; allow others with --env NAME",
+               "is not allowed", name);
         return;
     }
     char text[129];

@@ -128,7 +128,7 @@ struct value *json_read(struct arena *arena, struct slice text, struct error *er
     if (documents != NULL || error.at.line == 0)
         error_set(err, GW_NO_MEMORY, "read JSON: out of memory");
     else
-        error_set(err, GW_MALFORMED, "not JSON: line %u, column %u: %s", error.at.line,
+        error_set(err, GW_MALFORMED, "invalid JSON: line %u, column %u: %s", error.at.line,
                   error.at.column, error.text);
     return NULL;
 }

@@ -129,7 +129,7 @@ metadata: {name: wrong}
 spec: {match: {hosts: [c.example], path: {prefix: /x}, listeners: [pass]}, service: rest}
 EOC
 expect 8 "a route by path cannot name the listener" gw 1 apply -f "$dir/wrong.yaml"
-says "and is told why" 'wrong.yaml:4:.*match.path cannot be done there'
+says "and is told why" 'wrong.yaml:4:.*match.path is not possible'
 
 # Servers that must be told whose connection they get, or else close it: a Listener of the same node, which answers with
 # whom it was told of, is passed through to, and is called by HTTP over TLS.

@@ -328,12 +328,11 @@ static void a_route_that_names_a_passthrough_listener_matches_by_hosts_alone(voi
                     ON("g", "hosts: [g.example]", "respond: {}"));
     assert_false(validate());
     assert_int_equal(diagnostics.errors, 4);
-    assert_true(
-        has_problem(&diagnostics, "not_allowed", "match.path cannot be done there"));
+    assert_true(has_problem(&diagnostics, "not_allowed", "match.path is not possible"));
     assert_true(
         has_problem(&diagnostics, "not_allowed", "Route/e spec.match.listeners[1]"));
     assert_true(has_problem(&diagnostics, "not_allowed", "match.headers"));
-    assert_true(has_problem(&diagnostics, "not_allowed", "respond cannot"));
+    assert_true(has_problem(&diagnostics, "not_allowed", "respond is not possible"));
 }
 
 static void a_listener_becomes_passthrough_only_if_its_routes_allow(void **state)
@@ -368,7 +367,7 @@ static void there_is_one_cluster_and_its_name_sticks(void **state)
     next();
     add(OBJECT("Cluster", "other", "{}"));
     assert_false(validate());
-    assert_true(has_problem(&diagnostics, "other_cluster", "this cluster is 'shop'"));
+    assert_true(has_problem(&diagnostics, "other_cluster", "this cluster is named 'shop'"));
 }
 
 static void regions_that_leave_a_member_out_name_the_node(void **state)

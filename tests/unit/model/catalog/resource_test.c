@@ -330,7 +330,7 @@ static void errors_stand_where_they_are_and_suggest(void **state)
     check_error(ROUTE "  timeout: 800\n", 6, 12, "bad_value",
                 "Route/x spec.timeout: '800' is not a duration", NULL);
     check_error(ROUTE "  retry: {max: 6}\n", 6, 16, "out_of_bounds", "within 0 to 5", NULL);
-    check_error(ROUTE "  importance: hihg\n", 6, 15, "bad_value", "'hihg' is none of",
+    check_error(ROUTE "  importance: hihg\n", 6, 15, "bad_value", "'hihg' is not one of",
                 "did you mean 'high'?");
     check_error(ROUTE "  match: {path: {regex: \"(\"}}\n", 6, 25, "bad_regex", "offset",
                 NULL);
@@ -345,7 +345,7 @@ static void errors_stand_where_they_are_and_suggest(void **state)
     check_error(ROUTE "  headers: {response: {remove: [Transfer-Encoding]}}\n", 6, 33,
                 "bad_value", "the gateway's own", NULL);
     check_error(ROUTE "  rewrite: {path: \"/a#b\"}\n", 6, 19, "bad_value",
-                "may stand in a URL", NULL);
+                "is not valid in a URL", NULL);
     check_error(ROUTE "  rewrite: {prefix: \"/a?b\"}\n", 6, 21, "bad_value", "", NULL);
     check_error(ROUTE "  cors: {origins: [\"https://a.*.example\"]}\n", 6, 10, "bad_value",
                 "is no origin", NULL);

@@ -38,16 +38,16 @@ static void check_refused(const char *body, const char *words)
 static void each_field_is_of_its_kind(void **state)
 {
     (void)state;
-    check_refused("{\"kind\":[\"route\"]}", "kind: a string is needed");
-    check_refused("{\"kind\":{}}", "kind: a string is needed");
-    check_refused("{\"kind\":5}", "kind: a string is needed");
-    check_refused("{\"kind\":true}", "kind: a string is needed");
-    check_refused("{\"to\":[3]}", "to: a number is needed");
-    check_refused("{\"to\":false}", "to: a number is needed");
-    check_refused("{\"ca\":[true]}", "ca: true or false is needed");
-    check_refused("{\"ca\":\"true\"}", "ca: true or false is needed");
-    check_refused("{\"ca\":1}", "ca: true or false is needed");
-    check_refused("{\"headers\":\"a: b\"}", "headers: a list is needed");
+    check_refused("{\"kind\":[\"route\"]}", "kind: expected a string");
+    check_refused("{\"kind\":{}}", "kind: expected a string");
+    check_refused("{\"kind\":5}", "kind: expected a string");
+    check_refused("{\"kind\":true}", "kind: expected a string");
+    check_refused("{\"to\":[3]}", "to: expected a number");
+    check_refused("{\"to\":false}", "to: expected a number");
+    check_refused("{\"ca\":[true]}", "ca: expected true or false");
+    check_refused("{\"ca\":\"true\"}", "ca: expected true or false");
+    check_refused("{\"ca\":1}", "ca: expected true or false");
+    check_refused("{\"headers\":\"a: b\"}", "headers: expected a list");
 }
 
 static void what_is_of_its_kind_is_taken_and_null_is_absent(void **state)
@@ -63,10 +63,11 @@ static void what_is_of_its_kind_is_taken_and_null_is_absent(void **state)
 static void an_unknown_field_is_named_and_the_known_ones_are_listed(void **state)
 {
     (void)state;
-    check_refused("{\"kind\":\"a\",\"knd\":\"b\"}",
-                  "unknown field 'knd' in the body; there are: kind, to, ca, headers");
+    check_refused(
+        "{\"kind\":\"a\",\"knd\":\"b\"}",
+        "unknown field 'knd' in the body; expected one of: kind, to, ca, headers");
     check_refused("{\"\":null}",
-                  "unknown field '' in the body; there are: kind, to, ca, headers");
+                  "unknown field '' in the body; expected one of: kind, to, ca, headers");
 }
 
 static void a_body_is_an_object(void **state)
@@ -75,7 +76,9 @@ static void a_body_is_an_object(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof bodies / sizeof bodies[0]; i++)
-        check_refused(bodies[i], "the body is an object: kind, to, ca, headers");
+        check_refused(
+            bodies[i],
+            "the body must be an object with these fields: kind, to, ca, headers");
     assert_non_null(refusal(&form, "{", GW_MALFORMED));
     assert_non_null(refusal(&form, "{\"to\":1,\"to\":2}", GW_MALFORMED));
 }
