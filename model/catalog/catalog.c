@@ -23,7 +23,7 @@ void catalog_deinit(struct catalog *catalog)
     if (catalog == NULL)
         return;
     for (int kind = 0; kind < KIND_COUNT; kind++)
-        cow_set_deinit(&catalog->shelves[kind]);
+        cow_set_deinit(&catalog->by_kind[kind]);
     drop_index(catalog);
     catalog_init(catalog);
 }
@@ -33,7 +33,7 @@ void catalog_clone(const struct catalog *catalog, struct catalog *ret_copy)
     catalog_init(ret_copy);
     ret_copy->revision = catalog->revision;
     for (int kind = 0; kind < KIND_COUNT; kind++)
-        cow_set_share(&catalog->shelves[kind], &ret_copy->shelves[kind]);
+        cow_set_share(&catalog->by_kind[kind], &ret_copy->by_kind[kind]);
     ret_copy->is_indexed = catalog->is_indexed;
     cow_set_share(&catalog->referrers, &ret_copy->referrers);
     cow_set_share(&catalog->matches, &ret_copy->matches);
@@ -59,7 +59,7 @@ bool catalog_index(struct catalog *catalog)
 
 static bool put(struct catalog *catalog, const struct resource *resource)
 {
-    struct cow_set *cow_set = &catalog->shelves[resource->kind];
+    struct cow_set *cow_set = &catalog->by_kind[resource->kind];
     uint64_t order = cow_set_name_order(resource->name);
 
     if (!catalog->is_indexed)
@@ -94,7 +94,7 @@ bool catalog_with_broken(const struct catalog *after, const struct change *chang
 static bool remove_named(struct catalog *catalog, enum kind kind, struct slice name,
                          bool *ret_found)
 {
-    struct cow_set *cow_set = &catalog->shelves[kind];
+    struct cow_set *cow_set = &catalog->by_kind[kind];
     uint64_t order = cow_set_name_order(name);
     const struct resource *old = cow_set_get(cow_set, order, kind, name);
 
@@ -163,12 +163,12 @@ const struct resource *catalog_get(const struct catalog *catalog, enum kind kind
 {
     if (kind >= KIND_COUNT)
         return NULL;
-    return cow_set_get(&catalog->shelves[kind], cow_set_name_order(name), kind, name);
+    return cow_set_get(&catalog->by_kind[kind], cow_set_name_order(name), kind, name);
 }
 
 const struct resource *catalog_any(const struct catalog *catalog, enum kind kind)
 {
-    struct cow_set_cursor cursor = cow_set_first(&catalog->shelves[kind]);
+    struct cow_set_cursor cursor = cow_set_first(&catalog->by_kind[kind]);
 
     return cow_set_next(&cursor);
 }

@@ -11,7 +11,7 @@
 
 struct catalog {
     uint64_t revision;
-    struct cow_set shelves[KIND_COUNT]; /* by name */
+    struct cow_set by_kind[KIND_COUNT]; /* by name */
     bool is_indexed;
     struct cow_set referrers; /* referring resources, by the hash of their target */
     struct cow_set matches;   /* routes, by the hashes of what they match */
@@ -58,11 +58,11 @@ const struct resource *catalog_get(const struct catalog *catalog, enum kind kind
                                    struct slice name);
 /* Iterates over the resources of a kind in name order. */
 #define catalog_each(catalog, kind, resource)                                            \
-    for (struct cow_set_cursor resource##_at = cow_set_first(&(catalog)->shelves[kind]); \
+    for (struct cow_set_cursor resource##_at = cow_set_first(&(catalog)->by_kind[kind]); \
          ((resource) = cow_set_next(&resource##_at)) != NULL;)
 static inline size_t catalog_count(const struct catalog *catalog, enum kind kind)
 {
-    return cow_set_count(&catalog->shelves[kind]);
+    return cow_set_count(&catalog->by_kind[kind]);
 }
 /* Returns the first resource of a kind, borrowed, or NULL. */
 const struct resource *catalog_any(const struct catalog *catalog, enum kind kind);

@@ -269,7 +269,7 @@ static void review_stored_routes(struct review *review)
     const struct route_match *match = &review->resource->route->match;
     const bool is_raised = review->resource->route->priority > 0;
     struct cow_set_cursor cursor =
-        is_raised ? cow_set_first(&catalog->shelves[KIND_ROUTE])
+        is_raised ? cow_set_first(&catalog->by_kind[KIND_ROUTE])
                   : cow_set_seek(&catalog->matches, ROUTE_KEY_OUTRANKABLE);
     struct table hosts;
 

@@ -105,7 +105,7 @@ struct listing {
 /* The first object of `kind` that may follow the previous page. */
 static struct cow_set_cursor page_start(const struct listing *listing, enum kind kind)
 {
-    const struct cow_set *cow_set = &listing->catalog_version->catalog.shelves[kind];
+    const struct cow_set *cow_set = &listing->catalog_version->catalog.by_kind[kind];
 
     if (listing->after.size != 0 && kind == listing->after_kind)
         return cow_set_seek(cow_set, cow_set_name_order(listing->after));

@@ -113,7 +113,7 @@ static enum result read_kinds(struct txn *txn, const struct catalog_version *bef
         struct reading reading = {
             .kind = (enum kind)kind, .catalog = &catalog_version->catalog, .err = err};
         if (before != NULL) {
-            reading.before = cow_set_first(&before->catalog.shelves[kind]);
+            reading.before = cow_set_first(&before->catalog.by_kind[kind]);
             reading.ahead = cow_set_next(&reading.before);
         }
         char prefix[RESOURCE_KEY_MAX];

@@ -151,7 +151,7 @@ static void assert_same_catalog(const struct catalog *a, const struct catalog *b
     }
 }
 
-/* Two shelves hold the same, item by item. */
+/* Two sets hold the same items. */
 static void assert_same_cow_set(const struct cow_set *a, const struct cow_set *b)
 {
     struct cow_set_cursor left = cow_set_first(a), right = cow_set_first(b);

@@ -83,15 +83,15 @@ static struct catalog_version *read_after(const struct catalog_version *before)
 
 static void assert_same(const struct catalog_version *a, const struct catalog_version *b)
 {
-    struct cow_set_cursor left = cow_set_first(&a->catalog.shelves[KIND_POLICY]);
-    struct cow_set_cursor right = cow_set_first(&b->catalog.shelves[KIND_POLICY]);
+    struct cow_set_cursor left = cow_set_first(&a->catalog.by_kind[KIND_POLICY]);
+    struct cow_set_cursor right = cow_set_first(&b->catalog.by_kind[KIND_POLICY]);
     const struct resource *x, *y;
 
     assert_int_equal(a->applied, b->applied);
     assert_int_equal(a->conf_sequence, b->conf_sequence);
     assert_int_equal(a->catalog.revision, b->catalog.revision);
-    assert_int_equal(cow_set_count(&a->catalog.shelves[KIND_POLICY]),
-                     cow_set_count(&b->catalog.shelves[KIND_POLICY]));
+    assert_int_equal(cow_set_count(&a->catalog.by_kind[KIND_POLICY]),
+                     cow_set_count(&b->catalog.by_kind[KIND_POLICY]));
     while ((x = cow_set_next(&left)) != NULL) {
         y = cow_set_next(&right);
         assert_true(slice_equal(x->name, y->name));
