@@ -52,7 +52,7 @@ static bool change_index(struct catalog *catalog, const struct resource *resourc
     if (policy != NULL && policy->rate_limit != NULL &&
         policy->rate_limit->key == KEY_CONSUMER)
         change_item(&visit, CATALOG_ORDER_CONSUMER_LIMITS);
-    /* What a Route with missing values matches is not known. */
+    /* The match of a Route with missing values is unknown. */
     if (resource->kind != KIND_ROUTE || resource->has_holes)
         return !visit.failed;
     const struct route_match *match = &resource->route->match;

@@ -28,7 +28,7 @@ void change_deinit(struct change *change)
     arena_deinit(&change->arena);
 }
 
-/* A place for `key`: the item that has it already, or a new one. */
+/* Returns the item for `key`, adding one if there is none. */
 static struct change_item *item_for(struct change *change, struct slice key)
 {
     uintptr_t index = (uintptr_t)table_get(&change->index, key);
@@ -271,7 +271,7 @@ bool change_prune(struct change *change, const struct catalog *before,
     return true;
 }
 
-/* An object that says nothing of API keys leaves them as `gwctl consumers` made them. */
+/* A Consumer that does not set `apiKeys` keeps the keys that `gwctl consumers` created. */
 static bool keep_keys(struct resource *resource, const struct resource *old)
 {
     if (resource->kind != KIND_CONSUMER || old == NULL ||

@@ -88,7 +88,7 @@ size_t cow_set_count(const struct cow_set *cow_set)
     return cow_set->body == NULL ? 0 : cow_set->body->count;
 }
 
-/* ---- what only this shelf holds ---- */
+/* ---- copy on write ---- */
 
 static struct page *page_new(void)
 {
@@ -101,7 +101,8 @@ static struct page *page_new(void)
     return page;
 }
 
-/* The list, with room for one more page. NULL: out of memory, nothing changed. */
+/* Returns an unshared page list with capacity for one more page. Returns NULL, with
+ * nothing changed, if out of memory. */
 static struct cow_set_body *own_body(struct cow_set *cow_set)
 {
     struct cow_set_body *old = cow_set->body;
@@ -178,8 +179,8 @@ struct place {
     bool is_found;
 };
 
-/* Where it stands, or would: in the page whose last item is not before it, else
- * behind the last item of all. */
+/* Returns the item's position, or where to insert it: in the first page whose last item
+ * is not smaller, or else at the end of the set. */
 static struct place find(const struct cow_set_body *body, uint64_t order, enum kind kind,
                          struct slice name)
 {
@@ -227,10 +228,10 @@ const struct resource *cow_set_get(const struct cow_set *cow_set, uint64_t order
 
 /* ---- changing ---- */
 
-/* A page with room where the new item shall stand; moves `place` along. */
+/* Returns a page with space for the new item, and adjusts `place` to match. */
 static struct page *make_room(struct cow_set_body *body, struct place *place)
 {
-    if (place->page == body->page_count) { /* behind all: fill the last page first */
+    if (place->page == body->page_count) { /* at the end: fill the last page first */
         if (body->page_count > 0 && body->pages[body->page_count - 1]->count < PAGE_ITEMS) {
             place->page--;
             place->at = body->pages[place->page]->count;

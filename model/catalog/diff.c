@@ -80,7 +80,7 @@ static bool is_named(const struct value *list)
 static void compare(struct diff *diff, struct buffer *path, const struct value *before,
                     const struct value *after);
 
-/* Goes one step down: appends to the path, compares, takes it off again. */
+/* Compares one child, with its name appended to the path for the duration. */
 static void compare_child(struct diff *diff, struct buffer *path, const char *format,
                           struct slice name, const struct value *before,
                           const struct value *after)

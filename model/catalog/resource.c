@@ -18,7 +18,7 @@
 #define ARENA_LIMIT     ((size_t)128 << 20)
 #define ANNOTATIONS_MAX 4096 /* bytes in all */
 
-/* --- metadata, by the same machine ---------------------------------------------- */
+/* --- the schema of metadata --- */
 
 struct metadata {
     uint64_t set;
@@ -33,7 +33,7 @@ static const struct field metadata_fields[] = {
            .expected = "a name (at most 63 lower-case letters, digits and '-')"),
     MAP(STRING, 2, struct metadata, labels, "labels"),
     MAP(STRING, 3, struct metadata, annotations, "annotations"),
-    /* The server's: printed by get, ignored by apply. */
+    /* Set by the server: get prints them, and apply ignores them. */
     STRING(4, struct metadata, ignored[0], "revision"),
     STRING(5, struct metadata, ignored[1], "createdAt"),
     STRING(6, struct metadata, ignored[2], "updatedAt"),
@@ -71,7 +71,7 @@ const struct schema *resource_metadata_schema(void)
     return &metadata_schema;
 }
 
-/* --- life ---------------------------------------------------------------------------- */
+/* --- lifetime --- */
 
 static struct resource *resource_new(enum kind kind)
 {
@@ -247,7 +247,7 @@ struct resource *resource_decode_broken(const struct value *root, struct slice f
     ok = decode_part(&decode, &metadata_schema, root, "metadata", &metadata) && ok;
     decode.holes = 0;
     ok = decode_part(&decode, schema, root, "spec", spec) && ok;
-    if (metadata.name.size == 0) /* invalid: for messages alone */
+    if (metadata.name.size == 0) /* an invalid name, kept only for messages */
         metadata.name = slice_sub(name, 0, 80);
     if (!set_name(resource, metadata.name)) {
         root_error(root, false, file, item, diagnostics, "no_memory", NULL, "",

@@ -32,7 +32,7 @@ static const struct field raft_fields[] = {
     END,
 };
 
-/* Heartbeats that come late by a few must not make an election. */
+/* A few late heartbeats must not trigger an election. */
 static void check_raft(struct decode *decode, const void *object, const struct value *value)
 {
     const struct cluster_raft *raft = object;
@@ -101,7 +101,7 @@ static void check_failover(struct decode *decode, const void *object,
 {
     const struct cluster_failover *failover = object;
 
-    if (failover->steps.count > 8) /* as many as an entry of the log carries */
+    if (failover->steps.count > 8) /* the most that a Raft log entry holds */
         decode_error(decode, value, "steps", "out_of_bounds", "has more than 8 steps");
 }
 SCHEMA(failover_schema, struct cluster_failover, "failover", .fields = failover_fields,
@@ -184,7 +184,7 @@ static const struct field overload_fields[] = {
 };
 SCHEMA(overload_schema, struct cluster_overload, "overload", .fields = overload_fields);
 
-/* With room before it for a node's name, or for a listener's and "_tcp". */
+/* The length limit leaves space for a node's name, or a listener's name and "_tcp". */
 static bool is_zone(struct slice text)
 {
     struct cidr address;
@@ -217,7 +217,7 @@ static const struct field dns_fields[] = {
     END,
 };
 
-/* As many as the root has: a list must fit into a datagram. */
+/* At most 13, like the root zone, so that the list fits in a datagram. */
 static void check_dns(struct decode *decode, const void *object, const struct value *value)
 {
     const struct cluster_dns *dns = object;

@@ -93,7 +93,7 @@ static const struct field fields[] = {
     END,
 };
 
-/* Who can change what comes can let himself in. */
+/* Anyone who can tamper with the fetched keys can forge tokens. */
 static bool is_safe(struct slice url)
 {
     return url.size == 0 || url_is_trustworthy(url);

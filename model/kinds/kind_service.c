@@ -328,7 +328,7 @@ struct service_spec service_effective(const struct service_spec *service,
     for (const struct field *field = defaults_fields; field->name != NULL; field++) {
         if (field_is_set(service, field->number) || !field_is_set(defaults, field->number))
             continue;
-        /* A row's slot reaches to the next member; its size is by type. */
+        /* The size of a field depends on its type. */
         size_t size = field->shape == FIELD_LIST      ? sizeof service->failover
                       : field->type == FIELD_STRUCT   ? field->item_size
                       : field->type == FIELD_SECTION  ? sizeof(void *)

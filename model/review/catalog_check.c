@@ -53,7 +53,7 @@ static const char *nearest(const struct check *check, enum kind kind, struct sli
     const struct resource *resource, *best = NULL;
     size_t found = 3;
     if (check->diagnostics->errors > 100)
-        return NULL; /* a linear search; not for thousands of mistakes */
+        return NULL; /* the search is linear, so skip it after many errors */
     catalog_each(check->after, kind, resource)
     {
         size_t distance = slice_distance(name, resource->name, 2);
@@ -72,7 +72,7 @@ static bool is_failed(const struct check *check, enum kind kind, struct slice na
            table_get(&check->change->failed, slice_from_string(key)) != NULL;
 }
 
-/* By this change: who refers to it is told of that. */
+/* Whether this change deletes the object. The error is then reported on the deletion. */
 static bool is_deleted(const struct check *check, enum kind kind, struct slice name)
 {
     const struct change_item *item = change_find(check->change, kind, name);
@@ -98,7 +98,7 @@ static void visit_reference(void *context, const char *path, const char *label,
     struct problem place = place_of(check, check->resource, path, object, sizeof object);
     if (check->deleted_only) {
         if (!is_deleted(check, kind, name))
-            return; /* was missing before: not this change's */
+            return; /* already missing before this change */
         place.item = 0;
         place.object = SLICE("");
         diagnostics_add(check->diagnostics, &place, "in_use",
@@ -134,7 +134,7 @@ static bool is_in_change(const struct check *check, const struct resource *resou
            change_given(check->change, resource->kind, resource->name) != NULL;
 }
 
-/* The references of everything that the change does not put. */
+/* Checks the references of all objects that the change does not put. */
 static void check_others(struct check *check, bool regions_only, bool deleted_only)
 {
     const struct resource *resource;
@@ -158,8 +158,8 @@ static int compare_resources(const void *a, const void *b)
     return slice_compare(x->name, y->name);
 }
 
-/* The same for deletions, by the index: those who may refer to what is deleted, in the
- * order of the walk. False: out of memory. */
+/* Like check_others() for deletions, but finds the possible referrers in the index.
+ * Reports in the same order. Returns false if out of memory. */
 static bool check_referrers(struct check *check)
 {
     struct arena arena;
@@ -196,7 +196,7 @@ static bool check_referrers(struct check *check)
     return ok;
 }
 
-/* Whether a broken list item's region may be missing only for an error of its own. */
+/* Whether a list item's region may be missing only because it failed to decode. */
 static bool is_told(const struct check *check, const struct resource *resource,
                     const char *path)
 {
@@ -214,7 +214,8 @@ static bool is_told(const struct check *check, const struct resource *resource,
     return false;
 }
 
-/* `list` of the spec, `word` of the message: "endpoints", "endpoint". */
+/* `list` is the field ("endpoints"), and `word` names one item in the message
+ * ("endpoint"). */
 static void check_region_given(struct check *check, const struct resource *resource,
                                const char *list, const char *word, size_t place_in_list,
                                struct slice name, struct slice region)
@@ -441,7 +442,7 @@ static void refuse_auto_failover(struct check *check)
 struct touched {
     bool kinds[KIND_COUNT];
     bool deleted;
-    bool put_region; /* the first one ends that any may be named */
+    bool put_region; /* once a Region exists, only defined ones may be named */
 };
 
 bool catalog_check(const struct catalog *after, const struct change *change,

@@ -26,7 +26,7 @@ struct entry {
     bool is_changed;
 };
 
-/* Two matches of one name that no request meets both. */
+/* Whether no request can meet both of two conditions on the same name. */
 static bool excludes(uint64_t a_set, struct slice a_exact, bool a_present, uint64_t b_set,
                      struct slice b_exact, bool b_present)
 {
@@ -57,7 +57,7 @@ static bool is_apart(const struct route_match *a, const struct route_match *b)
 
 static bool ties(const struct route_match *a, const struct route_match *b)
 {
-    /* A list of methods goes before none, so only like meets like. */
+    /* A Route with methods takes precedence over one without, so they cannot tie. */
     if ((a->methods.count == 0) != (b->methods.count == 0))
         return false;
     if (a->methods.count > 0 && !NAME_LIST_HAS_ANY(a->methods, b->methods))
@@ -251,7 +251,8 @@ struct ties {
     bool no_memory;
 };
 
-/* As the pass meets them: by the later one and its hosts, then the newest first. */
+/* Orders ties as the full pass finds them: by the later Route and its hosts, then by the
+ * earlier Route in descending order. */
 static int compare_ties(const void *a, const void *b)
 {
     const struct tie *x = a, *y = b;

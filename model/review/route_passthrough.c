@@ -60,7 +60,7 @@ static void check_route(const struct catalog *after, const struct change *change
     }
 }
 
-/* Any, by the change. */
+/* Whether the change puts a passthrough Listener. */
 static bool puts_one(const struct change *change)
 {
     for (size_t i = 0; i < change->count; i++) {

@@ -33,7 +33,7 @@ static void absent(const struct field *field, void *slot)
     }
 }
 
-/* Decodes `initial`, which is ours: a failure is a wrong table. */
+/* Decodes the field's default. A failure is a bug in the table. */
 static void set_initial(struct arena *arena, const struct field *field, void *slot)
 {
     struct diagnostics diagnostics;
@@ -62,7 +62,7 @@ static void *make_image(const struct schema *schema)
     arena_init(&arena, 0, 0);
     char *image = arena_zalloc(&arena, schema->size);
     if (image == NULL)
-        abort(); /* at the first use of a table; nothing works without */
+        abort(); /* happens at the first use of the table */
     for (const struct field *field = schema->fields; field->name != NULL; field++) {
         void *slot = image + field->offset;
         assert(field->number > 0 && field->number < 64);
@@ -78,7 +78,7 @@ static void *make_image(const struct schema *schema)
                 set_initial(&arena, field, slot);
         }
     }
-    return image; /* the arena's blocks stay, reachable from the image's block */
+    return image; /* the arena is never freed; it stays reachable through the image */
 }
 
 const void *schema_usual(const struct schema *schema)
@@ -86,7 +86,7 @@ const void *schema_usual(const struct schema *schema)
     void *image = __atomic_load_n(&schema->blank->image, __ATOMIC_ACQUIRE);
     if (image == NULL) {
         void *mine = make_image(schema);
-        /* Two threads may both have made one; the loser's is not used. */
+        /* If two threads race to build the image, the first one wins. */
         if (__atomic_compare_exchange_n(&schema->blank->image, &image, mine, false,
                                         __ATOMIC_ACQ_REL, __ATOMIC_ACQUIRE))
             image = mine;
@@ -128,7 +128,7 @@ struct reference_walk {
     char label[128];
 };
 
-/* By hand: this runs for every field that is set, of every object of a change. */
+/* Avoids snprintf(), because this runs for every set field of every object in a change. */
 static size_t path_append(struct reference_walk *walk, size_t size, const char *text)
 {
     size_t more = strlen(text), room = sizeof walk->path - size - 1;
@@ -281,7 +281,7 @@ void item_label(const struct field *field, const void *item, char *label)
 
 bool schema_equal(const struct schema *schema, const void *a, const void *b)
 {
-    /* What is packed is canonical, so equal bytes are equal objects. */
+    /* The packed form is canonical, so equal bytes mean equal objects. */
     struct buffer left, right;
     buffer_init(&left, 0);
     buffer_init(&right, 0);

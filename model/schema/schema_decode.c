@@ -136,7 +136,7 @@ static bool decode_one(struct decode *decode, const struct field *field,
         if (section == NULL)
             return decode_report(decode, value, false, "no_memory", NULL, "out of memory");
         bool ok = decode_struct(decode, field->schema, value, section);
-        *(void **)slot = section; /* with errors too: its references are looked at */
+        *(void **)slot = section; /* even after errors, so that references are checked */
         return ok;
     }
     default:
@@ -259,7 +259,7 @@ bool decode_field(struct decode *decode, const struct field *field,
     return decode_one(decode, field, value, slot);
 }
 
-/* The field and the struct it stands in, inline ones too. */
+/* Finds a field and the struct that holds it, also in inline structs. */
 static const struct field *find(const struct schema *schema, struct slice name,
                                 char **object)
 {
@@ -296,8 +296,8 @@ static void nearest_field(const struct schema *schema, struct slice name, size_t
     }
 }
 
-/* Reads a misspelt field as the one that was meant, silently: only its references
- * and what other fields need of it are of interest. */
+/* Decodes a misspelt field as the one that was meant, without reporting errors. Only its
+ * references and the checks of other fields need the value. */
 static void decode_meant(struct decode *decode, const struct schema *schema,
                          const struct value *map, const struct value *entry,
                          const char *meant, char *object)
@@ -341,7 +341,7 @@ static bool unknown_field(struct decode *decode, const struct schema *schema,
     return false;
 }
 
-/* What may hold references is walked even where a part of it did not decode. */
+/* A field that may hold references is walked even if a part of it failed to decode. */
 static bool is_walked(const struct field *field, const struct value *entry)
 {
     return (field->schema != NULL || field->type == FIELD_REF) &&
@@ -375,7 +375,7 @@ static bool decode_entry(struct decode *decode, const struct schema *schema,
     return ok;
 }
 
-/* The item's name goes into messages about what is in it. */
+/* Records the item's name, for messages about its fields. */
 static void label_item(struct decode *decode, const struct schema *schema,
                        const struct value *value)
 {
@@ -422,7 +422,8 @@ static bool decode_struct(struct decode *decode, const struct schema *schema,
             ok = decode_report(decode, entry, true, "required", NULL,
                                "%s needs at least one item", field->name);
     }
-    bool is_known = decode->holes == holes; /* else what is missing may be what is wrong */
+    bool is_known =
+        decode->holes == holes; /* otherwise a missing value could cause a false error */
     size_t errors = decode->diagnostics->errors;
     holes = decode->holes;
     if (schema->one_of && (given > 1 || (given == 0 && is_known)))
@@ -431,7 +432,7 @@ static bool decode_struct(struct decode *decode, const struct schema *schema,
     else if (schema->check != NULL && is_known)
         schema->check(decode, object, value);
     ok = ok && decode->diagnostics->errors == errors;
-    decode->holes = holes; /* the values are known, though they do not agree */
+    decode->holes = holes; /* the values are known, though inconsistent */
     if (schema->noun != NULL)
         decode->label[0] = '\0';
     return ok;

@@ -160,7 +160,7 @@ static void emit_value(struct emit *emit, const struct field *field, const void 
     }
 }
 
-/* Whether the slot holds anything although it was not set: a default. */
+/* Whether an unset field has a default value. */
 static bool has_default(const struct field *field, const void *slot)
 {
     if (field->shape != FIELD_ONE)

@@ -245,7 +245,7 @@ static bool unpack_secret_value(struct unpacker *unpack, struct pair *pair)
            unpack_scalar(unpack, &schema_secret_value, pair->secret, &known);
 }
 
-/* The run grows as items are read: a claimed count alone takes no memory. */
+/* The array grows as items are read, so a declared count alone allocates nothing. */
 static bool unpack_run(struct unpacker *unpack, const struct field *field, void *slot)
 {
     void *items = NULL;
@@ -307,7 +307,7 @@ static bool unpack_struct(struct unpacker *unpack, const struct schema *schema,
                 return false;
             continue;
         }
-        if (field_is_set(object, field->number)) { /* a number twice */
+        if (field_is_set(object, field->number)) { /* duplicate field number */
             unpack->wire.failed = true;
             return false;
         }

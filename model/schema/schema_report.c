@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-/* What a type wants, for messages: "'x' is not ...". */
+/* The expected form of each type, for the message "'x' is not ...". */
 static const char *const wanted[] = {
     [FIELD_BOOL] = "true or false",
     [FIELD_NUMBER] = "an integer",
@@ -102,7 +102,6 @@ struct problem decode_place(const struct decode *decode, const struct value *val
     return place;
 }
 
-/* "Service/cart endpoint cart-us-1: address" or "Route/x spec.timeout". */
 void decode_where(const struct decode *decode, char *out, size_t size)
 {
     if (decode->label[0] == '\0') {
@@ -119,7 +118,6 @@ void decode_where(const struct decode *decode, char *out, size_t size)
              *rest != '\0' ? ": " : "", rest);
 }
 
-/* An error at the value at hand: "WHERE: TEXT". */
 bool decode_report(struct decode *decode, const struct value *value, bool at_key,
                    const char *code, const char *hint, const char *format, ...)
 {

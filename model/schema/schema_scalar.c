@@ -130,7 +130,6 @@ struct slice decode_lower(struct arena *arena, struct slice text)
     return slice_of(copy, text.size);
 }
 
-/* Outside templates "$${" is a literal "${". */
 struct slice decode_unescape(struct arena *arena, struct slice text)
 {
     if (slice_find(text, SLICE("$${")) == SIZE_MAX)

@@ -98,7 +98,7 @@ struct loading {
     void *context;
     const struct environment *environment;
     struct diagnostics *diagnostics;
-    bool is_secrets; /* those are loaded, else the rest */
+    bool is_secrets; /* load secrets; otherwise load the other content */
     source_seal_fn seal;
     bool failed;
 };
@@ -115,7 +115,7 @@ static void load_error(struct loading *loading, const struct value *at, const ch
     loading->failed = true;
 }
 
-/* A key that is no key, or another certificate's, is told before it leaves. */
+/* Reports an invalid key, or one that belongs to another certificate, before it is sent. */
 static bool check_key(struct loading *loading, const struct value *entry,
                       struct slice plain)
 {
@@ -144,7 +144,7 @@ static void seal_content(struct loading *loading, struct value *entry, struct sl
     union {
         const char *in;
         char *out;
-    } bytes = {content.data}; /* in our arena, of no use to anybody else */
+    } bytes = {content.data}; /* the bytes are in our arena and not shared */
     struct slice sealed = SEALED_TO_NOBODY;
     struct error err;
 

@@ -19,7 +19,7 @@ static enum result malformed(struct error *err, struct slice path)
                      SLICE_ARG(path));
 }
 
-/* The next step off the front of the path. */
+/* Removes the next step from the start of the path. */
 static bool take_step(struct slice *path, struct step *ret_step)
 {
     size_t end = 0;
@@ -64,7 +64,7 @@ static struct value *element(const struct value *list, struct slice text)
     return NULL;
 }
 
-/* What the step leads to; NULL: to nothing yet. */
+/* Returns the node that the step selects, or NULL if it does not exist. */
 static struct value *find(const struct value *at, const struct step *step)
 {
     if (step->type == STEP_ELEMENT)
@@ -94,7 +94,7 @@ static void take_away(struct value *parent, const struct value *child)
     }
 }
 
-/* A map or list takes the place of nothing; everything else has to be one already. */
+/* Turns a null into a map or list. Any other node must already have that type. */
 static bool become(struct value *at, enum value_type type)
 {
     if (at->type == VALUE_NULL)
@@ -102,7 +102,8 @@ static bool become(struct value *at, enum value_type type)
     return at->type == type;
 }
 
-/* `old` in `parent` becomes `fresh`, NULL: goes; `old` NULL: `fresh` is new. */
+/* Replaces `old` in `parent` with `fresh`. A NULL `fresh` removes, and a NULL `old`
+ * adds. */
 static enum result place(struct value *parent, const struct step *step, struct value *old,
                          struct value *fresh, struct error *err)
 {
@@ -145,7 +146,7 @@ static enum result walk(struct arena *arena, struct value *at, struct slice path
         if (path.size == 0)
             return place(at, &step, next, fresh, err);
         if (next == NULL && fresh == NULL)
-            return GW_OK; /* nothing there to take away */
+            return GW_OK; /* nothing to remove */
         if (next == NULL) {
             next = value_new(arena, VALUE_NULL);
             if (next == NULL)

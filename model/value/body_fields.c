@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#define NAME_SHOWN 80 /* bytes of a name that is not ours */
+#define NAME_SHOWN 80 /* bytes of an unknown name in a message */
 
 static unsigned kind_of(const struct value *value)
 {

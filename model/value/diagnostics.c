@@ -96,7 +96,7 @@ void diagnostics_promote_warnings(struct diagnostics *diagnostics)
     diagnostics->warnings = 0;
 }
 
-/* The line as it stands in the text, without its end. */
+/* Returns the line without its line break. */
 static struct slice line_of(struct slice text, uint32_t line)
 {
     while (line > 1) {

@@ -35,8 +35,8 @@ static bool is_allowed(const struct environment *environment, struct slice name)
 static void report(struct pass *pass, const struct value *value, size_t offset, size_t size,
                    const char *code, const char *hint, const char *what, struct slice name)
 {
-    /* In a quoted text the first byte stands behind the quote. Block scalars
-     * and escapes shift the rest; then the column is only near. */
+    /* In a quoted scalar, the text starts after the quote. With block scalars and
+     * escapes, the column is only approximate. */
     struct problem place = {
         .file = pass->file,
         .line = value->line,
@@ -49,7 +49,8 @@ static void report(struct pass *pass, const struct value *value, size_t offset, 
     pass->failed = true;
 }
 
-/* Handles "${...}" at `offset`; appends what replaces it, or it as it stands. */
+/* Appends the expansion of the "${...}" at `offset`, or the text itself if it is not
+ * expanded. */
 static void variable(struct pass *pass, const struct value *value, size_t offset,
                      size_t size, struct buffer *out)
 {
@@ -62,7 +63,7 @@ static void variable(struct pass *pass, const struct value *value, size_t offset
     }
     if (!is_name(name)) {
         buffer_append_slice(out,
-                            whole); /* the gateway's own, or for the schema to refuse */
+                            whole); /* a per-request variable, which the decoder checks */
         return;
     }
     if (!is_allowed(pass->environment, name)) {

@@ -14,7 +14,7 @@ unsigned problem_write(struct buffer *out, const struct error *err,
     struct emit emit;
     char title[64];
 
-    /* "Not found" of "not found". */
+    /* Capitalizes the title: "Not found". */
     snprintf(title, sizeof title, "%s", result_text(code));
     if (title[0] >= 'a' && title[0] <= 'z')
         title[0] = (char)(title[0] - 'a' + 'A');

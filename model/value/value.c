@@ -71,8 +71,8 @@ struct slice value_text(const struct value *map, const char *key)
     return value != NULL && value->type == VALUE_SCALAR ? value->text : SLICE("");
 }
 
-/* One step of a path off its front: a key, or the number in brackets. Keys of
- * user-given maps may hold dots, so the longest key that fits is taken. */
+/* Follows the first step of the path: a key or an index in brackets. User-defined keys
+ * may contain dots, so the longest matching key is used. */
 static const struct value *step(const struct value *value, struct slice *path)
 {
     if (path->size > 0 && path->data[0] == '[') {

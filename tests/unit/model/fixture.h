@@ -1,4 +1,4 @@
-/* For the tests of model/: short ways to read, decode and pack. */
+/* Helpers for the tests of model/: parsing, decoding and packing. */
 #ifndef GW_TESTS_UNIT_MODEL_FIXTURE_H
 #define GW_TESTS_UNIT_MODEL_FIXTURE_H
 

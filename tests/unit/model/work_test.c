@@ -1,7 +1,7 @@
-/* What must not take long, judged by steps instead of time: the same on any machine,
- * however busy. A step is a basic block of base/ and model/, which this program has of its
- * own, compiled to call the counter below (tests/unit/CMakeLists.txt). What libraries do is
- * not counted. */
+/* Limits on the cost of operations. Cost is counted in steps instead of time, so that
+ * results do not depend on the machine or its load. A step is a basic block of base/ or
+ * model/: this program has its own copy of them, compiled to call the counter below
+ * (tests/unit/CMakeLists.txt). Libraries are not counted. */
 #include "model/review/catalog_check.h"
 #include "tests/unit/model/fixture.h"
 

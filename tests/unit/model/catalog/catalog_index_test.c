@@ -1,6 +1,6 @@
-/* What a check by the index says is what the walk says: the same verdict, the same
- * words in the same order, over random changes of a random catalog. And what is
- * taken back leaves no trace. */
+/* Over random changes to a random catalog, validation with the index must give the same
+ * result and the same messages, in the same order, as a full scan. An undone change must
+ * leave no trace. */
 #include "tests/unit/model/fixture.h"
 
 #include "base/rng.h"

@@ -1,4 +1,4 @@
-/* Shelves beside a plain sorted array, with copies taken on the way. */
+/* Compares copy-on-write sets, and copies of them, with a plain sorted array. */
 #include "tests/unit/model/fixture.h"
 
 #include "base/rng.h"

@@ -1,4 +1,4 @@
-/* Bodies that are read by hand: what would be passed over is refused. */
+/* Request bodies without a schema table: unknown and mistyped fields are rejected. */
 #include "tests/unit/model/fixture.h"
 
 #include "model/value/body_fields.h"

@@ -1,4 +1,4 @@
-/* The problem document: every key, always. */
+/* A problem document always has every key. */
 #include "model/value/problem_document.h"
 #include "model/value/value.h"
 
