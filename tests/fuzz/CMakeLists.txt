@@ -1,4 +1,4 @@
-# One program per parser, fuzz_NAME from NAME.c, kept corpus in corpus/NAME. See README.md.
+# One program per parser, fuzz_NAME from NAME.c, kept corpus in corpus/NAME. See docs/internals/testing.md.
 # With GW_FUZZ they are libFuzzer programs. In other AddressSanitizer builds they only replay files.
 if(NOT GW_FUZZ AND NOT GW_SANITIZE MATCHES "address")
   return()

@@ -1,6 +1,6 @@
 # shellcheck shell=sh disable=SC2154 # root, results and test_jobs are set by ./run and kinds.sh
 # Selects and schedules the test scripts of tests/e2e, lab, browser, docker and package. A script describes itself with
-# lines of the form "# MARK: REASON"; tests/README.md lists the marks.
+# lines of the form "# MARK: REASON"; docs/internals/testing.md lists the marks.
 
 # By name only, so that a script without the executable bit fails instead of being passed over.
 scripts_in() { find "tests/$1" -maxdepth 1 -type f -name '*_test.sh' | sort; }

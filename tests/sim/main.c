@@ -1,4 +1,4 @@
-/* The command line. See tests/README.md. */
+/* The command line. See docs/internals/testing.md. */
 #include "tests/sim/hunt.h"
 
 #include "base/time.h"

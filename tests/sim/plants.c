@@ -9,7 +9,7 @@
  * those alone. What shows only where another guard is off too names that one. Two bugs of
  * libraft do no harm that is looked for here: without guards E and F it is only slower.
  * Without I a vote is lost between two jobs of the store, which takes them at once here.
- * Unit tests show these (tests/README.md).
+ * Unit tests show these (docs/internals/libraft.md).
  */
 enum shown { BY_SEEDS, BY_SCHEDULE, BY_UNIT_TEST };
 

@@ -3,7 +3,7 @@
 
     GW_BIN=DIR tests/bench/resilience/run.py [--rounds N] [--logs DIR] [SCENARIO...]
 
-docs/RESILIENCE.md describes the scenarios and the figures. No figure decides the exit status.
+docs/reference/benchmarks.md describes the scenarios and the figures. No figure decides the exit status.
 """
 import argparse
 import asyncio
