@@ -9,7 +9,7 @@
 
 #include "base/list.h"
 #include "node/proxy/exchange/client_cert.h"
-#include "node/proxy/filters/revocation.h"
+#include "node/proxy/worker/revocation.h"
 #include "node/proxy/io/conn_tls.h"
 #include "node/proxy/io/send_vec.h"
 

@@ -23,7 +23,7 @@
 
 enum exchange_phase {
     PHASE_FREE,
-    PHASE_ASKED,   /* somebody is asked who calls, see auth_wait.h */
+    PHASE_ASKED,   /* somebody is asked who calls, see paused_request.h */
     PHASE_QUEUE,   /* for a place in a bulkhead */
     PHASE_WAIT,    /* for a retry's time */
     PHASE_RESOLVE, /* for a name */
@@ -138,7 +138,7 @@ struct exchange {
         ramp_due_ms; /* the end of its wait for a ramp (ramp.h); 0: it has not waited */
     uint64_t waits_since_us, waited_us; /* waited_us: at gates passed */
     struct list_link in_queue;          /* of that gate, or of those that may go on */
-    struct auth_wait *pending;          /* while authentication is pending; in the arena */
+    struct paused_request *pending;          /* while authentication is pending; in the arena */
     struct forward_auth *forward_auth;  /* in the arena; NULL: none (forward_auth.c) */
     struct password_waiter *password;   /* in the arena; NULL: none */
     const struct forward_auth_answer *denial; /* the auth service's, to relay; NULL: none */

@@ -30,12 +30,12 @@
 #include "node/proxy/exchange/tracing.h"
 #include "node/proxy/exchange/tunnel.h"
 #include "node/proxy/filters/auth.h"
-#include "node/proxy/filters/auth_wait.h"
+#include "node/proxy/exchange/paused_request.h"
 #include "node/proxy/filters/ban.h"
 #include "node/proxy/filters/compress.h"
 #include "node/proxy/filters/cors.h"
-#include "node/proxy/filters/grant.h"
-#include "node/proxy/filters/identity_headers.h"
+#include "node/proxy/exchange/grant.h"
+#include "node/proxy/exchange/identity_headers.h"
 #include "node/proxy/filters/in_flight.h"
 #include "node/proxy/filters/mirror.h"
 #include "node/proxy/filters/rate_limit.h"
@@ -465,7 +465,7 @@ static bool waits(struct exchange *exchange, const struct route_query *query,
     if (exchange->phase != PHASE_ASKED)
         return false;
     if (exchange->pending == NULL)
-        exchange->pending = auth_wait_keep(exchange, query, vars, fits);
+        exchange->pending = paused_request_keep(exchange, query, vars, fits);
     if (exchange->pending != NULL) {
         exchange->downstream->is_blocked = true;
         return true;
@@ -477,7 +477,7 @@ static bool waits(struct exchange *exchange, const struct route_query *query,
 
 void exchange_resume(struct exchange *exchange)
 {
-    struct auth_wait *pending = exchange->pending;
+    struct paused_request *pending = exchange->pending;
     struct downstream *downstream = exchange->downstream;
     struct route_query query = pending->query;
     struct template_vars vars = pending->vars;

@@ -1,7 +1,7 @@
 #include "node/proxy/exchange/header_alias.h"
 
 #include "http/fields.h"
-#include "node/proxy/filters/identity_headers.h"
+#include "node/proxy/exchange/identity_headers.h"
 #include "node/runtime_config/router.h"
 
 /* How a request's header name relates to configured ones; a set of bits. */

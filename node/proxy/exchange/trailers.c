@@ -11,7 +11,7 @@
 #include "http/fields.h"
 #include "node/proxy/exchange/header_alias.h"
 #include "node/proxy/exchange/header_rewrite.h"
-#include "node/proxy/filters/identity_headers.h"
+#include "node/proxy/exchange/identity_headers.h"
 
 bool trailers_add(struct exchange *exchange, struct block **kept, struct slice piece)
 {

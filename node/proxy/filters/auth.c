@@ -8,7 +8,7 @@
 #include "http/fields.h"
 #include "node/proxy/filters/auth_methods.h"
 #include "node/proxy/filters/forward_auth.h"
-#include "node/proxy/filters/identity_headers.h"
+#include "node/proxy/exchange/identity_headers.h"
 
 #include <stdlib.h>
 

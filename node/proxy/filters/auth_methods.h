@@ -4,7 +4,7 @@
 #define GW_NODE_PROXY_FILTERS_AUTH_METHODS_H
 
 #include "node/proxy/filters/auth.h"
-#include "node/proxy/filters/grant.h"
+#include "node/proxy/exchange/grant.h"
 #include "pki/sha256.h"
 
 #define GONE_MAX 4u /* headers that end here */

@@ -9,7 +9,6 @@
 #include "node/balance/retry_throttle.h"
 #include "node/policy/ban_set.h"
 #include "node/policy/limits/shared_counters.h"
-#include "node/proxy/filters/revocation.h"
 #include "node/proxy/io/backpressure.h"
 #include "node/proxy/io/buffer_pool.h"
 #include "node/proxy/io/conn_tls.h"
@@ -22,6 +21,7 @@
 #include "node/proxy/worker/memory_limit.h"
 #include "node/proxy/worker/overload.h"
 #include "node/proxy/worker/pause.h"
+#include "node/proxy/worker/revocation.h"
 #include "node/proxy/worker/worker.h"
 #include "node/proxy/worker/worker_metrics.h"
 

@@ -1,10 +1,10 @@
 /* Only a decision revokes access. A key set or a deny list that cannot be read makes the
  * gateway reject new requests, but ends none that are open. Nor does the expiry of a JWT or
  * of a certificate: it limits when a request may begin. */
-#include "node/proxy/filters/grant.h"
+#include "node/proxy/exchange/grant.h"
 
 #include "node/proxy/filters/auth_methods.h"
-#include "node/proxy/filters/auth_wait.h"
+#include "node/proxy/exchange/paused_request.h"
 #include "node/proxy/filters/ban.h"
 #include "node/proxy/filters/password_check.h"
 #include "node/runtime_config/lookup.h"
@@ -89,7 +89,7 @@ bool grant_keep_head(struct exchange *exchange, const struct http_message *messa
         return true;
     struct http_message *head = arena_alloc(&exchange->arena, sizeof *head);
     if (head == NULL || grant_of(exchange) == NULL ||
-        !auth_wait_copy_head(&exchange->arena, message, head))
+        !paused_request_copy_head(&exchange->arena, message, head))
         return false;
     exchange->grant->head = head;
     return true;

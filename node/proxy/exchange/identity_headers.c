@@ -1,6 +1,6 @@
 /* A message is not changed where it stands: its parser may need it again. What changes is a
  * copy of its list of headers, whose texts stay where they are. */
-#include "node/proxy/filters/identity_headers.h"
+#include "node/proxy/exchange/identity_headers.h"
 
 #include "http/fields.h"
 

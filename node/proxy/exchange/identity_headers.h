@@ -4,8 +4,8 @@
  * off every request on every route, before anything looks at it; auth.h puts them on again
  * where somebody was asked who he is. So routes, limits, hashing and the upstream all see
  * the same. A request that brings none costs a look. The worker's thread only. */
-#ifndef GW_NODE_PROXY_FILTERS_IDENTITY_HEADERS_H
-#define GW_NODE_PROXY_FILTERS_IDENTITY_HEADERS_H
+#ifndef GW_NODE_PROXY_EXCHANGE_IDENTITY_HEADERS_H
+#define GW_NODE_PROXY_EXCHANGE_IDENTITY_HEADERS_H
 
 #include "node/proxy/exchange/exchange.h"
 

@@ -3,8 +3,8 @@
  *
  * A grant lives in the exchange's arena and points into its pinned snapshot. An ordinary
  * request on a route without `auth` and `authorize` has none. The worker's thread only. */
-#ifndef GW_NODE_PROXY_FILTERS_GRANT_H
-#define GW_NODE_PROXY_FILTERS_GRANT_H
+#ifndef GW_NODE_PROXY_EXCHANGE_GRANT_H
+#define GW_NODE_PROXY_EXCHANGE_GRANT_H
 
 #include "node/proxy/exchange/exchange.h"
 

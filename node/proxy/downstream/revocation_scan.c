@@ -2,7 +2,7 @@
  * request may finish within the Listener's `drain`: it is marked, and another scan ends it
  * when that time is over. That scan checks it again, so a change that is undone in time
  * ends no request. */
-#include "node/proxy/filters/revocation.h"
+#include "node/proxy/worker/revocation.h"
 
 #include "base/log.h"
 #include "base/time.h"
@@ -10,7 +10,7 @@
 #include "node/proxy/attempt/attempt.h"
 #include "node/proxy/downstream/h2_stream.h"
 #include "node/proxy/filters/ban.h"
-#include "node/proxy/filters/grant.h"
+#include "node/proxy/exchange/grant.h"
 
 #define SLICE_US 1000u /* of scanning, before the loop serves traffic again */
 #define REST_MS  100u  /* between scans, so that frequent changes share one */

@@ -3,8 +3,8 @@
  * A change of the configuration or of the bans, or the expiry of an API key that is in use,
  * starts a scan of the worker's client connections. The scan runs in short slices between
  * other work. grant.h decides about each request. The worker's thread only. */
-#ifndef GW_NODE_PROXY_FILTERS_REVOCATION_H
-#define GW_NODE_PROXY_FILTERS_REVOCATION_H
+#ifndef GW_NODE_PROXY_WORKER_REVOCATION_H
+#define GW_NODE_PROXY_WORKER_REVOCATION_H
 
 #include "base/arena.h"
 #include "net/socket/loop.h"

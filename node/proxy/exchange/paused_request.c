@@ -1,5 +1,5 @@
 /* Deep copy of a request head into the exchange's arena. */
-#include "node/proxy/filters/auth_wait.h"
+#include "node/proxy/exchange/paused_request.h"
 
 static bool copy_texts(struct arena *arena, struct slice **texts, size_t count)
 {
@@ -13,7 +13,7 @@ static bool copy_texts(struct arena *arena, struct slice **texts, size_t count)
     return true;
 }
 
-bool auth_wait_copy_head(struct arena *arena, const struct http_message *message,
+bool paused_request_copy_head(struct arena *arena, const struct http_message *message,
                          struct http_message *ret_copy)
 {
     struct http_header *headers =
@@ -36,16 +36,16 @@ bool auth_wait_copy_head(struct arena *arena, const struct http_message *message
     return copy_texts(arena, texts, sizeof texts / sizeof(struct slice *));
 }
 
-struct auth_wait *auth_wait_keep(struct exchange *exchange, const struct route_query *query,
+struct paused_request *paused_request_keep(struct exchange *exchange, const struct route_query *query,
                                  const struct template_vars *vars, bool fits)
 {
     struct arena *arena = &exchange->arena;
-    struct auth_wait *pending = arena_alloc(arena, sizeof *pending);
+    struct paused_request *pending = arena_alloc(arena, sizeof *pending);
 
     if (pending == NULL)
         return NULL;
-    *pending = (struct auth_wait){.query = *query, .vars = *vars, .fits = fits};
-    if (!auth_wait_copy_head(arena, query->message, &pending->message))
+    *pending = (struct paused_request){.query = *query, .vars = *vars, .fits = fits};
+    if (!paused_request_copy_head(arena, query->message, &pending->message))
         return NULL;
     pending->query.message = &pending->message;
     pending->vars.query = &pending->query;
