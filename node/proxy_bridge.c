@@ -6,6 +6,7 @@
 #include "node/observe/spans.h"
 #include "node/policy/limits/shared_counters.h"
 #include "node/proxy/filters/dry_run.h"
+#include "node/proxy/filters/filter_list.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -159,6 +160,7 @@ enum result node_side_open(struct node *node, struct error *err)
                                 .load = workers_load,
                                 .relay = workers_relay,
                                 .ban = workers_ban,
+                                .compile_filters = filter_list_compile,
                                 .dry_run = dry_run,
                                 .recall = workers_recall,
                                 .spans = workers_spans};

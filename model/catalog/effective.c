@@ -214,11 +214,6 @@ static void emit_section(struct emit *emit, const char *name,
 
 void effective_emit(struct emit *emit, const struct effective *effective)
 {
-    static const struct {
-        const char *member, *name;
-    } names[] = {{"rate_limit", "rateLimit"},
-                 {"in_flight", "inFlight"},
-                 {"access_log", "accessLog"}};
     struct policy_spec holder = {
         .timeout_ms = effective->timeout_ms,
         .idle_ms = effective->idle_ms,
@@ -244,14 +239,9 @@ void effective_emit(struct emit *emit, const struct effective *effective)
     emit_section(emit, "importance", &holder, effective->importance_origin);
     emit_key(emit, "bodyBytes");
     emit_section(emit, "bodyBytes", &holder, effective->body_bytes_origin);
-#define NAME_OF(member_)                                      \
-    const char *name = #member_;                              \
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++) \
-        if (strcmp(name, names[i].member) == 0)               \
-            name = names[i].name;
 #define X(member, type)                                                \
     if (effective->member != NULL) {                                   \
-        NAME_OF(member)                                                \
+        const char *name = POLICY_SPEC_NAME(member);                   \
         holder.member = effective->member;                             \
         emit_key(emit, name);                                          \
         emit_section(emit, name, &holder, effective->member##_origin); \
@@ -260,7 +250,7 @@ void effective_emit(struct emit *emit, const struct effective *effective)
 #undef X
 #define X(member, type)                                                           \
     if (effective->member.count > 0) {                                            \
-        NAME_OF(member)                                                           \
+        const char *name = POLICY_SPEC_NAME(member);                              \
         emit_key(emit, name);                                                     \
         emit_array(emit);                                                         \
         for (size_t i = 0; i < effective->member.count; i++) {                    \

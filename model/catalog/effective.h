@@ -36,7 +36,8 @@ struct effective_stack {
     X(auth, struct auth_policy)         \
     X(trace, struct sample_policy)      \
     X(access_log, struct sample_policy) \
-    X(anomaly, struct anomaly_policy)
+    X(anomaly, struct anomaly_policy)   \
+    POLICY_FILTER_SECTIONS(X)
 #define EFFECTIVE_STACKS(X)                 \
     X(headers, struct headers_policy)       \
     X(rate_limit, struct rate_limit_policy) \

@@ -386,3 +386,12 @@ PUBLIC_SCHEMA(policy_schema, struct policy_spec, "Policy", .fields = fields,
               .help =
                   "What happens to a call on its way. Order: Cluster defaults, Listener, "
                   "Route's list, Route inline.");
+
+const char *policy_spec_name(size_t offset)
+{
+    const struct field *field = fields;
+
+    while (field->name != NULL && field->offset != offset)
+        field++;
+    return field->name;
+}

@@ -181,6 +181,11 @@ struct anomaly_policy {
     struct rate min_rate;
 };
 
+/* The sections that a filter compiles and enforces by itself: X(name, struct). Each line
+ * adds a member to `policy_spec` and to the effective policy, where a later section
+ * replaces an earlier one, and puts NAME_filter into the proxy's filter chain. */
+#define POLICY_FILTER_SECTIONS(X)
+
 struct policy_spec {
     uint64_t set;
     uint64_t timeout_ms;                 /* GW_ABSENT: not given; 0: none */
@@ -203,8 +208,15 @@ struct policy_spec {
     const struct sample_policy *trace;
     const struct sample_policy *access_log;
     const struct anomaly_policy *anomaly;
+#define X(member, type) const type *member;
+    POLICY_FILTER_SECTIONS(X)
+#undef X
 };
 
 extern const struct schema policy_schema;
+
+/* The field name of a member of `policy_spec`: "rateLimit" for rate_limit. */
+#define POLICY_SPEC_NAME(member) policy_spec_name(offsetof(struct policy_spec, member))
+const char *policy_spec_name(size_t offset);
 
 #endif

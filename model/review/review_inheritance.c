@@ -270,6 +270,9 @@ static void check_sections(struct walk *walk, struct layer own, struct layer man
         {"trace", a->trace != NULL && b->trace != NULL},
         {"accessLog", a->access_log != NULL && b->access_log != NULL},
         {"anomaly", a->anomaly != NULL && b->anomaly != NULL},
+#define X(member, type) {POLICY_SPEC_NAME(member), a->member != NULL && b->member != NULL},
+        POLICY_FILTER_SECTIONS(X)
+#undef X
     };
 
     for (size_t i = 0; i < sizeof sections / sizeof *sections; i++)

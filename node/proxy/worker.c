@@ -16,15 +16,12 @@
 #include "node/proxy/downstream/drain.h"
 #include "node/proxy/downstream/h2_session.h"
 #include "node/proxy/downstream/reclaim.h"
+#include "node/proxy/downstream/revocation_scan.h"
 #include "node/proxy/exchange/access_format.h"
 #include "node/proxy/exchange/exchange.h"
 #include "node/proxy/exchange/tracing.h"
 #include "node/proxy/exchange/upload.h"
-#include "node/proxy/filters/auth.h"
-#include "node/proxy/filters/compress.h"
-#include "node/proxy/filters/mirror.h"
-#include "node/proxy/filters/password_check.h"
-#include "node/proxy/filters/rate_wait.h"
+#include "node/proxy/filters/filter_list.h"
 #include "node/proxy/upstream/connection_pool.h"
 #include "node/proxy/upstream/upstream_h2.h"
 #include "node/proxy/worker/request_id.h"
@@ -138,7 +135,7 @@ static void stop(struct worker *worker)
         client_close(client);
     }
     upload_close_all(worker);
-    mirror_close_all(worker);
+    filter_list_stop_worker(worker);
     pool_close_idle(worker);
     list_each (&worker->acceptors, link) {
         acceptor_close(container_of(link, struct acceptor, link));
@@ -303,10 +300,7 @@ static void worker_free(struct worker *worker)
     pool_deinit(worker);
     table_deinit(&worker->route_gates);
     exchange_free_all(worker);
-    mirror_free_all(worker);
-    auth_state_free(worker->guard);
-    password_checker_free(worker->passwords);
-    compress_free_all(worker);
+    filter_list_deinit_worker(worker);
     client_free_all(worker);
     h2_session_stop_worker(worker);
     worker_metrics_deinit(&worker->counts);
@@ -357,10 +351,7 @@ enum result worker_start(const struct worker_options *options, struct worker **r
     list_init(&worker->placeless);
     list_init(&worker->slot_holders);
     worker->ear.called = on_called;
-    rate_wait_init(worker);
     revocation_init(&worker->revocation);
-    list_init(&worker->mirrors);
-    list_init(&worker->compressions);
     list_init(&worker->acceptors);
     list_init(&worker->clients);
     list_init(&worker->detached_uploads);
@@ -370,7 +361,7 @@ enum result worker_start(const struct worker_options *options, struct worker **r
     worker->head = malloc(CORE_HEAD_BYTES);
     bool has_log =
         options->access_log == NULL || access_log_add(options->access_log, options->number);
-    if (!has_log ||
+    if (!has_log || !filter_list_init_worker(worker) ||
         !io_batch_init(&worker->flows, &worker->blocks, &worker->backpressure) ||
         worker->request == NULL || worker->response == NULL || worker->head == NULL ||
         worker->shared_counters == NULL || !h2_session_start_worker(worker) ||

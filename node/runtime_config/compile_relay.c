@@ -194,6 +194,8 @@ enum result compile_relay(struct compile *compile, struct error *err)
         result = slot_of(compile, SLICE(""), options->node_name, &relay->self, err);
     if (result == GW_OK)
         result = compile_gateways(compile, relay, err);
+    if (result == GW_OK)
+        result = compile_filters(compile, &relay->plan, NULL, &relay->plan.filters, err);
     if (result != GW_OK || !options->tls->relay(options->tls->owner, &serve, &dial))
         return result;
     relay->listener.tls = serve;

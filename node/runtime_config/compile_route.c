@@ -300,6 +300,22 @@ static struct policy_compile policy_compile_of(struct compile *compile)
                                    .addresses = &compile->addresses};
 }
 
+enum result compile_filters(struct compile *compile, const struct plan *plan,
+                            const struct effective *effective,
+                            const struct filter_chain **ret_chain, struct error *err)
+{
+    struct filter_compile filters = {.arena = &compile->runtime->arena,
+                                     .plan = plan,
+                                     .effective = effective,
+                                     .shared = compile->shared_chains};
+
+    if (compile->options->compile_filters == NULL)
+        return GW_OK;
+    const enum result result = compile->options->compile_filters(&filters, ret_chain, err);
+    compile->shared_chains = filters.shared;
+    return result;
+}
+
 static enum result compile_policy(struct compile *compile, const struct resource *resource,
                                   uint32_t class, struct plan *plan, struct error *err)
 {
@@ -324,7 +340,8 @@ static enum result compile_policy(struct compile *compile, const struct resource
     }
     if (result == GW_OK && set.log_sample != GW_ABSENT_SHARE)
         compile->runtime->settings.access_log_by_route = true;
-    return result;
+    return result == GW_OK ? compile_filters(compile, plan, &effective, &plan->filters, err)
+                           : result;
 }
 
 static enum result compile_one(struct compile *compile, const struct resource *resource,
@@ -385,8 +402,9 @@ static enum result compile_tcp(struct compile *compile,
     plan->split_count = plan->weight_total = 1;
     plan->number = runtime->plan_count++;
     listener->tcp = plan;
-    return plan->route.data == NULL ? error_set(err, GW_NO_MEMORY, "compile listener")
-                                    : GW_OK;
+    return plan->route.data == NULL
+               ? error_set(err, GW_NO_MEMORY, "compile listener")
+               : compile_filters(compile, plan, &effective, &plan->filters, err);
 }
 
 /* The Listener's policies apply to its redirects, except authentication and authorization:
@@ -413,6 +431,8 @@ static enum result compile_redirects(struct compile *compile,
     if (policies_compile(&policy, &effective, &set, err) != GW_OK)
         return err->code;
     plan_policy(&base, &set);
+    if (compile_filters(compile, &base, &effective, &base.filters, err) != GW_OK)
+        return err->code;
     return https_redirect_compile(compile, resource->listener, &base, listener, err);
 }
 
@@ -500,6 +520,8 @@ enum result compile_routes(struct compile *compile, struct error *err)
     enum result result = compile_listener_plans(compile, err);
     if (result == GW_OK)
         result = compile_route_keys(compile, err);
+    if (result == GW_OK)
+        result = compile_filters(compile, NULL, NULL, &runtime->unrouted_filters, err);
     if (result != GW_OK)
         return result;
     runtime->router = router_build(&runtime->arena, runtime->routes, runtime->route_count);

@@ -1,5 +1,5 @@
-/* Whether a call would be let in: what control asks for `explain`, and the proxy's own code
- * answers (node/proxy/filters/dry_run.h). All is borrowed; texts are made in `arena`. */
+/* The question that `gwctl explain` asks about a request, and the prediction of the proxy's
+ * filters (node/proxy/filters/dry_run.h). All is borrowed; texts are made in `arena`. */
 #ifndef GW_NODE_RUNTIME_CONFIG_DRY_RUN_RESULT_H
 #define GW_NODE_RUNTIME_CONFIG_DRY_RUN_RESULT_H
 
@@ -9,19 +9,19 @@
 struct dry_run_result {
     const struct runtime_config *runtime;
     const struct route_query *query;
-    const struct plan *plan; /* NULL: no route; becomes that which a preflight asks for */
-    const struct banned *banned; /* NULL: nobody */
-    struct slice client_ip;      /* empty: not said */
+    const struct plan *plan;     /* NULL: no route; a preflight sets that of its request */
+    const struct banned *banned; /* NULL: no client is banned */
+    struct slice client_ip;      /* empty: not given */
     uint64_t wall_ms;
     struct arena *arena;
 
-    /* The answer. */
+    /* The prediction. */
     bool is_preflight;
     const struct target_service *service; /* chosen by a split's `when`; or NULL */
-    unsigned status;                      /* of the refusal */
-    struct slice reason;                  /* its word; empty: none is foreseen */
-    struct slice by;                      /* who refuses, "Policy/partners"; may be empty */
-    struct slice doubts; /* what only the call itself can show: ", if …" */
+    unsigned status;                      /* of the rejection */
+    struct slice reason;                  /* its reason code; empty: no rejection */
+    struct slice by;     /* what rejects it, "Policy/partners"; may be empty */
+    struct slice doubts; /* what only a real request can show: ", if …" */
 };
 
 static inline void dry_run_result_doubt(struct dry_run_result *observation,

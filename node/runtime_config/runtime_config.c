@@ -250,3 +250,9 @@ const struct target_endpoint *runtime_config_endpoint(const struct target_servic
             return &service->endpoints[i];
     return NULL;
 }
+
+const struct filter_chain *
+runtime_config_unrouted_filters(const struct runtime_config *runtime)
+{
+    return runtime->unrouted_filters;
+}

@@ -140,6 +140,7 @@ struct plan_split {
     bool when_present; /* being there is enough: when_exact does not count */
 };
 
+struct filter_chain; /* node/proxy/exchange/filter.h */
 struct plan;
 struct router_route;
 
@@ -166,6 +167,7 @@ struct plan {
     struct slice route;        /* name */
     uint64_t revision;         /* of the snapshot */
     struct slice path_pattern; /* what it matches: "/api/...", as traces tell it */
+    const struct filter_chain *filters;
     enum plan_action action;
     const struct target_service *only; /* where there is no split: spares a look at them */
     struct health_slot *only_health_state; /* see plan_route_health_state() */
@@ -381,6 +383,18 @@ struct compile_files {
                         struct error *err);
 };
 
+/* What the filter chain of one plan is compiled from. */
+struct filter_compile {
+    struct arena *arena; /* of the runtime config */
+    const struct plan
+        *plan; /* complete but for its chain; NULL: requests without a route */
+    const struct effective *effective; /* borrowed; NULL: no Policy applies */
+    const struct filter_chain *shared; /* the chains that later plans may reuse */
+};
+typedef enum result (*compile_filters_fn)(struct filter_compile *compile,
+                                          const struct filter_chain **ret_chain,
+                                          struct error *err);
+
 struct compile_options {
     uint64_t revision;
     struct slice node_name, node_region, node_zone;
@@ -392,6 +406,8 @@ struct compile_options {
         struct slice listener, bind;
     } * overrides;
     size_t override_count;
+    /* NULL: plans get no filter chain, so the result must not be given to a worker. */
+    compile_filters_fn compile_filters;
     const struct compile_tls *tls;        /* outlives all snapshots; may be NULL */
     const struct compile_keys *keys;      /* may be NULL; `wanted` outlives all snapshots */
     const struct compile_files *files;    /* may be NULL */
@@ -500,6 +516,15 @@ void runtime_config_expect(const struct runtime_config *runtime, struct slice ho
 const struct plan *runtime_config_plan(const struct runtime_config *runtime,
                                        const struct route_query *query,
                                        uint32_t *ret_allowed);
+
+/* The filter chain for requests that match no route. */
+const struct filter_chain *
+runtime_config_unrouted_filters(const struct runtime_config *runtime);
+
+/* For a CORS preflight: the plan of the request that it announces, if that plan has `cors`.
+ * NULL: the request is routed like any other. */
+const struct plan *runtime_config_preflight_plan(const struct runtime_config *runtime,
+                                                 const struct route_query *query);
 
 static inline struct slice route_query_sent_path(const struct route_query *query)
 {

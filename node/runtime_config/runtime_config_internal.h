@@ -34,6 +34,7 @@ struct runtime_config {
     uint32_t route_count;
     struct plan *plans; /* route by route, one for each class; then those of listeners */
     uint32_t plan_count;
+    const struct filter_chain *unrouted_filters;
     struct router *router;
     const struct route_terms *route_terms; /* of each route */
     /* The routes with reserved characters decoded. NULL: none has an escaped one. */
@@ -70,11 +71,12 @@ struct compile {
     const struct compile_options *options;
     const struct resource **class_listeners; /* one of each class; NULL: none */
     struct arena scratch;
-    const struct consumers *consumers; /* NULL: no Policy asks who calls */
-    struct table addresses;            /* addresses sections so far, by name */
-    struct table secrets;              /* secret headers that were opened so far */
-    struct slice subject;              /* "Route/hello", for warnings */
-    const struct target_watch *watch;  /* of the Service before */
+    const struct consumers *consumers;        /* NULL: no Policy asks who calls */
+    struct table addresses;                   /* addresses sections so far, by name */
+    struct table secrets;                     /* secret headers that were opened so far */
+    struct slice subject;                     /* "Route/hello", for warnings */
+    const struct target_watch *watch;         /* of the Service before */
+    const struct filter_chain *shared_chains; /* see struct filter_compile */
 };
 
 void compile_warn(struct compile *compile, const char *format, ...)
@@ -107,6 +109,10 @@ bool compile_watch(struct compile *compile, const struct service_spec *spec,
                    uint64_t revision, struct target_service *service);
 /* compile_quotas.c; false: out of memory. */
 bool compile_quotas(struct compile *compile);
+/* compile_route.c; `plan` and `effective` as in struct filter_compile. */
+enum result compile_filters(struct compile *compile, const struct plan *plan,
+                            const struct effective *effective,
+                            const struct filter_chain **ret_chain, struct error *err);
 /* compile_auth.c */
 enum result compile_spared(struct compile *compile, struct error *err);
 enum result compile_consumers(struct compile *compile, struct error *err);

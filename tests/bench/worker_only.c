@@ -9,6 +9,7 @@
 #include "model/source/source.h"
 #include "net/socket/listener.h"
 #include "node/health_state/health_state.h"
+#include "node/proxy/filters/filter_list.h"
 #include "node/proxy/worker/worker.h"
 
 #include <signal.h>
@@ -55,8 +56,10 @@ static struct runtime_config *compile(const char *path, struct health_state *hea
         source_print(&source, &diagnostics, &shown);
         fprintf(stderr, "%.*s", SLICE_ARG(buffer_slice(&shown)));
     } else {
-        const struct compile_options options = {
-            .revision = 1, .node_name = SLICE("bench"), .health_state = health_state};
+        const struct compile_options options = {.revision = 1,
+                                                .node_name = SLICE("bench"),
+                                                .health_state = health_state,
+                                                .compile_filters = filter_list_compile};
         if (runtime_config_compile(&catalog, &options, &runtime, &err) != GW_OK)
             fprintf(stderr, "%s: %s\n", path, err.text);
     }

@@ -72,6 +72,7 @@ struct control_side {
     const struct quota_table *quotas;          /* likewise */
     struct limit_hits *limit_hits;             /* likewise */
     const struct failure_times *failure_times; /* likewise */
+    compile_filters_fn compile_filters;
     void (*dry_run)(struct dry_run_result *observation);
     /* See recall_find. */
     bool (*recall)(void *owner, struct slice request_id, struct buffer *out);

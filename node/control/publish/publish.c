@@ -160,6 +160,7 @@ static struct compile_options options_for(struct control *control, uint64_t revi
                                     .alone_ms = control_lag_ms(control),
                                     .health_state = control->health_state,
                                     .discovered = publish->discovered,
+                                    .compile_filters = control->side.compile_filters,
                                     .overrides = control->options.binds,
                                     .override_count = control->options.bind_count,
                                     .gateways = publish->relays.gateways,

@@ -10,7 +10,7 @@
 #include "node/proxy/attempt/peer_relay_in.h"
 #include "node/proxy/attempt/ramp.h"
 #include "node/proxy/exchange/exchange.h"
-#include "node/proxy/filters/rate_wait.h"
+#include "node/proxy/exchange/filter.h"
 
 static bool is_adaptive(const struct target_service *target)
 {
@@ -571,7 +571,7 @@ void bulkhead_queue_run(struct worker *worker)
         /* Only now: the end of an exchange may free a gate. */
         while ((link = list_take_first(&evicted)) != NULL)
             reject(container_of(link, struct exchange, in_queue));
-        rate_wait_run(worker);
+        filter_wake_all(worker);
         endpoint_wait_run(worker);
     }
     while ((link = list_take_first(&worker->through_gates)) != NULL)

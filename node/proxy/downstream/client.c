@@ -11,6 +11,7 @@
 #include "net/tls/tls_server.h"
 #include "node/proxy/downstream/client_time.h"
 #include "node/proxy/downstream/h2_session.h"
+#include "node/proxy/downstream/revocation_scan.h"
 #include "node/proxy/downstream/tls_passthrough.h"
 #include "node/proxy/exchange/exchange.h"
 #include "node/proxy/exchange/header_rewrite.h"

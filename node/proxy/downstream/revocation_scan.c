@@ -2,7 +2,7 @@
  * request may finish within the Listener's `drain`: it is marked, and another scan ends it
  * when that time is over. That scan checks it again, so a change that is undone in time
  * ends no request. */
-#include "node/proxy/worker/revocation.h"
+#include "node/proxy/downstream/revocation_scan.h"
 
 #include "base/log.h"
 #include "base/time.h"
@@ -10,20 +10,10 @@
 #include "node/proxy/attempt/attempt.h"
 #include "node/proxy/downstream/h2_stream.h"
 #include "node/proxy/filters/ban.h"
-#include "node/proxy/exchange/grant.h"
+#include "node/proxy/filters/grant_check.h"
 
 #define SLICE_US 1000u /* of scanning, before the loop serves traffic again */
 #define REST_MS  100u  /* between scans, so that frequent changes share one */
-
-struct slice revocation_word(enum revocation_cause cause)
-{
-    static const char *const words[] = {
-#define X(name, word) [REVOCATION_##name] = word,
-        REVOCATION_CAUSES(X)
-#undef X
-    };
-    return slice_from_string(words[cause]);
-}
 
 /* ---- reporting ---- */
 
@@ -241,21 +231,6 @@ static void check_client(struct client *client)
 
 /* ---- the scan ---- */
 
-static void schedule(struct worker *worker)
-{
-    struct revocation *revocation = &worker->revocation;
-    uint64_t at_ms = revocation->changed_ms < revocation->due_ms ? revocation->changed_ms
-                                                                 : revocation->due_ms;
-
-    if (at_ms == UINT64_MAX || revocation->next != NULL || worker->is_stopping)
-        return;
-    if (at_ms < revocation->rested_ms)
-        at_ms = revocation->rested_ms;
-    const uint64_t now_ms = core_now_ms(worker);
-    loop_start_timer(&worker->loop, &revocation->timer,
-                     at_ms > now_ms ? at_ms - now_ms : 0);
-}
-
 static void begin_scan(struct worker *worker, uint64_t now_ms)
 {
     struct revocation *revocation = &worker->revocation;
@@ -286,21 +261,7 @@ static void on_timer(struct wheel_timer *timer, uint64_t now_ms)
     }
     revocation->next = NULL;
     revocation->rested_ms = now_ms + REST_MS;
-    schedule(worker);
-}
-
-void revocation_request_scan(struct worker *worker)
-{
-    if (worker->revocation.changed_ms != UINT64_MAX)
-        return;
-    worker->revocation.changed_ms = core_now_ms(worker);
-    schedule(worker);
-}
-
-void revocation_sweep(struct worker *worker)
-{
-    if (worker->revocation.expiry_wall_ms <= core_wall_ms(worker))
-        revocation_request_scan(worker);
+    revocation_schedule(worker);
 }
 
 void revocation_init(struct revocation *revocation)

@@ -5,10 +5,9 @@
 
 #include "node/proxy/attempt/attempt.h"
 #include "node/proxy/exchange/body_limit.h"
+#include "node/proxy/exchange/filter.h"
 #include "node/proxy/exchange/request_buffer.h"
 #include "node/proxy/exchange/trailers.h"
-#include "node/proxy/filters/compress.h"
-#include "node/proxy/filters/mirror.h"
 #include "node/proxy/upstream/upstream.h"
 
 /* ---- requests ---- */
@@ -61,8 +60,8 @@ static enum body_stream_result request_piece(struct exchange *exchange, struct s
     exchange->body_size += ret_piece->size;
     if (!body_limit_admits(exchange, *ret_piece))
         return BODY_STREAM_TOO_LARGE;
-    if (exchange->mirror != NULL)
-        mirror_body(exchange, *ret_piece);
+    if (filter_chain_has(exchange, FILTER_HOOKS_REQUEST_BODY))
+        filter_chain_request_body(exchange, *ret_piece);
     return BODY_STREAM_OK;
 }
 
@@ -260,8 +259,9 @@ static enum body_stream_result take_request(struct exchange *exchange, struct sl
 enum body_stream_result body_stream_request(struct exchange *exchange, struct slice *data)
 {
     enum body_stream_result result = take_request(exchange, data);
-    if (exchange->mirror != NULL && exchange->body_done && result != BODY_STREAM_TOO_LARGE)
-        mirror_send(exchange);
+    if (filter_chain_has(exchange, FILTER_HOOKS_REQUEST_BODY) && exchange->body_done &&
+        result != BODY_STREAM_TOO_LARGE)
+        filter_chain_request_end(exchange);
     /* The end of the body, and so the start of the next request, cannot be found. */
     if ((result == BODY_STREAM_BAD || result == BODY_STREAM_TOO_LARGE) &&
         !exchange->body_done)
@@ -286,8 +286,8 @@ bool body_stream_hold_rest(struct exchange *exchange, struct slice data)
     if (!is_held || !exchange->body_done)
         return is_held;
     end_request(exchange);
-    if (exchange->mirror != NULL)
-        mirror_send(exchange);
+    if (filter_chain_has(exchange, FILTER_HOOKS_REQUEST_BODY))
+        filter_chain_request_end(exchange);
     if (held->next != NULL)
         return true;
     send_vec_init(&send_vec, (struct slice){NULL, 0},
@@ -323,8 +323,8 @@ enum body_stream_result body_stream_answer_piece(struct exchange *exchange,
 enum body_stream_result body_stream_answer(struct exchange *exchange, struct slice head,
                                            struct slice *data)
 {
-    if (exchange->gzip != NULL)
-        return compress_answer(exchange, head, data);
+    if (exchange->body_encoder != NULL)
+        return filter_encode_body(exchange, head, data);
     bool is_chunked = exchange->client_chunked;
     bool is_queued = false;
     exchange_touch(exchange);
@@ -361,8 +361,8 @@ enum body_stream_result body_stream_answer(struct exchange *exchange, struct sli
 
 enum body_stream_result body_stream_answer_end(struct exchange *exchange)
 {
-    if (exchange->gzip != NULL)
-        return compress_end(exchange);
+    if (exchange->body_encoder != NULL)
+        return filter_encode_end(exchange);
     exchange->answer_done = true;
     if (!exchange->client_chunked)
         return downstream_is_writing(exchange->downstream) ? BODY_STREAM_BLOCKED

@@ -9,9 +9,9 @@
 
 #include "base/list.h"
 #include "node/proxy/exchange/client_cert.h"
-#include "node/proxy/worker/revocation.h"
 #include "node/proxy/io/conn_tls.h"
 #include "node/proxy/io/send_vec.h"
+#include "node/proxy/worker/revocation.h"
 
 #define PEER_IP_SIZE 48
 

@@ -13,19 +13,13 @@
 #include "node/proxy/exchange/access_format.h"
 #include "node/proxy/exchange/body_stream.h"
 #include "node/proxy/exchange/exchange_time.h"
+#include "node/proxy/exchange/filter.h"
 #include "node/proxy/exchange/local_reply.h"
 #include "node/proxy/exchange/request_buffer.h"
 #include "node/proxy/exchange/response.h"
 #include "node/proxy/exchange/tracing.h"
 #include "node/proxy/exchange/tunnel.h"
 #include "node/proxy/exchange/upload.h"
-#include "node/proxy/filters/ban.h"
-#include "node/proxy/filters/compress.h"
-#include "node/proxy/filters/forward_auth.h"
-#include "node/proxy/filters/in_flight.h"
-#include "node/proxy/filters/mirror.h"
-#include "node/proxy/filters/password_check.h"
-#include "node/proxy/filters/rate_wait.h"
 
 #include <stdlib.h>
 
@@ -70,15 +64,11 @@ struct exchange *exchange_take(struct downstream *downstream)
 
 void exchange_release_slots(struct exchange *exchange)
 {
-    password_check_drop(exchange);
-    rate_wait_drop(exchange);
-    forward_auth_drop(exchange);
-    mirror_drop(exchange);
+    if (filter_chain_has(exchange, FILTER_HOOKS_RELEASE))
+        filter_chain_release(exchange);
     hedge_cancel(exchange);
-    compress_drop(exchange);
     breaker_check_leave(exchange);
     bulkhead_queue_leave(exchange);
-    in_flight_leave(exchange);
     peer_relay_in_leave(exchange);
     peer_relay_out_end(exchange);
     if (exchange->is_retrying)
@@ -143,11 +133,11 @@ static void feel_route_stat(const struct exchange *exchange, uint64_t took_us)
             took_us, exchange->client_ip, exchange->is_client_ip6);
 }
 
-void exchange_count_for_bans(struct exchange *exchange)
+void exchange_report_done(struct exchange *exchange)
 {
-    if (!exchange->is_counted_for_bans)
-        ban_book(exchange);
-    exchange->is_counted_for_bans = true;
+    if (!exchange->is_done_reported && filter_chain_has(exchange, FILTER_HOOKS_DONE))
+        filter_chain_done(exchange);
+    exchange->is_done_reported = true;
 }
 
 /* For drills. A relayed request counts at the gateway that the client is connected to. */
@@ -184,7 +174,7 @@ void exchange_account(struct exchange *exchange)
         worker_metrics_tunnel(counts, exchange->route, false);
     if (exchange->reason != REASON_NONE)
         worker_metrics_reason(counts, exchange->route, (enum reason)exchange->reason);
-    exchange_count_for_bans(exchange);
+    exchange_report_done(exchange);
     feel_route_stat(exchange, took_us);
     tracing_end(exchange);
     access_end(exchange);
@@ -309,7 +299,9 @@ void exchange_fail(struct exchange *exchange, enum reason reason)
         reason = peer_relay_out_reason(exchange, reason);
     if (!exchange->answer_started && !exchange->is_raw) {
         exchange->body_discard = true;
-        compress_undo(exchange);
+        if (exchange->hides_length) /* the gateway's own response is not encoded */
+            exchange->change_count = exchange->plain_changes;
+        exchange->hides_length = false;
         local_reply_problem(exchange, reason, 0);
         return;
     }
@@ -346,7 +338,7 @@ void exchange_body(struct exchange *exchange, struct slice *data)
         return;
     }
     if (exchange->is_raw ||
-        exchange->phase == PHASE_ASKED) { /* until there is an upstream */
+        exchange->phase == PHASE_PAUSED) { /* until there is an upstream */
         exchange->downstream->is_blocked = true;
         return;
     }

@@ -23,7 +23,7 @@
 
 enum exchange_phase {
     PHASE_FREE,
-    PHASE_ASKED,   /* somebody is asked who calls, see paused_request.h */
+    PHASE_PAUSED,  /* by a filter, see filter.h */
     PHASE_QUEUE,   /* for a place in a bulkhead */
     PHASE_WAIT,    /* for a retry's time */
     PHASE_RESOLVE, /* for a name */
@@ -49,9 +49,12 @@ struct attempt_span {
     unsigned number; /* of the exchange's, from 0 */
 };
 
-/* What an answer says of the limit that is nearest; limit 0: nothing. */
-struct rate_told {
-    uint64_t limit, remaining, reset_s;
+/* A response that replaces the gateway's problem document, such as an auth service's login
+ * page. The slices last as long as the exchange. */
+struct exchange_denial {
+    uint16_t status;
+    struct slice headers; /* "name: value\r\n" lines */
+    struct slice body;
 };
 
 /* See retry.c. */
@@ -121,6 +124,16 @@ struct exchange {
     struct block *body_trailers, *answer_trailers; /* see trailers.h; owned */
     struct slice body_end; /* what of those goes upstream, once the body is done */
 
+    /* See filter.h. */
+    const struct filter_chain *filters;   /* NULL until the request is routed */
+    char *filter_states;                  /* in the arena; NULL: no filter has any */
+    const struct filter *body_encoder;    /* of the response; NULL: none */
+    struct paused_request *paused;        /* in the arena; NULL: it was never paused */
+    const struct exchange_denial *denial; /* NULL: none */
+    uint16_t reject_status;               /* replaces the status of the reason; 0: none */
+    uint8_t filter_hooks;                 /* of `filters` */
+    bool has_timeouts;                    /* the route's timeouts have been started */
+
     /* Attempts. */
     struct slice head; /* for the upstream; in the arena */
     char *head_end; /* of it, where each attempt writes anew (deadline_header.h); or NULL */
@@ -136,18 +149,12 @@ struct exchange {
     bool is_over_queue; /* the queue was full: it waits only for a preemption */
     uint64_t
         ramp_due_ms; /* the end of its wait for a ramp (ramp.h); 0: it has not waited */
-    uint64_t waits_since_us, waited_us; /* waited_us: at gates passed */
-    struct list_link in_queue;          /* of that gate, or of those that may go on */
-    struct paused_request *pending;          /* while authentication is pending; in the arena */
-    struct forward_auth *forward_auth;  /* in the arena; NULL: none (forward_auth.c) */
-    struct password_waiter *password;   /* in the arena; NULL: none */
-    const struct forward_auth_answer *denial; /* the auth service's, to relay; NULL: none */
-    struct slice auth_cookies;                /* its Set-Cookie lines, for any response */
-    struct mirror *mirror;                    /* a copy not sent yet; owned (mirror.c) */
-    const struct location_map *location;      /* in the arena; NULL: none (location.h) */
+    uint64_t waits_since_us, waited_us;  /* waited_us: at gates passed */
+    struct list_link in_queue;           /* of that gate, or of those that may go on */
+    const struct location_map *location; /* in the arena; NULL: none (location.h) */
     struct exchange_change *changes;
     uint32_t change_count;
-    uint32_t plain_changes;   /* without what tells of the compression */
+    uint32_t plain_changes;   /* without those of `body_encoder` */
     const struct plan *reply; /* whose answer local_reply_plan gives; NULL: the plan's */
     const struct slice *reply_values; /* of its headers, then its body; made early */
     uint64_t retry_after_s;           /* told with a problem; 0: not */
@@ -155,14 +162,8 @@ struct exchange {
     struct slice reason_detail; /* of `reason`, for the log; not owned */
     struct slice bad_request_cause; /* for the client; static, safe in JSON; or empty */
     uint64_t verdict;               /* index of what health decided; 0: none */
-    struct rate_told rate_told;
-    bool is_rate_undecided;        /* it got 429 without being known to be over a limit */
-    struct list_link in_rate_wait; /* see rate_wait.h */
-    uint64_t rate_due_ms;          /* of that; 0: it has not waited */
-    in_flight_table_place *
-        *crowd_places; /* where it counts, see in_flight.h; in the arena */
-    uint32_t crowd_count;
-    uint8_t client_ip[16]; /* network order; only where bans are asked (ban.c) */
+    bool is_rate_undecided;         /* it got 429 without being known to be over a limit */
+    uint8_t client_ip[16];          /* network order; only where bans are asked (ban.c) */
     bool is_client_ip6;
     bool is_watched;          /* it counts towards a ban, or its client's anomalies */
     bool is_auth_unavailable; /* rejected because credentials could not be checked */
@@ -232,15 +233,13 @@ struct exchange {
     bool answer_started; /* bytes went to the client */
     bool answer_done;    /* all of it came */
     bool client_chunked;
-    bool upstream_ended; /* in a tunnel: it says nothing more */
-    bool accepts_gzip;   /* the client; only asked where the plan compresses */
-    bool hides_length;   /* that of the answer as it came is not what the client gets */
-    struct compression *gzip; /* what compresses the answer; NULL: nothing (compress.c) */
-    uint8_t interim_count;    /* 1xx of this attempt */
-    bool upstream_unclean;    /* bytes came that nobody asked for */
+    bool upstream_ended;   /* in a tunnel: it says nothing more */
+    bool hides_length;     /* that of the answer as it came is not what the client gets */
+    uint8_t interim_count; /* 1xx of this attempt */
+    bool upstream_unclean; /* bytes came that nobody asked for */
     uint64_t answer_size;
     bool is_accounted;
-    bool is_counted_for_bans;
+    bool is_done_reported;
 
     /* Stands in for a client that left while its body is still forwarded (upload.h). */
     struct downstream detached;
@@ -274,7 +273,7 @@ static inline bool exchange_excuses_slow_body(const struct exchange *exchange)
 /* The client went away, and no longer has an exchange on return. Does not touch the client.
  */
 void exchange_client_gone(struct exchange *exchange);
-/* There is an answer to what was asked about who calls. */
+/* Continues a request that a filter paused. The exchange may be over on return. */
 void exchange_resume(struct exchange *exchange);
 /* The client's queue is empty again. */
 void exchange_drained(struct exchange *exchange);
@@ -287,8 +286,7 @@ void exchange_cut(struct exchange *exchange);
 void exchange_finish(struct exchange *exchange, bool is_queued);
 /* Sets the timer for the current phase (exchange_time.c). */
 void exchange_rearm(struct exchange *exchange);
-/* There is room for what exchange.c counted before: the plan's, CORS_CHANGES,
- * COMPRESS_CHANGES. */
+/* Changes a header of the response. A filter reserves the room in `count_headers`. */
 static inline void exchange_add_change(struct exchange *exchange, struct slice name,
                                        struct slice value, bool add)
 {

@@ -1,9 +1,9 @@
-/* The beginning of an exchange: what is asked, whether it may, who answers.
+/* The beginning of an exchange: routing, the filter chain, and then the upstream or a local
+ * reply.
  *
- * All that looks at the request's head happens in exchange_begin, while its
- * bytes are in the read buffer: routing, the head for the upstream (which is
- * kept: attempts repeat it), the values of response headers. After that the
- * head's bytes are gone. */
+ * All that reads the request's head happens here, while its bytes are in the read buffer:
+ * routing, the head for the upstream (kept, because retries repeat it) and the values of
+ * response headers. Only a paused request has a copy of the head. */
 #include "node/proxy/exchange/exchange_internal.h"
 
 #include "base/hash.h"
@@ -21,25 +21,18 @@
 #include "node/proxy/exchange/access_format.h"
 #include "node/proxy/exchange/body_limit.h"
 #include "node/proxy/exchange/body_stream.h"
+#include "node/proxy/exchange/filter.h"
+#include "node/proxy/exchange/grant.h"
 #include "node/proxy/exchange/header_rewrite.h"
+#include "node/proxy/exchange/identity_headers.h"
 #include "node/proxy/exchange/local_reply.h"
 #include "node/proxy/exchange/location.h"
+#include "node/proxy/exchange/paused_request.h"
 #include "node/proxy/exchange/public_url.h"
 #include "node/proxy/exchange/request_buffer.h"
 #include "node/proxy/exchange/response.h"
 #include "node/proxy/exchange/tracing.h"
 #include "node/proxy/exchange/tunnel.h"
-#include "node/proxy/filters/auth.h"
-#include "node/proxy/exchange/paused_request.h"
-#include "node/proxy/filters/ban.h"
-#include "node/proxy/filters/compress.h"
-#include "node/proxy/filters/cors.h"
-#include "node/proxy/exchange/grant.h"
-#include "node/proxy/exchange/identity_headers.h"
-#include "node/proxy/filters/in_flight.h"
-#include "node/proxy/filters/mirror.h"
-#include "node/proxy/filters/rate_limit.h"
-#include "node/proxy/filters/secret_headers.h"
 #include "node/proxy/upstream/pin.h"
 #include "node/proxy/worker/request_id.h"
 #include "node/runtime_config/request_method.h"
@@ -47,14 +40,15 @@
 
 #include <assert.h>
 
-static bool expand_changes(struct exchange *exchange, const struct template_vars *vars,
-                           bool is_preflight)
+static bool expand_changes(struct filter_ctx *ctx)
 {
+    struct exchange *exchange = ctx->exchange;
+    const struct template_vars *vars = ctx->vars;
     const struct plan *plan = exchange->plan;
-    uint32_t most = plan->response_header_count + (plan->cors == NULL ? 0 : CORS_CHANGES) +
-                    (plan->compress == NULL ? 0 : COMPRESS_CHANGES) +
-                    (exchange->rate_told.limit == 0 ? 0 : RATE_CHANGES) +
-                    field_lines_count(exchange->auth_cookies);
+    const bool has_filters = filter_chain_has(exchange, FILTER_HOOKS_HEADERS);
+    const uint32_t most =
+        plan->response_header_count + (has_filters ? filter_chain_count_headers(ctx) : 0);
+
     if (most == 0)
         return true;
     exchange->changes = arena_alloc(&exchange->arena, most * sizeof *exchange->changes);
@@ -75,11 +69,7 @@ static bool expand_changes(struct exchange *exchange, const struct template_vars
             to->value = SLICE("");
     }
     exchange->change_count = plan->response_header_count;
-    struct slice cookies = exchange->auth_cookies, name, value;
-    while (field_lines_next(&cookies, &name, &value))
-        exchange_add_change(exchange, name, value, true);
-    cors_add(exchange, vars->query->message, is_preflight);
-    return rate_add(exchange);
+    return !has_filters || filter_chain_add_headers(ctx);
 }
 
 /* The body's framing and limit. */
@@ -135,26 +125,29 @@ static bool is_misdirected(const struct exchange *exchange, struct slice host)
            !conn_tls_covers(peer->conn, host);
 }
 
-/* Asked before all else, since it costs least. */
-static bool is_denied(struct exchange *exchange, struct slice client_ip)
+static void reject(const struct filter_ctx *ctx, struct slice *rest)
 {
-    const struct plan *plan = exchange->plan;
-    const struct addresses_plan *refuses =
-        addresses_refuse(plan->addresses, plan->addresses_count, client_ip);
-
-    if (refuses == NULL)
-        return false;
-    exchange->reason_detail = refuses->name;
-    return true;
+    ctx->exchange->reject_status = ctx->status;
+    refuse(ctx->exchange, ctx->reason, ctx->allowed_methods, rest);
 }
 
-static bool is_in_maintenance(struct exchange *exchange, struct slice client_ip)
+/* Runs one of the stages in which a filter can only continue or reject. */
+static bool passes_stage(struct filter_ctx *ctx, enum filter_stage stage)
 {
-    const struct plan_maintenance *maintenance = exchange->plan->maintenance;
-    if (maintenance == NULL || cidr_set_has_text(maintenance->allow, client_ip))
-        return false;
-    exchange->retry_after_s = maintenance->retry_after_s;
-    return true;
+    const enum filter_result result =
+        filter_chain_request(ctx, ctx->exchange->filters->starts[stage], stage);
+
+    if (result == FILTER_PAUSE || result == FILTER_REPLY) /* a defect: fail closed */
+        ctx->reason = REASON_OVERLOADED;
+    return result == FILTER_CONTINUE;
+}
+
+/* The timeouts start at a timed pause, or else when the request is forwarded. */
+static void start_timeouts(struct exchange *exchange, const struct http_message *message)
+{
+    if (!exchange->has_timeouts)
+        deadline_header_begin(exchange, message);
+    exchange->has_timeouts = true;
 }
 
 static enum reason bad_request(struct exchange *exchange, struct slice cause)
@@ -212,25 +205,30 @@ void exchange_dispatch(struct exchange *exchange)
         bulkhead_queue_enter(exchange);
 }
 
-static void proxy(struct exchange *exchange, const struct http_message *message,
-                  struct template_vars *vars, struct slice *rest)
+static void proxy(struct filter_ctx *ctx, struct slice *rest)
 {
+    struct exchange *exchange = ctx->exchange;
+    struct template_vars *vars = ctx->vars;
     const struct plan *plan = exchange->plan;
-    enum reason refusal = secret_headers_refusal(plan, message->method_name);
-    if (refusal == REASON_NONE)
-        refusal = exchange->is_guest ? peer_relay_in_admit(exchange, message)
-                                     : choose_service(exchange, vars);
+
+    if (!passes_stage(ctx, FILTER_STAGE_UPSTREAM)) {
+        reject(ctx, rest);
+        return;
+    }
+    const struct http_message *message = ctx->query->message;
+    enum reason refusal = exchange->is_guest ? peer_relay_in_admit(exchange, message)
+                                             : choose_service(exchange, vars);
     if (refusal == REASON_NONE && exchange->is_grpc &&
         !body_limit_admits(exchange, SLICE("")))
         refusal = REASON_BODY_TOO_LARGE;
     if (refusal != REASON_NONE) {
-        refuse(exchange, refusal, SECRET_HEADERS_METHODS, rest);
+        refuse(exchange, refusal, 0, rest);
         return;
     }
     const struct target_service *target = exchange->service->target;
     vars->service = target->name;
     affinity_read(exchange, vars->query, vars->client_ip);
-    if (!expand_changes(exchange, vars, false) || !fallback_prepare(exchange, vars)) {
+    if (!expand_changes(ctx) || !fallback_prepare(exchange, vars)) {
         refuse(exchange, REASON_OVERLOADED, 0, rest);
         return;
     }
@@ -248,7 +246,7 @@ static void proxy(struct exchange *exchange, const struct http_message *message,
     /* Without its status a call of gRPC fails, whatever its library forgot to say. */
     exchange->wants_trailers =
         (message->te_trailers && message->te_listed) || exchange->is_grpc;
-    deadline_header_begin(exchange, message);
+    start_timeouts(exchange, message);
     enum reason reason = write_head(exchange, message, vars);
     if (reason != REASON_NONE) {
         refuse(exchange, reason, 0, rest);
@@ -262,7 +260,6 @@ static void proxy(struct exchange *exchange, const struct http_message *message,
     hang_read_request(exchange, message);
     breaker_check_read_request(exchange, message);
     retry_read_request(exchange, message);
-    exchange->accepts_gzip = compress_is_wanted(exchange, message);
     exchange->is_repeatable = retry_plan_has_method(
         &plan->retry, (enum http_method)exchange->method, message->method_name);
     /* HTTP/2 may tell that a request was not processed: then any method is repeated. */
@@ -272,7 +269,8 @@ static void proxy(struct exchange *exchange, const struct http_message *message,
     retry_budget_enter(&exchange->service->live->budget);
     exchange->is_in_budget = true;
     exchange_touch(exchange);
-    mirror_begin(exchange, vars);
+    if (filter_chain_has(exchange, FILTER_HOOKS_FORWARD))
+        filter_chain_forward(ctx);
     if (!exchange->body_done && (buffers || exchange_is_empty_stream(exchange))) {
         exchange->is_buffering = true;
         exchange_rearm(exchange);
@@ -316,6 +314,78 @@ static void answer_here(struct exchange *exchange, struct slice *rest)
     local_reply_options(exchange, allowed);
 }
 
+/* Keeps the request until exchange_resume(). False: it cannot wait, and is rejected. */
+static bool keep_paused(struct filter_ctx *ctx, const struct route_query *unchanged)
+{
+    struct exchange *exchange = ctx->exchange;
+    const uint8_t *starts = exchange->filters->starts;
+    uint32_t position = ctx->position;
+
+    if (position < starts[FILTER_STAGE_AUTH] || position >= starts[FILTER_STAGE_UPSTREAM])
+        return false;
+    /* Authentication will run again, and needs the credentials that it has removed. */
+    if (position < starts[FILTER_STAGE_TRAFFIC]) {
+        position = starts[FILTER_STAGE_AUTH];
+        *ctx->query = *unchanged;
+    }
+    if (exchange->paused == NULL || exchange->paused->position != position)
+        exchange->paused = paused_request_keep(ctx, position);
+    if (exchange->paused == NULL)
+        return false;
+    exchange->phase = PHASE_PAUSED;
+    exchange->downstream->is_blocked = true;
+    if (ctx->pause_ms > 0) {
+        if (!ctx->is_tcp)
+            start_timeouts(exchange, ctx->query->message);
+        exchange->try_due_ms = core_now_ms(exchange->worker) + ctx->pause_ms;
+    }
+    exchange_rearm(exchange);
+    return true;
+}
+
+/* Runs the chain from position `from` to the end of stage `last`. */
+static enum filter_result run_filters(struct filter_ctx *ctx, uint32_t from,
+                                      enum filter_stage last)
+{
+    const struct route_query unchanged = *ctx->query;
+    const enum filter_result result = filter_chain_request(ctx, from, last);
+
+    return result == FILTER_PAUSE && !keep_paused(ctx, &unchanged)
+               ? filter_reject(ctx, REASON_OVERLOADED)
+               : result;
+}
+
+/* Filters a TCP connection from position `from` on, and connects it to its service. */
+static void filter_raw(struct filter_ctx *ctx, uint32_t from)
+{
+    struct exchange *exchange = ctx->exchange;
+    const struct slice client_ip = peer_ip(exchange->downstream->peer);
+    const enum filter_result result = run_filters(ctx, from, FILTER_STAGE_UPSTREAM);
+
+    if (result == FILTER_PAUSE)
+        return;
+    if (result != FILTER_CONTINUE) {
+        exchange_fail(exchange, result == FILTER_REJECT ? ctx->reason : REASON_FORBIDDEN);
+        return;
+    }
+    if (!grant_begin(exchange, ctx->query)) {
+        exchange_fail(exchange, REASON_OVERLOADED);
+        return;
+    }
+    const struct target_service *target = affinity_service(exchange, NULL, client_ip);
+    if (target == NULL) {
+        exchange_fail(exchange, REASON_NO_ENDPOINT);
+        return;
+    }
+    exchange->service = &exchange->serving->services[target->number];
+    breaker_check_begin(exchange, client_ip);
+    affinity_read(exchange, NULL, client_ip);
+    retry_budget_enter(&exchange->service->live->budget);
+    exchange->is_in_budget = true;
+    exchange_touch(exchange);
+    bulkhead_queue_enter(exchange);
+}
+
 void exchange_begin_raw(struct downstream *downstream, const struct plan *plan,
                         struct slice protocol, struct slice server_name)
 {
@@ -333,44 +403,15 @@ void exchange_begin_raw(struct downstream *downstream, const struct plan *plan,
     downstream->is_blocked = true;
     access_begin_raw(exchange, protocol, server_name);
     access_routed(exchange);
-    if (ban_refuses(exchange, peer_ip(downstream->peer))) {
-        exchange_fail(exchange, REASON_BANNED);
-        return;
-    }
-    if (is_denied(exchange, peer_ip(downstream->peer))) {
-        exchange_fail(exchange, REASON_ADDRESS_DENIED);
-        return;
-    }
-    if (!overload_admits(&exchange->worker->overload, exchange) ||
-        !overload_has_ration(exchange)) {
-        exchange_fail(exchange, REASON_SHED);
-        return;
-    }
-    if (plan->guard != NULL) { /* bytes say nothing of who sends them */
-        exchange_fail(exchange, REASON_FORBIDDEN);
-        return;
-    }
-    if (is_in_maintenance(exchange, peer_ip(downstream->peer))) {
-        exchange_fail(exchange, REASON_MAINTENANCE);
-        return;
-    }
-    if (!grant_begin(exchange, &(struct route_query){.host = server_name})) {
+    if (!filter_chain_attach(exchange, plan->filters)) {
         exchange_fail(exchange, REASON_OVERLOADED);
         return;
     }
-    const struct target_service *target =
-        affinity_service(exchange, NULL, peer_ip(downstream->peer));
-    if (target == NULL) {
-        exchange_fail(exchange, REASON_NO_ENDPOINT);
-        return;
-    }
-    exchange->service = &exchange->serving->services[target->number];
-    breaker_check_begin(exchange, peer_ip(downstream->peer));
-    affinity_read(exchange, NULL, peer_ip(downstream->peer));
-    retry_budget_enter(&exchange->service->live->budget);
-    exchange->is_in_budget = true;
-    exchange_touch(exchange);
-    bulkhead_queue_enter(exchange);
+    struct route_query query = {.host = server_name};
+    struct template_vars vars = {.client_ip = peer_ip(downstream->peer)};
+    struct filter_ctx ctx = {
+        .exchange = exchange, .plan = plan, .is_tcp = true, .query = &query, .vars = &vars};
+    filter_raw(&ctx, 0);
 }
 
 void exchange_refuse_raw(struct downstream *downstream, enum reason reason,
@@ -386,113 +427,66 @@ void exchange_refuse_raw(struct downstream *downstream, enum reason reason,
     exchange_release(exchange);
 }
 
-/* Why the plan does not let the call through. What is refused for another reason does not
- * count towards the rate, nor does it take a place; but for the region's capacity. */
-static enum reason ask_all(struct exchange *exchange, struct route_query *query,
-                           struct template_vars *vars, bool fits)
+/* The filters have decided: the request is proxied, or gets a local reply. */
+static void act(struct filter_ctx *ctx, enum filter_result result, struct slice *rest)
 {
-    enum reason reason;
+    struct exchange *exchange = ctx->exchange;
 
-    if (!fits)
-        return REASON_BODY_TOO_LARGE;
-    if (exchange->is_watched && ban_throttles(exchange))
-        return REASON_RATE_LIMITED;
-    const struct plan_guard *guard = exchange->plan->guard;
-    /* Where it matters who calls, that is found out first, also under load. */
-    bool is_by_downstream = guard != NULL && guard->auth != NULL &&
-                            guard->auth->consumers != NULL &&
-                            guard->auth->consumers->has_tiers;
-    if (!is_by_downstream && !overload_admits(&exchange->worker->overload, exchange))
-        return REASON_SHED;
-    if (guard != NULL && ((reason = auth_admit(exchange, query, vars)) != REASON_NONE ||
-                          exchange->phase == PHASE_ASKED))
-        return reason;
-    if (is_by_downstream && !overload_admits(&exchange->worker->overload, exchange))
-        return REASON_SHED;
-    if (is_in_maintenance(exchange, vars->client_ip))
-        return REASON_MAINTENANCE;
-    if (!in_flight_enter(exchange, vars))
-        return REASON_IN_FLIGHT_LIMIT;
-    if ((reason = rate_admit(exchange, vars)) == REASON_NONE)
-        return overload_has_ration(exchange) ? REASON_NONE : REASON_SHED;
-    in_flight_leave(exchange);
-    return exchange->phase == PHASE_ASKED ? REASON_NONE : reason;
-}
-
-/* Who has to wait is asked all of it anew, so his request stays as it came: without that
- * the credentials that end here would be missed the next time. */
-static enum reason refusal_of(struct exchange *exchange, struct route_query *query,
-                              struct template_vars *vars, bool fits)
-{
-    const struct route_query before = *query;
-    enum reason reason = ask_all(exchange, query, vars, fits);
-
-    if (exchange->phase == PHASE_ASKED)
-        *query = before;
-    return reason;
-}
-
-/* All is known: the call goes on, or is answered here. */
-static void act(struct exchange *exchange, struct template_vars *vars, enum reason refusal,
-                bool is_preflight, struct slice *rest)
-{
-    if (exchange->plan->action == PLAN_PROXY && !is_preflight && refusal == REASON_NONE) {
-        proxy(exchange, vars->query->message, vars, rest);
+    if (result == FILTER_CONTINUE && exchange->plan->action == PLAN_PROXY) {
+        proxy(ctx, rest);
         return;
     }
-    if (!expand_changes(exchange, vars, is_preflight)) {
+    if (!expand_changes(ctx)) {
         refuse(exchange, REASON_OVERLOADED, 0, rest);
         return;
     }
-    if (refusal != REASON_NONE) {
-        refuse(exchange, refusal, 0, rest);
+    if (result == FILTER_REJECT) {
+        reject(ctx, rest);
         return;
     }
     exchange->body_discard = true;
     if (!exchange->body_done)
         body_stream_request(exchange, rest);
-    if (is_preflight)
-        cors_answer(exchange);
-    else
-        local_reply_plan(exchange, vars);
-}
-
-/* The first time somebody is asked, the request is kept; its body waits with the client.
- * One that cannot be kept is refused. */
-static bool waits(struct exchange *exchange, const struct route_query *query,
-                  const struct template_vars *vars, bool fits, enum reason *refusal)
-{
-    if (exchange->phase != PHASE_ASKED)
-        return false;
-    if (exchange->pending == NULL)
-        exchange->pending = paused_request_keep(exchange, query, vars, fits);
-    if (exchange->pending != NULL) {
-        exchange->downstream->is_blocked = true;
-        return true;
-    }
-    exchange->phase = PHASE_WAIT;
-    *refusal = REASON_OVERLOADED;
-    return false;
+    local_reply_plan(exchange, ctx->vars);
 }
 
 void exchange_resume(struct exchange *exchange)
 {
-    struct paused_request *pending = exchange->pending;
+    const struct paused_request *paused = exchange->paused;
     struct downstream *downstream = exchange->downstream;
-    struct route_query query = pending->query;
-    struct template_vars vars = pending->vars;
+    struct route_query query = paused->query;
+    struct template_vars vars = paused->vars;
+    struct filter_ctx ctx = {.exchange = exchange,
+                             .plan = exchange->plan,
+                             .is_tcp = exchange->is_raw,
+                             .query = &query,
+                             .vars = &vars,
+                             .is_body_too_large = paused->is_body_too_large};
     struct slice none = {"", 0};
+    enum filter_result result;
 
     vars.query = &query;
     exchange->phase = PHASE_WAIT;
-    enum reason refusal = refusal_of(exchange, &query, &vars, pending->fits);
-    if (waits(exchange, &query, &vars, pending->fits, &refusal))
+    exchange->try_due_ms = UINT64_MAX;
+    deadline_set(&exchange->deadline, UINT64_MAX);
+    if (exchange->is_raw) {
+        filter_raw(&ctx, paused->position);
+        return;
+    }
+    if (exchange->total_due_ms <= core_now_ms(exchange->worker)) {
+        exchange->total_due_ms = UINT64_MAX;
+        result = filter_reject(&ctx, REASON_REQUEST_TIMEOUT);
+    } else {
+        result = run_filters(&ctx, paused->position, FILTER_STAGE_TRAFFIC);
+    }
+    if (result == FILTER_PAUSE)
         return;
     downstream->is_blocked = false;
-    act(exchange, &vars, refusal, false, &none);
+    act(&ctx, result, &none);
     if (exchange->phase != PHASE_FREE && downstream->exchange == exchange &&
         !downstream->is_blocked)
-        downstream_unblock(downstream); /* for what came of the body meanwhile */
+        downstream_unblock(
+            downstream); /* for the part of the body that arrived meanwhile */
 }
 
 static struct slice invalid_path_cause(const struct runtime_config_listener *config)
@@ -558,7 +552,7 @@ void exchange_begin(struct downstream *downstream, const struct http_message *me
         return;
     }
     char lower[URI_HOST_MAX + 1];
-    bool fits = begin_body(exchange, message);
+    begin_body(exchange, message);
     if (memory_limit_is_spent(worker)) {
         refuse(exchange, REASON_OVERLOADED, 0, rest);
         return;
@@ -593,7 +587,7 @@ void exchange_begin(struct downstream *downstream, const struct http_message *me
     uint32_t allowed = 0;
     const struct runtime_config *runtime = exchange->serving->runtime;
     const struct plan *preflight =
-        exchange->is_guest ? NULL : cors_preflight_plan(runtime, &query);
+        exchange->is_guest ? NULL : runtime_config_preflight_plan(runtime, &query);
     const struct plan *plan = exchange->is_guest ? &runtime_config_relay(runtime)->plan
                               : preflight != NULL
                                   ? preflight
@@ -626,25 +620,9 @@ void exchange_begin(struct downstream *downstream, const struct http_message *me
         refuse(exchange, REASON_REVOKED, 0, rest);
         return;
     }
-    if (!exchange->is_guest && ban_refuses(exchange, client_ip)) {
-        refuse(exchange, REASON_BANNED, 0, rest);
-        return;
-    }
-    if (exchange->plan == NULL) {
-        refuse(exchange, allowed != 0 ? REASON_METHOD_NOT_ALLOWED : REASON_NO_ROUTE,
-               allowed, rest);
-        return;
-    }
-    fits = begin_body(exchange, message);
-    const enum result method_result = request_method_settle(&query, plan, &exchange->arena);
-    if (method_result != GW_OK) {
-        refuse_path(exchange, method_result, SLICE("invalid method"),
-                    SLICE("the methods HEAD and CONNECT must be in upper case"), rest);
-        return;
-    }
-    exchange->accepts_events = slice_starts_with(message_value(message, HTTP_HEADER_ACCEPT),
-                                                 SLICE("text/event-stream"));
-    if (!exchange->is_guest && !grant_keep_head(exchange, message)) {
+    const struct filter_chain *chain =
+        plan != NULL ? plan->filters : runtime_config_unrouted_filters(runtime);
+    if (!filter_chain_attach(exchange, chain)) {
         refuse(exchange, REASON_OVERLOADED, 0, rest);
         return;
     }
@@ -658,10 +636,35 @@ void exchange_begin(struct downstream *downstream, const struct http_message *me
         .cert_subject = peer_subject(downstream->peer),
         .consumer = exchange->consumer,
     };
-    /* A browser asks in advance for what will count when it comes. */
-    enum reason refusal = is_denied(exchange, vars.client_ip) ? REASON_ADDRESS_DENIED
-                          : preflight != NULL                 ? REASON_NONE
-                                              : refusal_of(exchange, &query, &vars, fits);
-    if (!waits(exchange, &query, &vars, fits, &refusal))
-        act(exchange, &vars, refusal, preflight != NULL, rest);
+    struct filter_ctx ctx = {.exchange = exchange,
+                             .plan = plan,
+                             .is_preflight = preflight != NULL,
+                             .query = &query,
+                             .vars = &vars};
+    if (!passes_stage(&ctx, FILTER_STAGE_CLIENT)) {
+        reject(&ctx, rest);
+        return;
+    }
+    if (exchange->plan == NULL) {
+        refuse(exchange, allowed != 0 ? REASON_METHOD_NOT_ALLOWED : REASON_NO_ROUTE,
+               allowed, rest);
+        return;
+    }
+    ctx.is_body_too_large = !begin_body(exchange, message);
+    const enum result method_result = request_method_settle(&query, plan, &exchange->arena);
+    if (method_result != GW_OK) {
+        refuse_path(exchange, method_result, SLICE("invalid method"),
+                    SLICE("the methods HEAD and CONNECT must be in upper case"), rest);
+        return;
+    }
+    exchange->accepts_events = slice_starts_with(message_value(message, HTTP_HEADER_ACCEPT),
+                                                 SLICE("text/event-stream"));
+    if (!exchange->is_guest && !grant_keep_head(exchange, message)) {
+        refuse(exchange, REASON_OVERLOADED, 0, rest);
+        return;
+    }
+    const enum filter_result result =
+        run_filters(&ctx, chain->starts[FILTER_STAGE_ROUTE], FILTER_STAGE_TRAFFIC);
+    if (result != FILTER_PAUSE)
+        act(&ctx, result, rest);
 }

@@ -12,8 +12,8 @@ void exchange_release(struct exchange *exchange);
 void exchange_release_slots(struct exchange *exchange);
 /* Writes metrics and the access log. Only the first call counts. */
 void exchange_account(struct exchange *exchange);
-/* Counts the response's status towards bans. Only the first call counts. */
-void exchange_count_for_bans(struct exchange *exchange);
+/* Reports the response's status to the filters. Only the first call counts. */
+void exchange_report_done(struct exchange *exchange);
 /* Ends the exchange: at once, or if `is_queued`, when the client's queue is empty. */
 void exchange_close(struct exchange *exchange, bool is_queued);
 /* Sends a request, whose upstream head is written, to its service. The exchange may be over

@@ -35,6 +35,8 @@ static uint64_t progress_due_ms(const struct exchange *exchange)
 {
     uint64_t limit_ms = 0;
 
+    if (exchange->phase == PHASE_PAUSED)
+        return UINT64_MAX;
     if (awaits_headers(exchange)) {
         limit_ms = exchange->header_timeout_ms;
         if (limit_ms > 0 && peer_relay_out_is_taken(exchange))
@@ -145,7 +147,10 @@ void exchange_time_due(struct deadline *deadline, uint64_t now_ms)
 
     if (exchange->phase == PHASE_FREE)
         return;
-    if (exchange->total_due_ms <= now_ms) {
+    if (exchange->phase == PHASE_PAUSED &&
+        (exchange->try_due_ms <= now_ms || exchange->total_due_ms <= now_ms)) {
+        exchange_resume(exchange); /* after filter_pause_for() */
+    } else if (exchange->total_due_ms <= now_ms) {
         end_at_deadline(exchange);
     } else if (exchange->phase < PHASE_RELAY && exchange->try_due_ms <= now_ms) {
         attempt_due(exchange);

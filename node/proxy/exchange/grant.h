@@ -1,8 +1,9 @@
 /* The grounds on which a request was admitted, kept so that it can be checked against a
- * later configuration while it is open (revocation.h).
+ * later configuration while it is open (filters/grant_check.h).
  *
- * A grant lives in the exchange's arena and points into its pinned snapshot. An ordinary
- * request on a route without `auth` and `authorize` has none. The worker's thread only. */
+ * A grant lives in the exchange's arena and points into its pinned runtime config. An
+ * ordinary request on a route without `auth` and `authorize` has none. The worker's thread
+ * only. */
 #ifndef GW_NODE_PROXY_EXCHANGE_GRANT_H
 #define GW_NODE_PROXY_EXCHANGE_GRANT_H
 
@@ -17,6 +18,14 @@ struct grant_credentials {
     const struct jwk *signing_key;
     struct slice jwt_subject; /* "ISSUER|SUB"; may be empty */
     bool has_certificate;
+};
+
+struct grant {
+    struct grant_credentials credentials;
+    struct slice compared_hash;      /* the last changed hash of the user; may be empty */
+    struct slice host, path, method; /* of the request */
+    const struct http_message *head; /* as it was routed; NULL: not kept */
+    bool has_target;
 };
 
 /* Each returns false when out of memory. */
@@ -48,14 +57,5 @@ static inline struct slice grant_client_ip(const struct exchange *exchange)
     return exchange->forwarded_ip.size > 0 ? exchange->forwarded_ip
                                            : peer_ip(exchange->downstream->peer);
 }
-
-/* The name of the Route whose rules grant_check() applies. If there is none, the name of
- * the one that admitted the request. */
-struct slice grant_current_route(const struct exchange *exchange);
-
-/* Checks a routed request against the worker's newest configuration and bans. Returns
- * REVOCATION_PASSWORD_UNCHECKED while its password is being compared with a changed hash;
- * another scan follows when the result is known. */
-enum revocation_cause grant_check(struct exchange *exchange, struct arena *scratch);
 
 #endif

@@ -10,12 +10,12 @@
 #include "http/fields.h"
 #include "http/uri.h"
 #include "node/proxy/attempt/peer_relay_in.h"
+#include "node/proxy/exchange/filter.h"
 #include "node/proxy/exchange/header_alias.h"
 #include "node/proxy/exchange/location.h"
 #include "node/proxy/exchange/public_url.h"
 #include "node/proxy/exchange/tracing.h"
 #include "node/proxy/exchange/trailers.h"
-#include "node/proxy/filters/cors.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -527,8 +527,8 @@ void header_rewrite_answer(struct h1_write *out, struct exchange *exchange,
     h1_write_status_line(out, message->status, message->reason);
     write_changed(out, exchange, message);
     affinity_write(out, exchange);
-    if (exchange->plan->cors != NULL)
-        cors_write_exposed(out, exchange, message);
+    if (filter_chain_has(exchange, FILTER_HOOKS_RESPONSE))
+        filter_chain_write_headers(exchange, out, message);
     write_framing(out, exchange, message);
     if (message_header(message, HTTP_HEADER_DATE) == NULL)
         header_rewrite_ours(out, exchange, SLICE("date"),

@@ -6,7 +6,6 @@
 #include "http/grpc.h"
 #include "node/proxy/exchange/access_format.h"
 #include "node/proxy/exchange/header_rewrite.h"
-#include "node/proxy/filters/forward_auth.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -122,7 +121,7 @@ bool local_reply_grpc_trailers(struct exchange *exchange, enum reason reason)
     struct h1_write out;
 
     if (!exchange->is_grpc || exchange->phase != PHASE_RELAY || !exchange->client_chunked ||
-        exchange->gzip != NULL ||
+        exchange->body_encoder != NULL ||
         (status != GRPC_RESOURCE_EXHAUSTED && status != GRPC_DEADLINE_EXCEEDED &&
          reason != REASON_REVOKED))
         return false;
@@ -167,6 +166,14 @@ static void local_reply_grpc(struct exchange *exchange, const struct reason_text
     send_answer(exchange, &out, (struct slice){NULL, 0});
 }
 
+static void write_challenge(struct h1_write *out, const struct exchange *exchange)
+{
+    const struct plan_guard *guard = exchange->plan == NULL ? NULL : exchange->plan->guard;
+
+    if (guard != NULL && guard->auth != NULL && guard->auth->challenge.size > 0)
+        h1_write_header(out, SLICE("www-authenticate"), guard->auth->challenge);
+}
+
 /* Headers that describe a body, and so must go when the body is replaced. */
 static bool describes_body(struct slice name)
 {
@@ -179,8 +186,7 @@ static bool describes_body(struct slice name)
  * gateway's problem document. False: the head cannot be written, and nothing was sent. */
 static bool local_reply_denial(struct exchange *exchange, struct slice problem)
 {
-    const struct forward_auth_answer *denial = exchange->denial;
-    const struct auth_plan *auth = exchange->plan->guard->auth;
+    const struct exchange_denial *denial = exchange->denial;
     const bool has_page =
         denial->body.size > 0 &&
         denial->headers.size + denial->body.size <= BLOCK_HUGE - BLOCK_SMALL;
@@ -200,8 +206,8 @@ static bool local_reply_denial(struct exchange *exchange, struct slice problem)
         else if (has_page)
             h1_write_header(&out, name, value);
     }
-    if (denial->status == 401 && auth->challenge.size > 0)
-        h1_write_header(&out, SLICE("www-authenticate"), auth->challenge);
+    if (denial->status == 401)
+        write_challenge(&out, exchange);
     write_reason(&out, exchange);
     write_changes(&out, exchange, SLICE("content-type"));
     write_common(&out, exchange, body.size);
@@ -223,6 +229,8 @@ void local_reply_problem(struct exchange *exchange, enum reason reason, uint32_t
     struct reason_text specific = *reason_text(reason);
     if (reason == REASON_BAD_REQUEST && exchange->bad_request_cause.size > 0)
         specific.detail = exchange->bad_request_cause;
+    if (exchange->reject_status != 0 && reason != REASON_REGEX_LIMIT)
+        specific.status = exchange->reject_status;
     const struct reason_text *text = &specific;
     char body[PROBLEM_BYTES];
     struct slice problem = problem_body(body, text->status, text, exchange->request_id);
@@ -240,9 +248,8 @@ void local_reply_problem(struct exchange *exchange, enum reason reason, uint32_t
     h1_write_status_line(&out, text->status, (struct slice){NULL, 0});
     h1_write_literal(&out, "content-type: application/problem+json\r\n");
     write_reason(&out, exchange);
-    if (text->status == 401 && exchange->plan->guard->auth->challenge.size > 0)
-        h1_write_header(&out, SLICE("www-authenticate"),
-                        exchange->plan->guard->auth->challenge);
+    if (text->status == 401)
+        write_challenge(&out, exchange);
     if (exchange->retry_after_s > 0 &&
         !header_rewrite_is_changed(exchange, SLICE("retry-after"), false))
         h1_write_header_u64(&out, SLICE("retry-after"), exchange->retry_after_s);

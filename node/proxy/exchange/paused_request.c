@@ -14,7 +14,7 @@ static bool copy_texts(struct arena *arena, struct slice **texts, size_t count)
 }
 
 bool paused_request_copy_head(struct arena *arena, const struct http_message *message,
-                         struct http_message *ret_copy)
+                              struct http_message *ret_copy)
 {
     struct http_header *headers =
         arena_alloc(arena, (message->header_count + 1) * sizeof *headers);
@@ -36,20 +36,31 @@ bool paused_request_copy_head(struct arena *arena, const struct http_message *me
     return copy_texts(arena, texts, sizeof texts / sizeof(struct slice *));
 }
 
-struct paused_request *paused_request_keep(struct exchange *exchange, const struct route_query *query,
-                                 const struct template_vars *vars, bool fits)
+struct paused_request *paused_request_keep(const struct filter_ctx *ctx, uint32_t position)
 {
-    struct arena *arena = &exchange->arena;
-    struct paused_request *pending = arena_alloc(arena, sizeof *pending);
+    struct arena *arena = &ctx->exchange->arena;
+    const struct route_query *query = ctx->query;
+    struct paused_request *paused = arena_alloc(arena, sizeof *paused);
 
-    if (pending == NULL)
+    if (paused == NULL)
         return NULL;
-    *pending = (struct paused_request){.query = *query, .vars = *vars, .fits = fits};
-    if (!paused_request_copy_head(arena, query->message, &pending->message))
-        return NULL;
-    pending->query.message = &pending->message;
-    pending->vars.query = &pending->query;
-    struct slice *texts[] = {&pending->query.host, &pending->query.path,
-                             &pending->query.query, &pending->vars.client_ip};
-    return copy_texts(arena, texts, sizeof texts / sizeof(struct slice *)) ? pending : NULL;
+    *paused = (struct paused_request){.query = *query,
+                                      .vars = *ctx->vars,
+                                      .is_body_too_large = ctx->is_body_too_large,
+                                      .position = position};
+    if (query->message != NULL) {
+        if (!paused_request_copy_head(arena, query->message, &paused->message))
+            return NULL;
+        paused->query.message = &paused->message;
+    }
+    if (query->shown != NULL) {
+        if (!paused_request_copy_head(arena, query->shown, &paused->shown))
+            return NULL;
+        paused->query.shown = &paused->shown;
+    }
+    paused->vars.query = &paused->query;
+    struct slice *texts[] = {&paused->query.host, &paused->query.path,
+                             &paused->query.sent_path, &paused->query.query,
+                             &paused->vars.client_ip};
+    return copy_texts(arena, texts, sizeof texts / sizeof(struct slice *)) ? paused : NULL;
 }

@@ -9,12 +9,12 @@
 #include "node/proxy/attempt/peer_relay_out.h"
 #include "node/proxy/attempt/retry.h"
 #include "node/proxy/exchange/body_stream.h"
+#include "node/proxy/exchange/filter.h"
 #include "node/proxy/exchange/header_rewrite.h"
 #include "node/proxy/exchange/interim.h"
 #include "node/proxy/exchange/trailers.h"
 #include "node/proxy/exchange/tunnel.h"
 #include "node/proxy/exchange/upload.h"
-#include "node/proxy/filters/compress.h"
 #include "node/proxy/upstream/connection_pool.h"
 #include "node/proxy/upstream/pin.h"
 #include "node/proxy/upstream/upstream.h"
@@ -123,7 +123,8 @@ static void begin(struct exchange *exchange, const struct http_message *message,
         else
             exchange->downstream->wants_close = true; /* the end of the body is the close */
     }
-    compress_begin(exchange, message);
+    if (filter_chain_has(exchange, FILTER_HOOKS_RESPONSE))
+        filter_chain_response(exchange, message);
 
     h1_write_init(&out, worker->head, CORE_HEAD_BYTES);
     header_rewrite_answer(&out, exchange, message);

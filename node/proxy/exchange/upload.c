@@ -82,7 +82,7 @@ static void forward(struct exchange *exchange)
     exchange->upstream_unclean |= upstream_conn != NULL && !upstream_conn->pin.is_set;
     if (exchange->idle_ms == 0)
         exchange->idle_ms = exchange->downstream->peer->acceptor->config->idle_ms;
-    exchange_count_for_bans(exchange); /* a slow body must not delay a ban */
+    exchange_report_done(exchange); /* a slow body must not delay a ban */
     exchange_touch(exchange);
     exchange_rearm(exchange);
     if (!downstream_is_writing(exchange->downstream))

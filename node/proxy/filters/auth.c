@@ -6,17 +6,26 @@
 
 #include "http/field_lines.h"
 #include "http/fields.h"
+#include "node/proxy/exchange/identity_headers.h"
 #include "node/proxy/filters/auth_methods.h"
 #include "node/proxy/filters/forward_auth.h"
-#include "node/proxy/exchange/identity_headers.h"
+#include "node/proxy/filters/password_check.h"
 
 #include <stdlib.h>
+
+static void state_free(struct auth_state *state)
+{
+    if (state == NULL)
+        return;
+    sha256_deinit(&state->sha256);
+    free(state);
+}
 
 static struct auth_state *state_new(void)
 {
     struct auth_state *state = calloc(1, sizeof *state);
     if (state != NULL && !sha256_init(&state->sha256)) {
-        auth_state_free(state);
+        state_free(state);
         state = NULL;
     }
     return state;
@@ -24,19 +33,13 @@ static struct auth_state *state_new(void)
 
 struct auth_state *auth_state_of(struct worker *worker)
 {
-    if (worker->guard == NULL) {
-        worker->guard = state_new();
-        worker->allocated += worker->guard != NULL;
-    }
-    return worker->guard;
-}
+    struct auth_worker *auth = auth_worker_of(worker);
 
-void auth_state_free(struct auth_state *state)
-{
-    if (state == NULL)
-        return;
-    sha256_deinit(&state->sha256);
-    free(state);
+    if (auth->caches == NULL) {
+        auth->caches = state_new();
+        worker->allocated += auth->caches != NULL;
+    }
+    return auth->caches;
 }
 
 bool auth_hash(struct worker *worker, struct slice text, uint8_t ret_hash[AUTH_HASH])
@@ -51,7 +54,7 @@ static struct told *told_of(struct worker *worker, const uint8_t hash[AUTH_HASH]
     uint32_t place;
 
     memcpy(&place, hash, sizeof place);
-    return &worker->guard->told[place & (TOLD - 1)];
+    return &auth_worker_of(worker)->caches->told[place & (TOLD - 1)];
 }
 
 void auth_remember(struct worker *worker, const uint8_t hash[AUTH_HASH],
@@ -257,9 +260,12 @@ static enum reason authorize(struct exchange *exchange, const struct route_query
     return REASON_NONE;
 }
 
-enum reason auth_admit(struct exchange *exchange, struct route_query *query,
-                       struct template_vars *vars)
+static enum filter_result on_request(struct filter_ctx *ctx)
 {
+    struct exchange *exchange = ctx->exchange;
+    struct auth_request *request = ctx->state;
+    struct route_query *query = ctx->query;
+    struct template_vars *vars = ctx->vars;
     const struct plan_guard *guard = exchange->plan->guard;
     struct auth_ctx auth_ctx = {.exchange = exchange,
                                 .arena = &exchange->arena,
@@ -276,9 +282,7 @@ enum reason auth_admit(struct exchange *exchange, struct route_query *query,
         auth_ctx.state = auth_state_of(exchange->worker);
         enum reason reason = authenticate(&auth_ctx);
         if (auth_ctx.is_asked)
-            exchange->phase = PHASE_ASKED;
-        if (reason == REASON_NONE && exchange->phase == PHASE_ASKED)
-            return REASON_NONE; /* it will be asked anew */
+            return FILTER_PAUSE;
         if (reason == REASON_NONE &&
             (!introduce(&auth_ctx) || !grant_keep_credentials(exchange, &auth_ctx.valid)))
             reason = REASON_OVERLOADED;
@@ -286,11 +290,16 @@ enum reason auth_admit(struct exchange *exchange, struct route_query *query,
             worker_metrics_refusal(&exchange->worker->counts, guard->auth->name,
                                    reason == REASON_AUTH_MISSING ? REFUSAL_MISSING
                                                                  : REFUSAL_INVALID);
-        exchange->auth_cookies = auth_ctx.cookies;
+        request->cookies = auth_ctx.cookies;
         if (reason != REASON_NONE) {
             exchange->is_auth_unavailable = auth_ctx.is_unchecked;
-            exchange->denial = reason == REASON_OVERLOADED ? NULL : auth_ctx.denial;
-            return reason;
+            if (reason != REASON_OVERLOADED && auth_ctx.denial != NULL) {
+                request->denial = (struct exchange_denial){auth_ctx.denial->status,
+                                                           auth_ctx.denial->headers,
+                                                           auth_ctx.denial->body};
+                exchange->denial = &request->denial;
+            }
+            return filter_reject(ctx, reason);
         }
         exchange->consumer = vars->consumer = auth_ctx.principal.consumer;
         if (auth_ctx.principal.known != NULL && auth_ctx.principal.known->own_tier != 0)
@@ -299,10 +308,10 @@ enum reason auth_admit(struct exchange *exchange, struct route_query *query,
         exchange->own_rate =
             auth_ctx.principal.known == NULL ? NULL : auth_ctx.principal.known->rate;
     }
-    return authorize(exchange, query, &auth_ctx.principal, vars);
+    return filter_result_of(ctx, authorize(exchange, query, &auth_ctx.principal, vars));
 }
 
-/* ---- a call that is only thought of ---- */
+/* ---- explain ---- */
 
 static bool goes_by_source(const struct authorize_plan *plan)
 {
@@ -320,7 +329,8 @@ static bool goes_by_certificate(const struct authorize_plan *plan)
     return false;
 }
 
-enum reason auth_dry_run(const struct plan_guard *guard, struct dry_run_result *observation)
+static enum reason predict(const struct plan_guard *guard,
+                           struct dry_run_result *observation)
 {
     struct route_query query = *observation->query;
     struct slice detail = SLICE("");
@@ -338,7 +348,7 @@ enum reason auth_dry_run(const struct plan_guard *guard, struct dry_run_result *
     if (guard->auth != NULL) {
         auth_ctx.state = state_new();
         enum reason reason = authenticate(&auth_ctx);
-        auth_state_free(auth_ctx.state);
+        state_free(auth_ctx.state);
         if (reason == REASON_AUTH_MISSING && guard->auth->cert != NULL)
             detail = SLICE("as it is without a client certificate");
         if (reason != REASON_NONE) {
@@ -369,3 +379,62 @@ enum reason auth_dry_run(const struct plan_guard *guard, struct dry_run_result *
     }
     return REASON_NONE;
 }
+
+static enum filter_result explain(struct filter_ctx *ctx)
+{
+    return filter_result_of(ctx, predict(ctx->plan->guard, ctx->dry_run));
+}
+
+/* ---- the filter ---- */
+
+static uint32_t count_cookies(struct filter_ctx *ctx)
+{
+    const struct auth_request *request = ctx->state;
+
+    return field_lines_count(request->cookies);
+}
+
+static bool add_cookies(struct filter_ctx *ctx)
+{
+    const struct auth_request *request = ctx->state;
+    struct slice cookies = request->cookies, name, value;
+
+    while (field_lines_next(&cookies, &name, &value))
+        exchange_add_change(ctx->exchange, name, value, true);
+    return true;
+}
+
+static void on_release(struct filter_ctx *ctx)
+{
+    password_check_drop(ctx->exchange);
+    forward_auth_drop(ctx->exchange);
+}
+
+static bool is_used(const struct plan *plan)
+{
+    return plan->guard != NULL;
+}
+
+static void worker_deinit(struct worker *worker, void *state)
+{
+    struct auth_worker *auth = state;
+
+    (void)worker;
+    state_free(auth->caches);
+    password_checker_free(auth->passwords);
+}
+
+const struct filter_type auth_filter = {
+    .name = "auth",
+    .stage = FILTER_STAGE_AUTH,
+    .tcp = FILTER_TCP_DENY, /* a TCP connection carries no credentials */
+    .state_size = sizeof(struct auth_request),
+    .is_used = is_used,
+    .on_request = on_request,
+    .explain = explain,
+    .count_headers = count_cookies,
+    .add_headers = add_cookies,
+    .on_release = on_release,
+    .worker_state_size = sizeof(struct auth_worker),
+    .worker_deinit = worker_deinit,
+};

@@ -1,31 +1,47 @@
-/* Who calls, and whether he may: a route's auth and authorize, before anything is done for
- * the call. What cannot be found out is refused. The worker's thread only. */
+/* The filter for a route's `auth` and `authorize`. It rejects a request that it cannot
+ * check. An admitted request continues without the credentials that end at the gateway, and
+ * with the client's identity in its headers, in `vars` and in the exchange. The worker's
+ * thread only. */
 #ifndef GW_NODE_PROXY_FILTERS_AUTH_H
 #define GW_NODE_PROXY_FILTERS_AUTH_H
 
-#include "node/proxy/exchange/exchange.h"
-#include "node/runtime_config/dry_run_result.h"
+#include "node/proxy/exchange/filter.h"
 
-struct auth_state; /* what a worker needs for it, made at the first such call; owned */
+extern const struct filter_type auth_filter;
 
-/* REASON_NONE: he may. Then query->message and query->query are what goes on: without the
- * credentials that end here, and with who he is; and `vars` and the exchange know him. Only
- * for a plan with a guard. */
-enum reason auth_admit(struct exchange *exchange, struct route_query *query,
-                       struct template_vars *vars);
-/* What auth_admit would say; see dry_run.h. Any thread. */
-enum reason auth_dry_run(const struct plan_guard *guard,
-                         struct dry_run_result *observation);
-/* What forward_auth.c keeps here: answers, by a hash of what was asked. */
+/* The filter's state for one request; what it points to is in the exchange's arena. */
+struct auth_request {
+    struct forward_auth *forward_auth; /* NULL: none */
+    struct password_waiter *password;  /* NULL: none */
+    struct exchange_denial denial;     /* of the auth service */
+    struct slice cookies;              /* its Set-Cookie lines, for any response */
+};
+
+/* The filter's state on one worker. Both are owned, and NULL before their first use. */
+struct auth_worker {
+    struct auth_state *caches;
+    struct password_checker *passwords;
+};
+
+/* The request's route must have `auth` or `authorize`. */
+static inline struct auth_request *auth_request_of(const struct exchange *exchange)
+{
+    return filter_state(exchange, &auth_filter);
+}
+
+static inline struct auth_worker *auth_worker_of(const struct worker *worker)
+{
+    return filter_worker_state(worker, &auth_filter);
+}
+
+/* The cache of an auth service's decisions, by a hash of the subrequest. */
 #define AUTH_HASH 32u
 struct forward_auth_answer;
 bool auth_hash(struct worker *worker, struct slice text, uint8_t ret_hash[AUTH_HASH]);
 void auth_remember(struct worker *worker, const uint8_t hash[AUTH_HASH],
                    const struct forward_auth_answer *answer, uint64_t until_ms);
-/* False: it is not known, or no longer. */
+/* False: the decision is not cached, or has expired. */
 bool auth_recall(struct worker *worker, const uint8_t hash[AUTH_HASH], struct arena *arena,
                  struct forward_auth_answer *ret_answer);
-/* NULL is fine. */
-void auth_state_free(struct auth_state *state);
 
 #endif

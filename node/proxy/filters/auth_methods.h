@@ -3,8 +3,8 @@
 #ifndef GW_NODE_PROXY_FILTERS_AUTH_METHODS_H
 #define GW_NODE_PROXY_FILTERS_AUTH_METHODS_H
 
-#include "node/proxy/filters/auth.h"
 #include "node/proxy/exchange/grant.h"
+#include "node/proxy/filters/auth.h"
 #include "pki/sha256.h"
 
 #define GONE_MAX 4u /* headers that end here */

@@ -4,6 +4,7 @@
 
 #include "node/proxy/attempt/breaker_check.h"
 #include "node/proxy/downstream/acceptor.h"
+#include "node/proxy/exchange/filter.h"
 #include "node/proxy/exchange/header_rewrite.h"
 
 static bool is_among(const struct banned *banned, const struct runtime_config *runtime,
@@ -13,7 +14,8 @@ static bool is_among(const struct banned *banned, const struct runtime_config *r
            !cidr_set_has(runtime_config_settings(runtime)->never_ban, ip, is_ip6);
 }
 
-bool ban_refuses(struct exchange *exchange, struct slice client_ip)
+/* Also notes the client's address, if its responses are counted. */
+static bool is_banned(struct exchange *exchange, struct slice client_ip)
 {
     const struct worker *worker = exchange->worker;
     const struct plan *plan = exchange->plan;
@@ -36,18 +38,19 @@ bool ban_refuses(struct exchange *exchange, struct slice client_ip)
     return is_out;
 }
 
-bool ban_throttles(struct exchange *exchange)
+static enum filter_result throttle(struct filter_ctx *ctx)
 {
+    struct exchange *exchange = ctx->exchange;
     const struct anomaly_plan *anomaly = exchange->plan->anomaly;
     const struct banned *banned = exchange->worker->banned;
 
-    if (banned == NULL || anomaly == NULL || anomaly->action != ANOMALY_THROTTLES ||
+    if (!exchange->is_watched || banned == NULL ||
         !is_among(banned->throttled, exchange->serving->runtime, exchange->client_ip,
                   exchange->is_client_ip6))
-        return false;
+        return FILTER_CONTINUE;
     exchange->is_watched = false;
     exchange->retry_after_s = (anomaly->for_ms + 999) / 1000;
-    return true;
+    return filter_reject(ctx, REASON_RATE_LIMITED);
 }
 
 static bool is_banned_on_all_routes(const struct acceptor *acceptor, const uint8_t *ip,
@@ -98,20 +101,23 @@ bool ban_covers_request(const struct exchange *exchange, const struct plan *plan
            !addresses_allow(plan->ban_exemptions, plan->ban_exemption_count, client_ip);
 }
 
-bool ban_is_blameless(const struct exchange *exchange)
+/* Whether the request failed because of the gateway or of something that it depends on.
+ * That counts against no client. */
+static bool is_blameless(const struct exchange *exchange)
 {
     return exchange->is_auth_unavailable || exchange->is_rate_undecided ||
            exchange->reason == REASON_REVOKED ||
            (exchange->reason != REASON_NONE && exchange->status >= 500);
 }
 
-void ban_book(struct exchange *exchange)
+static void count_status(struct filter_ctx *ctx)
 {
+    const struct exchange *exchange = ctx->exchange;
     struct worker *worker = exchange->worker;
     const struct plan *plan = exchange->plan;
 
     if (!exchange->is_watched || exchange->reason == REASON_BANNED ||
-        ban_is_blameless(exchange))
+        is_blameless(exchange))
         return;
     for (uint32_t i = 0; i < plan->ban_count; i++)
         if (ban_plan_has(&plan->bans[i], exchange->status) &&
@@ -121,3 +127,60 @@ void ban_book(struct exchange *exchange)
                               exchange->client_ip, exchange->is_client_ip6,
                               core_now_ms(worker));
 }
+
+/* A relayed request was checked by the gateway that its client is connected to. */
+static enum filter_result on_request(struct filter_ctx *ctx)
+{
+    return !ctx->exchange->is_guest && is_banned(ctx->exchange, ctx->vars->client_ip)
+               ? filter_reject(ctx, REASON_BANNED)
+               : FILTER_CONTINUE;
+}
+
+static enum filter_result explain(struct filter_ctx *ctx)
+{
+    const struct dry_run_result *dry_run = ctx->dry_run;
+    const struct plan *plan = ctx->plan;
+    const struct slice ip = dry_run->client_ip;
+
+    if (dry_run->banned == NULL || !cidr_set_has_text(dry_run->banned->set, ip) ||
+        cidr_set_has_text(runtime_config_settings(dry_run->runtime)->never_ban, ip) ||
+        (plan != NULL &&
+         addresses_allow(plan->ban_exemptions, plan->ban_exemption_count, ip)))
+        return FILTER_CONTINUE;
+    return filter_reject(ctx, REASON_BANNED);
+}
+
+static bool throttles(const struct plan *plan)
+{
+    return plan->anomaly != NULL && plan->anomaly->action == ANOMALY_THROTTLES;
+}
+
+static bool has_bans(const struct plan *plan)
+{
+    return plan->ban_count > 0;
+}
+
+/* A ban applies on every route, also on those without a `ban` section. */
+const struct filter_type ban_filter = {
+    .name = "ban",
+    .stage = FILTER_STAGE_CLIENT,
+    .tcp = FILTER_TCP_RUN,
+    .on_request = on_request,
+    .explain = explain,
+};
+
+const struct filter_type throttle_filter = {
+    .name = "throttle",
+    .stage = FILTER_STAGE_AUTH,
+    .tcp = FILTER_TCP_SKIP,
+    .is_used = throttles,
+    .on_request = throttle,
+};
+
+const struct filter_type ban_count_filter = {
+    .name = "ban count",
+    .stage = FILTER_STAGE_UPSTREAM,
+    .tcp = FILTER_TCP_SKIP,
+    .is_used = has_bans,
+    .on_done = count_status,
+};

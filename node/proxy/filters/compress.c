@@ -11,24 +11,33 @@
 
 #include <stdlib.h>
 
-#define OUT_BYTES ((size_t)32 << 10)
+#define OUT_BYTES   ((size_t)32 << 10)
+#define MAX_HEADERS 4u /* that on_response() changes */
 
-/* One compressed response. A worker has at most CORE_GZIPS compressors. If more responses
- * need one, the response that has waited longest for data gives up its compressor. That
- * happens between two reads, after a flush, so it can continue later with another one. */
+struct compress_worker {
+    struct gzip *free_gzips[COMPRESS_MAX_GZIPS];
+    unsigned free_gzip_count, gzip_count; /* unused, and all */
+    struct list_link compressions; /* responses that hold one, least recently used first */
+    char *gzip_out;                /* NULL before the first */
+};
+
+/* One compressed response. A worker has at most COMPRESS_MAX_GZIPS compressors. If more
+ * responses need one, the response that has waited longest for data gives up its
+ * compressor. That happens between two reads, after a flush, so it can continue later with
+ * another one. */
 struct compression {
     struct gzip *gzip;             /* borrowed from the worker; NULL: none at present */
     struct gzip_position position; /* while it has none */
-    struct list_link link;         /* of worker->compressions, while it has one */
+    struct list_link link;         /* of `compressions`, while it has one */
     int level;
+    bool is_accepted; /* by the client */
 };
 
-bool compress_is_wanted(const struct exchange *exchange, const struct http_message *request)
+static bool accepts_gzip(const struct http_message *request)
 {
     const struct http_header *line = message_header(request, HTTP_HEADER_ACCEPT_ENCODING);
 
-    if (exchange->plan->compress == NULL ||
-        message_lists(request, HTTP_HEADER_CACHE_CONTROL, SLICE("no-transform")))
+    if (message_lists(request, HTTP_HEADER_CACHE_CONTROL, SLICE("no-transform")))
         return false;
     for (; line != NULL; line = message_find(request, SLICE("accept-encoding"), line))
         if (coding_is_accepted(line->value, SLICE("gzip")))
@@ -65,21 +74,21 @@ static bool is_worth_it(const struct compress_plan *compress,
 }
 
 /* Returns NULL only if the worker has no compressor and cannot allocate one. */
-static struct gzip *take(struct worker *worker)
+static struct gzip *take(struct worker *worker, struct compress_worker *pool)
 {
-    if (worker->gzip_out == NULL)
-        worker->gzip_out = malloc(OUT_BYTES);
-    if (worker->gzip_out == NULL)
+    if (pool->gzip_out == NULL)
+        pool->gzip_out = malloc(OUT_BYTES);
+    if (pool->gzip_out == NULL)
         return NULL;
-    if (worker->free_gzip_count > 0)
-        return worker->free_gzips[--worker->free_gzip_count];
-    struct gzip *gzip = worker->gzip_count < CORE_GZIPS ? gzip_new() : NULL;
+    if (pool->free_gzip_count > 0)
+        return pool->free_gzips[--pool->free_gzip_count];
+    struct gzip *gzip = pool->gzip_count < COMPRESS_MAX_GZIPS ? gzip_new() : NULL;
     if (gzip != NULL) {
-        worker->gzip_count++;
+        pool->gzip_count++;
         worker->allocated++;
         return gzip;
     }
-    struct list_link *link = list_take_first(&worker->compressions);
+    struct list_link *link = list_take_first(&pool->compressions);
     if (link == NULL)
         return NULL;
     struct compression *oldest = container_of(link, struct compression, link);
@@ -92,52 +101,52 @@ static struct gzip *take(struct worker *worker)
 /* Gives the response a compressor if it has none, and marks it as recently used. */
 static bool activate(struct worker *worker, struct compression *compression)
 {
+    struct compress_worker *pool = filter_worker_state(worker, &compress_filter);
+
     if (compression->gzip == NULL) {
-        compression->gzip = take(worker);
+        compression->gzip = take(worker, pool);
         if (compression->gzip == NULL)
             return false;
         gzip_begin(compression->gzip, compression->level, compression->position);
     }
     list_remove(&compression->link);
-    list_append(&worker->compressions, &compression->link);
+    list_append(&pool->compressions, &compression->link);
     return true;
 }
 
-static struct compression *compression_new(struct exchange *exchange, int level)
+static void on_forward(struct filter_ctx *ctx)
 {
-    struct compression *compression = arena_zalloc(&exchange->arena, sizeof *compression);
+    struct compression *compression = ctx->state;
 
-    if (compression == NULL)
-        return NULL;
-    compression->level = level;
-    return activate(exchange->worker, compression) ? compression : NULL;
+    compression->is_accepted = accepts_gzip(ctx->query->message);
 }
 
-void compress_begin(struct exchange *exchange, const struct http_message *answer)
+static bool on_response(struct filter_ctx *ctx, const struct http_message *answer)
 {
-    const struct compress_plan *compress = exchange->plan->compress;
+    struct exchange *exchange = ctx->exchange;
+    struct compression *compression = ctx->state;
+    const struct compress_plan *compress = ctx->plan->compress;
 
-    if (compress == NULL ||
-        !compress_has_type(compress, message_value(answer, HTTP_HEADER_CONTENT_TYPE)))
-        return;
+    if (!compress_has_type(compress, message_value(answer, HTTP_HEADER_CONTENT_TYPE)))
+        return false;
     exchange_add_change(exchange, SLICE("vary"), SLICE("accept-encoding"), true);
     bool is_head = exchange->method == HTTP_METHOD_HEAD;
-    if (!exchange->accepts_gzip || exchange->minor == 0 ||
+    if (!compression->is_accepted || exchange->minor == 0 ||
         !is_worth_it(compress, answer, is_head))
-        return;
+        return false;
     struct slice etag = message_value(answer, HTTP_HEADER_ETAG);
     if (etag.size > 0 && etag.data[0] == '"') {
         etag = arena_printf(&exchange->arena, "W/%.*s", SLICE_ARG(etag));
         if (etag.data == NULL)
-            return;
+            return false;
     }
     /* HEAD says what GET would, and so no length (RFC 9110 §8.6). */
     exchange->hides_length = true;
     if (!is_head) {
-        exchange->gzip = compression_new(exchange, compress->level);
-        exchange->hides_length = exchange->gzip != NULL;
-        if (exchange->gzip == NULL)
-            return;
+        compression->level = compress->level;
+        exchange->hides_length = activate(exchange->worker, compression);
+        if (!exchange->hides_length)
+            return false;
         exchange->client_chunked = true;
     }
     exchange->plain_changes = exchange->change_count;
@@ -145,31 +154,20 @@ void compress_begin(struct exchange *exchange, const struct http_message *answer
     exchange_add_change(exchange, SLICE("accept-ranges"), (struct slice){NULL, 0}, false);
     if (etag.size > 0)
         exchange_add_change(exchange, SLICE("etag"), etag, false);
+    return !is_head;
 }
 
-void compress_undo(struct exchange *exchange)
+static void on_release(struct filter_ctx *ctx)
 {
-    if (exchange->hides_length)
-        exchange->change_count = exchange->plain_changes;
-    exchange->hides_length = false;
-}
+    struct compression *compression = ctx->state;
 
-void compress_drop(struct exchange *exchange)
-{
-    struct worker *worker = exchange->worker;
-
-    if (exchange->gzip != NULL && exchange->gzip->gzip != NULL) {
-        worker->free_gzips[worker->free_gzip_count++] = exchange->gzip->gzip;
-        list_remove(&exchange->gzip->link);
-    }
-    exchange->gzip = NULL;
-}
-
-void compress_free_all(struct worker *worker)
-{
-    while (worker->free_gzip_count > 0)
-        gzip_free(worker->free_gzips[--worker->free_gzip_count]);
-    free(worker->gzip_out);
+    if (compression->gzip == NULL)
+        return;
+    struct compress_worker *pool =
+        filter_worker_state(ctx->exchange->worker, &compress_filter);
+    pool->free_gzips[pool->free_gzip_count++] = compression->gzip;
+    list_remove(&compression->link);
+    compression->gzip = NULL;
 }
 
 /* One chunk, with the head before and the end behind it, if it is time for those. */
@@ -193,19 +191,23 @@ static enum conn_result send_chunk(struct exchange *exchange, struct slice *head
 
 /* Compresses behind the *filled bytes of the buffer; sends when it is full, or at a
  * flush or the end. */
-static enum body_stream_result send_all(struct exchange *exchange, struct slice *head,
+static enum body_stream_result send_all(struct filter_ctx *ctx, struct slice *head,
                                         struct slice input, enum gzip_flush flush,
                                         size_t *filled)
 {
-    char *out = exchange->worker->gzip_out;
+    struct exchange *exchange = ctx->exchange;
+    struct compression *compression = ctx->state;
+    const struct compress_worker *pool =
+        filter_worker_state(exchange->worker, &compress_filter);
+    char *out = pool->gzip_out;
     enum body_stream_result result = BODY_STREAM_OK;
     bool is_all;
 
-    if (!activate(exchange->worker, exchange->gzip))
+    if (!activate(exchange->worker, compression))
         return BODY_STREAM_FAILED;
     do {
         size_t size;
-        is_all = gzip_write(exchange->gzip->gzip, &input, flush, out + *filled,
+        is_all = gzip_write(compression->gzip, &input, flush, out + *filled,
                             OUT_BYTES - *filled, &size);
         *filled += size;
         if (is_all && flush == GZIP_MORE)
@@ -221,9 +223,10 @@ static enum body_stream_result send_all(struct exchange *exchange, struct slice 
     return result;
 }
 
-enum body_stream_result compress_answer(struct exchange *exchange, struct slice head,
-                                        struct slice *data)
+static enum body_stream_result on_response_body(struct filter_ctx *ctx, struct slice head,
+                                                struct slice *data)
 {
+    struct exchange *exchange = ctx->exchange;
     enum body_stream_result result = BODY_STREAM_OK;
     size_t filled = 0;
 
@@ -235,7 +238,7 @@ enum body_stream_result compress_answer(struct exchange *exchange, struct slice 
         enum gzip_flush flush = exchange->answer_done ? GZIP_FINISH
                                 : data->size == 0     ? GZIP_FLUSH
                                                       : GZIP_MORE;
-        enum body_stream_result sent = send_all(exchange, &head, piece, flush, &filled);
+        enum body_stream_result sent = send_all(ctx, &head, piece, flush, &filled);
         if (sent == BODY_STREAM_FAILED)
             return BODY_STREAM_FAILED;
         if (sent == BODY_STREAM_BLOCKED)
@@ -244,11 +247,57 @@ enum body_stream_result compress_answer(struct exchange *exchange, struct slice 
     return result;
 }
 
-enum body_stream_result compress_end(struct exchange *exchange)
+static enum body_stream_result on_response_end(struct filter_ctx *ctx)
 {
     struct slice none = {NULL, 0};
     size_t filled = 0;
 
-    exchange->answer_done = true;
-    return send_all(exchange, &none, none, GZIP_FINISH, &filled);
+    ctx->exchange->answer_done = true;
+    return send_all(ctx, &none, none, GZIP_FINISH, &filled);
 }
+
+static uint32_t count_headers(struct filter_ctx *ctx)
+{
+    (void)ctx;
+    return MAX_HEADERS;
+}
+
+static bool is_used(const struct plan *plan)
+{
+    return plan->compress != NULL;
+}
+
+static void worker_init(struct worker *worker, void *state)
+{
+    struct compress_worker *pool = state;
+
+    (void)worker;
+    list_init(&pool->compressions);
+}
+
+static void worker_deinit(struct worker *worker, void *state)
+{
+    struct compress_worker *pool = state;
+
+    (void)worker;
+    while (pool->free_gzip_count > 0)
+        gzip_free(pool->free_gzips[--pool->free_gzip_count]);
+    free(pool->gzip_out);
+}
+
+const struct filter_type compress_filter = {
+    .name = "compress",
+    .stage = FILTER_STAGE_UPSTREAM,
+    .tcp = FILTER_TCP_SKIP,
+    .state_size = sizeof(struct compression),
+    .is_used = is_used,
+    .count_headers = count_headers,
+    .on_forward = on_forward,
+    .on_response = on_response,
+    .on_response_body = on_response_body,
+    .on_response_end = on_response_end,
+    .on_release = on_release,
+    .worker_state_size = sizeof(struct compress_worker),
+    .worker_init = worker_init,
+    .worker_deinit = worker_deinit,
+};

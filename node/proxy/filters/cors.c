@@ -1,33 +1,15 @@
-/* The policy's access-control headers replace the upstream's, because a browser rejects
+/* CORS: answers preflight requests, and adds the headers that let scripts of allowed
+ * origins read other responses. It rejects no request; the browser enforces the result.
+ *
+ * The policy's access-control headers replace the upstream's, because a browser rejects
  * duplicates. Vary names every request header that the response depends on. */
-#include "node/proxy/filters/cors.h"
+#include "node/proxy/exchange/filter.h"
 
-#include "node/proxy/exchange/local_reply.h"
+#define MAX_HEADERS 6u /* that add_headers() changes */
 
 #define ALLOW_ORIGIN    SLICE("access-control-allow-origin")
 #define REQUEST_METHOD  SLICE("access-control-request-method")
 #define REQUEST_HEADERS SLICE("access-control-request-headers")
-
-const struct plan *cors_preflight_plan(const struct runtime_config *runtime,
-                                       const struct route_query *query)
-{
-    const struct http_message *message = query->message;
-    uint32_t allowed = 0;
-
-    if (message->method != HTTP_METHOD_OPTIONS ||
-        message_header(message, HTTP_HEADER_ORIGIN) == NULL)
-        return NULL;
-    const struct http_header *method = message_find(message, REQUEST_METHOD, NULL);
-    if (method == NULL)
-        return NULL;
-    struct http_message asked = *message;
-    asked.method = (uint8_t)http_method_of(method->value);
-    asked.method_name = method->value;
-    struct route_query asked_query = *query;
-    asked_query.message = &asked;
-    const struct plan *plan = runtime_config_plan(runtime, &asked_query, &allowed);
-    return plan != NULL && plan->cors != NULL ? plan : NULL;
-}
 
 /* An empty value takes the header away. */
 static void change(struct exchange *exchange, struct slice name, struct slice value)
@@ -59,13 +41,12 @@ static void allow_preflight(struct exchange *exchange, const struct http_message
     change(exchange, SLICE("access-control-max-age"), cors->max_age);
 }
 
-void cors_add(struct exchange *exchange, const struct http_message *message,
-              bool is_preflight)
+static bool add_headers(struct filter_ctx *ctx)
 {
-    const struct cors_plan *cors = exchange->plan->cors;
-
-    if (cors == NULL)
-        return;
+    struct exchange *exchange = ctx->exchange;
+    const struct http_message *message = ctx->query->message;
+    const struct cors_plan *cors = ctx->plan->cors;
+    const bool is_preflight = ctx->is_preflight;
     const struct slice none = {NULL, 0};
     struct slice origin = cors_allowed(cors, message_value(message, HTTP_HEADER_ORIGIN));
     if (origin.data != NULL)
@@ -86,6 +67,7 @@ void cors_add(struct exchange *exchange, const struct http_message *message,
             true);
     else if (!cors->any_origin)
         exchange_add_change(exchange, SLICE("vary"), SLICE("origin"), true);
+    return true;
 }
 
 static bool is_origin_allowed(const struct exchange *exchange)
@@ -97,9 +79,12 @@ static bool is_origin_allowed(const struct exchange *exchange)
     return false;
 }
 
-void cors_write_exposed(struct h1_write *out, const struct exchange *exchange,
-                        const struct http_message *response)
+/* Names the response's headers for `expose: ["*"]` with credentials, where a browser takes
+ * "*" literally. */
+static void write_exposed(struct filter_ctx *ctx, struct h1_write *out,
+                          const struct http_message *response)
 {
+    const struct exchange *exchange = ctx->exchange;
     const struct cors_plan *cors = exchange->plan->cors;
 
     if (!cors->exposes_all || !cors->credentials || !is_origin_allowed(exchange))
@@ -116,10 +101,40 @@ void cors_write_exposed(struct h1_write *out, const struct exchange *exchange,
     h1_write_literal(out, "\r\n");
 }
 
-void cors_answer(struct exchange *exchange)
+static uint32_t count_headers(struct filter_ctx *ctx)
 {
-    static const struct plan answer = {.action = PLAN_RESPOND, .status = 204};
-
-    exchange->reply = &answer;
-    local_reply_plan(exchange, NULL);
+    (void)ctx;
+    return MAX_HEADERS;
 }
+
+static enum filter_result answer_preflight(struct filter_ctx *ctx)
+{
+    static const struct plan reply = {.action = PLAN_RESPOND, .status = 204};
+
+    return ctx->is_preflight ? filter_reply(ctx, &reply) : FILTER_CONTINUE;
+}
+
+static bool is_used(const struct plan *plan)
+{
+    return plan->cors != NULL;
+}
+
+/* Before authentication, because a browser sends a preflight without credentials. */
+const struct filter_type cors_preflight_filter = {
+    .name = "cors preflight",
+    .stage = FILTER_STAGE_ROUTE,
+    .tcp = FILTER_TCP_SKIP,
+    .is_used = is_used,
+    .on_request = answer_preflight,
+    .explain = answer_preflight,
+};
+
+const struct filter_type cors_filter = {
+    .name = "cors",
+    .stage = FILTER_STAGE_LIMITS,
+    .tcp = FILTER_TCP_SKIP,
+    .is_used = is_used,
+    .count_headers = count_headers,
+    .add_headers = add_headers,
+    .write_headers = write_exposed,
+};

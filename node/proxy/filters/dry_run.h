@@ -1,6 +1,5 @@
-/* Asks of a call that nobody makes what exchange_begin.c asks of a real one: bans,
- * addresses, who calls, whether he may, maintenance. Nothing is counted or sent. Any
- * thread. */
+/* Predicts for `gwctl explain` whether a route's filters would admit a request. Nothing is
+ * counted or sent. Any thread. */
 #ifndef GW_NODE_PROXY_FILTERS_DRY_RUN_H
 #define GW_NODE_PROXY_FILTERS_DRY_RUN_H
 

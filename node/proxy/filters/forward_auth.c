@@ -193,9 +193,10 @@ static void on_end(struct subrequest *subrequest, enum subrequest_result result)
 
 void forward_auth_drop(struct exchange *exchange)
 {
-    struct forward_auth *forward_auth = exchange->forward_auth;
+    struct auth_request *request = auth_request_of(exchange);
+    struct forward_auth *forward_auth = request->forward_auth;
 
-    exchange->forward_auth = NULL;
+    request->forward_auth = NULL;
     if (forward_auth == NULL)
         return;
     subrequest_cancel(&forward_auth->subrequest);
@@ -361,9 +362,10 @@ const struct forward_auth_answer *forward_auth_ask(struct exchange *exchange,
     static const struct forward_auth_answer no_service = {.state = FORWARD_AUTH_FAILED};
     const struct target_service *target =
         runtime_config_service(exchange->serving->runtime, plan->service);
+    struct auth_request *request = auth_request_of(exchange);
 
-    if (exchange->forward_auth != NULL)
-        return &exchange->forward_auth->answer;
+    if (request->forward_auth != NULL)
+        return &request->forward_auth->answer;
     if (target == NULL)
         return &no_service;
     struct forward_auth *forward_auth =
@@ -374,7 +376,7 @@ const struct forward_auth_answer *forward_auth_ask(struct exchange *exchange,
     forward_auth->plan = plan;
     if (!prepare(forward_auth, target, query, vars))
         return &refused;
-    exchange->forward_auth = forward_auth;
+    request->forward_auth = forward_auth;
     if (!forward_auth->is_cacheable ||
         !auth_recall(exchange->worker, forward_auth->hash, &exchange->arena,
                      &forward_auth->answer))

@@ -1,24 +1,15 @@
 /* Only a decision revokes access. A key set or a deny list that cannot be read makes the
  * gateway reject new requests, but ends none that are open. Nor does the expiry of a JWT or
  * of a certificate: it limits when a request may begin. */
-#include "node/proxy/exchange/grant.h"
+#include "node/proxy/filters/grant_check.h"
 
 #include "node/proxy/filters/auth_methods.h"
-#include "node/proxy/exchange/paused_request.h"
 #include "node/proxy/filters/ban.h"
 #include "node/proxy/filters/password_check.h"
 #include "node/runtime_config/lookup.h"
 #include "node/runtime_config/router.h"
 
 #include <openssl/evp.h>
-
-struct grant {
-    struct grant_credentials credentials;
-    struct slice compared_hash;      /* the last changed hash of the user; may be empty */
-    struct slice host, path, method; /* of the request */
-    const struct http_message *head; /* as it was routed; NULL: not kept */
-    bool has_target;
-};
 
 /* One check of one request. */
 struct recheck {
@@ -32,68 +23,6 @@ struct recheck {
     enum revocation_cause cause; /* of the first credential that is not valid */
     bool has_valid, had_consumer, keeps_consumer;
 };
-
-/* ---- keeping ---- */
-
-static struct grant *grant_of(struct exchange *exchange)
-{
-    if (exchange->grant == NULL)
-        exchange->grant = arena_zalloc(&exchange->arena, sizeof *exchange->grant);
-    return exchange->grant;
-}
-
-bool grant_keep_credentials(struct exchange *exchange,
-                            const struct grant_credentials *credentials)
-{
-    if (grant_of(exchange) == NULL)
-        return false;
-    exchange->grant->credentials = *credentials;
-    if (credentials->api_key != NULL)
-        revocation_note_expiry(&exchange->worker->revocation,
-                               credentials->api_key->until_ms);
-    return true;
-}
-
-static bool keep_text(struct arena *arena, struct slice text, struct slice *ret_copy)
-{
-    *ret_copy = text.size == 0 ? SLICE("") : arena_copy(arena, text);
-    return ret_copy->data != NULL;
-}
-
-bool grant_keep_target(struct exchange *exchange, const struct route_query *query)
-{
-    struct grant *grant = grant_of(exchange);
-    struct arena *arena = &exchange->arena;
-
-    if (grant == NULL)
-        return false;
-    grant->has_target =
-        keep_text(arena, query->host, &grant->host) &&
-        keep_text(arena, query->path, &grant->path) &&
-        (exchange->is_raw || keep_text(arena, query->message->method_name, &grant->method));
-    return grant->has_target;
-}
-
-static bool matches_on_head(const struct plan *plan)
-{
-    return plan->match != NULL && (plan->match->conditions.header_count > 0 ||
-                                   plan->match->conditions.query_count > 0);
-}
-
-bool grant_keep_head(struct exchange *exchange, const struct http_message *message)
-{
-    const struct plan *plan = exchange->plan;
-
-    if (!message->upgrade && !exchange->accepts_events &&
-        (plan->guard == NULL || !matches_on_head(plan)))
-        return true;
-    struct http_message *head = arena_alloc(&exchange->arena, sizeof *head);
-    if (head == NULL || grant_of(exchange) == NULL ||
-        !paused_request_copy_head(&exchange->arena, message, head))
-        return false;
-    exchange->grant->head = head;
-    return true;
-}
 
 /* ---- the route ---- */
 
@@ -216,7 +145,7 @@ static enum password_state compare_password(struct exchange *exchange,
     if (!slice_equal(user->password_hash, grant->compared_hash)) {
         password_check_drop(exchange);
         grant->compared_hash = arena_copy(&exchange->arena, user->password_hash);
-    } else if (exchange->password == NULL) {
+    } else if (auth_request_of(exchange)->password == NULL) {
         return PASSWORD_GOOD; /* it was in the cache */
     }
     const struct password_query query = {.user = user->text,

@@ -1,14 +1,23 @@
-/* A copy is a subrequest with its own bytes, so it can outlive the client's request. It
- * takes a place in the bulkhead of its Service. */
-#include "node/proxy/filters/mirror.h"
-
+/* Request mirroring: sends a copy of a request to a second Service and discards the
+ * response.
+ *
+ * The copy is a subrequest with its own bytes. It is sent once the whole request has
+ * arrived and can outlive it, so a slow mirror never delays the client. It takes a slot in
+ * the bulkhead of its Service. A copy that exceeds a limit is dropped and counted. Upgrade
+ * requests are not mirrored. */
 #include "http/connection_auth.h"
 #include "node/proxy/attempt/bulkhead_queue.h"
 #include "node/proxy/attempt/subrequest.h"
+#include "node/proxy/exchange/filter.h"
 #include "node/proxy/exchange/request_buffer.h"
 #include "node/proxy/io/proxy_protocol.h"
 
 #include <stdlib.h>
+
+/* A request with a larger body is not copied. */
+#define MIRROR_BODY_BYTES ((size_t)64 << 10)
+/* The longest life of a copy whose route has no timeout. */
+#define MIRROR_MAX_MS 60000u
 
 struct mirror {
     struct subrequest subrequest;
@@ -23,16 +32,34 @@ struct mirror {
     uint64_t limit_ms;
 };
 
+struct mirror_state {
+    struct mirror *unsent; /* owned; NULL: none */
+};
+
+struct mirror_worker {
+    struct mirror *free_mirrors;
+    struct list_link sent;
+};
+
+extern const struct filter_type mirror_filter;
 static const struct subrequest_type mirror_type;
+
+static void send_copy(struct filter_ctx *ctx);
+
+static struct mirror_worker *pool_of(const struct worker *worker)
+{
+    return filter_worker_state(worker, &mirror_filter);
+}
 
 /* ---- memory ---- */
 
 static struct mirror *mirror_take(struct worker *worker)
 {
-    struct mirror *mirror = worker->free_mirrors;
+    struct mirror_worker *pool = pool_of(worker);
+    struct mirror *mirror = pool->free_mirrors;
 
     if (mirror != NULL) {
-        worker->free_mirrors = mirror->next_free;
+        pool->free_mirrors = mirror->next_free;
     } else {
         mirror = malloc(sizeof *mirror);
         if (mirror == NULL)
@@ -46,23 +73,28 @@ static struct mirror *mirror_take(struct worker *worker)
 static void mirror_release(struct mirror *mirror)
 {
     struct worker *worker = mirror->subrequest.worker;
+    struct mirror_worker *pool = pool_of(worker);
 
     subrequest_cancel(&mirror->subrequest);
     block_give(&worker->blocks, mirror->bytes);
+    if (list_is_linked(&mirror->link))
+        worker->background_count--;
     list_remove(&mirror->link);
     if (mirror->gate != NULL)
         bulkhead_queue_give(worker, mirror->gate);
     worker_config_unpin(mirror->serving);
-    mirror->next_free = worker->free_mirrors;
-    worker->free_mirrors = mirror;
+    mirror->next_free = pool->free_mirrors;
+    pool->free_mirrors = mirror;
 }
 
-void mirror_free_all(struct worker *worker)
+static void worker_deinit(struct worker *worker, void *state)
 {
+    struct mirror_worker *pool = state;
     struct mirror *mirror;
 
-    while ((mirror = worker->free_mirrors) != NULL) {
-        worker->free_mirrors = mirror->next_free;
+    (void)worker;
+    while ((mirror = pool->free_mirrors) != NULL) {
+        pool->free_mirrors = mirror->next_free;
         free(mirror);
     }
 }
@@ -84,12 +116,25 @@ static bool has_spare_capacity(struct worker *worker)
             memory_limit_used(worker) < worker->budget.limit_bytes / 2);
 }
 
-void mirror_begin(struct exchange *exchange, const struct template_vars *vars)
+static void drop_unsent(struct filter_ctx *ctx)
 {
+    struct mirror_state *state = ctx->state;
+    struct mirror *mirror = state->unsent;
+
+    state->unsent = NULL;
+    if (mirror != NULL)
+        mirror_release(mirror);
+}
+
+static void on_forward(struct filter_ctx *ctx)
+{
+    struct exchange *exchange = ctx->exchange;
+    struct mirror_state *state = ctx->state;
+    const struct template_vars *vars = ctx->vars;
     const struct plan *plan = exchange->plan;
     struct worker *worker = exchange->worker;
 
-    if (plan->mirror == NULL || exchange->upgrade.size > 0 ||
+    if (exchange->upgrade.size > 0 ||
         (plan->mirror_share < ENDPOINT_SHARE_ALL &&
          rng_below(&worker->rng, ENDPOINT_SHARE_ALL) >= plan->mirror_share))
         return;
@@ -118,43 +163,48 @@ void mirror_begin(struct exchange *exchange, const struct template_vars *vars)
     mirror->limit_ms = plan->timeout_ms == 0 || plan->timeout_ms > MIRROR_MAX_MS
                            ? MIRROR_MAX_MS
                            : plan->timeout_ms;
-    exchange->mirror = mirror;
+    state->unsent = mirror;
     if (!block_append(&worker->blocks, &mirror->bytes, exchange->head)) {
         count_dropped(worker, service);
-        mirror_drop(exchange);
+        drop_unsent(ctx);
         return;
     }
     mirror->head_size = exchange->head.size;
     if (exchange->body_done)
-        mirror_send(exchange);
+        send_copy(ctx);
 }
 
-void mirror_body(struct exchange *exchange, struct slice piece)
+static void on_request_body(struct filter_ctx *ctx, struct slice piece)
 {
-    struct mirror *mirror = exchange->mirror;
-    bool fits = mirror->body_size + piece.size <= MIRROR_BODY_BYTES;
+    struct exchange *exchange = ctx->exchange;
+    const struct mirror_state *state = ctx->state;
+    struct mirror *mirror = state->unsent;
 
+    if (mirror == NULL)
+        return;
+    bool fits = mirror->body_size + piece.size <= MIRROR_BODY_BYTES;
     mirror->body_size += piece.size;
     fits = fits && block_append(&exchange->worker->blocks, &mirror->bytes, piece);
     if (fits)
         return;
     count_dropped(exchange->worker, mirror->subrequest.service);
-    mirror_drop(exchange);
+    drop_unsent(ctx);
 }
 
-void mirror_drop(struct exchange *exchange)
+static void worker_init(struct worker *worker, void *state)
 {
-    struct mirror *mirror = exchange->mirror;
+    struct mirror_worker *pool = state;
 
-    if (mirror == NULL)
-        return;
-    exchange->mirror = NULL;
-    mirror_release(mirror);
+    (void)worker;
+    list_init(&pool->sent);
 }
 
-void mirror_close_all(struct worker *worker)
+static void cancel_sent(struct worker *worker, void *state)
 {
-    list_each (&worker->mirrors, link) {
+    struct mirror_worker *pool = state;
+
+    (void)worker;
+    list_each (&pool->sent, link) {
         mirror_release(container_of(link, struct mirror, link));
     }
 }
@@ -213,17 +263,42 @@ static void unchunk(struct mirror *mirror)
     mirror->is_chunked = false;
 }
 
-void mirror_send(struct exchange *exchange)
+static void send_copy(struct filter_ctx *ctx)
 {
-    struct mirror *mirror = exchange->mirror;
-    struct worker *worker = exchange->worker;
+    struct mirror_state *state = ctx->state;
+    struct mirror *mirror = state->unsent;
+    struct worker *worker = ctx->exchange->worker;
 
+    if (mirror == NULL)
+        return;
     if (mirror->is_chunked && mirror->subrequest.service->target->buffers_requests)
         unchunk(mirror);
-    exchange->mirror = NULL;
-    list_append(&worker->mirrors, &mirror->link);
+    state->unsent = NULL;
+    list_append(&pool_of(worker)->sent, &mirror->link);
+    worker->background_count++;
     if (bulkhead_queue_try(worker, mirror->subrequest.service, &mirror->gate))
         subrequest_start(&mirror->subrequest, mirror->limit_ms);
     else
         on_end(&mirror->subrequest, SUBREQUEST_NOT_SENT);
 }
+
+static bool is_used(const struct plan *plan)
+{
+    return plan->mirror != NULL;
+}
+
+const struct filter_type mirror_filter = {
+    .name = "mirror",
+    .stage = FILTER_STAGE_UPSTREAM,
+    .tcp = FILTER_TCP_SKIP,
+    .state_size = sizeof(struct mirror_state),
+    .is_used = is_used,
+    .on_forward = on_forward,
+    .on_request_body = on_request_body,
+    .on_request_end = send_copy,
+    .on_release = drop_unsent,
+    .worker_state_size = sizeof(struct mirror_worker),
+    .worker_init = worker_init,
+    .worker_stop = cancel_sent,
+    .worker_deinit = worker_deinit,
+};

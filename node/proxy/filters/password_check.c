@@ -56,8 +56,10 @@ struct password_checker {
 
 static struct password_checker *checker_of(struct worker *worker)
 {
-    if (worker->passwords != NULL)
-        return worker->passwords;
+    struct auth_worker *auth = auth_worker_of(worker);
+
+    if (auth->passwords != NULL)
+        return auth->passwords;
     struct password_checker *checker = calloc(1, sizeof *checker);
     if (checker == NULL)
         return NULL;
@@ -67,7 +69,7 @@ static struct password_checker *checker_of(struct worker *worker)
     random_bytes(&checker->seed, sizeof checker->seed);
     list_init(&checker->queue);
     list_init(&checker->ready);
-    return worker->passwords = checker;
+    return auth->passwords = checker;
 }
 
 void password_checker_free(struct password_checker *checker)
@@ -209,9 +211,9 @@ static void on_done(uv_work_t *work, int status)
     while ((link = list_take_first(&checker->ready)) != NULL) {
         struct exchange *exchange =
             container_of(link, struct password_waiter, link)->exchange;
-        if (exchange->phase == PHASE_ASKED)
+        if (exchange->phase == PHASE_PAUSED)
             exchange_resume(exchange);
-        else /* an open request whose user has a new hash (grant.c) */
+        else /* an open request whose user has a new hash (grant_check.c) */
             revocation_request_scan(checker->worker);
     }
 }
@@ -278,10 +280,11 @@ enum password_state password_check(struct exchange *exchange,
                                    const struct password_query *query)
 {
     struct password_checker *checker = checker_of(exchange->worker);
+    struct auth_request *request = auth_request_of(exchange);
     uint8_t key[AUTH_HASH];
 
-    if (exchange->password != NULL)
-        return exchange->password->state;
+    if (request->password != NULL)
+        return request->password->state;
     if (checker == NULL || !make_key(checker, &exchange->arena, query, key))
         return PASSWORD_OVERLOADED;
     if (cache_touch(checker, key, false))
@@ -294,18 +297,19 @@ enum password_state password_check(struct exchange *exchange,
     *waiter = (struct password_waiter){
         .exchange = exchange, .job = job, .state = PASSWORD_PENDING};
     list_append(&job->waiters, &waiter->link);
-    exchange->password = waiter;
+    request->password = waiter;
     start_next(checker);
     return PASSWORD_PENDING;
 }
 
 void password_check_drop(struct exchange *exchange)
 {
-    struct password_waiter *waiter = exchange->password;
+    struct auth_request *request = auth_request_of(exchange);
+    struct password_waiter *waiter = request->password;
 
     if (waiter == NULL)
         return;
-    exchange->password = NULL;
+    request->password = NULL;
     list_remove(&waiter->link);
     struct job *job = waiter->job;
     if (job != NULL && job != job->checker->running && list_is_empty(&job->waiters))

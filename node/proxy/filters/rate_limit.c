@@ -4,11 +4,24 @@
 
 #include "base/time.h"
 #include "node/policy/limits/calendar_quota.h"
+#include "node/proxy/filters/in_flight.h"
 #include "node/proxy/filters/rate_wait.h"
 
 #define PARTS_WAIT_MS  150u
 #define TOKENS_WAIT_MS 3000u /* outlasts an election and a new owner's first pause */
 #define BOOKING_TRIES  64u
+#define RATE_HEADERS   3u
+
+/* What the response reports of the limit with the fewest requests left; limit 0: nothing.
+ */
+struct rate_headers {
+    uint64_t limit, remaining, reset_s;
+};
+
+struct rate_state {
+    struct rate_headers headers;
+    struct rate_waiter waiter;
+};
 
 /* A request without the header, or without a consumer, is counted by its address. */
 static uint64_t client_key(const struct rate_limit_plan *limit,
@@ -41,13 +54,12 @@ static uint64_t seconds_of(uint64_t ns)
     return (ns + 999999999u) / 1000000000u;
 }
 
-static void tell(struct exchange *exchange, uint64_t count,
+static void tell(struct rate_headers *told, uint64_t count,
                  const struct rate_answer *answer)
 {
-    struct rate_told *told = &exchange->rate_told;
     if (told->limit > 0 && told->remaining <= answer->remaining)
         return;
-    *told = (struct rate_told){
+    *told = (struct rate_headers){
         .limit = count,
         .remaining = answer->remaining,
         .reset_s = seconds_of(answer->reset_ns),
@@ -85,6 +97,7 @@ struct asked {
 
 struct decision {
     struct shared_counters *shared_counters;
+    struct rate_headers *headers;
     struct usage_time time;
     struct asked *asked;
     uint32_t count;
@@ -180,14 +193,14 @@ static void ask_all(struct exchange *exchange, struct decision *decision)
     decision->retry_ns = decision->wait_ms = 0;
     decision->reason = REASON_NONE;
     decision->is_over_limit = false;
-    exchange->rate_told.limit = 0;
+    decision->headers->limit = 0;
     for (struct asked *asked = decision->asked; asked < decision->asked + decision->count;
          asked++) {
         const struct rate_answer *answer = &asked->answer;
         ask(exchange, decision, asked);
         if (asked->is_dry_run || asked->name.size == 0)
             continue;
-        tell(exchange, asked->count, answer);
+        tell(decision->headers, asked->count, answer);
         if (answer->is_admitted)
             continue;
         if (answer->retry_ns >= decision->retry_ns) {
@@ -278,8 +291,10 @@ static void decide(struct exchange *exchange, struct decision *decision)
 
 #define ASKED_ON_STACK 8u
 
-enum reason rate_admit(struct exchange *exchange, const struct template_vars *vars)
+static enum filter_result admit(struct filter_ctx *ctx)
 {
+    struct exchange *exchange = ctx->exchange;
+    struct rate_state *state = ctx->state;
     const struct plan *plan = exchange->plan;
     const struct calendar_quota *quota =
         exchange->own_rate == NULL ? NULL : exchange->own_rate->quota;
@@ -287,26 +302,39 @@ enum reason rate_admit(struct exchange *exchange, const struct template_vars *va
     struct asked few[ASKED_ON_STACK]; /* a request that waits comes here many times */
 
     if (count == 0)
-        return REASON_NONE;
+        return FILTER_CONTINUE;
     struct decision decision = {
         .shared_counters = exchange->worker->shared_counters,
+        .headers = &state->headers,
         .asked = count <= ASKED_ON_STACK
                      ? few
                      : arena_alloc(&exchange->arena, count * sizeof *few),
         .count = plan->rate_limit_count};
     if (decision.asked == NULL)
-        return REASON_OVERLOADED;
+        return filter_reject(ctx, REASON_OVERLOADED);
     for (uint32_t i = 0; i < plan->rate_limit_count; i++)
-        prepare_limit(exchange, vars, &plan->rate_limits[i], &decision.asked[i]);
+        prepare_limit(exchange, ctx->vars, &plan->rate_limits[i], &decision.asked[i]);
     if (quota != NULL)
         prepare_quota(quota, &decision);
     decide(exchange, &decision);
-    if (decision.wait_ms > 0 && rate_wait_begin(exchange, decision.wait_ms))
-        return decision.reason;
+    if (decision.wait_ms > 0 &&
+        rate_wait_begin(filter_worker_state(exchange->worker, &rate_limit_filter),
+                        &state->waiter, exchange, decision.wait_ms))
+        return FILTER_PAUSE;
     count_decisions(exchange->worker, &decision);
     exchange->is_rate_undecided = decision.reason != REASON_NONE && !decision.is_over_limit;
     exchange->retry_after_s = seconds_of(decision.retry_ns);
-    return decision.reason;
+    return filter_result_of(ctx, decision.reason);
+}
+
+/* A request that waits or is rejected holds no in-flight slot. */
+static enum filter_result on_request(struct filter_ctx *ctx)
+{
+    const enum filter_result result = admit(ctx);
+
+    if (result != FILTER_CONTINUE)
+        in_flight_leave(ctx->exchange);
+    return result;
 }
 
 static bool add_number(struct exchange *exchange, struct slice name, uint64_t value)
@@ -317,11 +345,61 @@ static bool add_number(struct exchange *exchange, struct slice name, uint64_t va
     return text.data != NULL;
 }
 
-bool rate_add(struct exchange *exchange)
+static uint32_t count_headers(struct filter_ctx *ctx)
 {
-    const struct rate_told *told = &exchange->rate_told;
+    const struct rate_state *state = ctx->state;
+
+    return state->headers.limit == 0 ? 0 : RATE_HEADERS;
+}
+
+/* See draft-ietf-httpapi-ratelimit-headers-06. */
+static bool add_headers(struct filter_ctx *ctx)
+{
+    struct exchange *exchange = ctx->exchange;
+    const struct rate_state *state = ctx->state;
+    const struct rate_headers *told = &state->headers;
+
     return told->limit == 0 ||
            (add_number(exchange, SLICE("ratelimit-limit"), told->limit) &&
             add_number(exchange, SLICE("ratelimit-remaining"), told->remaining) &&
             add_number(exchange, SLICE("ratelimit-reset"), told->reset_s));
 }
+
+static void on_release(struct filter_ctx *ctx)
+{
+    struct rate_state *state = ctx->state;
+
+    rate_wait_drop(&state->waiter);
+}
+
+/* An authenticated Consumer may have a quota on any route. */
+static bool is_used(const struct plan *plan)
+{
+    return plan->rate_limit_count > 0 || (plan->guard != NULL && plan->guard->auth != NULL);
+}
+
+static void worker_init(struct worker *worker, void *state)
+{
+    rate_wait_init(state, worker);
+}
+
+static void worker_wake(struct worker *worker, void *state)
+{
+    (void)worker;
+    rate_wait_run(state);
+}
+
+const struct filter_type rate_limit_filter = {
+    .name = "rateLimit",
+    .stage = FILTER_STAGE_LIMITS,
+    .tcp = FILTER_TCP_SKIP,
+    .state_size = sizeof(struct rate_state),
+    .is_used = is_used,
+    .on_request = on_request,
+    .count_headers = count_headers,
+    .add_headers = add_headers,
+    .on_release = on_release,
+    .worker_state_size = sizeof(struct rate_wait_queue),
+    .worker_init = worker_init,
+    .worker_wake = worker_wake,
+};

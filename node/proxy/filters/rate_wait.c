@@ -10,60 +10,58 @@
 static void on_due(struct deadline *deadline, uint64_t now_ms)
 {
     (void)now_ms;
-    rate_wait_run(container_of(deadline, struct worker, rate_deadline));
+    rate_wait_run(container_of(deadline, struct rate_wait_queue, deadline));
 }
 
-void rate_wait_init(struct worker *worker)
+void rate_wait_init(struct rate_wait_queue *queue, struct worker *worker)
 {
-    list_init(&worker->rate_waits);
-    deadline_init(&worker->rate_deadline, &worker->loop, on_due);
+    queue->worker = worker;
+    list_init(&queue->waiters);
+    deadline_init(&queue->deadline, &worker->loop, on_due);
 }
 
-bool rate_wait_begin(struct exchange *exchange, uint32_t most_ms)
+bool rate_wait_begin(struct rate_wait_queue *queue, struct rate_waiter *waiter,
+                     struct exchange *exchange, uint32_t most_ms)
 {
-    struct worker *worker = exchange->worker;
-    uint64_t now_ms = core_now_ms(worker);
+    const uint64_t now_ms = core_now_ms(queue->worker);
 
-    if (exchange->rate_due_ms == 0)
-        exchange->rate_due_ms = now_ms + most_ms;
-    if (now_ms >= exchange->rate_due_ms || worker->rate_wait_count >= WAIT_MAX)
+    if (waiter->due_ms == 0)
+        waiter->due_ms = now_ms + most_ms;
+    if (now_ms >= waiter->due_ms || queue->count >= WAIT_MAX)
         return false;
-    list_append(&worker->rate_waits, &exchange->in_rate_wait);
-    worker->rate_wait_count++;
-    atomic_fetch_add(&worker->shared_counters->quota_waiting, 1);
-    if (worker->rate_deadline.due_ms == UINT64_MAX)
-        deadline_set(&worker->rate_deadline, exchange->rate_due_ms);
-    exchange->phase = PHASE_ASKED;
+    waiter->queue = queue;
+    waiter->exchange = exchange;
+    list_append(&queue->waiters, &waiter->link);
+    queue->count++;
+    atomic_fetch_add(&queue->worker->shared_counters->quota_waiting, 1);
+    if (queue->deadline.due_ms == UINT64_MAX)
+        deadline_set(&queue->deadline, waiter->due_ms);
     return true;
 }
 
-void rate_wait_drop(struct exchange *exchange)
+void rate_wait_drop(struct rate_waiter *waiter)
 {
-    struct worker *worker = exchange->worker;
-
-    if (!list_is_linked(&exchange->in_rate_wait))
+    if (!list_is_linked(&waiter->link))
         return;
-    list_remove(&exchange->in_rate_wait);
-    worker->rate_wait_count--;
-    atomic_fetch_sub(&worker->shared_counters->quota_waiting, 1);
+    list_remove(&waiter->link);
+    waiter->queue->count--;
+    atomic_fetch_sub(&waiter->queue->worker->shared_counters->quota_waiting, 1);
 }
 
-void rate_wait_run(struct worker *worker)
+void rate_wait_run(struct rate_wait_queue *queue)
 {
-    struct list_link asking;
+    struct list_link resuming;
 
-    /* Who has to wait on is behind them in a list of its own. */
-    list_init(&asking);
-    list_move_all(&asking, &worker->rate_waits);
-    while (!list_is_empty(&asking)) {
-        struct exchange *exchange =
-            container_of(asking.next, struct exchange, in_rate_wait);
-        rate_wait_drop(exchange);
-        exchange_resume(exchange);
+    /* A request that must wait again joins the emptied queue. */
+    list_init(&resuming);
+    list_move_all(&resuming, &queue->waiters);
+    while (!list_is_empty(&resuming)) {
+        struct rate_waiter *waiter = container_of(resuming.next, struct rate_waiter, link);
+        rate_wait_drop(waiter);
+        exchange_resume(waiter->exchange);
     }
-    deadline_set(&worker->rate_deadline,
-                 list_is_empty(&worker->rate_waits)
+    deadline_set(&queue->deadline,
+                 list_is_empty(&queue->waiters)
                      ? UINT64_MAX
-                     : container_of(worker->rate_waits.next, struct exchange, in_rate_wait)
-                           ->rate_due_ms);
+                     : container_of(queue->waiters.next, struct rate_waiter, link)->due_ms);
 }

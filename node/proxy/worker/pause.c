@@ -97,7 +97,7 @@ void pause_init(struct worker *worker)
 void pause_turn(struct worker *worker, uint64_t now_ms)
 {
     struct pause *pause = &worker->pause;
-    const bool is_active = worker->exchange_count > 0 || !list_is_empty(&worker->mirrors);
+    const bool is_active = worker->exchange_count > 0 || worker->background_count > 0;
 
     pause_check(worker, pause, now_ms);
     if (now_ms >= pause->sampled_ms + TICK_MS) {

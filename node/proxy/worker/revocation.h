@@ -2,14 +2,13 @@
  *
  * A change of the configuration or of the bans, or the expiry of an API key that is in use,
  * starts a scan of the worker's client connections. The scan runs in short slices between
- * other work. grant.h decides about each request. The worker's thread only. */
+ * other work. It is in downstream/revocation_scan.c. The worker's thread only. */
 #ifndef GW_NODE_PROXY_WORKER_REVOCATION_H
 #define GW_NODE_PROXY_WORKER_REVOCATION_H
 
 #include "base/arena.h"
 #include "net/socket/loop.h"
 
-struct client;
 struct metric_cell;
 struct worker;
 
@@ -59,15 +58,12 @@ struct revocation {
     struct metric_cell *ended[REVOCATION_TARGET_COUNT][REVOCATION_CAUSE_COUNT];
 };
 
-void revocation_init(struct revocation *revocation);
-void revocation_deinit(struct revocation *revocation);
+/* Sets the timer for the next scan, if one is due. */
+void revocation_schedule(struct worker *worker);
 /* Schedules a scan. It never runs inside this call. */
 void revocation_request_scan(struct worker *worker);
 /* Once a second: notices expired API keys. */
 void revocation_sweep(struct worker *worker);
-/* After a TLS handshake. Returns false if the client CAs changed during it, and no longer
- * admit this client. */
-bool revocation_admit_handshake(struct client *client);
 
 /* Before a connection leaves worker->clients. */
 static inline void revocation_forget(struct revocation *revocation,

@@ -27,22 +27,16 @@
 
 #include <stdatomic.h>
 
-/* Streams of compression at a time: each has 256 KiB. */
-#define CORE_GZIPS 64u
-
 struct access_log;
 struct recent_errors;
 struct client;
 struct exchange;
-struct auth_state;
-struct gzip;
+struct filter_worker;
 struct upstream_h2_stream;
 struct upstream_h2;
 struct h2_session;
 struct h2_stream;
-struct mirror;
 struct upstream_conn;
-struct password_checker;
 struct worker_config;
 struct spans;
 
@@ -114,10 +108,7 @@ struct worker {
     struct list_link slot_holders; /* exchanges that fair_share.c counts, oldest first */
     uint64_t preempt_from_ms;      /* it does not look at them again before this */
     struct list_link
-        placeless; /* exchanges that wait for a connection (endpoint_limit.c) */
-    struct list_link rate_waits; /* exchanges that wait for a grant (rate_wait.c) */
-    unsigned rate_wait_count;
-    struct deadline rate_deadline;
+        placeless;          /* exchanges that wait for a connection (endpoint_limit.c) */
     struct zone_waiter ear; /* others gave such places back */
     atomic_bool is_called;  /* written by them */
     struct list_link acceptors;
@@ -132,18 +123,13 @@ struct worker {
         swept_ms; /* of the loop, since the last sweep; and when that was */
     struct client *free_clients;
     struct exchange *free_exchanges;
-    struct mirror *free_mirrors;
     struct hedge *free_hedges;
-    uint64_t joined;    /* snapshots so far (endpoint_drain.c) */
-    uint64_t retire_ms; /* when an endpoint's time is over; 0: none's */
-    struct gzip *free_gzips[CORE_GZIPS];
-    unsigned free_gzip_count, gzip_count; /* kept, made (compress.c) */
-    struct list_link compressions; /* responses that hold one, least recently used first */
-    char *gzip_out;                /* NULL before the first */
-    struct list_link mirrors;      /* copies under way */
+    uint64_t joined;               /* snapshots so far (endpoint_drain.c) */
+    uint64_t retire_ms;            /* when an endpoint's time is over; 0: none's */
+    struct filter_worker *filters; /* the filters' own state (exchange/filter.h); owned */
+    unsigned filter_count;
+    unsigned background_count; /* subrequests that no exchange waits for */
     struct upstream_conn *free_outlets;
-    struct auth_state *guard; /* owned; NULL before the first call that is asked (auth.c) */
-    struct password_checker *passwords;      /* owned; NULL before the first check */
     struct banned *banned;                   /* shares; NULL: nobody is */
     struct shared_counters *shared_counters; /* what all workers count together; borrowed */
     struct shared_counters

@@ -7,6 +7,7 @@
 #include "model/review/catalog_check.h"
 #include "model/source/source.h"
 #include "node/health_state/health_state.h"
+#include "node/proxy/filters/filter_list.h"
 #include "node/proxy/worker/worker.h"
 #include "tests/unit/node/proxy/origin.h"
 #include "tests/unit/node/proxy/visitor.h"
@@ -76,6 +77,7 @@ static struct runtime_config *gateway_compile(struct gateway *gateway, const cha
                                                 .health_state = gateway->health_state,
                                                 .gateways = gateway_others,
                                                 .gateway_count = gateway_other_count,
+                                                .compile_filters = filter_list_compile,
                                                 .tls = gateway_tls};
         ok = runtime_config_compile(&catalog, &options, &runtime, &err) == GW_OK;
         if (!ok)

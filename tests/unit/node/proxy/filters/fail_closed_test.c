@@ -319,6 +319,7 @@ static void serve_unreviewed(const char *objects)
 {
     const uint64_t revision = gateway.serves + 1;
     const struct compile_options options = {.revision = revision,
+                                            .compile_filters = filter_list_compile,
                                             .health_state = gateway.health_state};
     struct source source;
     struct diagnostics diagnostics;

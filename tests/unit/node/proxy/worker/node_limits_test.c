@@ -4,6 +4,7 @@
 
 #include "node/policy/limits/shared_counters.h"
 #include "node/proxy/attempt/bulkhead_queue.h"
+#include "node/proxy/filters/compress.h"
 #include "node/proxy/worker/worker_internal.h"
 
 #include <zlib.h>
@@ -315,7 +316,7 @@ static void streams_do_not_switch_compression_off(void **state)
     struct answer answer;
     (void)state;
     start(origin.port, "", "", "compress: {types: [text/html, text/event-stream]}");
-    open_event_streams(CORE_GZIPS + 2, GZIP_GET("/events"));
+    open_event_streams(COMPRESS_MAX_GZIPS + 2, GZIP_GET("/events"));
     ask(gateways[0].port, GZIP_GET("/text/50000"), &answer);
     assert_header(&answer, "content-encoding", "gzip");
     z_stream stream = {.next_in = (Bytef *)answer.body,

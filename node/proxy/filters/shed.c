@@ -1,0 +1,57 @@
+/* Load shedding: rejects requests of low importance while the node is overloaded or the
+ * region is over its capacity. worker/overload.h measures the load. */
+#include "node/proxy/exchange/filter.h"
+
+/* If Consumers have an importance of their own, authentication runs first, even under load.
+ */
+static bool depends_on_consumer(const struct plan *plan)
+{
+    const struct plan_guard *guard = plan->guard;
+
+    return guard != NULL && guard->auth != NULL && guard->auth->consumers != NULL &&
+           guard->auth->consumers->has_tiers;
+}
+
+static enum filter_result check_node(struct filter_ctx *ctx)
+{
+    return overload_admits(&ctx->exchange->worker->overload, ctx->exchange)
+               ? FILTER_CONTINUE
+               : filter_reject(ctx, REASON_SHED);
+}
+
+static enum filter_result check_region(struct filter_ctx *ctx)
+{
+    return overload_has_ration(ctx->exchange) ? FILTER_CONTINUE
+                                              : filter_reject(ctx, REASON_SHED);
+}
+
+/* A TCP connection has no Consumer and no limits, so it gets both checks here. */
+static enum filter_result check_early(struct filter_ctx *ctx)
+{
+    if (ctx->is_tcp)
+        return check_node(ctx) == FILTER_CONTINUE ? check_region(ctx) : FILTER_REJECT;
+    return depends_on_consumer(ctx->plan) ? FILTER_CONTINUE : check_node(ctx);
+}
+
+const struct filter_type shed_filter = {
+    .name = "shed",
+    .stage = FILTER_STAGE_AUTH,
+    .tcp = FILTER_TCP_RUN,
+    .on_request = check_early,
+};
+
+const struct filter_type shed_by_consumer_filter = {
+    .name = "shed by consumer",
+    .stage = FILTER_STAGE_AUTH,
+    .tcp = FILTER_TCP_SKIP,
+    .is_used = depends_on_consumer,
+    .on_request = check_node,
+};
+
+/* After all other checks: a shed request counts as load, which a rejected one must not. */
+const struct filter_type ration_filter = {
+    .name = "ration",
+    .stage = FILTER_STAGE_LIMITS,
+    .tcp = FILTER_TCP_SKIP,
+    .on_request = check_region,
+};
