@@ -11,18 +11,16 @@
 . "$GW_ROOT/tests/lib/pages.sh"
 pages_open docs
 
+# Runbooks and resource kinds have an index of their own.
 check_index() {
-    local file link unlisted='' broken=''
+    local file index unlisted=''
     while read -r file; do
-        grep -qF "($file)" README.md || unlisted+=" $file"
-    done < <(find docs -name '*.md' ! -path 'docs/runbooks/*')
-    check "the README lists every page${unlisted:+: missing$unlisted}" [ -z "$unlisted" ]
-    for file in "${pages_files[@]}"; do
-        while read -r link; do
-            [ -e "${file%/*}/$link" ] || broken+=" ${file##*/}:$link"
-        done < <(grep -oP '\]\(\K[^)#:]+(?=[)#])' "$file")
-    done
-    check "every link has a target${broken:+: broken$broken}" [ -z "$broken" ]
+        index=${file%/*}/README.md
+        [ "$file" != "$index" ] && [ -f "$index" ] || index=docs/README.md
+        grep -qF "(${file#"${index%/*}"/})" "$index" || unlisted+=" $file"
+    done < <(find docs -mindepth 2 -name '*.md')
+    check "the index lists every page${unlisted:+: missing$unlisted}" [ -z "$unlisted" ]
+    expect 0 "every link has a target" tests/lint/references.py
 }
 
 # The outer run checks the text, then starts this script again as process 1 of the new namespaces.

@@ -65,6 +65,14 @@ lint_words() {
     return $status
 }
 
+# Words that do not belong in plain technical English (CONTRIBUTING.md). raft/fsm is exempt, because its texts are part
+# of the replicated state, and so are log events, which tools match.
+lint_wording() {
+    lint_texts | grep -E '\.(c|h|md|js|html|8)$' | grep -vE '^(raft/fsm/|tests/|CONTRIBUTING)' >build/lint.files
+    ! xargs grep -InwiE 'he|his|him|himself|whoever|somebody|nobody|anybody|anew' <build/lint.files |
+        grep -vE 'log_event\(|nobody:|`nobody`|"nobody"'
+}
+
 # Each header says what it is for before anything else, and stands alone.
 lint_headers() {
     lint_sources | grep '\.h$' | grep -v '^tests/' >build/lint.files
@@ -131,6 +139,8 @@ lint_all() {
     lint_step "layers" tests/lint/layers.sh
     lint_step "layers finds planted violations" tests/lint/layers.sh --self-test
     lint_step "words" lint_words
+    lint_step "wording" lint_wording
+    lint_step "log messages" tests/lint/log_messages.py
     lint_step "headers" lint_headers
     lint_step "shell syntax" lint_shell
     lint_step "shellcheck" lint_shellcheck
