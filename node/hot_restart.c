@@ -7,8 +7,8 @@
 #include "node/hot_restart.h"
 
 #include "base/log.h"
-#include "node/control/ports.h"
-#include "node/control/restart.h"
+#include "node/control/core/ports.h"
+#include "node/control/core/restart.h"
 
 #include <errno.h>
 #include <fcntl.h>

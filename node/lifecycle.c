@@ -1,7 +1,7 @@
 /* The node's lifecycle: starts the control plane and the workers, and handles hot restarts.
  * The control plane may stop and restart while the workers keep serving. */
 #include "base/log.h"
-#include "node/control/ports.h"
+#include "node/control/core/ports.h"
 #include "node/node.h"
 
 #include <signal.h>

@@ -14,7 +14,7 @@
 #include "node/control/keys/cluster_ca.h"
 #include "node/control/keys/expiry.h"
 #include "node/control/keys/keyring.h"
-#include "node/control/ports.h"
+#include "node/control/core/ports.h"
 #include "node/control/storage/backup_schedule.h"
 #include "node/control/traffic/steering.h"
 #include "store/meta.h"

@@ -3,7 +3,7 @@
  * finish what is in flight; then the loop ends. */
 #include "base/log.h"
 #include "node/control/core/control_internal.h"
-#include "node/control/restart.h"
+#include "node/control/core/restart.h"
 #include "node/control/traffic/steering.h"
 
 #include <signal.h>

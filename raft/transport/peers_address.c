@@ -3,7 +3,7 @@
  * A hint is an address to try once before the recorded one. Hints come from probes of
  * `peer.seeds`, from probes that arrive here, and from the address lists that connected
  * peers send. A hint proves nothing: every link is verified by the peer's certificate. Once
- * there is a leader, each node records its own address (node/control/node_status.c). */
+ * there is a leader, each node records its own address (node/control/core/node_status.c). */
 #include "raft/transport/peers.h"
 
 #include "base/unpack.h"

@@ -9,11 +9,11 @@
 #include "base/log.h"
 #include "base/time.h"
 #include "net/socket/listener.h"
-#include "node/control/api/admin_routes.h"
+#include "node/control/core/admin_routes.h"
 #include "node/control/cluster/quarantine.h"
 #include "node/control/inspect/dashboard.h"
 #include "node/control/keys/credentials.h"
-#include "node/control/ports.h"
+#include "node/control/core/ports.h"
 
 #include <limits.h>
 #include <stdio.h>

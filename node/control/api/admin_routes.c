@@ -1,4 +1,4 @@
-#include "node/control/api/admin_routes.h"
+#include "node/control/core/admin_routes.h"
 
 #include "node/control/api/admin.h"
 #include "node/control/drill/faults.h"

@@ -1,6 +1,6 @@
 /* /openapi.json (OpenAPI 3.0), generated from the routes table. */
 #include "node/control/api/admin.h"
-#include "node/control/api/admin_routes.h"
+#include "node/control/core/admin_routes.h"
 #include "node/control/api/openapi_schemas.h"
 
 #include <ctype.h>

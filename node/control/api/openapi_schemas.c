@@ -4,7 +4,7 @@
 
 #include "base/table.h"
 #include "model/catalog/schema_json.h"
-#include "node/control/api/admin_routes.h"
+#include "node/control/core/admin_routes.h"
 
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
 #ifndef GW_NODE_CONTROL_API_OPENAPI_SCHEMAS_H
 #define GW_NODE_CONTROL_API_OPENAPI_SCHEMAS_H
 
-#include "node/control/api/api_types.h"
+#include "node/control/core/api_types.h"
 
 /* Writes the value of `components.schemas`: every type that a route refers to. */
 void openapi_emit_schemas(struct emit *emit);

@@ -7,7 +7,7 @@
 #include "model/catalog/config_limits.h"
 #include "model/catalog/resource_list.h"
 #include "model/review/catalog_check.h"
-#include "node/control/config/internal_ca.h"
+#include "node/control/util/internal_ca.h"
 #include "node/control/config/node_files.h"
 #include "node/control/config/prune_guard.h"
 #include "node/control/config/secret_rights.h"

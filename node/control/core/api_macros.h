@@ -2,7 +2,7 @@
 #ifndef GW_NODE_CONTROL_CORE_API_MACROS_H
 #define GW_NODE_CONTROL_CORE_API_MACROS_H
 
-#include "node/control/api/api_types.h"
+#include "node/control/core/api_types.h"
 #include "node/control/core/admin_forms.h"
 
 #define PROPERTIES(...) .properties = ((const struct api_property[]){__VA_ARGS__, {NULL}})

@@ -4,7 +4,7 @@
 
 #include "base/log.h"
 #include "model/catalog/selector.h"
-#include "node/control/api/admin_routes.h"
+#include "node/control/core/admin_routes.h"
 #include "node/control/core/request_internal.h"
 
 #include <stdarg.h>

@@ -2,7 +2,7 @@
 #include "base/time.h"
 #include "net/tls/tls_upstream.h"
 #include "node/control/doctor/findings.h"
-#include "node/control/inspect/explain_upstream.h"
+#include "node/control/explain/explain_upstream.h"
 #include "node/control/traffic/service_state.h"
 
 #include <stdio.h>

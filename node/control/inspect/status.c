@@ -5,7 +5,7 @@
  * leader, since traffic is served as before. */
 #include "model/formats/units.h"
 #include "node/control/doctor/findings.h"
-#include "node/control/ports.h"
+#include "node/control/core/ports.h"
 #include "node/control/traffic/steering.h"
 
 #include <stdio.h>

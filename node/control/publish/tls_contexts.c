@@ -7,7 +7,7 @@
 #include "base/time.h"
 #include "net/tls/tls_server.h"
 #include "net/tls/tls_upstream.h"
-#include "node/control/config/internal_ca.h"
+#include "node/control/util/internal_ca.h"
 #include "node/control/util/file_stamp.h"
 #include "node/control/util/secrets.h"
 #include "pki/certificate.h"

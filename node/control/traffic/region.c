@@ -13,7 +13,7 @@
 #include "model/kinds/kind_cluster.h"
 #include "model/kinds/kind_region.h"
 #include "node/control/api/admin.h"
-#include "node/control/restart.h"
+#include "node/control/core/restart.h"
 #include "raft/fsm/regions.h"
 #include "raft/fsm/verdicts.h"
 #include "resilience/breaker/egress_breaker.h"

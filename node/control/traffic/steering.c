@@ -7,8 +7,8 @@
 #include "base/log.h"
 #include "model/formats/units.h"
 #include "model/kinds/kind_cluster.h"
-#include "node/control/ports.h"
-#include "node/control/restart.h"
+#include "node/control/core/ports.h"
+#include "node/control/core/restart.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 
 #include "base/unpack.h"
 #include "model/formats/units.h"
-#include "node/control/restart.h"
+#include "node/control/core/restart.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>

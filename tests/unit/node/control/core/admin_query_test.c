@@ -1,5 +1,5 @@
 /* The check of the admin API's query strings, against the real routes table. */
-#include "node/control/api/admin_routes.h"
+#include "node/control/core/admin_routes.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

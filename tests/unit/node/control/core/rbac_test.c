@@ -1,5 +1,5 @@
 /* Who may ask the admin API, and for what. */
-#include "node/control/api/admin_routes.h"
+#include "node/control/core/admin_routes.h"
 
 #include "tests/unit/model/fixture.h"
 

@@ -3,7 +3,7 @@
 
 #include "base/time.h"
 #include "net/tls/tls_server.h"
-#include "node/control/config/internal_ca.h"
+#include "node/control/util/internal_ca.h"
 #include "pki/certificate.h"
 #include "pki/key.h"
 #include "tests/unit/node/object.h"

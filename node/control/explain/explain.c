@@ -11,7 +11,7 @@
 #include "net/tls/tls_server.h"
 #include "node/control/api/admin.h"
 #include "node/control/core/admin_forms.h"
-#include "node/control/inspect/explain_upstream.h"
+#include "node/control/explain/explain_upstream.h"
 #include "node/control/traffic/service_state.h"
 #include "node/runtime_config/dry_run_result.h"
 #include "node/runtime_config/request_path.h"

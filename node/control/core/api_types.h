@@ -2,8 +2,8 @@
  *
  * Handlers write their responses by hand. tests/e2e/openapi_test.sh fails if a live
  * response has a key that is not described here. */
-#ifndef GW_NODE_CONTROL_API_API_TYPES_H
-#define GW_NODE_CONTROL_API_API_TYPES_H
+#ifndef GW_NODE_CONTROL_CORE_API_TYPES_H
+#define GW_NODE_CONTROL_CORE_API_TYPES_H
 
 #include "model/value/body_fields.h"
 

@@ -11,7 +11,7 @@
 #include "node/control/doctor/findings.h"
 #include "node/control/events/webhook.h"
 #include "node/control/publish/listener_status.h"
-#include "node/control/restart.h"
+#include "node/control/core/restart.h"
 #include "node/control/traffic/limit_status.h"
 #include "node/control/traffic/steering.h"
 #include "raft/fsm/command.h"

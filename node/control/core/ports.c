@@ -1,6 +1,6 @@
 /* Sockets are matched by kind and by a hash of the address, because the path of the admin
  * socket may be longer than a handover message. */
-#include "node/control/ports.h"
+#include "node/control/core/ports.h"
 
 #include "base/hash.h"
 #include "net/socket/listener.h"

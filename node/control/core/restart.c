@@ -1,6 +1,6 @@
 /* The state is a msgpack array: was ready, start of the slow start, then pairs of a peer's
  * id and its status. Another version of the program may read it. */
-#include "node/control/restart.h"
+#include "node/control/core/restart.h"
 
 #include "base/time.h"
 #include "base/unpack.h"

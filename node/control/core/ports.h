@@ -3,8 +3,8 @@
  * The process keeps a descriptor of each, and passes it on in a hot restart. Connections
  * and queries then wait in the kernel until the new process answers, instead of being
  * refused. Process-wide; main thread only. */
-#ifndef GW_NODE_CONTROL_PORTS_H
-#define GW_NODE_CONTROL_PORTS_H
+#ifndef GW_NODE_CONTROL_CORE_PORTS_H
+#define GW_NODE_CONTROL_CORE_PORTS_H
 
 #include "node/control/core/control.h"
 

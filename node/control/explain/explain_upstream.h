@@ -1,8 +1,8 @@
 /* Predicts, for `explain`, what becomes of a request that has passed its route's policies:
  * whether a breaker refuses it, whether it is relayed or falls back, and how its attempts
  * fail. Control thread; changes nothing. */
-#ifndef GW_NODE_CONTROL_INSPECT_EXPLAIN_UPSTREAM_H
-#define GW_NODE_CONTROL_INSPECT_EXPLAIN_UPSTREAM_H
+#ifndef GW_NODE_CONTROL_EXPLAIN_EXPLAIN_UPSTREAM_H
+#define GW_NODE_CONTROL_EXPLAIN_EXPLAIN_UPSTREAM_H
 
 #include "node/runtime_config/runtime_config.h"
 

@@ -1,8 +1,8 @@
 /* What the control side carries over a hot restart, so that readiness, agent-check and DNS
  * answer as before while the new control side loads its configuration and meets its peers.
  * The same state serves the old process if the new one fails. Process-wide; main thread. */
-#ifndef GW_NODE_CONTROL_RESTART_H
-#define GW_NODE_CONTROL_RESTART_H
+#ifndef GW_NODE_CONTROL_CORE_RESTART_H
+#define GW_NODE_CONTROL_CORE_RESTART_H
 
 #include "base/slice.h"
 

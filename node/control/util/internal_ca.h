@@ -5,8 +5,8 @@
  * node signs its own in memory (tls_contexts.c), which needs no leader and no quorum.
  *
  * Any thread. */
-#ifndef GW_NODE_CONTROL_CONFIG_INTERNAL_CA_H
-#define GW_NODE_CONTROL_CONFIG_INTERNAL_CA_H
+#ifndef GW_NODE_CONTROL_UTIL_INTERNAL_CA_H
+#define GW_NODE_CONTROL_UTIL_INTERNAL_CA_H
 
 #include "model/catalog/change.h"
 #include "pki/chain.h"

@@ -1,9 +1,9 @@
 /* The routes of the admin API. One table drives dispatch, the role check, the check of
  * query parameters and /openapi.json. Read-only; any thread. */
-#ifndef GW_NODE_CONTROL_API_ADMIN_ROUTES_H
-#define GW_NODE_CONTROL_API_ADMIN_ROUTES_H
+#ifndef GW_NODE_CONTROL_CORE_ADMIN_ROUTES_H
+#define GW_NODE_CONTROL_CORE_ADMIN_ROUTES_H
 
-#include "node/control/api/api_types.h"
+#include "node/control/core/api_types.h"
 #include "node/control/core/admin_query.h"
 #include "node/control/core/request.h"
 

@@ -1,4 +1,4 @@
-#include "node/control/config/internal_ca.h"
+#include "node/control/util/internal_ca.h"
 
 #include "pki/certificate.h"
 #include "pki/random.h"
