@@ -8,3 +8,8 @@ if(TARGET gw_control)
     DEPENDS ${page} ${PROJECT_SOURCE_DIR}/cmake/embed.cmake VERBATIM)
   target_sources(gw_control PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/dashboard_files.c)
 endif()
+
+# Modules register themselves (core/module.h), and nothing refers to most of their object files. A program that runs a
+# node links this target, so that the linker keeps them all.
+add_library(gw_control_modules INTERFACE)
+target_link_libraries(gw_control_modules INTERFACE $<LINK_LIBRARY:WHOLE_ARCHIVE,gw_control>)

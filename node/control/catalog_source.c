@@ -4,15 +4,23 @@
  * Entries that are no configuration only move the index of the edition there is,
  * so verdicts and ticks never cost a read of the records. A few changes are read on the
  * loop, which takes less than going to the pool and coming back; many on the pool. */
-#include "node/control/catalog_source.h"
-
 #include "base/log.h"
 #include "node/control/core/request.h"
-#include "node/control/traffic/steering.h"
+
+struct catalog_source {
+    struct job reader;
+    struct catalog_version *read; /* the result of the job */
+    struct error read_err;
+    bool is_reading, read_again, read_index;
+};
+
+static struct catalog_source *catalog_source(const struct control *control);
+
+static void catalog_source_refresh(struct control *control);
 
 static void told(struct control *control)
 {
-    proposer_visible(&control->proposer);
+    CONTROL_NOTIFY(on_catalog_advanced, control);
     request_visible(control);
 }
 
@@ -20,24 +28,23 @@ static void read_run(struct job *job)
 {
     struct control *control = job->owner;
 
-    catalog_version_read(control->env, control->visible, control->read_index,
-                         &control->read, &control->read_err);
+    catalog_version_read(
+        control->env, control->visible, catalog_source(control)->read_index,
+        &catalog_source(control)->read, &catalog_source(control)->read_err);
 }
 
 static void take_read(struct control *control)
 {
-    if (control->read != NULL) {
+    if (catalog_source(control)->read != NULL) {
         catalog_version_unref(control->visible);
-        control->visible = control->read;
-        control->read = NULL;
-        publish_start(control);
-        raft_settings_follow(control);
-        steering_follow(control);
+        control->visible = catalog_source(control)->read;
+        catalog_source(control)->read = NULL;
+        CONTROL_NOTIFY(on_catalog, control);
         told(control);
     } else {
         /* The edition before goes on serving; the next change tries again. */
         log_event(LOG_ERROR, "control", "catalog unreadable",
-                  LOG_STR("why", control->read_err.text));
+                  LOG_STR("why", catalog_source(control)->read_err.text));
     }
 }
 
@@ -45,13 +52,13 @@ static void read_done(struct job *job)
 {
     struct control *control = job->owner;
 
-    control->is_reading = false;
+    catalog_source(control)->is_reading = false;
     take_read(control);
-    if (control->read_again && !control->is_ending)
+    if (catalog_source(control)->read_again && !control->is_ending)
         catalog_source_refresh(control);
 }
 
-void catalog_source_refresh(struct control *control)
+static void catalog_source_refresh(struct control *control)
 {
     struct catalog_version *visible = control->visible;
 
@@ -64,19 +71,50 @@ void catalog_source_refresh(struct control *control)
         told(control);
         return;
     }
-    if (control->is_reading) {
-        control->read_again = true;
+    if (catalog_source(control)->is_reading) {
+        catalog_source(control)->read_again = true;
         return;
     }
-    control->read_again = false;
-    control->read_err = ERROR_NONE;
-    if (catalog_version_read_few(control->env, visible, wants_index, &control->read,
-                                 &control->read_err) != GW_LIMIT) {
+    catalog_source(control)->read_again = false;
+    catalog_source(control)->read_err = ERROR_NONE;
+    if (catalog_version_read_few(control->env, visible, wants_index,
+                                 &catalog_source(control)->read,
+                                 &catalog_source(control)->read_err) != GW_LIMIT) {
         take_read(control);
         return;
     }
-    control->is_reading = true;
-    control->read_index = wants_index;
-    control->read_err = ERROR_NONE;
-    job_start(&control->reader, control->loop, read_run, read_done, control);
+    catalog_source(control)->is_reading = true;
+    catalog_source(control)->read_index = wants_index;
+    catalog_source(control)->read_err = ERROR_NONE;
+    job_start(&catalog_source(control)->reader, control->loop, read_run, read_done,
+              control);
+}
+
+static void on_view(struct control *control, const struct member_view *old)
+{
+    const bool was_leader = old != NULL && old->replica.state == REPLICA_LEADER;
+
+    if (control_is_leader(control) && !was_leader)
+        catalog_source_refresh(control); /* a leader needs an indexed catalog */
+}
+
+static void on_close(struct control *control)
+{
+    catalog_version_unref(catalog_source(control)->read);
+    catalog_source(control)->read = NULL;
+}
+
+static struct control_module catalog_source_module = {
+    .name = "catalog_source",
+    .order = ORDER_CATALOG_SOURCE,
+    .state_size = sizeof(struct catalog_source),
+    .on_view = on_view,
+    .on_commit = catalog_source_refresh,
+    .close = on_close,
+};
+CONTROL_MODULE(catalog_source_module);
+
+static struct catalog_source *catalog_source(const struct control *control)
+{
+    return control_module_state(control, &catalog_source_module);
 }

@@ -1,10 +1,11 @@
 /* What signals do: TERM and INT drain, a second one cuts that short, HUP has the
  * settings read again. Draining: not ready, leadership handed over, the workers
  * finish what is in flight; then the loop ends. */
+#include "node/control/drain.h"
+
 #include "base/log.h"
 #include "node/control/core/control_internal.h"
-#include "node/control/core/restart.h"
-#include "node/control/traffic/steering.h"
+#include "node/control/core/node_status.h"
 
 #include <signal.h>
 
@@ -58,7 +59,7 @@ static void await_handover(uv_timer_t *timer)
 }
 
 /* The traffic is gone; leadership goes before the node does. */
-void drain_finish(struct control *control)
+static void drain_finish(struct control *control)
 {
     control->drain_until_ms = control_now_ms(control) + HANDOVER_MS;
     uv_timer_start(&control->drain_timer, await_handover,
@@ -84,7 +85,7 @@ void drain_on_signal(uv_signal_t *handle, int number)
     control_forget_listeners(control);
     if (control->options.stopping != NULL)
         control->options.stopping(control->options.owner);
-    steering_look(control);
+    CONTROL_NOTIFY(on_drain, control);
     control_status_send(control);
     if (control->member != NULL)
         member_stopping(control->member);
@@ -102,7 +103,7 @@ void control_hand_over(struct control *control)
 {
     if (control->is_draining || control->is_ending || control->is_handing_over)
         return;
-    restart_save(control);
+    CONTROL_NOTIFY(on_hand_over, control);
     control->is_handing_over = true;
     control_status_send(control);
     if (control->member != NULL)
@@ -133,6 +134,11 @@ void drain_on_hangup(uv_signal_t *handle, int number)
     control->options.binds = fresh.binds;
     control->options.bind_count = fresh.bind_count;
     control->options.entry = fresh.entry;
-    steering_look(control);
-    publish_again(control);
+    CONTROL_NOTIFY(on_reload, control);
+}
+
+void control_drained(struct control *control)
+{
+    if (control->is_draining)
+        drain_finish(control);
 }

@@ -1,14 +1,35 @@
-/* What the member tells: answers to calls, requests of other nodes, where it stands, and
- * what is visible; and what follows from that. */
+#include "node/control/raft_events.h"
+
 #include "base/log.h"
-#include "node/control/api/admin.h"
-#include "node/control/catalog_source.h"
-#include "node/control/drill/faults.h"
-#include "node/control/events/events.h"
-#include "node/control/traffic/steering.h"
+#include "node/control/core/control_internal.h"
+#include "node/control/peer_rpc.h"
 
 #include <stdlib.h>
 #include <unistd.h>
+
+static void take_nodes(struct control *control, const struct nodes *nodes)
+{
+    const bool has_changed = nodes->count != control->nodes.count ||
+                             nodes->format != control->nodes.format ||
+                             memcmp(nodes->items, control->nodes.items,
+                                    nodes->count * sizeof *nodes->items) != 0;
+    const bool was_witness = control_is_witness(control);
+    char region[64], zone[64];
+
+    control->nodes = *nodes;
+    if (!has_changed)
+        return;
+    memcpy(region, control->region, sizeof region);
+    memcpy(zone, control->zone, sizeof zone);
+    if (control->member != NULL)
+        nodes_tell(nodes, control->member);
+    control_place(control);
+    const struct nodes_change change = {.has_moved = strcmp(region, control->region) != 0 ||
+                                                     strcmp(zone, control->zone) != 0,
+                                        .has_witness_role_changed =
+                                            was_witness != control_is_witness(control)};
+    CONTROL_NOTIFY(on_nodes_changed, control, &change);
+}
 
 static void take_visible(struct control *control, uint64_t index, uint64_t revision)
 {
@@ -24,42 +45,13 @@ static void take_visible(struct control *control, uint64_t index, uint64_t revis
         log_event(LOG_ERROR, "control", "node records unreadable",
                   LOG_STR("why", result_text(result)));
     } else {
-        bool changed = nodes.count != control->nodes.count ||
-                       nodes.format != control->nodes.format ||
-                       memcmp(nodes.items, control->nodes.items,
-                              nodes.count * sizeof *nodes.items) != 0;
-        bool was_witness = publish_is_witness(control);
-        control->nodes = nodes;
-        if (changed) {
-            char region[64], zone[64];
-            memcpy(region, control->region, sizeof region);
-            memcpy(zone, control->zone, sizeof zone);
-            if (control->member != NULL)
-                nodes_tell(&nodes, control->member);
-            control_place(control);
-            if (was_witness != publish_is_witness(control))
-                control->publish.has_followed = false; /* a witness asks for no names */
-            if (strcmp(region, control->region) != 0 || strcmp(zone, control->zone) != 0 ||
-                was_witness != publish_is_witness(control))
-                publish_again(control);
-            relay_peers_follow(control);
-            /* A change of this node's role may have crossed with one of its addresses. */
-            control->has_told_record = false;
-            node_status_notice_removal(control);
-        }
+        take_nodes(control, &nodes);
         if (nodes.state.revision > control->visible_revision)
             control->visible_revision = nodes.state.revision;
         if (nodes.state.applied > control->visible_index)
             control->visible_index = nodes.state.applied;
     }
-    faults_follow(control, false);
-    if (control->map_space.level != MAP_LEVEL_OK)
-        map_space_tick(control);
-    log_clock_visible(control);
-    region_visible(control);
-    resolver_visible(control);
-    catalog_source_refresh(control);
-    watch_visible(control);
+    CONTROL_NOTIFY(on_commit, control);
 }
 
 static void take_halt(struct control *control, enum result cause)
@@ -81,19 +73,16 @@ static void take_halt(struct control *control, enum result cause)
 
 static void take_view(struct control *control, struct member_view *view)
 {
-    if (view->life != control->disk.life) {
+    if (view->life != control->member_life) {
         member_view_free(view);
         return;
     }
     if (control->is_health_up)
         control->health.view(control->health.owner, view);
     struct member_view *old = control->view;
-    bool was_leader = control_is_leader(control);
-    uint64_t old_leader = control_leader(control);
+    const uint64_t old_leader = control_leader(control);
 
     control->view = view;
-    clocks_observe(control);
-    bool is_leader = control_is_leader(control);
     if (old_leader != control_leader(control)) {
         const struct node_entry *leader =
             nodes_by_id(&control->nodes, view->replica.leader);
@@ -102,30 +91,26 @@ static void take_view(struct control *control, struct member_view *view)
             LOG_INFO, "control", view->replica.leader == 0 ? "no leader" : "leader known",
             LOG_U64("term", view->replica.term), LOG_U64("leader", view->replica.leader),
             LOG_STR("name", leader == NULL ? "" : leader->name));
-        events_leader_changed(control);
     }
-    if (was_leader && (!is_leader || view->replica.term != control->proposer_term))
-        proposer_lost(&control->proposer);
-    if (is_leader)
-        control->proposer_term = view->replica.term;
-    if (is_leader && !was_leader)
-        catalog_source_refresh(control); /* the index that checks want */
+    CONTROL_NOTIFY(on_view, control, old);
+    member_view_free(old);
     if (view->replica.state == REPLICA_HALTED && !control->is_halted)
         take_halt(control, view->halt_cause);
-    if (is_leader && was_leader)
-        events_votes(control, old);
-    member_view_free(old);
-    /* The view may be newer than the last news of what is visible. */
+    /* The view may be newer than the last MEMBER_MAIL_VISIBLE. */
     if (view->replica.visible > control->visible_index ||
         view->replica.revision > control->visible_revision)
         take_visible(control, view->replica.visible, view->replica.revision);
-    if (is_leader && view->replica.is_ready &&
-        view->replica.term != control->announced_term && events_leader(control))
-        control->announced_term = view->replica.term;
-    node_status_notice_removal(control);
-    node_status_tell_record(control);
-    steering_look(control);
-    propagation_wait_check(control);
+    CONTROL_NOTIFY(after_view, control);
+}
+
+static void take_call(struct control *control, struct member_call *call)
+{
+    control_module_each (module) {
+        if (module->claims_call != NULL && module->claims_call(control, call))
+            return;
+    }
+    struct control_call *ours = container_of(call, struct control_call, member);
+    ours->done(ours);
 }
 
 void raft_events_deliver(struct mail *mail, void *owner)
@@ -134,19 +119,14 @@ void raft_events_deliver(struct mail *mail, void *owner)
     struct member_mail *head = container_of(mail, struct member_mail, mail);
 
     switch (head->type) {
-    case MEMBER_MAIL_CALL: {
-        struct member_call *call = container_of(head, struct member_call, head);
-        if (!proposer_called(&control->proposer, call)) {
-            struct control_call *ours = container_of(call, struct control_call, member);
-            ours->done(ours);
-        }
+    case MEMBER_MAIL_CALL:
+        take_call(control, container_of(head, struct member_call, head));
         return;
-    }
     case MEMBER_MAIL_VIEW:
         take_view(control, container_of(head, struct member_view, head));
         return;
     case MEMBER_MAIL_FORWARDED:
-        forward_arrived(control, container_of(head, struct member_forwarded, head));
+        peer_rpc_dispatch(control, container_of(head, struct member_forwarded, head));
         return;
     case MEMBER_MAIL_VISIBLE: {
         struct member_visible *visible = container_of(head, struct member_visible, head);

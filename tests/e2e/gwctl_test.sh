@@ -214,7 +214,7 @@ check "DELETE" [ "$(api -X DELETE http://gwd/v1/resources/route/more)" = 200 ]
 check "the API describes itself" [ "$(api http://gwd/openapi.json)" = 200 ]
 shape "with methods, roles and parameters" '.paths["/v1/resources/{kind}/{name}"] | keys == ["delete","get","parameters","patch","put"]
     and .put["x-least-role"] == "operator" and [.parameters[].name] == ["kind","name"]'
-shape "of every address" "[.paths[][] | objects] | length == $(grep -c '", LEAST_' "$GW_ROOT/node/control/api/admin_routes.c")"
+shape "of every address" "[.paths[][] | objects] | length == $(cat "$GW_ROOT"/node/control/*/*.c | grep -c '", LEAST_')"
 check "an unknown kind: 404" [ "$(api http://gwd/v1/resources/rout)" = 404 ]
 check "an unknown path: 404" [ "$(api http://gwd/v1/nothing)" = 404 ]
 check "another method: 405" [ "$(api -X PUT -d '{}' http://gwd/v1/apply)" = 405 ]

@@ -5,6 +5,7 @@
 set(separate
   model/work_test
   node/control/cpus_test node/control/discovery/jwks_fetch_test node/control/inspect/traces_test node/control/events/webhook_send_test
+  node/control/drill/drill_count_test
   node/health/check_test
   node/proxy/worker/malloc_test node/proxy/worker/publish_test node/proxy/attempt/retry_test node/proxy/filters/revocation_test
   node/proxy/upstream/shortage_test
@@ -52,6 +53,8 @@ gw_unit_tests(store gw_env_lmdb)
 foreach(folder health_state observe policy balance runtime_config steer proxy control health)
   gw_unit_tests(node/${folder} gw_${folder} gw_deaf)
 endforeach()
+# Keep all control-plane modules, as gwd does.
+set_property(TARGET unit_node_control PROPERTY LINK_LIBRARY_OVERRIDE_gw_control WHOLE_ARCHIVE)
 target_link_libraries(unit_node_health PRIVATE gw_observe PkgConfig::NGHTTP2)
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/manifest.txt "${manifest}")
 

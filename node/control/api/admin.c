@@ -4,16 +4,13 @@
  *
  * Bodies in work are counted in bytes over all requests, so that many large ones
  * cannot take the node's memory: above the limit a request is refused, 429. */
-#include "node/control/api/admin.h"
-
 #include "base/log.h"
 #include "base/time.h"
 #include "net/socket/listener.h"
 #include "node/control/core/admin_routes.h"
-#include "node/control/cluster/quarantine.h"
+#include "node/control/core/ports.h"
 #include "node/control/inspect/dashboard.h"
 #include "node/control/keys/credentials.h"
-#include "node/control/core/ports.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -83,25 +80,25 @@ static bool is_query_valid(struct request *request)
     return result == GW_OK;
 }
 
-void admin_route(struct request *request)
+static void dispatch(struct request *request)
 {
     size_t used = 0;
 
-    for (size_t i = 0; i < admin_route_count; i++) {
-        if (!path_matches(request, admin_routes[i].path))
+    admin_route_each (route) {
+        if (!path_matches(request, route->path))
             continue;
-        if (!slice_equal(request->method, slice_from_string(admin_routes[i].method))) {
+        if (!slice_equal(request->method, slice_from_string(route->method))) {
             used += (size_t)snprintf(request->allow + used, sizeof request->allow - used,
-                                     "%s%s", used == 0 ? "" : ", ", admin_routes[i].method);
+                                     "%s%s", used == 0 ? "" : ", ", route->method);
             continue;
         }
         request->allow[0] = '\0';
-        request->route = &admin_routes[i];
-        if (!is_allowed(request, admin_routes[i].least) || !is_query_valid(request))
+        request->route = route;
+        if (!is_allowed(request, route->least) || !is_query_valid(request))
             return;
-        if (admin_routes[i].is_safe || slice_equal(request->method, SLICE("GET")) ||
-            quarantine_admits(request))
-            admin_routes[i].run(request);
+        if (route->is_safe || slice_equal(request->method, SLICE("GET")) ||
+            request_passes_quarantine(request))
+            route->run(request);
         return;
     }
     if (used != 0)
@@ -165,7 +162,7 @@ static enum result let_in(const struct control *control, const struct http_call 
     return result;
 }
 
-bool admin_still_admits(const struct control *control, const struct http_call *call)
+static bool is_still_authorized(const struct control *control, const struct http_call *call)
 {
     struct error err = ERROR_NONE;
     struct rbac rights;
@@ -219,7 +216,7 @@ static void handle(struct http_call *call, void *owner)
     if (request == NULL)
         refuse(call, GW_NO_MEMORY, "take the request");
     else
-        admin_route(request);
+        dispatch(request);
 }
 
 /* A socket that another user's gwd left behind cannot be probed by connecting. In the data
@@ -235,7 +232,7 @@ static void remove_stale_socket(const struct control_options *options)
         unlink(path);
 }
 
-enum result admin_open(struct control *control, struct error *err)
+static enum result admin_open(struct control *control, struct error *err)
 {
     const struct http_server_config config = {.handler = handle,
                                               .owner = control,
@@ -245,6 +242,7 @@ enum result admin_open(struct control *control, struct error *err)
     struct tls_context *tls = NULL;
     int fd;
 
+    control->is_still_authorized = is_still_authorized;
     if (http_server_open(control->loop, &config, &control->admin, err) != GW_OK)
         return error_wrap(err, "open the admin API");
     remove_stale_socket(&control->options);
@@ -262,3 +260,31 @@ enum result admin_open(struct control *control, struct error *err)
         return error_wrap(err, "open the admin port '%s'", control->options.admin_listen);
     return GW_OK;
 }
+
+static void handle_forwarded(struct control *control, struct member_forwarded *forwarded)
+{
+    struct request *request = request_from_forwarded(control, forwarded);
+
+    if (request != NULL)
+        dispatch(request);
+}
+
+static void on_stop(struct control *control)
+{
+    if (control->admin != NULL)
+        http_server_close(control->admin, NULL, NULL);
+}
+
+static const struct peer_handler peer_handlers[] = {
+    {PEER_RPC_ADMIN_REQUEST, handle_forwarded},
+    {0},
+};
+
+static struct control_module admin_module = {
+    .name = "admin",
+    .order = ORDER_ADMIN,
+    .listen = admin_open,
+    .stop = on_stop,
+    .peer_handlers = peer_handlers,
+};
+CONTROL_MODULE(admin_module);

@@ -1,7 +1,10 @@
-/* /openapi.json (OpenAPI 3.0), generated from the routes table. */
-#include "node/control/api/admin.h"
-#include "node/control/core/admin_routes.h"
+/* /openapi.json (OpenAPI 3.0), generated from the routes of all modules. */
 #include "node/control/api/openapi_schemas.h"
+#include "node/control/config/config_api_types.h"
+#include "node/control/core/admin_routes.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -24,29 +27,6 @@ static const char problem_response[] =
     "too many requests. 503: no quorum, or the node cannot take the request.\","
     "\"content\":{\"application/problem+json\":"
     "{\"schema\":{\"$ref\":\"#/components/schemas/Problem\"}}}}}";
-
-/* The path parameter that a "*" stands for, by the segment before it. */
-static const struct query_parameter *path_parameter(struct slice before)
-{
-    static const struct {
-        const char *before;
-        struct query_parameter parameter;
-    } known[] = {
-        {"resources", {"kind", .help = "A kind, such as route. A list also accepts all."}},
-        {"state", {"kind", .help = "A kind, such as route."}},
-        {"bans", {"cidr", .help = "An IP address or a prefix."}},
-        {"breakers", {"name", .help = "SERVICE[:ROUTE][/ENDPOINT][@REGION]"}},
-        {"requests", {"id", .help = "The x-request-id of a failed request."}},
-        {"tokens", {"id"}},
-        {"faults", {"id"}},
-        {"drills", {"id"}}};
-    static const struct query_parameter name = {"name"};
-
-    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
-        if (slice_equal(before, slice_from_string(known[i].before)))
-            return &known[i].parameter;
-    return &name;
-}
 
 static void emit_parameter(struct emit *emit, const struct query_parameter *parameter,
                            const char *location)
@@ -150,17 +130,19 @@ static void emit_operation(struct emit *emit, const struct admin_route *route)
 }
 
 /* Opens the path's object, and writes its parameters. */
-static void begin_path(struct emit *emit, const char *path)
+static void begin_path(struct emit *emit, const struct admin_route *route)
 {
+    static const struct query_parameter name = {"name"};
     const struct query_parameter *parameters[REQUEST_PATH_PARTS];
-    struct slice rest = slice_from_string(path), before = SLICE(""), part;
+    struct slice rest = slice_from_string(route->path), part;
     struct buffer key;
     size_t count = 0;
 
     buffer_init(&key, 0);
-    for (; slice_next(&rest, '/', &part); before = part) {
+    while (slice_next(&rest, '/', &part)) {
         if (slice_equal(part, SLICE("*")) && count < REQUEST_PATH_PARTS) {
-            parameters[count] = path_parameter(before);
+            parameters[count] =
+                count == 0 && route->path_parameter != NULL ? route->path_parameter : &name;
             buffer_printf(&key, "/{%s}", parameters[count++]->name);
         } else {
             buffer_printf(&key, "/%.*s", SLICE_ARG(part));
@@ -177,22 +159,25 @@ static void begin_path(struct emit *emit, const char *path)
     emit_array_end(emit);
 }
 
-/* Writes the path with all its methods, if `first` is its first row in the table. */
-static void emit_path(struct emit *emit, size_t first)
+/* Writes the path with all its methods, if `first` is the first route with that path. */
+static void emit_path(struct emit *emit, const struct admin_route *first)
 {
-    for (size_t i = 0; i < admin_route_count; i++) {
-        if (strcmp(admin_routes[i].path, admin_routes[first].path) != 0)
+    bool is_open = false;
+
+    admin_route_each (route) {
+        if (strcmp(route->path, first->path) != 0)
             continue;
-        if (i < first)
+        if (route == first)
+            begin_path(emit, route);
+        else if (!is_open)
             return;
-        if (i == first)
-            begin_path(emit, admin_routes[i].path);
-        emit_operation(emit, &admin_routes[i]);
+        is_open = true;
+        emit_operation(emit, route);
     }
     emit_object_end(emit);
 }
 
-void openapi_get(struct request *request)
+static void openapi_get(struct request *request)
 {
     struct emit emit;
 
@@ -205,8 +190,8 @@ void openapi_get(struct request *request)
     emit_raw(&emit, SLICE("[{\"token\":[]}]"));
     emit_key(&emit, "paths");
     emit_object(&emit);
-    for (size_t i = 0; i < admin_route_count; i++)
-        emit_path(&emit, i);
+    admin_route_each (route)
+        emit_path(&emit, route);
     emit_object_end(&emit);
     emit_key(&emit, "components");
     emit_object(&emit);
@@ -223,3 +208,22 @@ void openapi_get(struct request *request)
     else
         request_reply(request, 200, buffer_slice(&request->out));
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static const struct api_type api_openapi = {.name = "OpenApiDocument", .help = "This document."};
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "openapi.json", LEAST_VIEWER, openapi_get,
+     "getOpenApi", "Get this document.",
+     .responses = {{200, &api_openapi}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module openapi_module = {
+    .name = "openapi",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(openapi_module);

@@ -5,6 +5,7 @@
 #include "base/table.h"
 #include "model/catalog/schema_json.h"
 #include "node/control/core/admin_routes.h"
+#include "node/control/core/api_common.h"
 
 #include <stdio.h>
 
@@ -231,10 +232,10 @@ void openapi_emit_schemas(struct emit *emit)
     emit_object(emit);
     schema_json_components(emit);
     emit_component(emit, &seen, &api_problem);
-    for (size_t i = 0; i < admin_route_count; i++) {
-        emit_component(emit, &seen, admin_routes[i].body);
+    admin_route_each (route) {
+        emit_component(emit, &seen, route->body);
         for (size_t k = 0; k < ADMIN_RESPONSES_MAX; k++)
-            emit_component(emit, &seen, admin_routes[i].responses[k].type);
+            emit_component(emit, &seen, route->responses[k].type);
     }
     emit_object_end(emit);
     table_deinit(&seen);

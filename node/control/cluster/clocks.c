@@ -6,7 +6,10 @@
 
 #include "base/time.h"
 #include "base/unpack.h"
-#include "node/control/doctor/findings.h"
+#include "node/control/cluster/finding_list.h"
+#include "node/control/core/module.h"
+#include "node/control/core/node_status.h"
+#include "node/observe/metrics.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,7 +34,8 @@ struct readings {
 
 /* ---- measuring ---- */
 
-void clocks_pack(struct buffer *status)
+/* Appends this node's time to its status message. */
+static void clocks_pack(struct buffer *status)
 {
     pack_text(status, SLICE("clock"));
     pack_u64(status, time_wall_ms());
@@ -77,8 +81,8 @@ static int by_value(const void *a, const void *b)
 static void read_clocks(const struct control *control, struct readings *readings)
 {
     *readings = (struct readings){.count = 1};
-    for (unsigned i = 0; i < control->clocks.count; i++)
-        readings->shifts_ms[readings->count++] = shift_of(&control->clocks.peers[i]);
+    for (unsigned i = 0; i < clocks_state(control)->count; i++)
+        readings->shifts_ms[readings->count++] = shift_of(&clocks_state(control)->peers[i]);
     qsort(readings->shifts_ms, readings->count, sizeof readings->shifts_ms[0], by_value);
     /* Of two middle clocks, the one nearer to this node's. */
     const int64_t low = readings->shifts_ms[(readings->count - 1) / 2],
@@ -91,7 +95,8 @@ static bool is_outlier(const struct readings *readings, unsigned i)
     return llabs(readings->shifts_ms[i] - readings->median_ms) > OUTLIER_MS;
 }
 
-void clocks_observe(struct control *control)
+/* Takes samples from a new view. */
+static void clocks_observe(struct control *control)
 {
     const struct member_view *view = control->view;
     struct peer_clock next[MEMBER_PEERS];
@@ -100,26 +105,26 @@ void clocks_observe(struct control *control)
 
     for (unsigned i = 0; i < view->peer_count; i++) {
         const uint64_t id = view->peers[i].id;
-        const struct peer_clock *known = find_clock(&control->clocks, id);
+        const struct peer_clock *known = find_clock(clocks_state(control), id);
         uint64_t reported_ms;
         struct wire wire;
-        if (!members_say(control, id, SLICE("clock"), &wire) ||
+        if (!peer_status_find(control, id, SLICE("clock"), &wire) ||
             !wire_read_u64(&wire, &reported_ms) || reported_ms > WALL_MAX_MS)
             continue;
         /* The status from before an outage stays in the view until a new one arrives. */
         if (!view->peers[i].connected)
-            control->clocks.stale_ms[i] = reported_ms;
-        if (control->clocks.stale_ms[i] == reported_ms)
+            clocks_state(control)->stale_ms[i] = reported_ms;
+        if (clocks_state(control)->stale_ms[i] == reported_ms)
             continue;
         next[count] = known != NULL ? *known : (struct peer_clock){.id = id};
         take_sample(&next[count++], reported_ms, view->at_ms);
     }
-    memcpy(control->clocks.peers, next, count * sizeof next[0]);
-    control->clocks.count = count;
+    memcpy(clocks_state(control)->peers, next, count * sizeof next[0]);
+    clocks_state(control)->count = count;
     read_clocks(control, &readings);
     while (is_outlier(&readings, slowest))
         slowest++;
-    control->clocks.signing_shift_ms = readings.shifts_ms[slowest];
+    clocks_state(control)->signing_shift_ms = readings.shifts_ms[slowest];
 }
 
 bool clocks_are_measured(const struct control *control)
@@ -129,10 +134,11 @@ bool clocks_are_measured(const struct control *control)
 
     for (unsigned i = 0; view != NULL && i < view->peer_count; i++) {
         const struct member_peer *peer = &view->peers[i];
-        if (!peer->connected || find_clock(&control->clocks, peer->id) != NULL)
+        if (!peer->connected || find_clock(clocks_state(control), peer->id) != NULL)
             continue;
         /* An older version sends a status without its time. */
-        if (peer->status.size == 0 || members_say(control, peer->id, SLICE("clock"), &wire))
+        if (peer->status.size == 0 ||
+            peer_status_find(control, peer->id, SLICE("clock"), &wire))
             return false;
     }
     return true;
@@ -161,7 +167,7 @@ uint64_t clocks_token_ms(const struct control *control)
 
 uint64_t clocks_signing_ms(const struct control *control)
 {
-    return (uint64_t)((int64_t)time_wall_ms() + control->clocks.signing_shift_ms);
+    return (uint64_t)((int64_t)time_wall_ms() + clocks_state(control)->signing_shift_ms);
 }
 
 enum result clocks_check_certificate(const struct control *control, X509 *certificate,
@@ -193,7 +199,7 @@ enum result clocks_check_certificate(const struct control *control, X509 *certif
 /* A node's clock minus the cluster's time. False: unknown. */
 static bool skew_of(const struct control *control, uint64_t id, int64_t *ret_skew_ms)
 {
-    const struct peer_clock *clock = find_clock(&control->clocks, id);
+    const struct peer_clock *clock = find_clock(clocks_state(control), id);
 
     *ret_skew_ms = (clock == NULL ? 0 : shift_of(clock)) - clocks_correction_ms(control);
     return clock != NULL || id == control->options.identity.node_id;
@@ -239,4 +245,31 @@ void clocks_gauges(struct control *control)
                    (uint64_t)llabs(skew_ms) * 1000);
     }
     buffer_deinit(&labels);
+}
+
+static void on_view(struct control *control, const struct member_view *old)
+{
+    (void)old;
+    clocks_observe(control);
+}
+
+static void pack_status(struct control *control, struct buffer *status)
+{
+    (void)control;
+    clocks_pack(status);
+}
+
+static struct control_module clocks_module = {
+    .name = "clocks",
+    .order = ORDER_CLOCKS,
+    .state_size = sizeof(struct clocks),
+    .on_view = on_view,
+    .pack_status = pack_status,
+    .status_keys = 1,
+};
+CONTROL_MODULE(clocks_module);
+
+struct clocks *clocks_state(const struct control *control)
+{
+    return control_module_state(control, &clocks_module);
 }

@@ -9,9 +9,8 @@
 
 #include <stdatomic.h>
 
-#define CLOCKS_STATUS_KEYS 1
-
 struct control;
+struct findings;
 
 struct peer_clock {
     uint64_t id;
@@ -28,10 +27,6 @@ struct clocks {
     _Atomic int64_t signing_shift_ms; /* see clocks_signing_ms() */
 };
 
-/* Appends this node's time to its status message. */
-void clocks_pack(struct buffer *status);
-/* Takes samples from a new view. */
-void clocks_observe(struct control *control);
 /* Whether every connected peer has sent a status, and with it its time. */
 bool clocks_are_measured(const struct control *control);
 /* Sets gw_clock_skew_seconds. */
@@ -49,5 +44,11 @@ uint64_t clocks_signing_ms(const struct control *control);
 /* GW_INVALID if this node or its peers would reject the certificate for its dates. */
 enum result clocks_check_certificate(const struct control *control, X509 *certificate,
                                      struct error *err);
+
+/* Adds the findings of this module. */
+void clocks_check(struct findings *findings);
+
+/* Returns the module's state. */
+struct clocks *clocks_state(const struct control *control);
 
 #endif

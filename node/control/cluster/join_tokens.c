@@ -4,8 +4,11 @@
  * the cluster when some of them are away. */
 #include "base/time.h"
 #include "model/formats/units.h"
-#include "node/control/api/admin.h"
-#include "node/control/core/admin_forms.h"
+#include "node/control/cluster/clocks.h"
+#include "node/control/cluster/members.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
 #include "pki/certificate.h"
 #include "pki/keyfile.h"
 #include "pki/token.h"
@@ -15,6 +18,14 @@
 
 #define TTL_MAX_MS (30ull * 24 * 3600 * 1000)
 #define USES_MAX   1000
+
+static const struct form token_form = {
+    .fields = {{"role", FORM_TEXT, "The new member's role (default: auto).",
+                .values = MEMBER_ROLE_NAMES},
+               {"ttl", FORM_TEXT, "How long the token is valid (default: 1h)."},
+               {"uses", FORM_TEXT | FORM_NUMBER, "How many nodes may join (default: 1)."}},
+    .refusal = GW_INVALID,
+    .may_be_missing = true};
 
 struct creating {
     struct request *request;
@@ -171,7 +182,7 @@ static void create(struct request *request)
     buffer_deinit(&command);
 }
 
-void tokens_create(struct request *request)
+static void tokens_create(struct request *request)
 {
     request_at_leader(request, create);
 }
@@ -223,7 +234,7 @@ static void list(struct request *request)
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
-void tokens_list(struct request *request)
+static void tokens_list(struct request *request)
 {
     request_linearize(request, list);
 }
@@ -244,7 +255,52 @@ static void revoke_token(struct request *request)
     buffer_deinit(&command);
 }
 
-void tokens_revoke(struct request *request)
+static void tokens_revoke(struct request *request)
 {
     request_at_leader(request, revoke_token);
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static PARAMETER(param_token_id, "id");
+
+static FORM_TYPE(api_token_request, "JoinTokenRequest", token_form);
+
+static TYPE(api_new_token, "NewJoinToken", "The new join token. It is shown only once.",
+     STRING("id"),
+     STRING("token"),
+     TIME("expires"),
+     INCLUDE(api_warnings));
+
+static TYPE(api_token, "JoinToken", NULL,
+     STRING("id"),
+     STRING("role"),
+     TIME("expires"),
+     INTEGER("usesLeft"),
+     BOOLEAN("revoked"));
+
+static TYPE(api_token_list, "JoinTokenList", "The join tokens.", INCLUDE(api_stamp),
+     OBJECTS(api_token, "items"));
+
+static const struct admin_route admin_routes[] = {
+    {"POST", "v1/cluster/tokens", LEAST_ADMIN, tokens_create,
+     "createJoinToken", "Create a join token.",
+     .body = &api_token_request, .responses = {{201, &api_new_token}}},
+    {"GET", "v1/cluster/tokens", LEAST_VIEWER, tokens_list,
+     "listJoinTokens", "List the join tokens.",
+     QUERY(&param_consistency),
+     .responses = {{200, &api_token_list}}},
+    {"DELETE", "v1/cluster/tokens/*", LEAST_ADMIN, tokens_revoke,
+     "revokeJoinToken", "Revoke a join token.",
+     .path_parameter = &param_token_id,
+     .responses = {{200, &api_empty}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module join_tokens_module = {
+    .name = "join_tokens",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(join_tokens_module);

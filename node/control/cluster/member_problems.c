@@ -2,7 +2,9 @@
 
 #include "base/log.h"
 #include "base/unpack.h"
-#include "node/control/doctor/findings.h"
+#include "node/control/cluster/finding_list.h"
+#include "node/control/core/control_internal.h"
+#include "node/control/core/node_status.h"
 
 #include <stdio.h>
 
@@ -14,7 +16,7 @@ struct position {
     uint64_t last, stored, staged_pieces, lost_index;
 };
 
-void member_problems_pack(const struct control *control, struct buffer *status)
+static void member_problems_pack(struct control *control, struct buffer *status)
 {
     static const struct member_view no_view;
     const struct member_view *view = control->view != NULL ? control->view : &no_view;
@@ -45,7 +47,7 @@ static bool read_number(const struct control *control, uint64_t id, struct slice
 {
     struct wire wire;
 
-    return members_say(control, id, key, &wire) && wire_read_u64(&wire, ret_number);
+    return peer_status_find(control, id, key, &wire) && wire_read_u64(&wire, ret_number);
 }
 
 static struct position position_of(const struct control *control, uint64_t id)
@@ -111,7 +113,8 @@ static void find_clones(const struct control *control, struct member_problems *d
 
         if (peer->is_cloned)
             note_clone(diagnostics, peer->id, slice_from_string(peer->clone_address));
-        if (!peer->connected || !members_say(control, peer->id, SLICE("clones"), &wire) ||
+        if (!peer->connected ||
+            !peer_status_find(control, peer->id, SLICE("clones"), &wire) ||
             !wire_read_map(&wire, &count))
             continue;
         while (count-- > 0 && wire_read_u64(&wire, &id) &&
@@ -178,10 +181,10 @@ static void log_own_restore(const struct control *control,
     diagnostics->restores_logged = restores;
 }
 
-void member_problems_tick(struct control *control)
+static void member_problems_tick(struct control *control)
 {
     struct member_problems next = {.restores_logged =
-                                       control->member_problems.restores_logged};
+                                       member_problems_state(control)->restores_logged};
     uint64_t furthest_applied = 0, newest_served = 0;
     struct member_list list;
 
@@ -200,7 +203,8 @@ void member_problems_tick(struct control *control)
     }
     for (; next.count < list.count; next.count++) {
         const struct member_line *line = &list.lines[next.count];
-        const struct member_condition *before = find(&control->member_problems, line->id);
+        const struct member_condition *before =
+            find(member_problems_state(control), line->id);
         struct member_condition *item = &next.items[next.count];
 
         item->id = line->id;
@@ -221,12 +225,12 @@ void member_problems_tick(struct control *control)
                                        list.lines[i].served < newest_served;
     }
     log_own_restore(control, &next);
-    control->member_problems = next;
+    *member_problems_state(control) = next;
 }
 
 void member_problems_fill(const struct control *control, struct member_line *line)
 {
-    const struct member_condition *item = find(&control->member_problems, line->id);
+    const struct member_condition *item = find(member_problems_state(control), line->id);
 
     line->problem = item != NULL ? item->problem : MEMBER_PROBLEM_NONE;
     line->is_available =
@@ -249,17 +253,17 @@ static bool is_clone(const struct control *control)
 }
 
 /* Each reason implies that another node serves, so these never take all nodes out. */
-const char *member_problems_unready(const struct control *control)
+static const char *member_problems_unready(const struct control *control)
 {
     if (is_clone(control))
         return "this process is a clone of a running node";
-    if (control->member_problems.serves_old_revision)
+    if (member_problems_state(control)->serves_old_revision)
         return "stuck or restored, and other nodes serve a newer revision";
     return NULL;
 }
 
 /* The clone of a cluster's only voter elects itself and could commit on its own. */
-bool member_problems_refuses(struct control *control, struct member_call *call)
+static bool member_problems_refuses(struct control *control, struct member_call *call)
 {
     const struct command_detail detail = {
         .text = SLICE("this process is a clone of a running node and accepts no changes; "
@@ -325,7 +329,7 @@ void member_problems_check(struct findings *findings)
     for (size_t i = 0; i < findings->members.count; i++) {
         const struct member_line *line = &findings->members.lines[i];
         const struct member_condition *item =
-            find(&findings->control->member_problems, line->id);
+            find(member_problems_state(findings->control), line->id);
         char object[80];
 
         if (item == NULL || line->node == NULL)
@@ -333,4 +337,37 @@ void member_problems_check(struct findings *findings)
         snprintf(object, sizeof object, "node/%s", line->node->name);
         report(findings, item, object);
     }
+}
+
+static void on_tick_1s(struct control *control, uint64_t now_ms)
+{
+    (void)now_ms;
+    member_problems_tick(control);
+}
+
+static bool check_ready(const struct control *control, struct buffer *why)
+{
+    const char *reason = member_problems_unready(control);
+
+    if (reason == NULL)
+        return true;
+    control_add_unready_reason(why, reason);
+    return false;
+}
+
+static struct control_module member_problems_module = {
+    .name = "member_problems",
+    .order = ORDER_MEMBER_PROBLEMS,
+    .state_size = sizeof(struct member_problems),
+    .tick_1s = on_tick_1s,
+    .rejects_call = member_problems_refuses,
+    .is_ready = check_ready,
+    .pack_status = member_problems_pack,
+    .status_keys = 5,
+};
+CONTROL_MODULE(member_problems_module);
+
+struct member_problems *member_problems_state(const struct control *control)
+{
+    return control_module_state(control, &member_problems_module);
 }

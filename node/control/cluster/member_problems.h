@@ -7,9 +7,8 @@
 #include "raft/member/member.h"
 #include "raft/rules/progress_watch.h"
 
-#define MEMBER_PROBLEMS_STATUS_KEYS 5
-
 struct control;
+struct findings;
 struct member_line;
 
 /* The most serious one comes last. */
@@ -35,17 +34,18 @@ struct member_problems {
     uint64_t restores_logged;
 };
 
-/* Once a second. */
-void member_problems_tick(struct control *control);
-/* Appends MEMBER_PROBLEMS_STATUS_KEYS keys to this node's status message. */
-void member_problems_pack(const struct control *control, struct buffer *status);
 /* Sets `problem` and `is_available` of a line whose other fields are filled. */
 void member_problems_fill(const struct control *control, struct member_line *line);
 /* NULL for MEMBER_PROBLEM_NONE. */
 const char *member_problem_name(enum member_problem problem);
-/* Why this node is not ready, or NULL. */
-const char *member_problems_unready(const struct control *control);
-/* Rejects a proposal of a process that is a clone. True: the call has been returned. */
-bool member_problems_refuses(struct control *control, struct member_call *call);
+
+/* Adds the findings of this module. */
+void member_problems_check(struct findings *findings);
+/* Replaces all checks on a process that is refused as a clone; returns false on any other.
+ * A clone sees healthy members as unreachable, and that advice would split the cluster. */
+bool member_problems_report_own_clone(struct findings *findings);
+
+/* Returns the module's state. */
+struct member_problems *member_problems_state(const struct control *control);
 
 #endif

@@ -1,8 +1,10 @@
 /* How all nodes are, as this one sees it: records say who there is, Raft's
  * configuration who votes, the links and their status who is there. */
+#include "node/control/cluster/members.h"
+
 #include "base/unpack.h"
-#include "node/control/api/admin.h"
-#include "node/control/traffic/steering.h"
+#include "node/control/core/node_status.h"
+#include "node/control/core/request.h"
 
 #define SEEN_MS 3000 /* heard within: reachable, though its link is being dialled anew */
 
@@ -124,13 +126,12 @@ static void fill(const struct control *control, uint64_t id, const struct node_e
     line->is_voter = server != NULL && server->role == REPLICA_VOTER;
     if (id == control->options.identity.node_id) {
         line->is_reachable = line->has_status = line->was_seen = true;
-        line->served = control->publish.is_served ? control->publish.served : 0;
+        line->served = control->is_serving ? control->served_revision : 0;
         line->visible = control->visible_index;
         line->is_halted = control->is_halted;
-        line->is_low = control->disk.is_low;
+        line->is_low = control->is_disk_low;
         line->is_quarantined = control->divergence.is_quarantined;
-        line->resolver = resolver_word(control);
-        steering_load(control, &line->load);
+        CONTROL_NOTIFY(describe_self, control, line);
         node_status_count(control, &line->answered, &line->failed, &line->probes);
     } else {
         const struct member_peer *peer = peer_of(view, id);
@@ -149,34 +150,8 @@ static void fill(const struct control *control, uint64_t id, const struct node_e
                                                   : "follower";
 }
 
-bool members_say(const struct control *control, uint64_t id, struct slice key,
-                 struct wire *ret_wire)
-{
-    const struct member_peer *peer = peer_of(control->view, id);
-    struct slice found;
-    size_t count;
-
-    if (peer == NULL || peer->status.size == 0)
-        return false;
-    wire_init(ret_wire, peer->status);
-    if (!wire_read_map(ret_wire, &count))
-        return false;
-    for (; count > 0 && wire_read_string(ret_wire, &found); count--) {
-        if (slice_equal(found, key))
-            return true;
-        if (!wire_skip(ret_wire, NULL))
-            return false;
-    }
-    return false;
-}
-
-bool members_leader_says(const struct control *control, struct slice key,
-                         struct wire *ret_wire)
-{
-    return members_say(control, control_leader(control), key, ret_wire);
-}
-
-unsigned members_heard(const struct control *control, uint64_t ids[MEMBER_PEERS])
+/* Fills `ids` with the peers that this node reaches, and returns their number. */
+static unsigned members_heard(const struct control *control, uint64_t ids[MEMBER_PEERS])
 {
     const struct member_view *view = control->view;
     uint64_t now_ms = control_now_ms(control);
@@ -207,7 +182,7 @@ void members_gather(const struct control *control, struct member_list *ret_list)
             fill(control, id, NULL, &list->lines[list->count++]);
     }
 
-    bool ails = control->divergence.is_split || control->map_space.level == MAP_LEVEL_FULL;
+    bool ails = control->divergence.is_split || control->is_map_full;
     for (size_t i = 0; i < list->count; i++) {
         const struct member_line *line = &list->lines[i];
         if (line->has_status && line->visible > furthest)
@@ -284,3 +259,21 @@ void members_emit(struct emit *emit, const struct member_list *list)
     }
     emit_array_end(emit);
 }
+
+static void pack_status(struct control *control, struct buffer *status)
+{
+    uint64_t ids[MEMBER_PEERS];
+    const unsigned count = members_heard(control, ids);
+
+    pack_text(status, SLICE("hears"));
+    pack_array(status, count);
+    for (unsigned i = 0; i < count; i++)
+        pack_u64(status, ids[i]);
+}
+
+static struct control_module members_module = {
+    .name = "members",
+    .pack_status = pack_status,
+    .status_keys = 1,
+};
+CONTROL_MODULE(members_module);

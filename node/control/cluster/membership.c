@@ -9,12 +9,25 @@
  * links. `force` skips the first, but not for the only voter: without it there would be
  * nobody left to give a vote to another. */
 #include "base/time.h"
-#include "node/control/api/admin.h"
-#include "node/control/core/admin_forms.h"
+#include "node/control/cluster/members.h"
+#include "node/control/cluster/raft_settings.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
 #include "node/control/events/events.h"
 #include "raft/fsm/tombstones.h"
 
 #include <stdio.h>
+
+static const struct form member_role_form = {
+    .fields = {{"role", FORM_TEXT, .is_required = true, .values = MEMBER_ROLE_NAMES}},
+    .refusal = GW_INVALID};
+
+static const struct form transfer_form = {
+    .fields = {{"to", FORM_TEXT, "The node that should become the leader."},
+               {"from", FORM_TEXT, "The node that should give up the leadership."}},
+    .refusal = GW_MALFORMED,
+    .may_be_missing = true};
 
 /* ---- looking ---- */
 
@@ -309,7 +322,7 @@ static void transfer(struct request *request)
     }
 }
 
-void membership_transfer(struct request *request)
+static void membership_transfer(struct request *request)
 {
     request_at_leader(request, transfer);
 }
@@ -393,7 +406,7 @@ static void remove_node(struct request *request)
         request_reply(request, 202, buffer_slice(&request->out));
 }
 
-void membership_remove(struct request *request)
+static void membership_remove(struct request *request)
 {
     request_at_leader(request, remove_node);
 }
@@ -405,7 +418,8 @@ static void explain_waiting(const struct control *control, const struct member_l
                             const struct node_entry *node, const struct member_line *line,
                             char why[256])
 {
-    unsigned willing = 0, named = 0, limit = control->shape.membership_plan.voters;
+    unsigned willing = 0, named = 0,
+             limit = raft_settings_current(control)->membership_plan.voters;
 
     for (size_t i = 0; i < control->nodes.count; i++)
         willing +=
@@ -428,9 +442,11 @@ static void explain_waiting(const struct control *control, const struct member_l
                  "cluster role NODE auto",
                  limit);
     else
-        snprintf(why, 256, "'%s' gets its vote once it has been caught up for %llu s",
-                 node->name,
-                 (unsigned long long)control->shape.membership_plan.stable_ms / 1000);
+        snprintf(
+            why, 256, "'%s' gets its vote once it has been caught up for %llu s",
+            node->name,
+            (unsigned long long)raft_settings_current(control)->membership_plan.stable_ms /
+                1000);
 }
 
 /* {"role": "auto|voter|standby|witness"} */
@@ -478,7 +494,57 @@ static void role(struct request *request)
         request_reply(request, 200, buffer_slice(&request->out));
 }
 
-void membership_role(struct request *request)
+static void membership_role(struct request *request)
 {
     request_at_leader(request, role);
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static PARAMETER(param_force, "force", QUERY_FLAG,
+          "Remove the member even if that is not safe.");
+
+static PART(api_progress,
+     BOOLEAN("done", HELP("If false, repeat the request until it is true.")),
+     BOOLEAN("changed"),
+     STRING("why", NULLABLE, HELP("What the change is waiting for.")),
+     INCLUDE(api_warnings));
+
+static FORM_TYPE(api_member_role_request, "MemberRoleRequest", member_role_form);
+
+static TYPE(api_member_change, "MemberChange", "The progress of a membership change.",
+     STRING("id"),
+     STRING("name"),
+     STRING("wanted"),
+     STRING("role"),
+     INCLUDE(api_progress));
+
+static FORM_TYPE(api_transfer_request, "TransferRequest", transfer_form);
+
+static TYPE(api_transfer, "Transfer", "The progress of a leadership transfer.",
+     STRING("leader", NULLABLE),
+     INCLUDE(api_progress));
+
+static const struct admin_route admin_routes[] = {
+    {"DELETE", "v1/cluster/members/*", LEAST_ADMIN, membership_remove,
+     "removeMember", "Remove a member.",
+     QUERY(&param_force),
+     .responses = {{200, &api_member_change}, {202, &api_member_change}}},
+    {"PATCH", "v1/cluster/members/*", LEAST_ADMIN, membership_role,
+     "setMemberRole", "Set a member's role.",
+     .body = &api_member_role_request, .responses = {{200, &api_member_change}}},
+    {"POST", "v1/cluster/transfer", LEAST_ADMIN, membership_transfer,
+     "transferLeadership", "Transfer the leadership.",
+     .is_safe = true,
+     .body = &api_transfer_request,
+     .responses = {{200, &api_transfer}, {202, &api_transfer}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module membership_module = {
+    .name = "membership",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(membership_module);

@@ -3,7 +3,9 @@
 #include "node/control/cluster/quarantine.h"
 
 #include "base/log.h"
-#include "node/control/api/admin.h"
+#include "node/control/cluster/members.h"
+#include "node/control/core/node_status.h"
+#include "node/control/core/request.h"
 
 static bool digest_at(void *owner, uint64_t index, uint64_t *ret_digest)
 {
@@ -53,10 +55,11 @@ static void changed(struct control *control, bool was_quarantined)
                   LOG_STR("why", "the state is that of the majority again"));
     control_status_send(control);
     if (!is_quarantined)
-        publish_start(control);
+        CONTROL_NOTIFY(on_quarantine_end, control);
 }
 
-void quarantine_tick(struct control *control, uint64_t now_ms)
+/* Compares, and begins or ends this node's quarantine. */
+static void quarantine_tick(struct control *control, uint64_t now_ms)
 {
     struct divergence *divergence = &control->divergence;
     struct divergence_peer peers[MEMBER_PEERS];
@@ -113,33 +116,15 @@ void quarantine_tick(struct control *control, uint64_t now_ms)
         member_quarantine_set(control->member, divergence->is_quarantined);
 }
 
-bool quarantine_refuses(struct control *control, struct member_call *call)
+/* A proposal of this node's own as leader, which it is about to be no more: it comes back.
+ */
+static bool quarantine_refuses(struct control *control, struct member_call *call)
 {
     if (!control->divergence.is_quarantined || call->type != MEMBER_PROPOSE)
         return false;
     control->quarantine_refused++;
     call->result = GW_NOT_LEADER;
     return mailbox_post(&control->mailbox, &call->head.mail);
-}
-
-bool quarantine_admits(struct request *request)
-{
-    const struct divergence *divergence = &request->control->divergence;
-
-    if (!divergence->is_quarantined)
-        return true;
-    request->control->quarantine_refused++;
-    /* Another node asked this one as the leader, which it is about to be no more. */
-    if (request->forwarded != NULL)
-        request_try_again(request, NULL);
-    else
-        request_fail(
-            request, GW_QUARANTINED,
-            "this node is quarantined: its state is not that of the majority "
-            "(index %llu). Ask another node, or read here with --stale; next: stop "
-            "this one and gwctl cluster join --replace, or restore it",
-            (unsigned long long)divergence->differs_at);
-    return false;
 }
 
 struct slice quarantine_names(struct request *request)
@@ -159,3 +144,11 @@ struct slice quarantine_names(struct request *request)
     buffer_deinit(&names);
     return copy;
 }
+
+static struct control_module quarantine_module = {
+    .name = "quarantine",
+    .order = ORDER_QUARANTINE,
+    .tick_1s = quarantine_tick,
+    .rejects_call = quarantine_refuses,
+};
+CONTROL_MODULE(quarantine_module);

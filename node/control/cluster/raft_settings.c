@@ -1,5 +1,7 @@
 /* The raft section of the Cluster resource, as the member shall keep it: read at
  * the start and again with every revision; each node obeys as soon as it sees it. */
+#include "node/control/cluster/raft_settings.h"
+
 #include "base/log.h"
 #include "node/control/core/control_internal.h"
 
@@ -36,12 +38,34 @@ static bool is_same(const struct member_shape *a, const struct member_shape *b)
            a->membership_plan.replace_ms == b->membership_plan.replace_ms;
 }
 
-void raft_settings_follow(struct control *control)
+static void raft_settings_follow(struct control *control)
 {
     struct member_shape shape = raft_settings_wanted(control);
 
-    if (control->member == NULL || is_same(&shape, &control->shape))
+    if (control->member == NULL || is_same(&shape, raft_settings_current(control)))
         return;
-    control->shape = shape;
+    *raft_settings_current(control) = shape;
     member_shape_set(control->member, &shape);
+}
+
+static enum result configure_member(struct control *control, struct member_options *options,
+                                    struct error *err)
+{
+    (void)err;
+    options->shape = *raft_settings_current(control) = raft_settings_wanted(control);
+    return GW_OK;
+}
+
+static struct control_module raft_settings_module = {
+    .name = "raft_settings",
+    .order = ORDER_RAFT_SETTINGS,
+    .state_size = sizeof(struct member_shape),
+    .configure_member = configure_member,
+    .on_catalog = raft_settings_follow,
+};
+CONTROL_MODULE(raft_settings_module);
+
+struct member_shape *raft_settings_current(const struct control *control)
+{
+    return control_module_state(control, &raft_settings_module);
 }

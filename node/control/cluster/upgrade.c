@@ -5,9 +5,14 @@
  * of the version before statuses said it. The step is one log entry, proposed only
  * while every member is there and reads the new format: afterwards nobody older can
  * take part, and there is no way back. */
+#include "node/control/cluster/upgrade.h"
+
 #include "base/time.h"
 #include "base/unpack.h"
-#include "node/control/api/admin.h"
+#include "node/control/cluster/members.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
 #include "raft/fsm/system.h"
 #include "raft/transport/hello.h"
 
@@ -185,7 +190,7 @@ static void write_status(struct request *request, bool changed)
     emit_object_end(&emit);
 }
 
-void upgrade_status(struct request *request)
+static void upgrade_status(struct request *request)
 {
     request->is_stale = control_leader(request->control) == 0;
     write_status(request, false);
@@ -251,7 +256,7 @@ static void finalize(struct request *request)
     buffer_deinit(&command);
 }
 
-void upgrade_finalize(struct request *request)
+static void upgrade_finalize(struct request *request)
 {
     /* Before it goes to the leader, which may be the one that is older and would not
      * understand. */
@@ -272,3 +277,42 @@ bool upgrade_allows(struct request *request, uint64_t format, const char *what)
         (unsigned long long)request->control->nodes.format);
     return false;
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static TYPE(api_member_version, "MemberVersion", NULL,
+     STRING("id"),
+     STRING("name"),
+     STRING("state"),
+     STRING("version"),
+     INTEGER("protocol", NULLABLE),
+     INTEGER("format", NULLABLE));
+
+static TYPE(api_upgrade, "Upgrade", "The state of a rolling upgrade.",
+     INCLUDE(api_stamp),
+     INTEGER("storedFormat"),
+     INTEGER("targetFormat"),
+     BOOLEAN("finalized"),
+     BOOLEAN("changed"),
+     STRING("why", NULLABLE, HELP("What prevents finalizing.")),
+     STRING("brings", LIST, HELP("The features that finalizing enables.")),
+     OBJECTS(api_member_version, "members"),
+     INCLUDE(api_warnings));
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/cluster/upgrade", LEAST_VIEWER, upgrade_status,
+     "getUpgrade", "Get the state of an upgrade.",
+     .responses = {{200, &api_upgrade}}},
+    {"POST", "v1/cluster/upgrade/finalize", LEAST_ADMIN, upgrade_finalize,
+     "finalizeUpgrade", "Raise the stored format.",
+     .responses = {{200, &api_upgrade}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module upgrade_module = {
+    .name = "upgrade",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(upgrade_module);

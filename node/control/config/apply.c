@@ -1,15 +1,33 @@
 /* Writes of resources: from the request to the proposer and back. All four ways
  * answer with the same object. */
+#include "node/control/config/apply.h"
+
 #include "base/log.h"
 #include "model/catalog/selector.h"
 #include "model/formats/units.h"
-#include "node/control/api/admin.h"
+#include "node/control/cluster/members.h"
+#include "node/control/config/config_api_types.h"
 #include "node/control/config/propagation_wait.h"
+#include "node/control/config/proposer_env.h"
+#include "node/control/config/rollback.h"
+#include "node/control/config/write.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
 #include "node/control/publish/listener_status.h"
 
 #include <openssl/sha.h>
 #include <stdio.h>
 #include <stdlib.h>
+
+struct applied_log {
+    /* Writes that were acknowledged in this loop iteration and are not logged yet. */
+    char actor[256];
+    uint64_t writes, objects;
+    uint64_t since, revision; /* of the first and the last write */
+    uv_prepare_t flush;       /* active while there are such writes */
+};
+
+static struct applied_log *applied_log(const struct control *control);
 
 /* ---- the answer ---- */
 
@@ -107,9 +125,9 @@ static void reply_applied(struct request *request)
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
-void applied_tell(struct control *control)
+static void applied_tell(struct control *control)
 {
-    struct control_applied *applied = &control->applied;
+    struct applied_log *applied = applied_log(control);
 
     if (applied->writes == 1)
         log_event(LOG_INFO, "control", "configuration applied",
@@ -135,7 +153,7 @@ static void on_prepare(uv_prepare_t *prepare)
  * costs as much as answering does. The history has each by itself. */
 static void note_applied(struct control *control, const struct request *request)
 {
-    struct control_applied *applied = &control->applied;
+    struct applied_log *applied = applied_log(control);
     const struct write *write = request->write;
 
     if (applied->writes > 0 &&
@@ -145,7 +163,7 @@ static void note_applied(struct control *control, const struct request *request)
         snprintf(applied->actor, sizeof applied->actor, "%.*s", SLICE_ARG(request->actor));
         applied->since = write->revision;
         if (!control->is_ending)
-            uv_prepare_start(&control->telling, on_prepare);
+            uv_prepare_start(&applied_log(control)->flush, on_prepare);
     }
     applied->writes++;
     applied->objects += write->changed_count;
@@ -324,6 +342,7 @@ static void submit(struct request *request, enum write_type type, struct slice b
     }
     write_init(write);
     request->write = write;
+    request->deinit_write = write_deinit;
     write->type = type;
     write->body = body;
     if (only_at != NULL) {
@@ -359,7 +378,7 @@ static void submit(struct request *request, enum write_type type, struct slice b
             return;
         }
     }
-    proposer_submit(&request->control->proposer, write);
+    proposer_submit(proposer_of(request->control), write);
 }
 
 static void begin(struct request *request)
@@ -379,26 +398,101 @@ void apply_at_revision(struct request *request, struct slice body, uint64_t revi
     submit(request, WRITE_APPLY, body, &revision, is_exact);
 }
 
-void apply_post(struct request *request)
+static void apply_post(struct request *request)
 {
     if (propagation_wait_read(request))
         request_at_leader(request, begin);
 }
 
-void apply_put(struct request *request)
+static void apply_put(struct request *request)
 {
     if (propagation_wait_read(request))
         request_at_leader(request, begin);
 }
 
-void apply_patch(struct request *request)
+static void apply_patch(struct request *request)
 {
     if (propagation_wait_read(request))
         request_at_leader(request, begin);
 }
 
-void apply_delete(struct request *request)
+static void apply_delete(struct request *request)
 {
     if (propagation_wait_read(request))
         request_at_leader(request, begin);
+}
+
+static enum result on_open(struct control *control, struct error *err)
+{
+    (void)err;
+    uv_prepare_init(control->loop, &applied_log(control)->flush);
+    applied_log(control)->flush.data = control;
+    return GW_OK;
+}
+
+static void on_stop(struct control *control)
+{
+    uv_close((uv_handle_t *)&applied_log(control)->flush, NULL);
+}
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static PARAMETER(param_if_match, "If-Match", QUERY_TEXT,
+          "Fail with 412 unless the object has this ETag.");
+static PARAMETER(param_if_none_match, "If-None-Match", QUERY_TEXT,
+          "With *, fail with 412 if the object exists.");
+
+static TYPE(api_precondition, "Precondition", NULL,
+     INCLUDE(api_reference),
+     STRING("revision",
+            HELP("The object's metadata.revision, or 0 if it must not exist.")));
+
+static TYPE(api_apply_request, "ApplyRequest", "One transaction.",
+     OBJECTS(api_resource, "objects", OPTIONAL, HELP("The objects to create or replace.")),
+     OBJECTS(api_reference, "delete", OPTIONAL),
+     OBJECTS(api_precondition, "preconditions", OPTIONAL),
+     STRING("message", OPTIONAL, HELP("The reason for the change, for the history.")));
+
+static const struct admin_route admin_routes[] = {
+    {"POST", "v1/apply", LEAST_OPERATOR, apply_post,
+     "apply", "Create, replace and delete resources in one transaction.",
+     QUERY(WRITE_QUERY, &param_prune),
+     HEADERS(&param_idempotency_key),
+     .body = &api_apply_request, .responses = {{200, &api_apply_result}}},
+    {"PUT", "v1/resources/*/*", LEAST_OPERATOR, apply_put,
+     "putResource", "Create or replace a resource.",
+     .path_parameter = &param_resource_kind,
+     QUERY(WRITE_QUERY),
+     HEADERS(&param_idempotency_key, &param_if_match, &param_if_none_match),
+     .body = &api_resource, .responses = {{200, &api_apply_result}}},
+    {"PATCH", "v1/resources/*/*", LEAST_OPERATOR, apply_patch,
+     "patchResource", "Change a resource with a merge patch.",
+     .path_parameter = &param_resource_kind,
+     QUERY(WRITE_QUERY),
+     HEADERS(&param_idempotency_key, &param_if_match, &param_if_none_match),
+     .body = &api_merge_patch, .responses = {{200, &api_apply_result}}},
+    {"DELETE", "v1/resources/*/*", LEAST_OPERATOR, apply_delete,
+     "deleteResource", "Delete a resource.",
+     .path_parameter = &param_resource_kind,
+     QUERY(WRITE_QUERY),
+     HEADERS(&param_idempotency_key, &param_if_match, &param_if_none_match),
+     .responses = {{200, &api_apply_result}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module apply_module = {
+    .name = "apply",
+    .state_size = sizeof(struct applied_log),
+    .routes = admin_routes,
+    .open = on_open,
+    .stop = on_stop,
+    .close = applied_tell,
+};
+CONTROL_MODULE(apply_module);
+
+static struct applied_log *applied_log(const struct control *control)
+{
+    return control_module_state(control, &apply_module);
 }

@@ -1,8 +1,11 @@
 /* GET /v1/history: what changed, when, by whom and why, newest first; of one kind or
  * one object by ?kind and ?name. `?limit` revisions, and on with `?before`. */
 #include "base/time.h"
-#include "node/control/api/admin.h"
+#include "node/control/config/config_api_types.h"
 #include "node/control/config/history_emit.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
 #include "store/rewind.h"
 
 #include <stdlib.h>
@@ -122,7 +125,45 @@ static void list(struct request *request)
     job_start(&listing->job, request->control->loop, list_run, list_done, listing);
 }
 
-void history_list(struct request *request)
+static void history_list(struct request *request)
 {
     request_linearize(request, list);
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static PARAMETER(param_history_limit, "limit", QUERY_NUMBER,
+          "The most revisions to return (default: 100).");
+static PARAMETER(param_before, "before", QUERY_TEXT, "Only revisions before this one.");
+
+static TYPE(api_history_entry, "HistoryEntry", NULL,
+     STRING("revision"),
+     TIME("at"),
+     STRING("by"),
+     STRING("message"),
+     INTEGER("changeCount",
+            HELP("All changes of the revision, including those not listed.")),
+     OBJECTS(api_object_change, "changes"));
+
+static TYPE(api_history, "History", "Revisions, newest first.",
+     INCLUDE(api_stamp),
+     STRING("oldest", HELP("The oldest revision that can be read.")),
+     OBJECTS(api_history_entry, "items"),
+     STRING("before", NULLABLE,
+            HELP("Pass it to get the next page. null on the last page.")));
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/history", LEAST_VIEWER, history_list,
+     "listHistory", "List past revisions.",
+     QUERY(&param_consistency, &param_kind, &param_name, &param_history_limit, &param_before),
+     .responses = {{200, &api_history}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module history_module = {
+    .name = "history",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(history_module);

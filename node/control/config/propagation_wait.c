@@ -7,9 +7,17 @@
  * either way; who has not followed by the end of the time is a laggard. */
 #include "node/control/config/propagation_wait.h"
 
-#include "node/control/api/admin.h"
+#include "node/control/cluster/members.h"
+#include "node/control/core/request.h"
 
 #define WAIT_MAX_MS 60000
+
+struct propagation_state {
+    struct list_link
+        laggards; /* struct request: waiting for other nodes to serve a revision */
+};
+
+static struct propagation_state *propagation_state(const struct control *control);
 
 bool propagation_wait_read(struct request *request)
 {
@@ -85,17 +93,17 @@ static bool all_serve(const struct request *request, const struct member_list *l
     return true;
 }
 
-void propagation_wait_check(struct control *control)
+static void propagation_wait_check(struct control *control)
 {
     struct list_link ready;
     struct list_link *first;
     struct member_list list;
 
-    if (list_is_empty(&control->laggards))
+    if (list_is_empty(&propagation_state(control)->laggards))
         return;
     members_gather(control, &list);
     list_init(&ready);
-    list_each (&control->laggards, link) {
+    list_each (&propagation_state(control)->laggards, link) {
         struct request *request = container_of(link, struct request, lag_link);
         if (all_serve(request, &list) || control_now_ms(control) >= request->deadline_ms) {
             list_remove(link);
@@ -128,6 +136,35 @@ void propagation_wait_wait(struct request *request, uint64_t revision, request_f
     request->next = next;
     request->wait_revision = revision;
     request->deadline_ms = control_now_ms(control) + request->wait_ms;
-    list_append(&control->laggards, &request->lag_link);
+    list_append(&propagation_state(control)->laggards, &request->lag_link);
     propagation_wait_check(control);
+}
+
+static enum result on_open(struct control *control, struct error *err)
+{
+    (void)err;
+    list_init(&propagation_state(control)->laggards);
+    return GW_OK;
+}
+
+static void on_tick(struct control *control, uint64_t now_ms)
+{
+    (void)now_ms;
+    propagation_wait_check(control);
+}
+
+static struct control_module propagation_wait_module = {
+    .name = "propagation_wait",
+    .order = ORDER_PROPAGATION_WAIT,
+    .state_size = sizeof(struct propagation_state),
+    .open = on_open,
+    .tick = on_tick,
+    .after_view = propagation_wait_check,
+    .on_served = propagation_wait_check,
+};
+CONTROL_MODULE(propagation_wait_module);
+
+static struct propagation_state *propagation_state(const struct control *control)
+{
+    return control_module_state(control, &propagation_wait_module);
 }

@@ -3,8 +3,11 @@
 #include "model/catalog/effective.h"
 #include "model/catalog/resource_emit.h"
 #include "model/catalog/selector.h"
-#include "node/control/api/admin.h"
+#include "node/control/config/config_api_types.h"
 #include "node/control/config/rewind.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -253,7 +256,7 @@ static void list(struct request *request)
     job_start(&listing->job, request->control->loop, list_run, list_done, listing);
 }
 
-void resources_list(struct request *request)
+static void resources_list(struct request *request)
 {
     if (slice_equal(request->parts[2], SLICE("all")))
         request->kind = KIND_NONE;
@@ -288,8 +291,54 @@ static void get(struct request *request)
         request_reply(request, 200, buffer_slice(&request->out));
 }
 
-void resources_get(struct request *request)
+static void resources_get(struct request *request)
 {
     if (kind_of(request))
         request_linearize(request, get);
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static PARAMETER(param_export_view, "export", QUERY_FLAG,
+          "Omit status and server-set metadata, so that the result can be applied.");
+static PARAMETER(param_effective_view, "effective", QUERY_FLAG, "Include default values.");
+static PARAMETER(param_revision, "revision", QUERY_TEXT,
+          "Read the state at this revision.");
+static PARAMETER(param_page_limit, "limit", QUERY_NUMBER, "The most objects in one page.");
+static PARAMETER(param_page_bytes, "maxBytes", QUERY_NUMBER,
+          "End the page with the object that reaches this size in bytes.");
+static PARAMETER(param_page_start, "continue", QUERY_TEXT,
+          "The value of continue in the previous page.");
+
+static TYPE(api_resource_list, "ResourceList", "Resources, ordered by kind and name.",
+     INCLUDE(api_stamp),
+     OBJECTS(api_resource, "items"),
+     STRING("continue", OPTIONAL, NULLABLE,
+            HELP("Pass it to get the next page. null on the last page.")));
+
+#define VIEW_QUERY \
+    &param_consistency, &param_export_view, &param_effective_view, &param_revision
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/resources/*", LEAST_VIEWER, resources_list,
+     "listResources", "List the resources of a kind.",
+     .path_parameter = &param_resource_kind,
+     QUERY(VIEW_QUERY, &param_selector, &param_page_limit, &param_page_bytes,
+           &param_page_start),
+     .responses = {{200, &api_resource_list}}},
+    {"GET", "v1/resources/*/*", LEAST_VIEWER, resources_get,
+     "getResource", "Get a resource.",
+     .path_parameter = &param_resource_kind,
+     QUERY(VIEW_QUERY),
+     .responses = {{200, &api_resource}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module resources_module = {
+    .name = "resources",
+    .order = ORDER_RESOURCES,
+    .routes = admin_routes,
+};
+CONTROL_MODULE(resources_module);

@@ -5,13 +5,26 @@
  * every write: checked, so that references hold, and proposed only where the
  * configuration still is the one it was found for. The history holds resources, so
  * members, tokens, bans and verdicts are out of its reach. */
-#include "node/control/api/admin.h"
+#include "node/control/config/rollback.h"
+
+#include "node/control/config/apply.h"
+#include "node/control/config/config_api_types.h"
 #include "node/control/config/propagation_wait.h"
 #include "node/control/config/rewind.h"
-#include "node/control/core/admin_forms.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+
+static const struct form rollback_form = {
+    .fields = {{"to", FORM_TEXT | FORM_NUMBER,
+                "The revision to return to (default: the one before the last change)."},
+               {"kind", FORM_TEXT, "With name: roll back only this object."},
+               {"name", FORM_TEXT},
+               {"message", FORM_TEXT, "The reason for the change, for the history."}},
+    .refusal = GW_MALFORMED,
+    .may_be_missing = true};
 
 struct rollback {
     struct job job;
@@ -197,8 +210,29 @@ static void begin_at_leader(struct request *request)
     request_linearize(request, begin);
 }
 
-void rollback_post(struct request *request)
+static void rollback_post(struct request *request)
 {
     if (propagation_wait_read(request))
         request_at_leader(request, begin_at_leader);
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static FORM_TYPE(api_rollback_request, "RollbackRequest", rollback_form);
+
+static const struct admin_route admin_routes[] = {
+    {"POST", "v1/rollback", LEAST_OPERATOR, rollback_post,
+     "rollback", "Return to an earlier revision.",
+     QUERY(WRITE_QUERY, &param_prune),
+     HEADERS(&param_idempotency_key),
+     .body = &api_rollback_request, .responses = {{200, &api_apply_result}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module rollback_module = {
+    .name = "rollback",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(rollback_module);

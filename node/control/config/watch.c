@@ -4,9 +4,12 @@
 #include "node/control/config/watch.h"
 
 #include "base/log.h"
-#include "node/control/api/admin.h"
+#include "node/control/config/config_api_types.h"
 #include "node/control/config/history_emit.h"
 #include "node/control/config/watch_events.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,7 +39,7 @@ struct watch {
     uint64_t moved_ms, spoke_ms;
 };
 
-void watches_init(struct watches *watches)
+static void watches_init(struct watches *watches)
 {
     *watches = (struct watches){0};
     list_init(&watches->list);
@@ -48,7 +51,7 @@ static void block_unref(struct block *block)
 {
     if (block == NULL || --block->references > 0)
         return;
-    block->control->watches.bytes -= block->text.size;
+    watch_state(block->control)->bytes -= block->text.size;
     buffer_deinit(&block->text);
     free(block);
 }
@@ -62,7 +65,7 @@ static void end(struct watch *watch)
     call->on_drain = NULL;
     call->on_gone = NULL;
     list_remove(&watch->link);
-    watch->control->watches.count--;
+    watch_state(watch->control)->count--;
     block_unref(watch->block);
     free(watch);
     http_server_reply_end(call);
@@ -151,7 +154,7 @@ static bool waits_for(const struct watch *watch, const struct block *block)
  * the answer to that. */
 static void fail(struct watch *watch, const struct error *err)
 {
-    struct watches *watches = &watch->control->watches;
+    struct watches *watches = watch_state(watch->control);
 
     if (err->code == GW_COMPACTED)
         watches->compacted++;
@@ -166,11 +169,11 @@ static void block_done(struct job *job)
     struct control *control = block->control;
     struct list_link waiting, *link;
 
-    control->watches.is_reading = false;
-    control->watches.bytes += block->text.size;
+    watch_state(control)->is_reading = false;
+    watch_state(control)->bytes += block->text.size;
     bool has_moved = block->until > block->since;
     list_init(&waiting);
-    list_each (&control->watches.list, item) {
+    list_each (&watch_state(control)->list, item) {
         if (waits_for(container_of(item, struct watch, link), block)) {
             list_remove(item);
             list_append(&waiting, item);
@@ -178,12 +181,12 @@ static void block_done(struct job *job)
     }
     while ((link = list_take_first(&waiting)) != NULL) {
         struct watch *watch = container_of(link, struct watch, link);
-        list_append(&control->watches.list, link); /* behind those that wait longer */
+        list_append(&watch_state(control)->list, link); /* behind those that wait longer */
         if (block->err.code != GW_OK) {
             fail(watch, &block->err);
             continue;
         }
-        if (!admin_still_admits(control, watch->call)) {
+        if (!control->is_still_authorized(control, watch->call)) {
             end(watch);
             continue;
         }
@@ -199,7 +202,7 @@ static void block_done(struct job *job)
 
 static struct watch *next_to_read(struct control *control)
 {
-    list_each (&control->watches.list, link) {
+    list_each (&watch_state(control)->list, link) {
         struct watch *watch = container_of(link, struct watch, link);
         if (watch->block == NULL && watch->told < control->visible_revision)
             return watch;
@@ -210,7 +213,7 @@ static struct watch *next_to_read(struct control *control)
 /* Reads on for the first that is behind, if there is room. */
 static void look(struct control *control)
 {
-    struct watches *watches = &control->watches;
+    struct watches *watches = watch_state(control);
     struct watch *watch = next_to_read(control);
 
     if (watch == NULL || watches->is_reading || control->is_ending ||
@@ -228,7 +231,8 @@ static void look(struct control *control)
     job_start(&block->job, control->loop, block_run, block_done, block);
 }
 
-void watch_visible(struct control *control)
+/* A newer revision is visible. */
+static void watch_visible(struct control *control)
 {
     look(control);
 }
@@ -253,26 +257,29 @@ static void tick_one(struct watch *watch, uint64_t now_ms)
         watch->moved_ms = now_ms;
     watch->queued = queued;
     if (now_ms - watch->moved_ms > WATCH_STALL_MS) {
-        watch->control->watches.cut++;
+        watch_state(watch->control)->cut++;
         log_event(LOG_WARN, "watch", "watch cut",
                   LOG_STR("why", "its client takes nothing"), LOG_U64("told", watch->told));
         end(watch);
-    } else if (is_blind(watch) || !admin_still_admits(watch->control, watch->call)) {
+    } else if (is_blind(watch) ||
+               !watch->control->is_still_authorized(watch->control, watch->call)) {
         end(watch);
     } else if (watch->block == NULL && now_ms - watch->spoke_ms >= WATCH_ALIVE_MS) {
         say_id(watch, "alive");
     }
 }
 
-void watch_tick(struct control *control, uint64_t now_ms)
+/* Each second: cuts who takes nothing, breaks the silence, ends all on a node that is
+ * leaving, has halted or lost the others. */
+static void watch_tick(struct control *control, uint64_t now_ms)
 {
     struct list_link all, *link;
 
     list_init(&all);
-    while ((link = list_take_first(&control->watches.list)) != NULL)
+    while ((link = list_take_first(&watch_state(control)->list)) != NULL)
         list_append(&all, link);
     while ((link = list_take_first(&all)) != NULL) {
-        list_append(&control->watches.list, link);
+        list_append(&watch_state(control)->list, link);
         tick_one(container_of(link, struct watch, link), now_ms);
     }
     look(control);
@@ -330,7 +337,7 @@ static bool read_since(struct request *request, uint64_t *since)
 
 static bool has_room(struct request *request)
 {
-    struct watches *watches = &request->control->watches;
+    struct watches *watches = watch_state(request->control);
 
     if (request->control->is_draining) {
         request_fail(request, GW_CLOSED, "this node is leaving: watch at another one");
@@ -366,9 +373,9 @@ static void begin(struct request *request)
     watch->is_stale = request->is_stale;
     watch->told = since;
     watch->moved_ms = control_now_ms(control);
-    list_append(&control->watches.list, &watch->link);
-    control->watches.count++;
-    control->watches.begun++;
+    list_append(&watch_state(control)->list, &watch->link);
+    watch_state(control)->count++;
+    watch_state(control)->begun++;
     struct http_call *call = watch->call = request_detach(request);
     call->context = watch;
     call->on_gone = on_gone;
@@ -384,11 +391,52 @@ static void begin(struct request *request)
         look(control);
 }
 
-void watch_get(struct request *request)
+static void watch_get(struct request *request)
 {
     if (request->call == NULL) {
         request_fail(request, GW_MALFORMED, "a watch is not forwarded");
         return;
     }
     request_linearize(request, begin);
+}
+
+static enum result on_open(struct control *control, struct error *err)
+{
+    (void)err;
+    watches_init(watch_state(control));
+    return GW_OK;
+}
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static PARAMETER(param_since_revision, "since", QUERY_TEXT,
+          "Start after this revision (default: the newest).");
+static PARAMETER(param_last_event_id, "Last-Event-ID", QUERY_TEXT,
+          "Resume after this revision. It overrides since.");
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/watch", LEAST_VIEWER, watch_get,
+     "watch", "Stream the changes of resources.",
+     QUERY(&param_consistency, &param_kind, &param_name, &param_since_revision),
+     HEADERS(&param_last_event_id),
+     .responses = {{200, &api_event_stream}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module watch_module = {
+    .name = "watch",
+    .order = ORDER_WATCH,
+    .state_size = sizeof(struct watches),
+    .routes = admin_routes,
+    .open = on_open,
+    .tick_1s = watch_tick,
+    .on_commit = watch_visible,
+};
+CONTROL_MODULE(watch_module);
+
+struct watches *watch_state(const struct control *control)
+{
+    return control_module_state(control, &watch_module);
 }

@@ -23,9 +23,7 @@
 #define WATCH_LEADERLESS_MS 10000 /* without a leader for so long: watch elsewhere */
 
 struct control;
-struct request;
-
-struct watches { /* embedded in struct control */
+struct watches {
     struct list_link list;
     unsigned count;
     size_t bytes;    /* of what was read and is held */
@@ -33,12 +31,7 @@ struct watches { /* embedded in struct control */
     uint64_t begun, refused, cut, compacted;
 };
 
-void watches_init(struct watches *watches);
-void watch_get(struct request *request);
-/* A newer revision is visible. */
-void watch_visible(struct control *control);
-/* Each second: cuts who takes nothing, breaks the silence, ends all on a node that is
- * leaving, has halted or lost the others. */
-void watch_tick(struct control *control, uint64_t now_ms);
+/* Returns the module's state. */
+struct watches *watch_state(const struct control *control);
 
 #endif

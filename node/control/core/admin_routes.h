@@ -1,10 +1,11 @@
-/* The routes of the admin API. One table drives dispatch, the role check, the check of
- * query parameters and /openapi.json. Read-only; any thread. */
+/* Routes of the admin API. Each module lists its own (module.h). A route drives dispatch,
+ * the role check, the check of query parameters and /openapi.json. Read-only; any thread.
+ */
 #ifndef GW_NODE_CONTROL_CORE_ADMIN_ROUTES_H
 #define GW_NODE_CONTROL_CORE_ADMIN_ROUTES_H
 
-#include "node/control/core/api_types.h"
 #include "node/control/core/admin_query.h"
+#include "node/control/core/api_types.h"
 #include "node/control/core/request.h"
 
 #define ADMIN_RESPONSES_MAX 2
@@ -26,7 +27,9 @@ struct admin_route {
     const char *summary;
     /* Every parameter that the handler reads. Ends with NULL; may be NULL. */
     const struct query_parameter *const *query;
-    const struct query_parameter *const *headers;         /* the same, of request headers */
+    const struct query_parameter *const *headers; /* the same, of request headers */
+    /* Describes the first "*" of the path. NULL, and any later "*": a plain "name". */
+    const struct query_parameter *path_parameter;
     const struct api_type *body;                          /* NULL: none */
     struct admin_response responses[ADMIN_RESPONSES_MAX]; /* other than problem documents */
     bool is_safe; /* changes nothing that is replicated: also served in quarantine */
@@ -34,11 +37,22 @@ struct admin_route {
     bool has_dry_run_in_body;
 };
 
-extern const struct admin_route admin_routes[];
-extern const size_t admin_route_count;
+#define admin_route_each_of(module, route)                   \
+    for (const struct admin_route *route = (module)->routes; \
+         route != NULL && route->method != NULL; route++)
+
+/* Visits the routes of all modules. These are two nested loops: do not use `break`. */
+#define admin_route_each(route)          \
+    control_module_each (route##_module) \
+        admin_route_each_of (route##_module, route)
 
 /* The name of the route's lowest role, or "" for LEAST_NOBODY. */
-const char *admin_route_role(const struct admin_route *route);
+static inline const char *admin_route_role(const struct admin_route *route)
+{
+    return route->least == LEAST_NOBODY
+               ? ""
+               : admin_role_word((enum admin_role)(route->least - LEAST_VIEWER));
+}
 
 static inline bool admin_route_is_write(const struct admin_route *route)
 {

@@ -1,9 +1,13 @@
-/* Macros for the tables in api_types_*.c. */
+/* Macros for the tables that describe admin routes, their parameters and their bodies.
+ * Include it from .c files only. */
 #ifndef GW_NODE_CONTROL_CORE_API_MACROS_H
 #define GW_NODE_CONTROL_CORE_API_MACROS_H
 
-#include "node/control/core/api_types.h"
-#include "node/control/core/admin_forms.h"
+#include "node/control/core/admin_routes.h"
+
+#define PARAMETER(variable, ...) const struct query_parameter variable = {__VA_ARGS__}
+#define HEADERS(...)             .headers = ((const struct query_parameter *const[]){__VA_ARGS__, NULL})
+#define QUERY(...)               .query = ((const struct query_parameter *const[]){__VA_ARGS__, NULL})
 
 #define PROPERTIES(...) .properties = ((const struct api_property[]){__VA_ARGS__, {NULL}})
 #define TYPE(variable, title, text, ...) \

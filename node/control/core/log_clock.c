@@ -3,7 +3,8 @@
 #include "base/time.h"
 #include "node/control/core/control_internal.h"
 
-void log_clock_visible(struct control *control)
+/* More is visible. */
+static void log_clock_visible(struct control *control)
 {
     uint64_t log_ms = control->nodes.state.now_ms;
 
@@ -44,3 +45,10 @@ void log_clock_emit(struct emit *emit, const struct control *control, const char
                      text);
     emit_cstring(emit, text);
 }
+
+static struct control_module log_clock_module = {
+    .name = "log_clock",
+    .order = ORDER_LOG_CLOCK,
+    .on_commit = log_clock_visible,
+};
+CONTROL_MODULE(log_clock_module);

@@ -8,7 +8,6 @@
 #include "base/json_write.h"
 
 struct control;
-
 struct log_clock {
     uint64_t log_ms, at_ms; /* log time, and when it was learnt */
 };
@@ -18,8 +17,6 @@ struct log_clock {
 void log_clock_format(const struct log_clock *moment, uint64_t now_ms, uint64_t wall_ms,
                       uint64_t log_ms, char *out);
 
-/* More is visible. */
-void log_clock_visible(struct control *control);
 /* Log time now. */
 uint64_t log_clock_now_ms(const struct control *control);
 /* A key and its wall time, or null for 0. */

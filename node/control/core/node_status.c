@@ -1,23 +1,13 @@
-/* What this node says of itself: whether it is fit for traffic, its status to the
- * other nodes, and its record, which follows gwd.yaml.
- *
- * A status is sent at once when what is served changes, and every second; the
- * record is proposed at start and only where it differs. */
+#include "node/control/core/node_status.h"
+
 #include "base/log.h"
-#include "base/time.h"
 #include "base/unpack.h"
-#include "node/control/api/admin.h"
-#include "node/control/core/control_internal.h"
-#include "node/control/doctor/findings.h"
-#include "node/control/events/webhook.h"
-#include "node/control/publish/listener_status.h"
 #include "node/control/core/restart.h"
-#include "node/control/traffic/limit_status.h"
-#include "node/control/traffic/steering.h"
-#include "raft/fsm/command.h"
 #include "raft/transport/hello.h"
 
 #include <stdio.h>
+
+#define CORE_STATUS_KEYS 18
 
 /* ---- readiness ---- */
 
@@ -35,58 +25,26 @@ static bool fenced(const struct control *control)
            !restart_suspends_fence(control);
 }
 
-static void reason(struct buffer *why, const char *format, unsigned n)
+void control_add_unready_reason(struct buffer *why, const char *reason)
 {
-    if (why == NULL)
-        return;
-    buffer_printf(why, "%s%s", why->size == 0 ? "" : "\n", "");
-    if (n != 0)
-        buffer_printf(why, "%u ", n);
-    buffer_append_slice(why, slice_from_string(format));
-}
-
-/* The records are known up to past this node's own, and it is not among them; or the others
- * say so, where the entry that removed it did not come to be applied here. */
-static bool was_removed(const struct control *control)
-{
-    if (control->view != NULL && control->view->is_removed)
-        return true;
-    return control->nodes.count != 0 && control_self(control) == NULL &&
-           control->nodes.state.applied >= control->options.identity.node_id;
+    if (why != NULL)
+        buffer_printf(why, "%s%s", why->size == 0 ? "" : "\n", reason);
 }
 
 bool control_is_ready(const struct control *control, struct buffer *why)
 {
-    const unsigned failed = listeners_blocking_readiness(control);
     bool ready = true;
 
     if (control->is_draining) {
-        reason(why, "draining", 0);
+        control_add_unready_reason(why, "draining");
         ready = false;
     }
-    if (control->leave.is_on) {
-        reason(why, "drained until gwctl undrain", 0);
-        ready = false;
-    }
-    if (control->nodes.state.applied == 0 ||
-        !(control->publish.is_served || restart_keeps_serving(control))) {
-        reason(why, "no configuration loaded", 0);
-        ready = false;
-    }
-    if (failed != 0) {
-        reason(why, failed == 1 ? "listener failed" : "listeners failed", failed);
-        ready = false;
-    }
-    if (was_removed(control)) {
-        reason(why, "removed from the cluster", 0);
-        ready = false;
-    }
-    if (member_problems_unready(control) != NULL) {
-        reason(why, member_problems_unready(control), 0);
-        ready = false;
+    control_module_each (module) {
+        if (module->is_ready != NULL && !module->is_ready(control, why))
+            ready = false;
     }
     if (fenced(control)) {
-        reason(why, "no quorum, and fence is minority", 0);
+        control_add_unready_reason(why, "no quorum, and fence is minority");
         ready = false;
     }
     return ready;
@@ -98,7 +56,8 @@ bool node_status_awaits_first_contact(const struct control *control)
            control->options.identity.node_id != 1; /* the founder */
 }
 
-void node_status_warn_no_contact(const struct control *control, uint64_t age_ms)
+/* Logs after 5 s, then every minute. */
+static void node_status_warn_no_contact(const struct control *control, uint64_t age_ms)
 {
     if (age_ms / 1000 % 60 != 5 || !node_status_awaits_first_contact(control))
         return;
@@ -110,23 +69,6 @@ void node_status_warn_no_contact(const struct control *control, uint64_t age_ms)
 }
 
 /* ---- what this node tells the others ---- */
-
-/* A view is at most a second old, so while there is a leader its own time counts. */
-uint64_t control_lag_ms(const struct control *control)
-{
-    const struct member_view *view = control->view;
-    uint64_t now_ms = control_now_ms(control);
-
-    if (view == NULL)
-        return now_ms - control->started_ms;
-    if (control_is_leader(control))
-        return 0;
-    uint64_t heard_ms = view->replica.leader_heard_ms;
-    uint64_t until_ms = view->replica.leader != 0 ? view->at_ms : now_ms;
-    if (heard_ms == 0)
-        heard_ms = control->started_ms;
-    return until_ms > heard_ms ? until_ms - heard_ms : 0;
-}
 
 void node_status_count(const struct control *control, uint64_t *ret_answered,
                        uint64_t *ret_failed, uint64_t *ret_probes)
@@ -150,7 +92,8 @@ void node_status_count(const struct control *control, uint64_t *ret_answered,
 void control_status_send(struct control *control)
 {
     const struct node_entry *self = control_self(control);
-    uint64_t hears[MEMBER_PEERS], answered, failed, probes;
+    uint64_t answered, failed, probes;
+    size_t key_count = CORE_STATUS_KEYS;
     struct buffer blob;
     char digest[17];
 
@@ -159,10 +102,9 @@ void control_status_send(struct control *control)
     snprintf(digest, sizeof digest, "%016llx",
              (unsigned long long)control->nodes.state.digest);
     buffer_init(&blob, 30u << 10); /* a peer accepts 32 KiB */
-    pack_map(&blob, 22 + CLOCKS_STATUS_KEYS + STEERING_KEYS + RESOLVER_KEYS + CORDON_KEYS +
-                        LISTENER_STATUS_KEYS + LIMIT_STATUS_KEYS +
-                        MEMBER_PROBLEMS_STATUS_KEYS + MAP_SPACE_STATUS_KEYS +
-                        FINDINGS_STATUS_KEYS);
+    control_module_each (module)
+        key_count += module->status_keys;
+    pack_map(&blob, key_count);
     node_status_count(control, &answered, &failed, &probes);
     pack_text(&blob, SLICE("answered"));
     pack_u64(&blob, answered);
@@ -187,7 +129,7 @@ void control_status_send(struct control *control)
     pack_text(&blob, SLICE("format"));
     pack_u64(&blob, format_spoken);
     pack_text(&blob, SLICE("served"));
-    pack_u64(&blob, control->publish.is_served ? control->publish.served : 0);
+    pack_u64(&blob, control->is_serving ? control->served_revision : 0);
     pack_text(&blob, SLICE("visible"));
     pack_u64(&blob, control->nodes.state.applied);
     pack_text(&blob, SLICE("digest"));
@@ -197,113 +139,57 @@ void control_status_send(struct control *control)
     pack_text(&blob, SLICE("halted"));
     pack_bool(&blob, control->is_halted);
     pack_text(&blob, SLICE("low"));
-    pack_bool(&blob, control->disk.is_low);
+    pack_bool(&blob, control->is_disk_low);
     pack_text(&blob, SLICE("quarantined"));
     pack_bool(&blob, control->divergence.is_quarantined);
-    pack_text(&blob, SLICE("hears"));
-    unsigned heard = members_heard(control, hears);
-    pack_array(&blob, heard);
-    for (unsigned i = 0; i < heard; i++)
-        pack_u64(&blob, hears[i]);
-    member_problems_pack(control, &blob);
-    map_space_pack(control, &blob);
-    clocks_pack(&blob);
-    steering_pack(control, &blob);
-    autoscale_pack(control, &blob);
-    cordon_pack(control, &blob);
-    resolver_pack(control, &blob);
-    expiry_pack(control, &blob);
-    listener_status_pack(control, &blob);
-    limit_status_pack(control, &blob);
-    webhooks_pack(control->webhooks, &blob);
-    findings_pack(control, &blob);
+    CONTROL_NOTIFY(pack_status, control, &blob);
     if (!blob.failed)
         member_status_set(control->member, buffer_slice(&blob));
     buffer_deinit(&blob);
 }
 
-/* ---- this node's record follows gwd.yaml ---- */
+/* ---- the status of peers ---- */
 
-static void record_told(struct control_call *call)
+bool peer_status_find(const struct control *control, uint64_t id, struct slice key,
+                      struct wire *ret_wire)
 {
-    struct control *control = call->control;
-    enum result result = call->member.result;
-    struct wire wire;
+    const struct member_peer *peer = NULL;
+    struct slice found;
     size_t count;
-    uint64_t word;
 
-    control->is_telling = false;
-    if (result == GW_OK && call->member.type == MEMBER_FORWARD) {
-        wire_init(&wire, buffer_slice(&call->member.reply));
-        result = wire_read_array(&wire, &count) && wire_read_u64(&wire, &word) &&
-                         word < GW_RESULT_COUNT
-                     ? (enum result)word
-                     : GW_MALFORMED;
+    for (unsigned i = 0;
+         control->view != NULL && i < control->view->peer_count && peer == NULL; i++)
+        if (control->view->peers[i].id == id)
+            peer = &control->view->peers[i];
+    if (peer == NULL || peer->status.size == 0)
+        return false;
+    wire_init(ret_wire, peer->status);
+    if (!wire_read_map(ret_wire, &count))
+        return false;
+    for (; count > 0 && wire_read_string(ret_wire, &found); count--) {
+        if (slice_equal(found, key))
+            return true;
+        if (!wire_skip(ret_wire, NULL))
+            return false;
     }
-    if (result == GW_OK || result == GW_INVALID)
-        control->has_told_record = true; /* refused for good, or done */
-    if (result == GW_INVALID)
-        log_event(LOG_ERROR, "control", "the cluster refuses this node's place",
-                  LOG_STR("region", control->region));
-    control_call_free(call);
+    return false;
 }
 
-static bool differs(const char *have, const char *want)
+bool leader_status_find(const struct control *control, struct slice key,
+                        struct wire *ret_wire)
 {
-    return want != NULL && want[0] != '\0' && strcmp(have, want) != 0;
+    return peer_status_find(control, control_leader(control), key, ret_wire);
 }
 
-void node_status_notice_removal(struct control *control)
+static void on_tick_1s(struct control *control, uint64_t now_ms)
 {
-    if (was_removed(control) && !control->is_removed)
-        log_event(LOG_ERROR, "control", "this node was removed from the cluster",
-                  LOG_STR("effect", "traffic is served as last configured, readyz fails"),
-                  LOG_STR("next", "stop it; to come back, empty its data directory and "
-                                  "gwctl cluster join"));
-    control->is_removed = was_removed(control);
+    control_status_send(control);
+    node_status_warn_no_contact(control, now_ms - control->started_ms);
 }
 
-void node_status_tell_record(struct control *control)
-{
-    const struct node_entry *self = control_self(control);
-    struct buffer payload;
-
-    if (self == NULL || control->has_told_record || control->is_telling ||
-        control_leader(control) == 0)
-        return;
-    if (!differs(self->region, control->region) && !differs(self->zone, control->zone) &&
-        !differs(self->peer, control->options.peer_advertise) &&
-        !differs(self->admin, control->options.admin_advertise) &&
-        !differs(self->version, CONTROL_VERSION)) {
-        control->has_told_record = true;
-        return;
-    }
-    const char *peer = control->options.peer_advertise;
-    const char *admin = control->options.admin_advertise;
-    /* No role: it keeps the one it has. That is the admins' to change. */
-    const struct node_record record = {
-        .id = self->id,
-        .name = slice_from_string(self->name),
-        .region = slice_from_string(control->region),
-        .zone = slice_from_string(control->zone),
-        .peer = slice_from_string(peer != NULL && peer[0] != '\0' ? peer : self->peer),
-        .admin = slice_from_string(admin != NULL && admin[0] != '\0' ? admin : self->admin),
-        .version = SLICE(CONTROL_VERSION),
-        .joined_ms = self->joined_ms};
-
-    buffer_init(&payload, 0);
-    if (control_is_leader(control)) {
-        const struct command_header header = {.number = COMMAND_NODE_UPDATE,
-                                              .wall_ms = time_wall_ms(),
-                                              .actor = slice_from_string(self->name)};
-        if (node_update_encode(&payload, &header, &record))
-            control->is_telling = control_call(
-                control, MEMBER_PROPOSE, buffer_slice(&payload), 0, 0, record_told, NULL);
-    } else {
-        buffer_append_byte(&payload, 'N');
-        node_record_pack(&payload, &record);
-        control->is_telling = control_call(control, MEMBER_FORWARD, buffer_slice(&payload),
-                                           0, 0, record_told, NULL);
-    }
-    buffer_deinit(&payload);
-}
+static struct control_module node_status_module = {
+    .name = "node_status",
+    .order = ORDER_NODE_STATUS,
+    .tick_1s = on_tick_1s,
+};
+CONTROL_MODULE(node_status_module);

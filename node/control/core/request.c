@@ -50,7 +50,7 @@ void request_free(struct request *request)
     if (request->timer != NULL)
         uv_close((uv_handle_t *)request->timer, timer_closed);
     if (request->write != NULL) {
-        write_deinit(request->write);
+        request->deinit_write(request->write);
         free(request->write);
     }
     buffer_deinit(&request->out);
@@ -420,9 +420,9 @@ static void describe_quorum(struct control *control, struct buffer *out)
         buffer_printf(out, ", but no majority answers");
     if (!first_unseen)
         buffer_printf(out, "; %.*s", SLICE_ARG(buffer_slice(&unseen)));
-    if (control->publish.is_served)
+    if (control->is_serving)
         buffer_printf(out, ". Traffic is served from revision %llu",
-                      (unsigned long long)control->publish.served);
+                      (unsigned long long)control->served_revision);
     buffer_deinit(&reachable);
     buffer_deinit(&unseen);
 }

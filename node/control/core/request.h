@@ -14,6 +14,7 @@
 
 struct request;
 struct admin_route;
+struct write;
 typedef void (*request_fn)(struct request *request);
 
 struct request {
@@ -51,7 +52,8 @@ struct request {
     size_t changed_count;
     struct slice query_warnings; /* a JSON array for the response body; empty: none */
 
-    struct write *write; /* owned */
+    struct write *write;                       /* owned */
+    void (*deinit_write)(struct write *write); /* set together with `write` */
     struct job job;
     struct buffer out;      /* the body, where a job writes it */
     struct buffer prepared; /* the body of a write that was made here: rollback.c */
@@ -77,7 +79,7 @@ struct request *request_from_call(struct control *control, struct http_call *cal
 struct request *request_from_forwarded(struct control *control,
                                        struct member_forwarded *forwarded);
 /* A query parameter, decoded into the arena; false when absent. A bare name is "". The
- * route must declare it in admin_routes.c. */
+ * route must declare it in its `query`. */
 bool request_query(struct request *request, const char *name, struct slice *ret_value);
 /* Reads `selector`, if it is given. False: it is none, and that is answered. */
 bool request_selector(struct request *request);
@@ -127,6 +129,10 @@ void request_at_leader(struct request *request, request_fn next);
 void request_at_node(struct request *request, request_fn next);
 /* Starts over after a short while: leadership moved. */
 void request_try_again(struct request *request, request_fn next);
+
+/* For writes and linearizable reads. Returns false after it has ended the request because
+ * this node is quarantined. */
+bool request_passes_quarantine(struct request *request);
 
 /* For catalog_source.c: more is visible. */
 void request_visible(struct control *control);

@@ -7,7 +7,6 @@
 
 #include "base/injected_bug.h"
 #include "base/unpack.h"
-#include "node/control/cluster/quarantine.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -254,9 +253,31 @@ static void index_came(struct control_call *call)
 
 static void ask_index(struct request *request, bool here)
 {
-    if (!control_call(request->control, here ? MEMBER_BARRIER : MEMBER_FORWARD, SLICE("B"),
-                      0, request_left_ms(request), index_came, request))
+    const char type = PEER_RPC_READ_INDEX;
+
+    if (!control_call(request->control, here ? MEMBER_BARRIER : MEMBER_FORWARD,
+                      slice_of(&type, 1), 0, request_left_ms(request), index_came, request))
         request_fail(request, GW_NO_MEMORY, "ask the leader");
+}
+
+bool request_passes_quarantine(struct request *request)
+{
+    const struct divergence *divergence = &request->control->divergence;
+
+    if (!divergence->is_quarantined)
+        return true;
+    request->control->quarantine_refused++;
+    /* Another node asked this one as the leader, which it is about to be no more. */
+    if (request->forwarded != NULL)
+        request_try_again(request, NULL);
+    else
+        request_fail(
+            request, GW_QUARANTINED,
+            "this node is quarantined: its state is not that of the majority "
+            "(index %llu). Ask another node, or read here with --stale; next: stop "
+            "this one and gwctl cluster join --replace, or restore it",
+            (unsigned long long)divergence->differs_at);
+    return false;
 }
 
 void request_linearize(struct request *request, request_fn next)
@@ -266,6 +287,46 @@ void request_linearize(struct request *request, request_fn next)
         next(request);
     else if (request->control->is_halted)
         request_fail_no_quorum(request);
-    else if (quarantine_admits(request))
+    else if (request_passes_quarantine(request))
         ask_index(request, control_is_leader(request->control));
 }
+
+static void expire_waits(struct control *control, uint64_t now_ms)
+{
+    struct list_link expired;
+    struct list_link *link;
+
+    list_init(&expired);
+    list_each (&control->waiting, waiting) {
+        struct request *request = container_of(waiting, struct request, lag_link);
+        if (request->deadline_ms <= now_ms) {
+            list_remove(waiting);
+            list_append(&expired, waiting);
+        }
+    }
+    while ((link = list_take_first(&expired)) != NULL) {
+        struct request *request = container_of(link, struct request, lag_link);
+        request_fail(request, GW_TIMEOUT,
+                     "this node has not caught up with the leader yet");
+    }
+}
+
+static void serve_read_index(struct control *control, struct member_forwarded *forwarded)
+{
+    if (!control_call(control, MEMBER_BARRIER, (struct slice){0}, 0, 0, control_answer_call,
+                      forwarded))
+        control_answer_index(control, forwarded, GW_NO_MEMORY, 0);
+}
+
+static const struct peer_handler peer_handlers[] = {
+    {PEER_RPC_READ_INDEX, serve_read_index},
+    {0},
+};
+
+static struct control_module request_leader_module = {
+    .name = "request_leader",
+    .order = ORDER_REQUESTS,
+    .tick = expire_waits,
+    .peer_handlers = peer_handlers,
+};
+CONTROL_MODULE(request_leader_module);

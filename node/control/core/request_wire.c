@@ -42,7 +42,7 @@ static bool read_rights(struct wire *wire, struct request *request)
 
 void request_encode(const struct request *request, struct buffer *out)
 {
-    buffer_append_byte(out, 'H');
+    buffer_append_byte(out, PEER_RPC_ADMIN_REQUEST);
     pack_array(out, 13); /* nodes of stored format 6 read the first 12 */
     pack_text(out, request->method);
     pack_text(out, request->path);

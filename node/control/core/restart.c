@@ -4,8 +4,7 @@
 
 #include "base/time.h"
 #include "base/unpack.h"
-#include "node/control/api/admin.h"
-#include "node/control/traffic/steering_internal.h"
+#include "node/control/core/node_status.h"
 
 #include <sys/mman.h>
 #include <unistd.h>
@@ -42,7 +41,8 @@ static void parse_state(void)
         saved.peers = wire.rest;
 }
 
-void restart_save(const struct control *control)
+void restart_save(const struct control *control, uint64_t slow_start_ms,
+                  restart_status_fn *status_of)
 {
     const bool is_ready = control_is_ready(control, NULL);
     const struct member_view *view = control->view;
@@ -52,10 +52,10 @@ void restart_save(const struct control *control)
     buffer_init(&state, STATE_MAX_BYTES);
     pack_array(&state, 2 + 2 * (size_t)count);
     pack_bool(&state, is_ready);
-    pack_u64(&state, control->steering->headroom.since_ms);
+    pack_u64(&state, slow_start_ms);
     for (unsigned i = 0; i < count; i++) {
         pack_u64(&state, view->peers[i].id);
-        pack_bytes(&state, steering_peer_status(control, &view->peers[i]));
+        pack_bytes(&state, status_of(control, &view->peers[i]));
     }
     reset_state();
     saved.state = state;
@@ -97,9 +97,9 @@ bool restart_is_resumed(void)
     return saved.is_resumed;
 }
 
-bool restart_keeps_serving(const struct control *control)
+bool restart_was_ready(void)
 {
-    return saved.was_ready && control->publish.failure[0] == '\0';
+    return saved.was_ready;
 }
 
 bool restart_suspends_fence(const struct control *control)
@@ -148,7 +148,7 @@ bool restart_is_peer_restarting(const struct control *control, uint64_t id)
     for (unsigned i = 0; view != NULL && i < view->peer_count; i++)
         if (view->peers[i].id == id &&
             control_now_ms(control) < view->peers[i].seen_ms + ABSENCE_MS)
-            return members_say(control, id, SLICE("restarting"), &wire) &&
+            return peer_status_find(control, id, SLICE("restarting"), &wire) &&
                    wire_read_bool(&wire, &is_restarting) && is_restarting;
     return false;
 }

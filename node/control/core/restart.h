@@ -7,9 +7,15 @@
 #include "base/slice.h"
 
 struct control;
+struct member_peer;
+
+/* Returns the status of `peer` to carry over, or an empty slice. */
+typedef struct slice restart_status_fn(const struct control *control,
+                                       const struct member_peer *peer);
 
 /* In the old process, when the handover begins. */
-void restart_save(const struct control *control);
+void restart_save(const struct control *control, uint64_t slow_start_ms,
+                  restart_status_fn *status_of);
 /* Returns a file with the saved state, owned by the caller, or -1. */
 int restart_export(void);
 /* In the new process. Takes the file; -1 if the old process sent none. */
@@ -20,7 +26,7 @@ void restart_resume(void);
 /* Whether this control side replaces another one. */
 bool restart_is_resumed(void);
 /* Whether the node was ready, and the old workers serve until the new ones do. */
-bool restart_keeps_serving(const struct control *control);
+bool restart_was_ready(void);
 /* Whether a missing leader is explained by the restart. */
 bool restart_suspends_fence(const struct control *control);
 /* When the slow start of this node's weight began, in monotonic time; 0: it is over. */

@@ -1,9 +1,12 @@
 /* GET /v1/jwks: who signs tokens, and which of his keys this node has. POST
  * /v1/jwks/NAME/refresh: has it fetch them now. Each node fetches for itself. */
-#include "node/control/api/admin.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
+#include "node/control/discovery/jwks_fetch.h"
 #include "node/control/events/events.h"
 
-void jwks_list(struct request *request)
+static void jwks_list(struct request *request)
 {
     struct control *control = request->control;
     const struct resource *resource;
@@ -24,7 +27,7 @@ void jwks_list(struct request *request)
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
-void jwks_refresh(struct request *request)
+static void jwks_refresh(struct request *request)
 {
     struct control *control = request->control;
     struct slice name = request->parts[2];
@@ -43,3 +46,38 @@ void jwks_refresh(struct request *request)
         request_reply_changed(request, true);
     }
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static TYPE(api_jwks, "JwksStatus", NULL,
+     STRING("name"),
+     STRING("issuer", NULLABLE),
+     STRING("state", HELP("own, none, stale or fresh.")),
+     INTEGER("fetchedMs", NULLABLE, HELP("The time since the last successful fetch.")),
+     TIME("fetchedAt", NULLABLE),
+     STRING("why", NULLABLE, HELP("Why the last fetch failed.")),
+     STRING("keys", LIST, HELP("The key IDs.")));
+
+static TYPE(api_jwks_list, "JwksStatusList", "The key sets that this node has.",
+     INCLUDE(api_stamp),
+     STRING("node"),
+     OBJECTS(api_jwks, "items"));
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/jwks", LEAST_VIEWER, jwks_list,
+     "listJwks", "List the state of the key sets.",
+     .responses = {{200, &api_jwks_list}}},
+    {"POST", "v1/jwks/*/refresh", LEAST_OPERATOR, jwks_refresh,
+     "refreshJwks", "Fetch a key set again.",
+     .is_safe = true,
+     .responses = {{200, &api_changed}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module jwks_api_module = {
+    .name = "jwks_api",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(jwks_api_module);

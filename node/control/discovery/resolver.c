@@ -9,8 +9,12 @@
 #include "base/log.h"
 #include "base/time.h"
 #include "base/unpack.h"
-#include "node/control/api/admin.h"
+#include "node/control/cluster/members.h"
+#include "node/control/core/node_status.h"
+#include "node/control/core/request.h"
+#include "node/control/discovery/discover.h"
 #include "node/control/discovery/discover_record.h"
+#include "node/control/discovery/dns_select.h"
 #include "node/control/discovery/resolver_write.h"
 #include "store/records.h"
 
@@ -20,9 +24,10 @@
 
 /* ---- who ---- */
 
-enum resolver_word resolver_word(const struct control *control)
+/* What this node says of itself: can it take a lease? */
+static enum resolver_word resolver_word(const struct control *control)
 {
-    if (control->discover == NULL || publish_is_witness(control))
+    if (control->discover == NULL || control_is_witness(control))
         return RESOLVER_UNKNOWN;
     return discover_ails(control->discover) ? RESOLVER_AILS : RESOLVER_CAN;
 }
@@ -34,7 +39,7 @@ static void lead(struct control *control)
     size_t count = 0;
 
     members_gather(control, &list);
-    for (size_t i = 0; i < list.count && !control->disk.is_low; i++) {
+    for (size_t i = 0; i < list.count && !control->is_disk_low; i++) {
         const struct member_line *line = &list.lines[i];
         if (line->node == NULL)
             continue;
@@ -45,13 +50,13 @@ static void lead(struct control *control)
                    line->resolver != RESOLVER_UNKNOWN,
             .ails = line->resolver == RESOLVER_AILS};
     }
-    if (resolver_leases_look(&control->resolver.leases, candidates, count))
+    if (resolver_leases_look(&resolver_state(control)->leases, candidates, count))
         control_status_send(control);
 }
 
 static void follow(struct control *control)
 {
-    struct resolver_leases *leases = &control->resolver.leases;
+    struct resolver_leases *leases = &resolver_state(control)->leases;
     struct wire wire;
     struct slice region;
     uint64_t node;
@@ -60,7 +65,7 @@ static void follow(struct control *control)
     if (control_leader(control) == 0)
         return;
     leases->count = 0;
-    if (!members_leader_says(control, SLICE("resolvers"), &wire) ||
+    if (!leader_status_find(control, SLICE("resolvers"), &wire) ||
         !wire_read_array(&wire, &count))
         return;
     for (; count > 1 && leases->count < REGIONS_MAX && wire_read_string(&wire, &region) &&
@@ -73,9 +78,9 @@ static void follow(struct control *control)
     }
 }
 
-void resolver_pack(const struct control *control, struct buffer *status)
+static void resolver_pack(struct control *control, struct buffer *status)
 {
-    const struct resolver_leases *leases = &control->resolver.leases;
+    const struct resolver_leases *leases = &resolver_state(control)->leases;
 
     pack_text(status, SLICE("resolver"));
     pack_u64(status, resolver_word(control));
@@ -89,7 +94,7 @@ void resolver_pack(const struct control *control, struct buffer *status)
 
 static void take_role(struct control *control, uint64_t now_ms)
 {
-    struct resolver_state *state = &control->resolver;
+    struct resolver_state *state = resolver_state(control);
     const struct node_entry *self = control_self(control);
     enum discover_role before = discover_role(control->discover), role = before;
     uint64_t holder = 0;
@@ -145,13 +150,14 @@ static void read_records(struct control *control, bool is_forced)
         return;
     reading.region = slice_from_string(self->region);
     record_get(reading.txn, DISCOVER_KEY, &mark);
-    if (is_forced || mark.mod_revision != control->resolver.read_index)
+    if (is_forced || mark.mod_revision != resolver_state(control)->read_index)
         discover_agree(control->discover, agreed, &reading);
-    control->resolver.read_index = mark.mod_revision;
+    resolver_state(control)->read_index = mark.mod_revision;
     txn_abort(reading.txn);
 }
 
-void resolver_visible(struct control *control)
+/* More is visible. */
+static void resolver_visible(struct control *control)
 {
     read_records(control, false);
 }
@@ -190,21 +196,22 @@ static void told(struct control_call *call)
 {
     struct control *control = call->control;
 
-    control->resolver.is_telling = false;
+    resolver_state(control)->is_telling = false;
     if (call->member.type == MEMBER_PROPOSE)
-        control->resolver.is_writing = false;
+        resolver_state(control)->is_writing = false;
     /* A new name has no endpoints until it is recorded, so a backlog of them is not paced.
      */
     const bool has_backlog =
         call->member.result == GW_OK && control->discover != NULL &&
         discover_counts(control->discover)->unrecorded > RESOLVER_BATCH;
-    control->resolver.again_ms = control_now_ms(control) + (has_backlog ? 0 : PAUSE_MS);
+    resolver_state(control)->again_ms =
+        control_now_ms(control) + (has_backlog ? 0 : PAUSE_MS);
     control_call_free(call);
 }
 
 void resolver_tell(struct control *control)
 {
-    struct resolver_state *state = &control->resolver;
+    struct resolver_state *state = resolver_state(control);
     const struct node_entry *self = control_self(control);
     struct parcel parcel = {.count = 0};
     struct buffer payload;
@@ -217,7 +224,7 @@ void resolver_tell(struct control *control)
     buffer_init(&payload, 0);
     discover_each_news(control->discover, add_news, &parcel);
     if (parcel.count > 0 && !parcel.items.failed) {
-        buffer_append_byte(&payload, 'S');
+        buffer_append_byte(&payload, PEER_RPC_RESOLVED_NAMES);
         pack_array(&payload, 2 * (size_t)parcel.count);
         buffer_append_slice(&payload, buffer_slice(&parcel.items));
         if (control_is_leader(control))
@@ -234,7 +241,8 @@ void resolver_tell(struct control *control)
     buffer_deinit(&payload);
 }
 
-void resolver_tick(struct control *control)
+/* Five times a second: leases, roles, news. */
+static void resolver_tick(struct control *control)
 {
     if (control->discover == NULL || control->view == NULL)
         return;
@@ -248,4 +256,32 @@ void resolver_tick(struct control *control)
     resolver_tell(control);
     if (control_is_leader(control))
         resolver_tidy(control);
+}
+
+static void on_tick(struct control *control, uint64_t now_ms)
+{
+    (void)now_ms;
+    resolver_tick(control);
+}
+
+static void describe_self(const struct control *control, struct member_line *line)
+{
+    line->resolver = resolver_word(control);
+}
+
+static struct control_module resolver_module = {
+    .name = "resolver",
+    .order = ORDER_RESOLVER,
+    .state_size = sizeof(struct resolver_state),
+    .tick = on_tick,
+    .on_commit = resolver_visible,
+    .pack_status = resolver_pack,
+    .status_keys = 2,
+    .describe_self = describe_self,
+};
+CONTROL_MODULE(resolver_module);
+
+struct resolver_state *resolver_state(const struct control *control)
+{
+    return control_module_state(control, &resolver_module);
 }

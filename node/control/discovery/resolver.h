@@ -15,8 +15,6 @@
 #include "node/control/discovery/resolver_lease.h"
 
 struct control;
-struct member_forwarded;
-
 struct resolver_state {
     struct resolver_leases leases; /* as given, or as the leader said last */
     uint64_t named_ms;             /* when somebody was known to resolve for this region */
@@ -30,19 +28,12 @@ struct resolver_state {
 
 enum resolver_word { RESOLVER_UNKNOWN, RESOLVER_CAN, RESOLVER_AILS };
 
-/* Five times a second: leases, roles, news. */
-void resolver_tick(struct control *control);
 /* Something was found: perhaps it has to be told. */
 void resolver_tell(struct control *control);
-/* More is visible. */
-void resolver_visible(struct control *control);
 /* Other names are asked for than before. */
 void resolver_read(struct control *control);
-/* What this node says of itself: can it take a lease? */
-enum resolver_word resolver_word(const struct control *control);
-#define RESOLVER_KEYS 2
-void resolver_pack(const struct control *control, struct buffer *status);
-/* What the resolver of a region found ('S'). */
-void resolver_told(struct control *control, struct member_forwarded *forwarded);
+
+/* Returns the module's state. */
+struct resolver_state *resolver_state(const struct control *control);
 
 #endif

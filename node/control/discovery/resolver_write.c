@@ -37,11 +37,11 @@ static enum result propose(struct control *control, struct txn *txn, struct draf
     record_get(txn, DISCOVER_KEY, &mark);
     add(draft, DISCOVER_KEY, mark.mod_revision, false, SLICE("\x01"));
     buffer_init(&command, 0);
-    control->resolver.is_writing =
+    resolver_state(control)->is_writing =
         system_encode(&command, &header, draft->items, draft->count) &&
         control_call(control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0, done, owner);
     buffer_deinit(&command);
-    return control->resolver.is_writing ? GW_OK : GW_NO_MEMORY;
+    return resolver_state(control)->is_writing ? GW_OK : GW_NO_MEMORY;
 }
 
 /* ---- what was found ---- */
@@ -62,7 +62,7 @@ static bool draft_sets(const struct control *control, struct txn *txn, uint64_t 
         if (in.failed || !discover_key_parse(key, &parts) ||
             !discover_set_unpack(value, &set) ||
             (set.count == 0 && control->nodes.format < DISCOVER_EMPTY_FORMAT) ||
-            resolver_leases_of(&control->resolver.leases, parts.region) != from)
+            resolver_leases_of(&resolver_state(control)->leases, parts.region) != from)
             return false;
         record_get(txn, key, &record);
         if (!slice_equal(record.value, value))
@@ -80,7 +80,7 @@ enum result resolver_write(struct control *control, uint64_t from, struct slice 
 
     if (!control_is_leader(control))
         return GW_NOT_LEADER;
-    if (control->resolver.is_writing || env_begin_read(control->env, &txn) != GW_OK)
+    if (resolver_state(control)->is_writing || env_begin_read(control->env, &txn) != GW_OK)
         return GW_AGAIN;
     if (draft_sets(control, txn, from, sets, &draft))
         result = propose(control, txn, &draft, done, owner);
@@ -104,12 +104,13 @@ static void answer(struct control *control, struct member_forwarded *forwarded,
 
 static void written(struct control_call *call)
 {
-    call->control->resolver.is_writing = false;
+    resolver_state(call->control)->is_writing = false;
     answer(call->control, call->owner, call->member.result);
     control_call_free(call);
 }
 
-void resolver_told(struct control *control, struct member_forwarded *forwarded)
+/* What the resolver of a region found ('S'). */
+static void resolver_told(struct control *control, struct member_forwarded *forwarded)
 {
     struct slice sets = slice_from(buffer_slice(&forwarded->payload), 1);
     enum result result = resolver_write(control, forwarded->from, sets, written, forwarded);
@@ -169,8 +170,8 @@ static bool note_wanted(struct search *search)
 
 static void tidied(struct control_call *call)
 {
-    call->control->resolver.is_writing = false;
-    call->control->resolver.tidied_nodes = 0; /* there may be more */
+    resolver_state(call->control)->is_writing = false;
+    resolver_state(call->control)->tidied_nodes = 0; /* there may be more */
     control_call_free(call);
 }
 
@@ -178,7 +179,7 @@ static void tidied(struct control_call *call)
  * would go. */
 void resolver_tidy(struct control *control)
 {
-    struct resolver_state *resolver = &control->resolver;
+    struct resolver_state *resolver = resolver_state(control);
     struct search search = {.control = control};
     struct draft draft = {.count = 0};
     struct record_state state;
@@ -206,3 +207,14 @@ void resolver_tidy(struct control *control)
     }
     txn_abort(txn);
 }
+
+static const struct peer_handler peer_handlers[] = {
+    {PEER_RPC_RESOLVED_NAMES, resolver_told},
+    {0},
+};
+
+static struct control_module resolver_write_module = {
+    .name = "resolver_write",
+    .peer_handlers = peer_handlers,
+};
+CONTROL_MODULE(resolver_write_module);

@@ -1,5 +1,6 @@
 /* Findings about breakers that are not closed, from the replicated records. */
 #include "node/control/doctor/findings.h"
+#include "node/control/publish/publish.h"
 #include "node/control/traffic/service_state.h"
 #include "raft/fsm/verdicts.h"
 #include "resilience/breaker/egress_breaker.h"
@@ -26,7 +27,7 @@ static enum severity severity_of(const struct control *control,
                                  const struct verdict_key *parts,
                                  const struct breaker *breaker)
 {
-    const struct runtime_config *runtime = control->publish.current;
+    const struct runtime_config *runtime = publish_state(control)->current;
     const struct target_service *service =
         runtime == NULL ? NULL : runtime_config_service(runtime, parts->service);
 

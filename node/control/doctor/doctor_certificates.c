@@ -5,6 +5,8 @@
 #include "net/tls/tls_upstream.h"
 #include "node/control/doctor/findings.h"
 #include "node/control/keys/credentials.h"
+#include "node/control/keys/expiry.h"
+#include "node/control/publish/publish.h"
 #include "node/control/traffic/service_state.h"
 
 #include <stdio.h>
@@ -155,11 +157,11 @@ static void check_credentials(struct findings *findings)
 void doctor_check_certificates(struct findings *findings)
 {
     const struct control *control = findings->control;
-    const struct runtime_config *runtime = control->publish.current;
+    const struct runtime_config *runtime = publish_state(control)->current;
 
     if (control->credentials != NULL)
         check_credentials(findings);
-    if (runtime == NULL || publish_is_witness(control))
+    if (runtime == NULL || control_is_witness(control))
         return;
     for (uint32_t i = 0; i < runtime_config_listener_count(runtime); i++)
         if (runtime_config_listener_at(runtime, i)->tls != NULL)

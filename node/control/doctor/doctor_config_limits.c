@@ -3,7 +3,11 @@
  *
  * The assertions tie the limits that `apply` checks to the tables that they protect. */
 #include "model/catalog/config_limits.h"
+#include "node/control/discovery/discover.h"
+#include "node/control/discovery/discover_set.h"
 #include "node/control/doctor/findings.h"
+#include "node/control/publish/publish.h"
+#include "node/control/traffic/anomalies.h"
 #include "node/policy/limits/route_stats.h"
 #include "node/steer/pick.h"
 #include "resilience/breaker/rules.h"
@@ -110,17 +114,17 @@ void doctor_check_node_limits(struct findings *findings)
         check_dns(findings);
     check_entry_addresses(findings);
     check_region_names(findings);
-    if (control->anomalies.routes.count > CONFIG_ANOMALY_ROUTES_MAX)
+    if (anomaly_state(control)->routes.count > CONFIG_ANOMALY_ROUTES_MAX)
         findings_add(
             findings, SEVERITY_WARNING, "config_over_limit", "anomaly",
             "set anomaly on single Routes instead of a Listener or the Cluster",
             "%zu Routes with anomaly detection exceed the limit of %d, so some may "
             "not be watched",
-            control->anomalies.routes.count, CONFIG_ANOMALY_ROUTES_MAX);
+            anomaly_state(control)->routes.count, CONFIG_ANOMALY_ROUTES_MAX);
     if (dns != NULL && dns->zone.size > 0 &&
-        control->publish.listener_count > CONFIG_SRV_LISTENERS_MAX)
+        publish_state(control)->listener_count > CONFIG_SRV_LISTENERS_MAX)
         findings_add(findings, SEVERITY_NOTICE, "listeners_without_srv", "listeners",
                      "use the zone's A and AAAA records for the newer Listeners",
                      "only the oldest %d of %zu Listeners have SRV records",
-                     CONFIG_SRV_LISTENERS_MAX, control->publish.listener_count);
+                     CONFIG_SRV_LISTENERS_MAX, publish_state(control)->listener_count);
 }

@@ -1,5 +1,7 @@
 /* Findings about Jwks resources for which this node has no keys. */
+#include "node/control/discovery/jwks_fetch.h"
 #include "node/control/doctor/findings.h"
+#include "node/control/publish/publish.h"
 #include "node/runtime_config/missing_keys.h"
 
 #include <stdio.h>
@@ -22,6 +24,6 @@ void doctor_check_jwks(struct findings *findings)
 {
     const struct control *control = findings->control;
 
-    if (control->publish.current != NULL && !publish_is_witness(control))
-        missing_keys_each(control->publish.current, report, findings);
+    if (publish_state(control)->current != NULL && !control_is_witness(control))
+        missing_keys_each(publish_state(control)->current, report, findings);
 }

@@ -1,6 +1,8 @@
 /* Findings about the quorum and the members, from the status messages of the peers. */
 #include "base/time.h"
 #include "node/control/doctor/findings.h"
+#include "node/control/keys/expiry.h"
+#include "node/control/traffic/cordon.h"
 
 #include <stdio.h>
 

@@ -1,6 +1,7 @@
 /* Findings about this node's own monitoring: late health checks and dropped metric series.
  */
 #include "node/control/doctor/findings.h"
+#include "node/control/doctor/findings_state.h"
 
 /* Checks are late while some had to wait twice within the window, at least the gap apart.
  * A single burst, as after a start, is no finding. The counter is read once a second or
@@ -31,7 +32,8 @@ void doctor_check_late_checks(struct findings *findings)
 
     metrics_each(control->options.metrics, "gw_health_checks_late_total", add_reading,
                  &total);
-    if (late_checks_update(&control->findings.late_checks, total, control_now_ms(control)))
+    if (late_checks_update(&findings_state(control)->late_checks, total,
+                           control_now_ms(control)))
         findings_add(findings, SEVERITY_WARNING, "checks_late", "health-checks",
                      "raise health.interval or lower health.timeout of large Services; "
                      "check the limit on open files",

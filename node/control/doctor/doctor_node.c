@@ -1,5 +1,7 @@
 /* Findings about the configuration that this node could not put into effect. */
 #include "node/control/doctor/findings.h"
+#include "node/control/publish/listeners.h"
+#include "node/control/publish/publish.h"
 
 #include <stdio.h>
 
@@ -7,8 +9,8 @@ void doctor_check_published(struct findings *findings)
 {
     const struct control *control = findings->control;
 
-    for (size_t i = 0; i < control->publish.listener_count; i++) {
-        const struct listener_entry *listener = &control->publish.listeners[i];
+    for (size_t i = 0; i < publish_state(control)->listener_count; i++) {
+        const struct listener_entry *listener = &publish_state(control)->listeners[i];
         char object[80], next[100];
         /* A draining node does not try to open new Listeners, so they have no error. */
         if (listener->state != LISTENER_FAILED || listener->why[0] == '\0')
@@ -18,12 +20,12 @@ void doctor_check_published(struct findings *findings)
         findings_add(findings, SEVERITY_CRITICAL, "listener_failed", object, next,
                      "not open on %s: %s", control->options.identity.name, listener->why);
     }
-    if (control->publish.failure[0] != '\0')
+    if (publish_state(control)->failure[0] != '\0')
         findings_add(
             findings, SEVERITY_CRITICAL, "config_not_compiled", "configuration",
             "gwctl history; gwctl rollback",
             "the newest revision does not compile on %s, an older one is served: %s",
-            control->options.identity.name, control->publish.failure);
+            control->options.identity.name, publish_state(control)->failure);
 }
 
 void doctor_check_files(struct findings *findings)

@@ -1,5 +1,9 @@
 /* Findings about regions: evacuations, and whether the loss of one can be tolerated. */
 #include "node/control/doctor/findings.h"
+#include "node/control/traffic/autoscale.h"
+#include "node/control/traffic/region.h"
+#include "resilience/traffic/autoscale.h"
+#include "resilience/traffic/region.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -122,7 +126,7 @@ void doctor_check_regions(struct findings *findings)
     for (uint32_t i = 0; i < act->observation_count; i++) {
         const struct region_observation *observation = &act->sights[i];
         const struct region *region =
-            regions_find(&control->regions.decided, observation->name);
+            regions_find(&region_state(control)->decided, observation->name);
         char object[80], next[160];
 
         snprintf(object, sizeof object, "region/%.*s", SLICE_ARG(observation->name));

@@ -6,6 +6,7 @@
 #include "base/time.h"
 #include "model/review/review.h"
 #include "node/control/doctor/findings.h"
+#include "node/control/doctor/findings_state.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -74,7 +75,7 @@ static bool is_small(const struct catalog *catalog)
 
 static bool is_due(const struct control *control)
 {
-    const struct review_state *state = &control->findings.review;
+    const struct review_state *state = &findings_state(control)->review;
 
     return control->visible != NULL &&
            (state->findings == NULL ||
@@ -100,7 +101,7 @@ static void pass_run(struct job *job)
 static void pass_done(struct job *job)
 {
     struct review_pass *pass = job->owner;
-    struct review_state *state = &pass->control->findings.review;
+    struct review_state *state = &findings_state(pass->control)->review;
 
     keep(state, pass->findings, pass->catalog_version->catalog.revision);
     state->is_running = false;
@@ -109,9 +110,10 @@ static void pass_done(struct job *job)
     free(pass);
 }
 
-void doctor_review_tick(struct control *control)
+/* Starts the review of a large configuration when one is due. Call it on every tick. */
+static void doctor_review_tick(struct control *control)
 {
-    struct review_state *state = &control->findings.review;
+    struct review_state *state = &findings_state(control)->review;
 
     if (state->is_running || !is_due(control) || is_small(&control->visible->catalog) ||
         time_monotonic_ms() < state->next_ms)
@@ -128,7 +130,7 @@ void doctor_review_tick(struct control *control)
 void doctor_check_review(struct findings *findings)
 {
     struct control *control = findings->control;
-    struct review_state *state = &control->findings.review;
+    struct review_state *state = &findings_state(control)->review;
 
     if (is_due(control) && is_small(&control->visible->catalog))
         keep(state, review_catalog(&control->visible->catalog),
@@ -136,3 +138,16 @@ void doctor_check_review(struct findings *findings)
     if (state->findings != NULL)
         findings_merge(findings, state->findings);
 }
+
+static void on_tick(struct control *control, uint64_t now_ms)
+{
+    (void)now_ms;
+    doctor_review_tick(control);
+}
+
+static struct control_module doctor_review_module = {
+    .name = "doctor_review",
+    .order = ORDER_DOCTOR_REVIEW,
+    .tick = on_tick,
+};
+CONTROL_MODULE(doctor_review_module);

@@ -2,7 +2,10 @@
 #include "base/time.h"
 #include "net/tls/tls_upstream.h"
 #include "node/control/doctor/findings.h"
+#include "node/control/doctor/findings_scan.h"
+#include "node/control/doctor/findings_state.h"
 #include "node/control/explain/explain_upstream.h"
+#include "node/control/publish/publish.h"
 #include "node/control/traffic/service_state.h"
 
 #include <stdio.h>
@@ -32,7 +35,7 @@ static void report_unavailable(struct subject *subject, const struct service_sta
     const bool has_cause = state->health == SERVICE_TLS_UNUSABLE;
 
     name_subject(subject);
-    if (is_used && explain_upstream_is_relayed(control->publish.current, service)) {
+    if (is_used && explain_upstream_is_relayed(publish_state(control)->current, service)) {
         /* A region that never had an endpoint of its own relays by design. */
         if (state->down > 0)
             findings_add(subject->findings, SEVERITY_WARNING, "service_down_in_region",
@@ -103,7 +106,7 @@ static void check_panic(struct subject *subject, const struct service_state *sta
 
 static void check_range(struct findings *findings, uint32_t first, uint32_t end)
 {
-    const struct runtime_config *runtime = findings->control->publish.current;
+    const struct runtime_config *runtime = publish_state(findings->control)->current;
     const uint64_t now_ms = time_monotonic_ms();
     struct subject subject = {.findings = findings};
 
@@ -125,24 +128,39 @@ static void check_range(struct findings *findings, uint32_t first, uint32_t end)
 
 static void scan_services(struct control *control)
 {
-    const struct runtime_config *runtime = control->publish.current;
-    const bool serves = runtime != NULL && !publish_is_witness(control);
+    const struct runtime_config *runtime = publish_state(control)->current;
+    const bool serves = runtime != NULL && !control_is_witness(control);
 
-    findings_scan_advance(&control->findings.services, control, check_range,
+    findings_scan_advance(&findings_state(control)->services, control, check_range,
                           serves ? runtime_config_service_count(runtime) : 0, SLICE_US);
 }
 
-void doctor_services_tick(struct control *control)
+/* Continues a scan of the Services that did not finish in one slice. Call it on every tick.
+ */
+static void doctor_services_tick(struct control *control)
 {
-    if (control->findings.services.partial != NULL)
+    if (findings_state(control)->services.partial != NULL)
         scan_services(control);
 }
 
 void doctor_check_services(struct findings *findings)
 {
-    const struct findings_scan *scan = &findings->control->findings.services;
+    const struct findings_scan *scan = &findings_state(findings->control)->services;
 
     scan_services(findings->control);
     if (scan->complete != NULL)
         findings_merge(findings, scan->complete);
 }
+
+static void on_tick(struct control *control, uint64_t now_ms)
+{
+    (void)now_ms;
+    doctor_services_tick(control);
+}
+
+static struct control_module doctor_services_module = {
+    .name = "doctor_services",
+    .order = ORDER_DOCTOR_SERVICES,
+    .tick = on_tick,
+};
+CONTROL_MODULE(doctor_services_module);

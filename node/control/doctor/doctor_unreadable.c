@@ -1,5 +1,6 @@
 /* Findings about response bodies and secret headers that this node cannot read. */
 #include "node/control/doctor/findings.h"
+#include "node/control/publish/publish.h"
 #include "node/runtime_config/unreadable.h"
 
 #include <ctype.h>
@@ -11,10 +12,10 @@ void doctor_check_unreadable(struct findings *findings)
     const struct unreadable *entry;
     char object[96];
 
-    if (control->publish.current == NULL || publish_is_witness(control))
+    if (publish_state(control)->current == NULL || control_is_witness(control))
         return;
-    for (uint32_t i = 0; (entry = unreadable_at(control->publish.current, i)) != NULL;
-         i++) {
+    for (uint32_t i = 0;
+         (entry = unreadable_at(publish_state(control)->current, i)) != NULL; i++) {
         snprintf(object, sizeof object, "%.*s", SLICE_ARG(entry->object));
         object[0] = (char)tolower((unsigned char)object[0]);
         if (entry->is_secret)

@@ -4,8 +4,9 @@
 
 #include "base/time.h"
 #include "base/unpack.h"
+#include "node/control/core/node_status.h"
+#include "node/control/doctor/findings_state.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -33,85 +34,6 @@ static void run_node_checks(struct findings *findings)
 #include "node/control/doctor/findings_checks.h"
 #undef CLUSTER_CHECK
 #undef NODE_CHECK
-}
-
-static bool is_same(const struct finding *a, const struct finding *b)
-{
-    return a->severity == b->severity && strcmp(a->condition, b->condition) == 0 &&
-           strcmp(a->object, b->object) == 0 && strcmp(a->fact, b->fact) == 0;
-}
-
-static void omit(struct findings *findings, const struct finding *finding)
-{
-    struct omitted_finding *omitted = findings->omitted;
-
-    findings->more++;
-    for (; omitted < findings->omitted + findings->omitted_count; omitted++)
-        if (omitted->severity == finding->severity &&
-            strcmp(omitted->condition, finding->condition) == 0)
-            return;
-    if (findings->omitted_count == FINDINGS_OMITTED_MAX)
-        return;
-    findings->omitted_count++;
-    omitted->severity = finding->severity;
-    memcpy(omitted->condition, finding->condition, sizeof omitted->condition);
-}
-
-static void insert(struct findings *findings, const struct finding *finding)
-{
-    struct finding *least = &findings->items[0];
-
-    for (size_t i = 0; i < findings->count; i++) {
-        struct finding *item = &findings->items[i];
-        if (is_same(item, finding)) {
-            item->reporters |= finding->reporters;
-            return;
-        }
-        if (item->severity >= least->severity)
-            least = item;
-    }
-    if (findings->count < FINDINGS_MAX) {
-        findings->items[findings->count++] = *finding;
-        return;
-    }
-    if (finding->severity < least->severity) {
-        omit(findings, least);
-        *least = *finding;
-    } else {
-        omit(findings, finding);
-    }
-}
-
-void findings_add(struct findings *findings, enum severity severity, const char *condition,
-                  const char *object, const char *next, const char *format, ...)
-{
-    struct finding finding = {.severity = severity, .reporters = findings->reporter};
-    va_list args;
-
-    snprintf(finding.condition, sizeof finding.condition, "%s", condition);
-    snprintf(finding.object, sizeof finding.object, "%s", object);
-    snprintf(finding.next, sizeof finding.next, "%s", next);
-    va_start(args, format);
-    vsnprintf(finding.fact, sizeof finding.fact, format, args);
-    va_end(args);
-    insert(findings, &finding);
-}
-
-void findings_merge(struct findings *findings, const struct findings *from)
-{
-    struct finding finding;
-
-    for (size_t i = 0; i < from->count; i++) {
-        finding = from->items[i];
-        finding.reporters = findings->reporter;
-        insert(findings, &finding);
-    }
-    for (size_t i = 0; i < from->omitted_count; i++) {
-        finding.severity = from->omitted[i].severity;
-        memcpy(finding.condition, from->omitted[i].condition, sizeof finding.condition);
-        omit(findings, &finding);
-    }
-    findings->more += from->more - from->omitted_count; /* omit() has counted those */
 }
 
 static int by_severity(const void *a, const void *b)
@@ -149,7 +71,7 @@ static void pack_finding(struct buffer *out, const struct finding *finding)
  * their result is reused for REUSE_FACTOR times as long as they took. NULL: no memory. */
 static const struct findings *own_findings(struct control *control)
 {
-    struct findings_state *state = &control->findings;
+    struct findings_state *state = findings_state(control);
     const uint64_t began_us = time_monotonic_us();
 
     if (state->own != NULL && began_us < state->own_until_us)
@@ -165,7 +87,9 @@ static const struct findings *own_findings(struct control *control)
     return state->own;
 }
 
-void findings_pack(struct control *control, struct buffer *status)
+/* Appends the keys to this node's status message. Call it last: it fills
+ * only the room that is left. */
+static void findings_pack(struct control *control, struct buffer *status)
 {
     const struct findings *findings = own_findings(control);
     size_t count = 0, size = 0;
@@ -203,7 +127,7 @@ static void add_reported(struct findings *findings, uint64_t node_id)
     struct wire wire;
     size_t count;
 
-    if (!members_say(findings->control, node_id, SLICE(STATUS_KEY), &wire) ||
+    if (!peer_status_find(findings->control, node_id, SLICE(STATUS_KEY), &wire) ||
         !wire_open_array(&wire, 2) || !wire_read_u64(&wire, &more) ||
         !wire_read_array(&wire, &count))
         return;
@@ -217,7 +141,7 @@ static void add_reported(struct findings *findings, uint64_t node_id)
             !read_text(&wire, finding.next, sizeof finding.next))
             return;
         finding.severity = (enum severity)severity;
-        insert(findings, &finding);
+        findings_insert(findings, &finding);
     }
 }
 
@@ -302,4 +226,28 @@ void findings_emit(struct emit *emit, const struct findings *findings)
     emit_array_end(emit);
     emit_key(emit, "more");
     emit_u64(emit, findings->more);
+}
+
+static void on_deinit(struct control *control)
+{
+    struct findings_state *state = findings_state(control);
+
+    free(state->own);
+    free(state->review.findings);
+    findings_scan_deinit(&state->services);
+}
+
+static struct control_module findings_module = {
+    .name = "findings",
+    .order = ORDER_FINDINGS,
+    .state_size = sizeof(struct findings_state),
+    .pack_status = findings_pack,
+    .status_keys = 1,
+    .deinit = on_deinit,
+};
+CONTROL_MODULE(findings_module);
+
+struct findings_state *findings_state(const struct control *control)
+{
+    return control_module_state(control, &findings_module);
 }

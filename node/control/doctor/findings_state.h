@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 
+struct control;
 struct late_checks {
     uint64_t total;                /* gw_health_checks_late_total when it was last read */
     uint64_t last_ms, previous_ms; /* the last two rises that counted; 0: never */
@@ -28,5 +29,8 @@ struct findings_state {
     struct findings_scan services;
     struct review_state review;
 };
+
+/* Returns the module's state. */
+struct findings_state *findings_state(const struct control *control);
 
 #endif

@@ -2,10 +2,17 @@
  * the next mark once the last is acknowledged, and ends the drill when a rule says so. It
  * then waits until success has lasted long enough, looks for its marks, and writes the
  * report. */
+#include "node/control/drill/drill.h"
 #include "base/log.h"
-#include "node/control/api/admin.h"
+#include "node/control/cluster/members.h"
+#include "node/control/core/node_status.h"
+#include "node/control/core/request.h"
 #include "node/control/drill/drill_restore.h"
+#include "node/control/drill/drill_traffic.h"
 #include "node/control/events/events.h"
+#include "node/control/traffic/region.h"
+#include "raft/fsm/drills.h"
+#include "resilience/traffic/reachability.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -108,7 +115,7 @@ static void note_silence(struct drilling *drilling, uint64_t now_ms)
 /* Whom an answer is for; NULL: it is gone. */
 static struct drilling *asker(const struct control_call *call)
 {
-    struct drilling *drilling = call->control->drills.drilling;
+    struct drilling *drilling = drill_state(call->control)->drilling;
 
     return drilling != NULL && drilling->number == (uintptr_t)call->owner ? drilling : NULL;
 }
@@ -370,12 +377,12 @@ static bool step(struct drilling *drilling, uint64_t now_ms)
 
 static void forget(struct control *control)
 {
-    if (control->drills.drilling != NULL) {
-        restore_trial_leave(control->drills.drilling->trial);
-        drill_traffic_free(control->drills.drilling->traffic);
+    if (drill_state(control)->drilling != NULL) {
+        restore_trial_leave(drill_state(control)->drilling->trial);
+        drill_traffic_free(drill_state(control)->drilling->traffic);
     }
-    free(control->drills.drilling);
-    control->drills.drilling = NULL;
+    free(drill_state(control)->drilling);
+    drill_state(control)->drilling = NULL;
 }
 
 static void reply_with_id(struct request *request, const char *id)
@@ -393,7 +400,7 @@ static void reply_with_id(struct request *request, const char *id)
 static void begun(struct control_call *call)
 {
     struct control *control = call->control;
-    struct drilling *drilling = control->drills.drilling;
+    struct drilling *drilling = drill_state(control)->drilling;
     struct request *request = call->owner;
     struct slice text;
     enum result result = drill_answered(call, &text);
@@ -424,7 +431,8 @@ static bool has_report(struct control *control)
 
     if (env_begin_read(control->env, &txn) != GW_OK)
         return false;
-    bool has = read_record(txn, control->drills.drilling->id, &record) && record.has_report;
+    bool has =
+        read_record(txn, drill_state(control)->drilling->id, &record) && record.has_report;
     txn_abort(txn);
     return has;
 }
@@ -436,14 +444,14 @@ void drill_start(struct request *request, const struct drill_plan *plan)
     struct drill_act act = plan->act;
     uint64_t now_ms = control_now_ms(control);
 
-    if (control->drills.drilling != NULL && has_report(control))
+    if (drill_state(control)->drilling != NULL && has_report(control))
         forget(control); /* everybody knows already; it would go at its next turn */
-    if (control->drills.drilling != NULL) {
+    if (drill_state(control)->drilling != NULL) {
         request_fail(
             request, GW_CONFLICT,
             "drill '%s' is not over yet; wait for its report, or gwctl drill abort "
             "%s",
-            control->drills.drilling->id, control->drills.drilling->id);
+            drill_state(control)->drilling->id, drill_state(control)->drilling->id);
         return;
     }
     struct drilling *drilling = calloc(1, sizeof *drilling);
@@ -454,7 +462,7 @@ void drill_start(struct request *request, const struct drill_plan *plan)
         return;
     }
     drilling->control = control;
-    drilling->number = ++control->drills.count;
+    drilling->number = ++drill_state(control)->count;
     drilling->kind = begin->kind;
     drilling->is_asking = true; /* so it does not end before it is answered */
     drilling->begun_ms = now_ms;
@@ -466,7 +474,7 @@ void drill_start(struct request *request, const struct drill_plan *plan)
     snprintf(drilling->region, sizeof drilling->region, "%.*s", SLICE_ARG(begin->region));
     snprintf(drilling->id, sizeof drilling->id, "%s-%06lx", drill_kind_name(begin->kind),
              (unsigned long)(rng_next(&control->rng) >> 40));
-    control->drills.drilling = drilling;
+    drill_state(control)->drilling = drilling;
     act.id = slice_from_string(drilling->id);
     step(drilling, now_ms); /* what was before is no part of it */
     if (!drill_send(control, &act, begun, request)) {
@@ -477,14 +485,14 @@ void drill_start(struct request *request, const struct drill_plan *plan)
 
 bool drill_runs_here(const struct control *control, struct slice id)
 {
-    const struct drilling *drilling = control->drills.drilling;
+    const struct drilling *drilling = drill_state(control)->drilling;
 
     return drilling != NULL && slice_equal(slice_from_string(drilling->id), id);
 }
 
 void drill_heard(struct control *control, struct slice id)
 {
-    struct drilling *drilling = control->drills.drilling;
+    struct drilling *drilling = drill_state(control)->drilling;
 
     if (drill_runs_here(control, id) && drilling->operator_ms != 0)
         drilling->operator_ms = control_now_ms(control);
@@ -517,13 +525,13 @@ static bool look_at(void *owner, struct slice key, const struct record *record)
 
 static void ended(struct control_call *call)
 {
-    call->control->drills.is_ending = false;
+    drill_state(call->control)->is_ending = false;
     control_call_free(call);
 }
 
-void drills_tick(struct control *control, uint64_t now_ms)
+static void drills_tick(struct control *control, uint64_t now_ms)
 {
-    struct drill_state *state = &control->drills;
+    struct drill_state *state = drill_state(control);
     struct look look = {.now_ms = log_clock_now_ms(control)};
     struct txn *txn;
 
@@ -533,7 +541,7 @@ void drills_tick(struct control *control, uint64_t now_ms)
     record_walk(txn, DRILL_PREFIX, look_at, &look);
     txn_abort(txn);
     if (state->is_broken && !look.breaks) /* what it looked like is no evidence any more */
-        reachability_lead(&control->regions.reachability);
+        reachability_lead(&region_state(control)->reachability);
     state->is_broken = look.breaks;
     if (look.measures) /* numbers once a second are too few to measure by */
         control_status_send(control);
@@ -547,7 +555,21 @@ void drills_tick(struct control *control, uint64_t now_ms)
         forget(control);
 }
 
-void drills_close(struct control *control)
+static void drills_close(struct control *control)
 {
     forget(control);
+}
+
+static struct control_module drill_module = {
+    .name = "drill",
+    .order = ORDER_DRILLS,
+    .state_size = sizeof(struct drill_state),
+    .tick = drills_tick,
+    .close = drills_close,
+};
+CONTROL_MODULE(drill_module);
+
+struct drill_state *drill_state(const struct control *control)
+{
+    return control_module_state(control, &drill_module);
 }

@@ -11,11 +11,10 @@
 
 struct control;
 struct control_call;
-struct member_forwarded;
 struct request;
 struct drilling; /* one that this node runs */
 
-struct drill_state {           /* embedded in struct control */
+struct drill_state {
     struct drilling *drilling; /* owned; NULL: none */
     uintptr_t count;           /* begun here */
     bool is_broken;            /* by one that runs somewhere */
@@ -41,13 +40,11 @@ void drill_start(struct request *request, const struct drill_plan *plan);
 bool drill_send(struct control *control, const struct drill_act *act,
                 void (*done)(struct control_call *call), void *owner);
 enum result drill_answered(const struct control_call *call, struct slice *ret_text);
-void drills_forwarded(struct control *control, struct member_forwarded *forwarded);
 bool drill_runs_here(const struct control *control, struct slice id);
 /* Somebody waits for the drill, and asked for it just now. */
 void drill_heard(struct control *control, struct slice id);
 
-/* Five times a second. */
-void drills_tick(struct control *control, uint64_t now_ms);
-void drills_close(struct control *control);
+/* Returns the module's state. */
+struct drill_state *drill_state(const struct control *control);
 
 #endif

@@ -3,7 +3,12 @@
  * Links are cut at the side of those that stay together: they keep the quorum, so they hear
  * of the end at once, whenever it comes. A node that is cut off would not. */
 #include "base/time.h"
-#include "node/control/api/admin.h"
+#include "node/control/cluster/members.h"
+#include "node/control/core/request.h"
+#include "node/control/drill/drill.h"
+#include "node/control/publish/publish.h"
+#include "node/control/traffic/region.h"
+#include "raft/fsm/drills.h"
 #include "raft/fsm/fault_point.h"
 
 #define STALL_MS      4000 /* of each write: far beyond what a leader may take */
@@ -70,7 +75,8 @@ static bool cut(struct planning *planning, unsigned directions)
 
 static bool silence_endpoints(struct planning *planning, struct slice region)
 {
-    const struct runtime_config *runtime = planning->request->control->publish.current;
+    const struct runtime_config *runtime =
+        publish_state(planning->request->control)->current;
 
     for (uint32_t i = 0; runtime != NULL && i < runtime_config_service_count(runtime);
          i++) {
@@ -99,7 +105,7 @@ static bool needs_region(enum drill_kind kind)
 
 static bool has_endpoint_in(const struct control *control, struct slice region)
 {
-    const struct runtime_config *runtime = control->publish.current;
+    const struct runtime_config *runtime = publish_state(control)->current;
 
     for (uint32_t i = 0; runtime != NULL && i < runtime_config_service_count(runtime);
          i++) {
@@ -120,7 +126,7 @@ static struct slice slightest_region(const struct control *control, enum drill_k
 
     for (uint32_t i = 0; i < count; i++) {
         size_t size = nodes_count_in(&control->nodes, names[i], false);
-        if (regions_phase(&control->regions.decided, names[i]) != REGION_ACTIVE ||
+        if (regions_phase(&region_state(control)->decided, names[i]) != REGION_ACTIVE ||
             (kind == DRILL_BLACKHOLE ? !has_endpoint_in(control, names[i]) : size == 0))
             continue;
         if (slice_equal(names[i], slice_from_string(control->region)))
@@ -179,7 +185,8 @@ static bool check_region(struct planning *planning, struct slice region)
                       "with a 'region'; next: gwctl region list");
     for (uint32_t i = 0; i < count; i++) {
         if (slice_equal(names[i], region))
-            return regions_phase(&control->regions.decided, region) == REGION_ACTIVE ||
+            return regions_phase(&region_state(control)->decided, region) ==
+                       REGION_ACTIVE ||
                    refuse(planning, GW_CONFLICT,
                           "that region takes no traffic now; next: gwctl region list");
     }
@@ -210,7 +217,7 @@ static bool check_safety(struct planning *planning)
         if (!planning->is_out[i] || line->id != control->options.identity.node_id)
             continue;
         planning->plan->must_hand_over = planning->plan->is_trial &&
-                                         !control->drills.is_broken &&
+                                         !drill_state(control)->is_broken &&
                                          !needs_region(planning->plan->act.begin.kind);
         if (!planning->plan->must_hand_over)
             return refuse(planning, GW_CONFLICT,

@@ -2,7 +2,10 @@
  * the leader, which adds what only it knows. The answer comes back the same either way. */
 #include "base/time.h"
 #include "base/unpack.h"
-#include "node/control/api/admin.h"
+#include "node/control/core/request.h"
+#include "node/control/drill/drill.h"
+#include "node/control/traffic/region.h"
+#include "raft/fsm/drills.h"
 
 #include <stdlib.h>
 
@@ -55,7 +58,7 @@ bool drill_send(struct control *control, const struct drill_act *act, control_ca
     if (control_is_leader(control))
         return propose(control, act, done, owner);
     buffer_init(&payload, 0);
-    buffer_append_byte(&payload, 'D');
+    buffer_append_byte(&payload, PEER_RPC_DRILL_STEP);
     drill_act_pack(&payload, act);
     bool is_sent = !payload.failed &&
                    control_call(control, MEMBER_FORWARD, buffer_slice(&payload), 0,
@@ -111,7 +114,7 @@ static void proposed(struct control_call *call)
     control_call_free(call);
 }
 
-void drills_forwarded(struct control *control, struct member_forwarded *forwarded)
+static void drills_forwarded(struct control *control, struct member_forwarded *forwarded)
 {
     struct drill_act *act = malloc(sizeof *act);
 
@@ -124,3 +127,14 @@ void drills_forwarded(struct control *control, struct member_forwarded *forwarde
         answer(control, forwarded, GW_NO_MEMORY, SLICE("propose"));
     free(act);
 }
+
+static const struct peer_handler peer_handlers[] = {
+    {PEER_RPC_DRILL_STEP, drills_forwarded},
+    {0},
+};
+
+static struct control_module drill_send_module = {
+    .name = "drill_send",
+    .peer_handlers = peer_handlers,
+};
+CONTROL_MODULE(drill_send_module);

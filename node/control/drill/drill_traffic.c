@@ -4,7 +4,10 @@
 #include "node/control/drill/drill_traffic.h"
 
 #include "base/unpack.h"
-#include "node/control/api/admin.h"
+#include "node/control/cluster/members.h"
+#include "node/control/core/node_status.h"
+#include "node/control/core/request.h"
+#include "node/control/drill/drill.h"
 
 #include <stdlib.h>
 
@@ -15,7 +18,7 @@
 
 void drill_history_update(struct control *control, uint64_t now_ms)
 {
-    struct drill_history *history = &control->drills.history;
+    struct drill_history *history = &drill_state(control)->history;
     const uint64_t slot = now_ms / FAILURE_SLOT_MS;
     uint64_t completed, failed, probes;
 
@@ -32,7 +35,7 @@ void drill_history_update(struct control *control, uint64_t now_ms)
 
 static void pack_history(struct control *control, uint64_t length_ms, struct buffer *out)
 {
-    const struct drill_history *history = &control->drills.history;
+    const struct drill_history *history = &drill_state(control)->history;
     const uint64_t now_ms = control_now_ms(control);
     uint64_t count = length_ms / FAILURE_SLOT_MS + 2;
 
@@ -51,7 +54,8 @@ static void pack_history(struct control *control, uint64_t length_ms, struct buf
     }
 }
 
-void drill_history_serve(struct control *control, struct member_forwarded *forwarded)
+/* Responds to the node that runs a drill. */
+static void drill_history_serve(struct control *control, struct member_forwarded *forwarded)
 {
     struct buffer out;
     struct wire wire;
@@ -146,7 +150,7 @@ static void fetch(struct drill_traffic *traffic, uint64_t id, uint64_t length_ms
         return;
     }
     buffer_init(&payload, 0);
-    buffer_append_byte(&payload, 'T');
+    buffer_append_byte(&payload, PEER_RPC_DRILL_TRAFFIC);
     pack_u64(&payload, length_ms + FETCH_TIMEOUT_MS);
     traffic->references +=
         !payload.failed && control_call(control, MEMBER_FORWARD, buffer_slice(&payload), id,
@@ -207,3 +211,14 @@ bool drill_traffic_is_complete(const struct drill_traffic *traffic,
     }
     return true;
 }
+
+static const struct peer_handler peer_handlers[] = {
+    {PEER_RPC_DRILL_TRAFFIC, drill_history_serve},
+    {0},
+};
+
+static struct control_module drill_traffic_module = {
+    .name = "drill_traffic",
+    .peer_handlers = peer_handlers,
+};
+CONTROL_MODULE(drill_traffic_module);

@@ -12,7 +12,6 @@
 #define DRILL_TRAFFIC_FORMAT 7
 
 struct control;
-struct member_forwarded;
 struct member_list;
 
 /* The requests that this node completed, in the slots of `struct failure_times`. */
@@ -22,8 +21,6 @@ struct drill_history {
 };
 /* Call at least once per slot. */
 void drill_history_update(struct control *control, uint64_t now_ms);
-/* Responds to the node that runs a drill. */
-void drill_history_serve(struct control *control, struct member_forwarded *forwarded);
 
 struct drill_traffic; /* the histories of all nodes, for one drill */
 

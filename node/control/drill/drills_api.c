@@ -4,14 +4,29 @@
  * waits for it asks the same one again (?wait), and is missed when that stops. */
 #include "base/time.h"
 #include "model/formats/units.h"
-#include "node/control/api/admin.h"
-#include "node/control/core/admin_forms.h"
+#include "node/control/cluster/upgrade.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
+#include "node/control/drill/drill.h"
+#include "node/control/drill/drill_api_types.h"
+#include "raft/fsm/drills.h"
 
 #include <stdlib.h>
 
 #define FOR_MS     60000
 #define FOR_MIN_MS 1000
 #define REPORT_MS  60000 /* behind its end no report comes any more */
+
+static const struct form drill_form = {
+    .fields = {{"kind", FORM_TEXT, .is_required = true,
+                .values =
+                    "evacuate partition oneway kill-leader disk-stall blackhole restore"},
+               {"region", FORM_TEXT, "The target of the drill."},
+               {"for", FORM_TEXT, "The duration, from 1s to 10m."},
+               {"dryRun", FORM_FLAG, "Return the plan without running it."},
+               {"detach", FORM_FLAG, "Keep running when no client polls the drill."}},
+    .refusal = GW_INVALID};
 
 /* ---- telling ---- */
 
@@ -195,12 +210,12 @@ static void tell(struct request *request, struct slice only)
     free(listing);
 }
 
-void drills_list(struct request *request)
+static void drills_list(struct request *request)
 {
     tell(request, (struct slice){"", 0});
 }
 
-void drills_get(struct request *request)
+static void drills_get(struct request *request)
 {
     if (request_flag(request, "wait"))
         drill_heard(request->control, request->parts[2]);
@@ -231,7 +246,7 @@ static void reply_with_plan(struct request *request, const struct drill_plan *pl
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
-void drills_run(struct request *request)
+static void drills_run(struct request *request)
 {
     const struct value *body;
     struct drill_plan plan = {.broken_count = 0};
@@ -279,7 +294,7 @@ static void aborted(struct control_call *call)
     control_call_free(call);
 }
 
-void drills_abort(struct request *request)
+static void drills_abort(struct request *request)
 {
     const struct drill_act act = {
         .type = DRILL_END, .id = request->parts[2], .end = DRILL_ABORTED};
@@ -289,3 +304,81 @@ void drills_abort(struct request *request)
     else if (!drill_send(request->control, &act, aborted, request))
         request_fail(request, GW_NO_MEMORY, "end the drill");
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static PARAMETER(param_keep_drill, "wait", QUERY_FLAG,
+          "Keep a drill running that was started without detach.");
+static PARAMETER(param_drill_id, "id");
+
+static NULLABLE_TYPE(api_report, "DrillReport",
+     "What the drill measured. A figure is null if it was not measured.",
+     BOOLEAN("met"),
+     STRING("missed", NULLABLE),
+     INTEGER("rtoMs", NULLABLE),
+     INTEGER("rpo", NULLABLE),
+     INTEGER("acknowledged", NULLABLE),
+     INTEGER("silenceMs", NULLABLE),
+     INTEGER("agreementMs", NULLABLE),
+     INTEGER("requests", NULLABLE),
+     INTEGER("lost", NULLABLE),
+     INTEGER("probes", NULLABLE),
+     INTEGER("restoreMs", NULLABLE));
+
+static TYPE(api_drill, "Drill", "One drill.",
+     STRING("id"),
+     STRING("kind"),
+     STRING("target"),
+     STRING("state"),
+     STRING("end", NULLABLE),
+     TIME("at"),
+     INTEGER("forMs"),
+     INTEGER("lastedMs", NULLABLE),
+     STRING("by"),
+     OBJECT(api_report, "report"));
+
+static TYPE(api_drill_starting, "StartingDrill", "The drill has no record yet.", STRING("id"),
+     STRING("state"));
+
+static TYPE(api_drill_list, "DrillList", "Drills, newest first.", INCLUDE(api_stamp),
+     OBJECTS(api_drill, "drills"));
+
+static FORM_TYPE(api_drill_request, "DrillRequest", drill_form);
+
+static TYPE(api_drill_plan, "DrillPlan", "The result of a dry run.",
+     STRING("id", NULLABLE),
+     STRING("kind"),
+     STRING("target"),
+     INTEGER("forMs"),
+     INTEGER("faults"),
+     BOOLEAN("handOver", HELP("This node must give up the leadership first.")),
+     INCLUDE(api_warnings));
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/drills", LEAST_VIEWER, drills_list,
+     "listDrills", "List the drills.",
+     .responses = {{200, &api_drill_list}}},
+    {"POST", "v1/drills", LEAST_OPERATOR, drills_run,
+     "runDrill", "Start a drill.",
+     .has_dry_run_in_body = true,
+     .body = &api_drill_request,
+     .responses = {{200, &api_drill_plan}, {201, &api_created}}},
+    {"GET", "v1/drills/*", LEAST_VIEWER, drills_get,
+     "getDrill", "Get a drill.",
+     .path_parameter = &param_drill_id,
+     QUERY(&param_keep_drill),
+     .responses = {{200, &api_drill}, {202, &api_drill_starting}}},
+    {"POST", "v1/drills/*/abort", LEAST_OPERATOR, drills_abort,
+     "abortDrill", "Abort a drill.",
+     .path_parameter = &param_drill_id,
+     .responses = {{200, &api_changed}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module drills_api_module = {
+    .name = "drills_api",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(drills_api_module);

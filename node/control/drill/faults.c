@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/time.h"
+#include "node/control/publish/publish.h"
 #include "raft/fsm/system.h"
 
 /* ---- arming ---- */
@@ -13,10 +14,10 @@
 /* Endpoints that take calls and never answer: until when, 0 for all others. */
 static void tell_health_state(struct control *control)
 {
-    const struct runtime_config *runtime = control->publish.current;
-    bool has_holes = faults_armed(&control->faults, FAULT_UPSTREAM) != 0;
+    const struct runtime_config *runtime = publish_state(control)->current;
+    bool has_holes = faults_armed(&faults_state(control)->faults, FAULT_UPSTREAM) != 0;
 
-    if ((!has_holes && !control->has_holes) || runtime == NULL)
+    if ((!has_holes && !faults_state(control)->has_holes) || runtime == NULL)
         return;
     for (uint32_t i = 0; i < runtime_config_service_count(runtime); i++) {
         const struct target_service *service = runtime_config_service_at(runtime, i);
@@ -24,17 +25,18 @@ static void tell_health_state(struct control *control)
             const struct target_endpoint *endpoint = &service->endpoints[k];
             health_slot_hole_set(
                 endpoint->health_state,
-                faults_hole(&control->faults, service->name, endpoint->name));
+                faults_hole(&faults_state(control)->faults, service->name, endpoint->name));
         }
     }
-    control->has_holes = has_holes;
+    faults_state(control)->has_holes = has_holes;
 }
 
-void faults_tell(struct control *control)
+/* Tells the member and the board what is armed; a new member knows nothing of it. */
+static void faults_tell(struct control *control)
 {
     struct fault_orders orders;
 
-    faults_orders(&control->faults, &orders);
+    faults_orders(&faults_state(control)->faults, &orders);
     if (control->member != NULL)
         member_faults_set(control->member, &orders);
     tell_health_state(control);
@@ -57,8 +59,8 @@ static bool see(void *owner, struct slice key, const struct record *record)
      */
     uint64_t id = hash_stable_seeded(key, record->create_revision);
     const struct fault *armed =
-        faults_see(&control->faults, id, &fault, control_now_ms(control), time_wall_ms(),
-                   look->is_start);
+        faults_see(&faults_state(control)->faults, id, &fault, control_now_ms(control),
+                   time_wall_ms(), look->is_start);
     if (armed == NULL)
         return true;
     look->is_news = true;
@@ -69,18 +71,19 @@ static bool see(void *owner, struct slice key, const struct record *record)
     return true;
 }
 
-void faults_follow(struct control *control, bool is_start)
+/* Looks at the records; what is new is armed, unless this is the start. */
+static void faults_follow(struct control *control, bool is_start)
 {
     struct look look = {.control = control, .is_start = is_start};
     struct txn *txn;
 
-    control->faults.node = control->options.identity.node_id;
+    faults_state(control)->faults.node = control->options.identity.node_id;
     if (env_begin_read(control->env, &txn) != GW_OK)
         return;
-    faults_begin(&control->faults);
+    faults_begin(&faults_state(control)->faults);
     record_walk(txn, FAULT_PREFIX, see, &look);
     txn_abort(txn);
-    bool has_gone = faults_end(&control->faults);
+    bool has_gone = faults_end(&faults_state(control)->faults);
     if (has_gone)
         log_event(LOG_WARN, "faults", "fault revoked");
     if (look.is_news || has_gone)
@@ -110,7 +113,7 @@ static bool find_over(void *owner, struct slice key, const struct record *record
 /* Whether it worked or not: the next look will tell. */
 static void tidied(struct control_call *call)
 {
-    call->control->is_tidying_faults = false;
+    faults_state(call->control)->is_tidying = false;
     control_call_free(call);
 }
 
@@ -137,21 +140,22 @@ static void tidy(struct control *control)
     struct over over = {.wall_ms = time_wall_ms()};
     struct txn *txn;
 
-    if (control->is_tidying_faults || env_begin_read(control->env, &txn) != GW_OK)
+    if (faults_state(control)->is_tidying || env_begin_read(control->env, &txn) != GW_OK)
         return;
     buffer_init(&over.key, 1024);
     record_walk(txn, FAULT_PREFIX, find_over, &over);
     txn_abort(txn);
     if (over.key.size != 0)
-        control->is_tidying_faults =
+        faults_state(control)->is_tidying =
             faults_propose_delete(control, buffer_slice(&over.key), over.revision,
                                   (struct slice){"", 0}, tidied, NULL);
     buffer_deinit(&over.key);
 }
 
-void faults_tick(struct control *control)
+/* Lets go of what has lapsed; a leader removes the records of what is over. */
+static void faults_tick(struct control *control)
 {
-    if (faults_lapse(&control->faults, control_now_ms(control))) {
+    if (faults_lapse(&faults_state(control)->faults, control_now_ms(control))) {
         log_event(LOG_WARN, "faults", "fault lapsed");
         faults_tell(control);
     } else {
@@ -159,4 +163,36 @@ void faults_tick(struct control *control)
     }
     if (control_is_leader(control))
         tidy(control);
+}
+
+static void on_load(struct control *control)
+{
+    faults_follow(control, true);
+}
+
+static void on_tick(struct control *control, uint64_t now_ms)
+{
+    (void)now_ms;
+    faults_tick(control);
+}
+
+static void on_commit(struct control *control)
+{
+    faults_follow(control, false);
+}
+
+static struct control_module faults_module = {
+    .name = "faults",
+    .order = ORDER_FAULTS,
+    .state_size = sizeof(struct faults_state),
+    .load = on_load,
+    .tick = on_tick,
+    .on_member_open = faults_tell,
+    .on_commit = on_commit,
+};
+CONTROL_MODULE(faults_module);
+
+struct faults_state *faults_state(const struct control *control)
+{
+    return control_module_state(control, &faults_module);
 }

@@ -4,19 +4,16 @@
 
 #include "node/control/core/request.h"
 
-/* Looks at the records; what is new is armed, unless this is the start. */
-void faults_follow(struct control *control, bool is_start);
-/* Tells the member and the board what is armed; a new member knows nothing of it. */
-void faults_tell(struct control *control);
-/* Lets go of what has lapsed; a leader removes the records of what is over. */
-void faults_tick(struct control *control);
 /* Removes the record of `key`; false: not sent. `done` frees the call. */
 bool faults_propose_delete(struct control *control, struct slice key, uint64_t revision,
                            struct slice actor, control_call_fn done, void *owner);
 
-/* faults_api.c: GET, POST, DELETE of /v1/cluster/faults */
-void faults_list(struct request *request);
-void faults_create(struct request *request);
-void faults_delete(struct request *request);
+struct faults_state {
+    struct faults faults; /* the injected faults that concern this node */
+    bool has_holes;       /* an upstream fault is set in the health state */
+    bool is_tidying;      /* the deletion of an expired record is in flight */
+};
+
+struct faults_state *faults_state(const struct control *control);
 
 #endif

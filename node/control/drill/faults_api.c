@@ -2,9 +2,24 @@
  * called, a field of another kind) is refused, since it would look as if it did. */
 #include "base/time.h"
 #include "model/formats/units.h"
-#include "node/control/core/admin_forms.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/drill/drill_api_types.h"
 #include "node/control/drill/faults.h"
+#include "node/control/publish/publish.h"
 #include "raft/fsm/system.h"
+
+static const struct form fault_form = {
+    .fields = {{"kind", FORM_TEXT, .is_required = true, .values = "link store upstream"},
+               {"node", FORM_TEXT, "The node on which the fault is injected."},
+               {"peer", FORM_TEXT, "For link: the other node (default: all)."},
+               {"direction", FORM_TEXT, "For link.", .values = "in out both"},
+               {"delay", FORM_TEXT, "For store: the delay of each batch, 10s at most."},
+               {"service", FORM_TEXT, "For upstream."},
+               {"endpoint", FORM_TEXT, "For upstream (default: all)."},
+               {"for", FORM_TEXT, "The duration, 10m at most.", .is_required = true},
+               {"reason", FORM_TEXT}},
+    .refusal = GW_INVALID};
 
 static void emit_node(struct emit *emit, const struct control *control, const char *key,
                       uint64_t id)
@@ -87,7 +102,7 @@ static void list(struct request *request)
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
-void faults_list(struct request *request)
+static void faults_list(struct request *request)
 {
     request_linearize(request, list);
 }
@@ -165,7 +180,7 @@ static const char *lacks(const struct fault_record *fault)
 static const char *unknown_target(const struct control *control,
                                   const struct fault_record *fault)
 {
-    const struct runtime_config *runtime = control->publish.current;
+    const struct runtime_config *runtime = publish_state(control)->current;
     const struct target_service *service =
         runtime == NULL ? NULL : runtime_config_service(runtime, fault->service);
 
@@ -269,7 +284,7 @@ static void create(struct request *request)
     buffer_deinit(&command);
 }
 
-void faults_create(struct request *request)
+static void faults_create(struct request *request)
 {
     request_at_leader(request, create);
 }
@@ -296,7 +311,53 @@ static void delete (struct request *request)
         request_fail(request, GW_NO_MEMORY, "remove the fault");
 }
 
-void faults_delete(struct request *request)
+static void faults_delete(struct request *request)
 {
     request_at_leader(request, delete);
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static PARAMETER(param_fault_id, "id");
+
+static FORM_TYPE(api_fault_request, "FaultRequest", fault_form);
+
+static TYPE(api_fault, "Fault", NULL,
+     STRING("id"),
+     STRING("kind"),
+     STRING("node", NULLABLE),
+     STRING("peer", NULLABLE),
+     STRING("direction", NULLABLE),
+     STRING("delay", NULLABLE),
+     STRING("service", NULLABLE),
+     STRING("endpoint", NULLABLE),
+     STRING("for", NULLABLE),
+     TIME("at"),
+     STRING("by", NULLABLE),
+     STRING("reason", NULLABLE));
+
+static TYPE(api_fault_list, "FaultList", "The injected faults.", INCLUDE(api_stamp),
+     OBJECTS(api_fault, "items"));
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/cluster/faults", LEAST_VIEWER, faults_list,
+     "listFaults", "List the injected faults.",
+     QUERY(&param_consistency),
+     .responses = {{200, &api_fault_list}}},
+    {"POST", "v1/cluster/faults", LEAST_ADMIN, faults_create,
+     "createFault", "Inject a fault.",
+     .body = &api_fault_request, .responses = {{201, &api_created}}},
+    {"DELETE", "v1/cluster/faults/*", LEAST_ADMIN, faults_delete,
+     "deleteFault", "End an injected fault.",
+     .path_parameter = &param_fault_id,
+     .responses = {{200, &api_empty}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module faults_api_module = {
+    .name = "faults_api",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(faults_api_module);

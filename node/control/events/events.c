@@ -7,13 +7,23 @@
 
 #include "base/time.h"
 #include "model/formats/units.h"
-#include "node/control/api/admin.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
 
 #include <stdio.h>
 
 #define LIMIT_DEFAULT 100
 #define LIMIT_MAX     1000 /* read in place: some 2 ms */
 #define FORMAT_EVENTS 3
+
+struct events_state {
+    char transfer_audit[256]; /* who requested a leadership transfer; sent to the next
+                                 leader */
+    uint64_t announced_term; /* the last term for which this node recorded a leader event */
+};
+
+static struct events_state *events_state(const struct control *control);
 
 /* ---- telling ---- */
 
@@ -47,7 +57,8 @@ void events_tell_audit(struct control *control, struct slice audit)
                                              .actor = audit}))
         return;
     buffer_init(&payload, 0);
-    if (buffer_append_byte(&payload, 'U') && buffer_append_slice(&payload, audit))
+    if (buffer_append_byte(&payload, PEER_RPC_AUDIT) &&
+        buffer_append_slice(&payload, audit))
         control_call(control, MEMBER_FORWARD, buffer_slice(&payload), 0, 0,
                      control_call_free, NULL);
     buffer_deinit(&payload);
@@ -67,19 +78,21 @@ void events_tell_transfer(struct request *request)
     struct control *control = request->control;
     const struct slice audit = request_audit(request);
 
-    snprintf(control->transfer_audit, sizeof control->transfer_audit, "%.*s",
-             SLICE_ARG(audit));
+    snprintf(events_state(control)->transfer_audit,
+             sizeof events_state(control)->transfer_audit, "%.*s", SLICE_ARG(audit));
 }
 
-void events_leader_changed(struct control *control)
+static void events_leader_changed(struct control *control)
 {
-    if (control->transfer_audit[0] == '\0' || control_leader(control) == 0)
+    if (events_state(control)->transfer_audit[0] == '\0' || control_leader(control) == 0)
         return;
-    events_tell_audit(control, slice_from_string(control->transfer_audit));
-    control->transfer_audit[0] = '\0';
+    events_tell_audit(control, slice_from_string(events_state(control)->transfer_audit));
+    events_state(control)->transfer_audit[0] = '\0';
 }
 
-bool events_leader(struct control *control)
+/* This node leads, in a term that was not told of yet. False: not now, its own record is
+ * still to come. */
+static bool events_leader(struct control *control)
 {
     const struct node_entry *self = control_self(control);
     char object[80], term[24];
@@ -96,7 +109,8 @@ bool events_leader(struct control *control)
                                        .message = SLICE("leads from this term on")});
 }
 
-void events_votes(struct control *control, const struct member_view *before)
+/* Who has a vote now and had none, or the reverse; `before` is the view before this one. */
+static void events_votes(struct control *control, const struct member_view *before)
 {
     const struct replica_view *now = &control->view->replica;
 
@@ -217,7 +231,7 @@ static void emit_event(struct emit *emit, const struct event *event)
     emit_object_end(emit);
 }
 
-void events_list(struct request *request)
+static void events_list(struct request *request)
 {
     struct control *control = request->control;
     struct range range = {0};
@@ -253,4 +267,86 @@ void events_list(struct request *request)
     emit_object_end(&emit);
     txn_abort(txn);
     request_reply(request, 200, buffer_slice(&request->out));
+}
+
+static void record_peer_audit(struct control *control, struct member_forwarded *forwarded)
+{
+    if (control_is_leader(control))
+        events_tell_audit(control, slice_from(buffer_slice(&forwarded->payload), 1));
+    control_answer_index(control, forwarded, GW_OK, 0);
+}
+
+static void on_view(struct control *control, const struct member_view *old)
+{
+    const bool was_leader = old != NULL && old->replica.state == REPLICA_LEADER;
+
+    if ((old == NULL ? 0 : old->replica.leader) != control_leader(control))
+        events_leader_changed(control);
+    if (was_leader && control_is_leader(control))
+        events_votes(control, old);
+}
+
+static void after_view(struct control *control)
+{
+    const struct replica_view *replica = &control->view->replica;
+
+    if (control_is_leader(control) && replica->is_ready &&
+        replica->term != events_state(control)->announced_term && events_leader(control))
+        events_state(control)->announced_term = replica->term;
+}
+
+static const struct peer_handler peer_handlers[] = {
+    {PEER_RPC_AUDIT, record_peer_audit},
+    {0},
+};
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static PARAMETER(param_since_event, "since", QUERY_TEXT,
+          "An event ID, an RFC 3339 time, or a duration before now such as 10m.");
+static PARAMETER(param_event_limit, "limit", QUERY_NUMBER,
+          "The most events to return (default: 100).");
+
+static TYPE(api_event, "Event", NULL,
+     STRING("id"),
+     TIME("at"),
+     STRING("type"),
+     STRING("object", NULLABLE),
+     STRING("region", NULLABLE),
+     STRING("value", NULLABLE),
+     STRING("message", NULLABLE),
+     STRING("by", NULLABLE),
+     STRING("from", NULLABLE),
+     STRING("index", HELP("The index of the Raft log entry.")));
+
+static TYPE(api_event_list, "EventList", "Events, oldest first.",
+     INCLUDE(api_stamp),
+     OBJECTS(api_event, "events"),
+     STRING("last", HELP("Pass it as since to get later events.")),
+     BOOLEAN("more"));
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/events", LEAST_VIEWER, events_list,
+     "listEvents", "List events.",
+     QUERY(&param_since_event, &param_event_limit),
+     .responses = {{200, &api_event_list}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module events_module = {
+    .name = "events",
+    .order = ORDER_EVENTS,
+    .state_size = sizeof(struct events_state),
+    .routes = admin_routes,
+    .on_view = on_view,
+    .after_view = after_view,
+    .peer_handlers = peer_handlers,
+};
+CONTROL_MODULE(events_module);
+
+static struct events_state *events_state(const struct control *control)
+{
+    return control_module_state(control, &events_module);
 }

@@ -16,15 +16,8 @@ void events_tell_request(struct request *request);
 /* The same of one that has this node hand leadership over. It is kept until
  * events_leader_changed: an entry now would have to reach the successor first. */
 void events_tell_transfer(struct request *request);
-void events_leader_changed(struct control *control);
-/* This node leads, in a term that was not told of yet. False: not now, its own record is
- * still to come. */
-bool events_leader(struct control *control);
-/* Who has a vote now and had none, or the reverse; `before` is the view before this one. */
-void events_votes(struct control *control, const struct member_view *before);
 
 /* Its fields, into an object that is open: what the API and webhooks tell alike. */
 void events_emit(struct emit *emit, const struct event *event);
-void events_list(struct request *request);
 
 #endif

@@ -7,8 +7,9 @@
 #include "base/unpack.h"
 #include "model/catalog/config_limits.h"
 #include "net/http/http_client.h"
-#include "node/control/api/admin.h"
+#include "node/control/core/node_status.h"
 #include "node/control/core/outgoing_secrets.h"
+#include "node/control/core/request.h"
 #include "node/control/events/events.h"
 #include "node/control/util/secrets.h"
 #include "pki/key.h"
@@ -360,7 +361,7 @@ static void follow(struct webhooks *webhooks)
     struct slice name;
     uint64_t next;
 
-    if (!members_leader_says(webhooks->control, SLICE("hooks"), &wire) ||
+    if (!leader_status_find(webhooks->control, SLICE("hooks"), &wire) ||
         !wire_read_array(&wire, &count))
         return;
     see_none(webhooks);
@@ -418,7 +419,8 @@ void webhooks_tick(struct webhooks *webhooks, uint64_t now_ms)
     follow(webhooks);
 }
 
-void webhooks_pack(const struct webhooks *webhooks, struct buffer *status)
+/* Writes a key and its value into this node's status. */
+static void webhooks_pack(const struct webhooks *webhooks, struct buffer *status)
 {
     size_t count = 0;
 
@@ -446,3 +448,42 @@ const struct webhook_counts *webhooks_counts(const struct webhooks *webhooks)
 {
     return &webhooks->counts;
 }
+
+static enum result on_start(struct control *control, struct error *err)
+{
+    control->webhooks = webhooks_new(control);
+    return control->webhooks != NULL ? GW_OK : error_set(err, GW_NO_MEMORY, "start");
+}
+
+static void on_tick(struct control *control, uint64_t now_ms)
+{
+    webhooks_tick(control->webhooks, now_ms);
+}
+
+static void pack_status(struct control *control, struct buffer *status)
+{
+    webhooks_pack(control->webhooks, status);
+}
+
+static void on_stop(struct control *control)
+{
+    webhooks_stop(control->webhooks);
+}
+
+static void on_close(struct control *control)
+{
+    webhooks_free(control->webhooks);
+    control->webhooks = NULL;
+}
+
+static struct control_module webhook_module = {
+    .name = "webhook",
+    .order = ORDER_WEBHOOKS,
+    .start = on_start,
+    .tick = on_tick,
+    .pack_status = pack_status,
+    .status_keys = 1,
+    .stop = on_stop,
+    .close = on_close,
+};
+CONTROL_MODULE(webhook_module);

@@ -33,8 +33,6 @@ void webhooks_stop(struct webhooks *webhooks);
 void webhooks_free(struct webhooks *webhooks);
 /* Every 200 ms or so. */
 void webhooks_tick(struct webhooks *webhooks, uint64_t now_ms);
-/* Writes a key and its value into this node's status. */
-void webhooks_pack(const struct webhooks *webhooks, struct buffer *status);
 const struct webhook_counts *webhooks_counts(const struct webhooks *webhooks);
 struct webhook_state webhooks_state(const struct webhooks *webhooks, struct slice name);
 

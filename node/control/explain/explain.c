@@ -9,9 +9,12 @@
 #include "model/kinds/kind_listener.h"
 #include "model/schema/schema_url.h"
 #include "net/tls/tls_server.h"
-#include "node/control/api/admin.h"
-#include "node/control/core/admin_forms.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
 #include "node/control/explain/explain_upstream.h"
+#include "node/control/publish/listeners.h"
+#include "node/control/publish/publish.h"
+#include "node/control/traffic/bans.h"
 #include "node/control/traffic/service_state.h"
 #include "node/runtime_config/dry_run_result.h"
 #include "node/runtime_config/request_path.h"
@@ -20,6 +23,18 @@
 #include <stdio.h>
 
 #define EXPLAIN_HEADERS 64
+
+static const struct form explain_header_form = {
+    .fields = {{"name", FORM_TEXT}, {"value", FORM_TEXT}}, .refusal = GW_MALFORMED};
+
+static const struct form explain_form = {
+    .fields = {{"method", FORM_TEXT, "The request method (default: GET)."},
+               {"url", FORM_TEXT, .is_required = true},
+               {"headers", FORM_LIST, .item = &explain_header_form},
+               {"listener", FORM_TEXT, "The Listener that receives the request."},
+               {"from", FORM_TEXT, "The client's IP address."},
+               {"region", FORM_TEXT, "It has no effect."}},
+    .refusal = GW_MALFORMED};
 
 /* The body, taken apart; all slices borrow the request's arena. */
 struct question {
@@ -346,8 +361,8 @@ static struct slice listener_problem(const struct control *control,
 
     if (listener->failure.size > 0)
         return SLICE("closed: the listener cannot be served");
-    for (size_t i = 0; i < control->publish.listener_count; i++) {
-        const struct listener_entry *entry = &control->publish.listeners[i];
+    for (size_t i = 0; i < publish_state(control)->listener_count; i++) {
+        const struct listener_entry *entry = &publish_state(control)->listeners[i];
         if (slice_equal(slice_from_string(entry->name), listener->name) &&
             entry->state == LISTENER_FAILED && entry->sockets == NULL)
             return arena_printf(observation->arena, "closed: the listener is not open: %s",
@@ -479,9 +494,9 @@ static bool path_passes(struct request *request, enum result result, struct slic
     return result == GW_OK;
 }
 
-void explain_post(struct request *request)
+static void explain_post(struct request *request)
 {
-    struct runtime_config *runtime = request->control->publish.current;
+    struct runtime_config *runtime = publish_state(request->control)->current;
     struct question *question = arena_zalloc(&request->arena, sizeof *question);
     struct explain_route *told = arena_zalloc(&request->arena, sizeof *told);
     struct emit emit;
@@ -529,7 +544,7 @@ void explain_post(struct request *request)
     struct dry_run_result observation = {.runtime = runtime,
                                          .query = &query,
                                          .plan = plan,
-                                         .banned = request->control->bans.current,
+                                         .banned = ban_state(request->control)->current,
                                          .client_ip = question->from,
                                          .wall_ms = time_wall_ms(),
                                          .arena = &request->arena,
@@ -582,3 +597,44 @@ void explain_post(struct request *request)
     request->revision = runtime_config_revision(runtime);
     request_reply(request, 200, buffer_slice(&request->out));
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static FORM_TYPE(api_explain_request, "ExplainRequest", explain_form);
+
+static TYPE(api_skipped_route, "SkippedRoute", NULL, STRING("route"), STRING("why"));
+
+static TYPE(api_discovered_endpoint, "DiscoveredEndpoint", NULL,
+     STRING("name"),
+     STRING("by", HELP("The DNS name that resolved to it.")));
+
+static TYPE(api_explanation, "Explanation", "How the node would handle the request.",
+     STRING("revision"),
+     STRING("listener"),
+     STRING("route", NULLABLE),
+     OBJECTS(api_skipped_route, "skipped"),
+     STRING("policies", LIST),
+     STRING("mandatoryPolicies", LIST, OPTIONAL),
+     STRING("service", NULLABLE),
+     STRING("endpoint", NULLABLE, HELP("The eligible endpoints, separated by commas.")),
+     OBJECTS(api_discovered_endpoint, "dns", OPTIONAL),
+     STRING("timeouts", MAP, OPTIONAL),
+     STRING("result"),
+     INTEGER("status", OPTIONAL, HELP("Present if the gateway itself would respond.")),
+     STRING("reason", OPTIONAL, NULLABLE));
+
+static const struct admin_route admin_routes[] = {
+    {"POST", "v1/explain", LEAST_VIEWER, explain_post,
+     "explain", "Explain how a request would be handled.",
+     .is_safe = true, .is_read = true,
+     .body = &api_explain_request, .responses = {{200, &api_explanation}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module explain_module = {
+    .name = "explain",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(explain_module);

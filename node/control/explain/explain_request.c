@@ -1,6 +1,7 @@
 /* /v1/explain/requests/ID: what this node answered a request that failed, and why: the
  * fields of its line in the access log. */
-#include "node/control/api/admin.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
 
 /* "eu-1-5d0c2a11-7f": who gave the id, if it is one of ours and not our own. */
 static const struct node_entry *maker_of(const struct control *control, struct slice id)
@@ -16,7 +17,7 @@ static const struct node_entry *maker_of(const struct control *control, struct s
     return NULL;
 }
 
-void explain_request(struct request *request)
+static void explain_request(struct request *request)
 {
     const struct control *control = request->control;
     struct slice id = request->parts[3];
@@ -36,3 +37,27 @@ void explain_request(struct request *request)
                      "answers of 4xx and 5xx",
                      SLICE_ARG(id));
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static PARAMETER(param_request_id, "id", .help = "The x-request-id of a failed request.");
+
+static const struct api_type api_request_record = {
+    .name = "RequestRecord",
+    .help = "The fields of the request's access log line."};
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/explain/requests/*", LEAST_VIEWER, explain_request,
+     "getFailedRequest", "Get the record of a failed request.",
+     .path_parameter = &param_request_id,
+     .responses = {{200, &api_request_record}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module explain_request_module = {
+    .name = "explain_request",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(explain_request_module);

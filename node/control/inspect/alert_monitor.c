@@ -4,7 +4,9 @@
 
 #include "base/time.h"
 #include "base/unpack.h"
-#include "node/control/api/admin.h"
+#include "node/control/cluster/members.h"
+#include "node/control/core/node_status.h"
+#include "node/control/core/request.h"
 #include "node/control/events/events.h"
 #include "node/control/keys/expiry.h"
 
@@ -16,7 +18,7 @@
 
 static void recall(struct control *control)
 {
-    struct alert_monitor *alert_monitor = &control->alert_monitor;
+    struct alert_monitor *alert_monitor = alert_monitor_state(control);
     uint64_t first, last;
     struct event event;
     struct txn *txn;
@@ -38,7 +40,7 @@ static void recall(struct control *control)
 
 static void say(struct control *control, const struct event *event)
 {
-    struct alert_monitor *alert_monitor = &control->alert_monitor;
+    struct alert_monitor *alert_monitor = alert_monitor_state(control);
 
     if (!active_alerts_are_news(&alert_monitor->active_alerts, event->type, event->object,
                                 event->value) ||
@@ -123,13 +125,13 @@ static bool see_certificates(struct control *control, uint64_t id, struct seen *
     size_t count;
 
     if (id == control->options.identity.node_id) {
-        for (unsigned i = 0; i < control->expiring.count; i++)
+        for (unsigned i = 0; i < expiry_state(control)->count; i++)
             see_certificate(control, seen,
-                            slice_from_string(control->expiring.items[i].object),
-                            control->expiring.items[i].until_s);
+                            slice_from_string(expiry_state(control)->items[i].object),
+                            expiry_state(control)->items[i].until_s);
         return true;
     }
-    if (!members_say(control, id, SLICE("expiring"), &wire) ||
+    if (!peer_status_find(control, id, SLICE("expiring"), &wire) ||
         !wire_read_array(&wire, &count))
         return false;
     for (; count > 1 && wire_read_string(&wire, &object) && wire_read_u64(&wire, &until_s);
@@ -141,7 +143,7 @@ static bool see_certificates(struct control *control, uint64_t id, struct seen *
 static void look_for_renewed(struct control *control, const struct seen *seen)
 {
     const struct active_alerts active_alerts =
-        control->alert_monitor.active_alerts; /* it changes meanwhile */
+        alert_monitor_state(control)->active_alerts; /* it changes meanwhile */
 
     for (size_t i = 0; i < active_alerts.count; i++) {
         const struct trouble *trouble = &active_alerts.items[i];
@@ -159,9 +161,9 @@ static void look_for_renewed(struct control *control, const struct seen *seen)
     }
 }
 
-void alert_monitor_tick(struct control *control, uint64_t now_ms)
+static void alert_monitor_tick(struct control *control, uint64_t now_ms)
 {
-    struct alert_monitor *alert_monitor = &control->alert_monitor;
+    struct alert_monitor *alert_monitor = alert_monitor_state(control);
     struct seen seen = {.count = 0};
     struct member_list list;
     bool is_whole = true;
@@ -185,4 +187,17 @@ void alert_monitor_tick(struct control *control, uint64_t now_ms)
     look_at_states(control);
     if (is_whole)
         look_for_renewed(control, &seen);
+}
+
+static struct control_module alert_monitor_module = {
+    .name = "alert_monitor",
+    .order = ORDER_ALERT_MONITOR,
+    .state_size = sizeof(struct alert_monitor),
+    .tick_1s = alert_monitor_tick,
+};
+CONTROL_MODULE(alert_monitor_module);
+
+struct alert_monitor *alert_monitor_state(const struct control *control)
+{
+    return control_module_state(control, &alert_monitor_module);
 }

@@ -9,14 +9,13 @@
 #include "node/control/util/active_alerts.h"
 
 struct control;
-
 struct alert_monitor {
     struct active_alerts active_alerts; /* as the log has them, and what was told since */
     uint64_t term;                      /* in which they were read */
     uint64_t again_ms; /* read them again: what was told may not have come to be */
 };
 
-/* Once a second. */
-void alert_monitor_tick(struct control *control, uint64_t now_ms);
+/* Returns the module's state. */
+struct alert_monitor *alert_monitor_state(const struct control *control);
 
 #endif

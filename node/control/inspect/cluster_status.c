@@ -1,6 +1,11 @@
 /* /v1/cluster: who is there and who leads, told by any node from its own view,
  * also without a quorum. */
 #include "node/control/cluster/quarantine.h"
+#include "node/control/cluster/upgrade.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/node_status.h"
+#include "node/control/doctor/doctor_api_types.h"
 #include "node/control/doctor/findings.h"
 #include "pki/base64.h"
 
@@ -48,7 +53,7 @@ static void emit_seal_key(struct emit *emit, const struct control *control)
     buffer_deinit(&text);
 }
 
-void cluster_status(struct request *request)
+static void cluster_status(struct request *request)
 {
     const struct control *control = request->control;
     struct findings *findings = findings_collect(request->control);
@@ -102,7 +107,7 @@ void cluster_status(struct request *request)
     reply(request);
 }
 
-void cluster_members(struct request *request)
+static void cluster_members(struct request *request)
 {
     const struct control *control = request->control;
     struct member_list list;
@@ -116,7 +121,7 @@ void cluster_members(struct request *request)
     reply(request);
 }
 
-void cluster_leader(struct request *request)
+static void cluster_leader(struct request *request)
 {
     const struct control *control = request->control;
     const struct node_entry *leader = nodes_by_id(&control->nodes, control_leader(control));
@@ -169,7 +174,7 @@ static void reply_with_readiness(struct request *request)
     request_reply(request, ready ? 200 : 503, buffer_slice(&request->out));
 }
 
-void cluster_ready(struct request *request)
+static void cluster_ready(struct request *request)
 {
     request_at_node(request, reply_with_readiness);
 }
@@ -178,9 +183,89 @@ void cluster_ready(struct request *request)
 #define GW_COMMIT "unknown"
 #endif
 
-void cluster_version(struct request *request)
+static void cluster_version(struct request *request)
 {
     request_reply(
         request, 200,
         SLICE("{\"version\":\"" CONTROL_VERSION "\",\"commit\":\"" GW_COMMIT "\"}"));
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static TYPE(api_member, "Member", NULL,
+     STRING("id"),
+     STRING("name"),
+     STRING("region"),
+     STRING("zone"),
+     STRING("role"),
+     STRING("state"),
+     STRING("problem", OPTIONAL),
+     STRING("revision", NULLABLE, HELP("The revision that it serves.")),
+     INTEGER("lag", NULLABLE, HELP("Log entries behind the most advanced member.")),
+     INTEGER("lastSeenMs", NULLABLE),
+     STRING("peer"),
+     STRING("admin"),
+     STRING("version"));
+
+static TYPE(api_quorum, "Quorum", NULL,
+     INTEGER("have", HELP("Available voters.")),
+     INTEGER("of", HELP("All voters.")),
+     INTEGER("tolerates", HELP("How many more voters may fail.")));
+
+static TYPE(api_cluster_status, "ClusterStatus", "The cluster as this node sees it.",
+     INCLUDE(api_stamp),
+     STRING("clusterId"),
+     STRING("clusterName"),
+     INTEGER("term"),
+     STRING("leader", NULLABLE),
+     STRING("health"),
+     STRING("memberHealth"),
+     OBJECT(api_quorum, "quorum"),
+     OBJECTS(api_member, "members"),
+     STRING("sealKey", NULLABLE, HELP("The public key for sealed values, in base64.")),
+     STRING("sealFor", OPTIONAL,
+            HELP("For an operator: the owner to name in the values that it seals.")),
+     INCLUDE(api_findings));
+
+static TYPE(api_readiness, "Readiness",
+     "Whether the node is ready. The status is 503 if it is not.",
+     BOOLEAN("ready"),
+     STRING("reasons", LIST),
+     STRING("node"),
+     OBJECTS(api_finding, "findings", OPTIONAL),
+     INTEGER("more", OPTIONAL));
+
+static TYPE(api_version, "Version", "The node's version.", STRING("version"), STRING("commit"));
+
+static TYPE(api_member_list, "MemberList", "The members.", INCLUDE(api_stamp),
+     OBJECTS(api_member, "members"));
+
+static TYPE(api_leader, "Leader", "The leader.", STRING("id"), STRING("name"), INTEGER("term"));
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/cluster/status", LEAST_VIEWER, cluster_status,
+     "getClusterStatus", "Get the status of the cluster.",
+     .responses = {{200, &api_cluster_status}}},
+    {"GET", "v1/cluster/members", LEAST_VIEWER, cluster_members,
+     "listMembers", "List the members.",
+     .responses = {{200, &api_member_list}}},
+    {"GET", "v1/cluster/leader", LEAST_VIEWER, cluster_leader,
+     "getLeader", "Get the leader.",
+     .responses = {{200, &api_leader}}},
+    {"GET", "v1/ready", LEAST_VIEWER, cluster_ready,
+     "getReadiness", "Check whether a node is ready.",
+     QUERY(&param_node),
+     .responses = {{200, &api_readiness}, {503, &api_readiness}}},
+    {"GET", "v1/version", LEAST_VIEWER, cluster_version,
+     "getVersion", "Get this node's version.",
+     .responses = {{200, &api_version}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module cluster_status_module = {
+    .name = "cluster_status",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(cluster_status_module);

@@ -4,6 +4,8 @@
 #include "node/control/inspect/dashboard.h"
 
 #include "base/time.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
 #include "node/control/inspect/dashboard_session.h"
 
 #include <stdio.h>
@@ -75,7 +77,7 @@ bool dashboard_rights(const struct control *control, const struct http_call *cal
 {
     struct dashboard_grounds grounds;
     const char *actor =
-        dashboard_session_find(&control->dashboard_sessions, cookie_of(control, call),
+        dashboard_session_find(dashboard_state(control), cookie_of(control, call),
                                control_now_ms(control), &grounds);
 
     if (actor == NULL ||
@@ -183,7 +185,7 @@ static bool read_code(const struct http_call *call, char out[SENT_MAX])
 
 static void log_in(struct control *control, struct http_call *call)
 {
-    struct dashboard_sessions *sessions = &control->dashboard_sessions;
+    struct dashboard_sessions *sessions = dashboard_state(control);
     uint64_t now_ms = control_now_ms(control);
     char code[SENT_MAX], secret[DASHBOARD_SECRET_SIZE], name[64], cookie[256];
     struct dashboard_grounds grounds = {0};
@@ -209,7 +211,7 @@ static void log_out(struct control *control, struct http_call *call)
 {
     char name[64], cookie[160];
 
-    dashboard_session_end(&control->dashboard_sessions, cookie_of(control, call),
+    dashboard_session_end(dashboard_state(control), cookie_of(control, call),
                           control_now_ms(control));
     cookie_name(control, name);
     snprintf(cookie, sizeof cookie,
@@ -260,7 +262,7 @@ bool dashboard_serve(struct control *control, struct http_call *call, bool is_kn
     return true;
 }
 
-void dashboard_invite(struct request *request)
+static void dashboard_invite(struct request *request)
 {
     struct control *control = request->control;
     const struct node_entry *self = control_self(control);
@@ -277,7 +279,7 @@ void dashboard_invite(struct request *request)
     const struct resource *admin = admin_of(control, request->actor);
     const struct dashboard_grounds grounds = {admin == NULL ? 0 : admin->mod_revision,
                                               request->rights.expires_ms};
-    dashboard_code_make(&control->dashboard_sessions, request->actor, grounds,
+    dashboard_code_make(dashboard_state(control), request->actor, grounds,
                         control_now_ms(control), code);
     time_format(time_wall_ms() + DASHBOARD_CODE_MS, expires);
     buffer_init(&url, 1024);
@@ -296,4 +298,34 @@ void dashboard_invite(struct request *request)
     emit_object_end(&emit);
     buffer_deinit(&url);
     request_reply(request, 201, buffer_slice(&request->out));
+}
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static TYPE(api_dashboard_login, "DashboardLogin", "A single-use URL that logs a browser in.",
+     STRING("url"),
+     STRING("node"),
+     TIME("expires"),
+     INCLUDE(api_warnings));
+
+static const struct admin_route admin_routes[] = {
+    {"POST", "v1/dashboard", LEAST_VIEWER, dashboard_invite,
+     "createDashboardLogin", "Create a login URL for the dashboard.",
+     .is_safe = true,
+     .responses = {{201, &api_dashboard_login}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module dashboard_module = {
+    .name = "dashboard",
+    .state_size = sizeof(struct dashboard_sessions),
+    .routes = admin_routes,
+};
+CONTROL_MODULE(dashboard_module);
+
+struct dashboard_sessions *dashboard_state(const struct control *control)
+{
+    return control_module_state(control, &dashboard_module);
 }

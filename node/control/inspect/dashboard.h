@@ -7,6 +7,7 @@
 #define GW_NODE_CONTROL_INSPECT_DASHBOARD_H
 
 #include "node/control/core/request.h"
+#include "node/control/inspect/dashboard_session.h"
 
 /* Made by cmake/embed.cmake out of node/control/ui. */
 struct dashboard_file {
@@ -24,7 +25,8 @@ bool dashboard_rights(const struct control *control, const struct http_call *cal
                       struct rbac *ret_rights);
 /* Whether it comes from a browser that asks more than the dashboard does. */
 bool dashboard_forbids(const struct http_call *call);
-/* POST /v1/dashboard: an address that logs in once. */
-void dashboard_invite(struct request *request);
+
+/* Returns the module's state. */
+struct dashboard_sessions *dashboard_state(const struct control *control);
 
 #endif

@@ -29,7 +29,7 @@ struct dashboard_pass {
     uint64_t until_ms; /* 0: free */
 };
 
-struct dashboard_sessions { /* embedded in struct control */
+struct dashboard_sessions {
     struct dashboard_pass codes[DASHBOARD_SESSIONS_MAX];
     struct dashboard_pass sessions[DASHBOARD_SESSIONS_MAX];
     uint64_t begun, refused;

@@ -1,10 +1,15 @@
-#include "node/control/inspect/describe.h"
-
+/* GET /v1/state/KIND/NAME[?node=NODE]: the live state of a resource on one node. `gwctl
+ * describe` asks every node for it. It needs no quorum. Control thread. */
 #include "base/time.h"
 #include "model/kinds/kind_listener.h"
 #include "net/tls/tls_server.h"
 #include "net/tls/tls_upstream.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/discovery/jwks_fetch.h"
 #include "node/control/events/webhook.h"
+#include "node/control/publish/listeners.h"
+#include "node/control/publish/publish.h"
 #include "node/control/traffic/service_state.h"
 #include "raft/fsm/verdicts.h"
 
@@ -183,7 +188,7 @@ static void describe_route(struct description *description)
 
 static void describe_listener(struct description *description)
 {
-    const struct publish *publish = &description->control->publish;
+    const struct publish *publish = publish_state(description->control);
     struct emit *emit = &description->emit;
 
     for (size_t i = 0; i < publish->listener_count; i++) {
@@ -293,7 +298,7 @@ static void describe_here(struct request *request)
     struct control *control = request->control;
     const enum kind kind = kind_by_name(request->parts[2]);
     struct description description = {.control = control,
-                                      .runtime = control->publish.current,
+                                      .runtime = publish_state(control)->current,
                                       .now_ms = time_monotonic_ms()};
 
     if (kind != KIND_NONE && control->visible != NULL && description.runtime != NULL)
@@ -320,7 +325,72 @@ static void describe_here(struct request *request)
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
-void describe_get(struct request *request)
+static void describe_get(struct request *request)
 {
     request_at_node(request, describe_here);
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static PARAMETER(param_state_kind, "kind", .help = "A kind, such as route.");
+
+static TYPE(api_endpoint_state, "EndpointState", NULL,
+     STRING("name"),
+     STRING("address"),
+     STRING("region", NULLABLE),
+     STRING("health"),
+     STRING("breaker", NULLABLE),
+     STRING("reason", NULLABLE));
+
+static TYPE(api_route_service_state, "RouteServiceState", NULL,
+     STRING("name"),
+     STRING("role", HELP("primary or fallback.")),
+     STRING("routeBreaker", NULLABLE),
+     STRING("state"),
+     INTEGER("healthy"),
+     STRING("breaker", NULLABLE),
+     STRING("problem", NULLABLE));
+
+static TYPE(api_resource_state, "ResourceState",
+     "The live state of a resource. The kind decides which keys are present.",
+     INCLUDE(api_stamp),
+     STRING("node"),
+     STRING("region", NULLABLE),
+     STRING("state", OPTIONAL, NULLABLE),
+     INTEGER("healthy", OPTIONAL, HELP("Service.")),
+     STRING("breaker", OPTIONAL, NULLABLE, HELP("Service.")),
+     STRING("problem", OPTIONAL, NULLABLE, HELP("Service.")),
+     OBJECTS(api_endpoint_state, "endpoints", OPTIONAL, HELP("Service.")),
+     OBJECTS(api_route_service_state, "services", OPTIONAL, HELP("Route.")),
+     STRING("bind", OPTIONAL, NULLABLE, HELP("Listener.")),
+     STRING("boundTo", OPTIONAL, NULLABLE, HELP("Listener.")),
+     STRING("error", OPTIONAL, NULLABLE, HELP("Listener.")),
+     BOOLEAN("inUse", OPTIONAL, HELP("Certificate.")),
+     TIME("notBefore", OPTIONAL, HELP("Certificate.")),
+     TIME("notAfter", OPTIONAL, HELP("Certificate.")),
+     STRING("issuer", OPTIONAL, NULLABLE, HELP("Jwks.")),
+     INTEGER("fetchedMs", OPTIONAL, NULLABLE, HELP("Jwks.")),
+     TIME("fetchedAt", OPTIONAL, NULLABLE, HELP("Jwks.")),
+     STRING("why", OPTIONAL, NULLABLE, HELP("Jwks.")),
+     STRING("keys", LIST, OPTIONAL, HELP("Jwks.")),
+     INTEGER("sent", OPTIONAL, HELP("Webhook.")),
+     INTEGER("failures", OPTIONAL, HELP("Webhook.")),
+     INTEGER("dropped", OPTIONAL, HELP("Webhook.")),
+     STRING("lastError", OPTIONAL, NULLABLE, HELP("Webhook.")));
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/state/*/*", LEAST_VIEWER, describe_get,
+     "getResourceState", "Get the live state of a resource.",
+     .path_parameter = &param_state_kind,
+     QUERY(&param_node),
+     .responses = {{200, &api_resource_state}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module describe_module = {
+    .name = "describe",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(describe_module);

@@ -1,18 +1,40 @@
 /* The control side's metrics, brought up to date whenever somebody reads them:
  * nothing here has to be counted while nobody looks. Names: the ecosystem's
  * conventions; states are labels with 0 or 1. */
+#include "node/control/inspect/gauges.h"
+
 #include "base/dir.h"
 #include "base/log_queue.h"
 #include "base/time.h"
-#include "node/control/api/admin.h"
+#include "node/control/cluster/clocks.h"
+#include "node/control/config/proposer_env.h"
+#include "node/control/config/watch.h"
+#include "node/control/core/node_status.h"
+#include "node/control/core/request.h"
+#include "node/control/discovery/discover.h"
+#include "node/control/discovery/dns_lookup_round.h"
+#include "node/control/discovery/dns_select.h"
+#include "node/control/drill/faults.h"
 #include "node/control/events/webhook.h"
+#include "node/control/inspect/dashboard.h"
+#include "node/control/inspect/status_stream.h"
 #include "node/control/inspect/traces.h"
 #include "node/control/keys/cert_renew.h"
 #include "node/control/keys/expiry.h"
+#include "node/control/publish/listeners.h"
+#include "node/control/publish/publish.h"
+#include "node/control/storage/backup.h"
 #include "node/control/storage/backup_schedule.h"
+#include "node/control/storage/disk.h"
+#include "node/control/traffic/anomalies.h"
+#include "node/control/traffic/autoscale.h"
+#include "node/control/traffic/bans.h"
+#include "node/control/traffic/region.h"
 #include "node/control/traffic/steering.h"
 #include "node/policy/ban_set.h"
 #include "node/policy/limits/failure_table.h"
+#include "node/steer/headroom.h"
+#include "resilience/traffic/region.h"
 
 #include <dirent.h>
 #include <stdio.h>
@@ -207,11 +229,13 @@ static void update_store(struct control *control)
     set(control, "gw_disk_free_bytes", "Bytes free on the data directory's disk.", none,
         usage.free_disk_bytes);
     set(control, "gw_disk_low", "1 below store.minFree: this node does not lead.", none,
-        control->disk.is_low);
+        control->is_disk_low);
     total(control, "gw_disk_low_refused_total",
-          "Proposals refused since the leader's disk is low.", none, control->disk.refused);
+          "Proposals refused since the leader's disk is low.", none,
+          disk_state(control)->refused);
     total(control, "gw_member_returns_total",
-          "Times the member came back after a full disk.", none, control->disk.returns);
+          "Times the member came back after a full disk.", none,
+          disk_state(control)->returns);
 }
 
 static void update_backups(struct control *control)
@@ -221,7 +245,7 @@ static void update_backups(struct control *control)
     struct buffer labels;
 
     set(control, "gw_snapshots_streaming", "Snapshots on their way to a client.", none,
-        control->backup_stream_count);
+        backup_stream_count(control));
     if (control->schedule == NULL)
         return;
     counts = backup_schedule_counts(control->schedule);
@@ -283,7 +307,7 @@ static void update_divergence(struct control *control)
 
 static void update_watches(struct control *control)
 {
-    const struct watches *watches = &control->watches;
+    const struct watches *watches = watch_state(control);
     const struct slice none = {0};
 
     set(control, "gw_watches", "Watches that are open.", none, watches->count);
@@ -304,15 +328,15 @@ static void update_dashboard(struct control *control)
     const struct slice none = {0};
 
     set(control, "gw_live_streams", "Live views that are open.", none,
-        control->status_streams.count);
+        status_stream_state(control)->count);
     total(control, "gw_live_streams_refused_total", "Live views over the limit.", none,
-          control->status_streams.refused);
+          status_stream_state(control)->refused);
     total(control, "gw_live_streams_cut_total", "Live views whose client took nothing.",
-          none, control->status_streams.cut);
+          none, status_stream_state(control)->cut);
     total(control, "gw_dashboard_logins_total", "Sessions of browsers begun.", none,
-          control->dashboard_sessions.begun);
+          dashboard_state(control)->begun);
     total(control, "gw_dashboard_logins_refused_total", "Codes that opened nothing.", none,
-          control->dashboard_sessions.refused);
+          dashboard_state(control)->refused);
 }
 
 static void update_faults(struct control *control)
@@ -323,7 +347,7 @@ static void update_faults(struct control *control)
     for (int kind = 1; kind < FAULT_KINDS; kind++)
         set(control, "gw_faults_armed", "Fault points that are armed on this node.",
             label(&labels, "kind", fault_kind_name((enum fault_kind)kind)),
-            faults_armed(&control->faults, (enum fault_kind)kind));
+            faults_armed(&faults_state(control)->faults, (enum fault_kind)kind));
     buffer_deinit(&labels);
 }
 
@@ -417,7 +441,7 @@ static void update_bans(struct control *control)
                       help[] =
                           "Addresses and networks that are shut out, by the cluster or "
                           "by this node alone.";
-    const struct ban_state *state = &control->bans;
+    const struct ban_state *state = ban_state(control);
     struct failure_table *strikes = control->has_side ? control->side.strikes : NULL;
     const struct slice none = {0};
     struct buffer labels;
@@ -446,11 +470,11 @@ static void update_anomalies(struct control *control)
 
     total(control, "gw_anomalies_total",
           "Times a route or client strayed from what is usual at this node.", none,
-          control->anomalies.found);
+          anomaly_state(control)->found);
     total(control, "gw_anomalies_dropped_total", "Those of which no leader heard.", none,
-          control->anomalies.dropped);
+          anomaly_state(control)->dropped);
     set(control, "gw_anomaly_routes", "Routes of which this node knows what is usual.",
-        none, control->anomalies.learnt);
+        none, anomaly_state(control)->learnt);
 }
 
 static void update_autoscale(struct control *control)
@@ -460,10 +484,10 @@ static void update_autoscale(struct control *control)
     struct buffer labels;
 
     buffer_init(&labels, 256);
-    for (uint32_t i = 0; i < control->autoscale.count; i++)
+    for (uint32_t i = 0; i < autoscale_state(control)->count; i++)
         set(control, "gw_desired_nodes", "Nodes that a region should have, by its load.",
-            label(&labels, "region", control->autoscale.items[i].name),
-            control->autoscale.items[i].autoscale.desired);
+            label(&labels, "region", autoscale_state(control)->items[i].name),
+            autoscale_state(control)->items[i].autoscale.desired);
     buffer_deinit(&labels);
     steering_load(control, &load);
     set(control, "gw_busy_percent",
@@ -540,7 +564,7 @@ static void update_regions(struct control *control)
 
     buffer_init(&labels, 256);
     for (uint32_t i = 0; i < count; i++) {
-        enum region_phase phase = regions_phase(&control->regions.decided, names[i]);
+        enum region_phase phase = regions_phase(&region_state(control)->decided, names[i]);
         for (unsigned k = 0; k < 4; k++) {
             buffer_reset(&labels);
             metric_label(&labels, "region", names[i]);
@@ -551,20 +575,20 @@ static void update_regions(struct control *control)
     }
     buffer_deinit(&labels);
     total(control, "gw_region_changes_total", "Times a region came into another state.",
-          none, control->regions.changes);
+          none, region_state(control)->changes);
 }
 
 void gauges_update(struct control *control)
 {
     const struct slice none = {0};
-    const struct publish *publish = &control->publish;
+    const struct publish *publish = publish_state(control);
     unsigned failed = 0;
     struct buffer labels;
 
     for (size_t i = 0; i < publish->listener_count; i++)
         failed += publish->listeners[i].state == LISTENER_FAILED;
     set(control, "gw_config_revision", "Revision that all workers serve.", none,
-        publish->served);
+        control->served_revision);
     set(control, "gw_config_visible_revision", "Revision that is committed here.", none,
         control->visible_revision);
     total(
@@ -592,7 +616,7 @@ void gauges_update(struct control *control)
     total(control, "gw_admin_forwards_total", "Requests forwarded to the leader.", none,
           control->forwards_total);
     total(control, "gw_admin_rechecks_total", "Writes checked once more.", none,
-          control->proposer.counters_again);
+          proposer_of(control)->counters_again);
     buffer_init(&labels, 256);
     set(control, "gw_build_info", "The version that runs.",
         label(&labels, "version", CONTROL_VERSION), 1);

@@ -3,12 +3,19 @@
 #include "base/log.h"
 #include "base/time.h"
 #include "model/formats/units.h"
-#include "node/control/api/admin.h"
-#include "node/control/core/admin_forms.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
 #include "node/control/events/events.h"
 
 #define USUAL_MS 600000
 #define MOST_MS  86400000
+
+static const struct form log_level_form = {
+    .fields = {{"module", FORM_TEXT, "A module's name, or all.", .is_required = true},
+               {"level", FORM_TEXT, .is_required = true, .values = "debug info warn error"},
+               {"for", FORM_TEXT, "How long the level applies, 24h at most."}},
+    .refusal = GW_MALFORMED};
 
 /* All but "audit", which nobody silences from afar. Every thread reads them. */
 static struct log_module modules[] = {
@@ -92,12 +99,47 @@ static void set(struct request *request)
     tell(request);
 }
 
-void log_levels_get(struct request *request)
+static void log_levels_get(struct request *request)
 {
     request_at_node(request, tell);
 }
 
-void log_levels_set(struct request *request)
+static void log_levels_set(struct request *request)
 {
     request_at_node(request, set);
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static FORM_TYPE(api_log_level_request, "LogLevelRequest", log_level_form);
+
+static TYPE(api_log_level, "LogLevel", NULL,
+     STRING("node"),
+     STRING("module"),
+     STRING("level"),
+     INTEGER("leftMs", NULLABLE, HELP("The time until the level reverts.")));
+
+static TYPE(api_log_level_list, "LogLevelList", "The log level of each module.",
+     INCLUDE(api_stamp),
+     OBJECTS(api_log_level, "items"),
+     INCLUDE(api_warnings));
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/log", LEAST_VIEWER, log_levels_get,
+     "listLogLevels", "List a node's log levels.",
+     QUERY(&param_node),
+     .responses = {{200, &api_log_level_list}}},
+    {"POST", "v1/log", LEAST_OPERATOR, log_levels_set,
+     "setLogLevel", "Set a log level for a limited time.",
+     QUERY(&param_node), .is_safe = true,
+     .body = &api_log_level_request, .responses = {{200, &api_log_level_list}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module log_levels_module = {
+    .name = "log_levels",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(log_levels_module);

@@ -1,6 +1,8 @@
 /* Metrics about the members, as this node sees them: how many there are of which kind, and
  * how far each of the others is behind. */
-#include "node/control/api/admin.h"
+#include "node/control/cluster/members.h"
+#include "node/control/core/request.h"
+#include "node/control/inspect/gauges.h"
 
 #include <string.h>
 
@@ -79,7 +81,7 @@ static void observe(void *owner, uint64_t us)
     metric_observe_us(owner, us);
 }
 
-struct member_stopwatch members_stopwatch(struct control *control)
+static struct member_stopwatch members_stopwatch(struct control *control)
 {
     struct metric_histogram *histogram = metrics_histogram(
         control->options.metrics, "gw_raft_apply_duration_seconds",
@@ -88,3 +90,17 @@ struct member_stopwatch members_stopwatch(struct control *control)
 
     return (struct member_stopwatch){observe, histogram};
 }
+
+static enum result configure_member(struct control *control, struct member_options *options,
+                                    struct error *err)
+{
+    (void)err;
+    options->applying = members_stopwatch(control);
+    return GW_OK;
+}
+
+static struct control_module member_gauges_module = {
+    .name = "member_gauges",
+    .configure_member = configure_member,
+};
+CONTROL_MODULE(member_gauges_module);

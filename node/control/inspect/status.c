@@ -4,8 +4,10 @@
  * /livez asks whether the loops turn, never Raft; /readyz stays ready without a
  * leader, since traffic is served as before. */
 #include "model/formats/units.h"
-#include "node/control/doctor/findings.h"
+#include "node/control/core/node_status.h"
 #include "node/control/core/ports.h"
+#include "node/control/doctor/findings.h"
+#include "node/control/inspect/gauges.h"
 #include "node/control/traffic/steering.h"
 
 #include <stdio.h>
@@ -79,7 +81,7 @@ static void readyz(struct control *control, struct http_call *call)
                       control_leader(control) == 0 ? "none"
                       : control_is_leader(control) ? "this node"
                                                    : "known",
-                      (unsigned long long)control->publish.served);
+                      (unsigned long long)control->served_revision);
         struct slice rest = buffer_slice(&why), line;
         while (slice_next(&rest, '\n', &line))
             buffer_printf(&out, "reason %.*s\n", SLICE_ARG(line));
@@ -146,7 +148,7 @@ static void handle(struct http_call *call, void *owner)
         reply(call, 404, "text/plain", SLICE("here are /livez, /readyz and /metrics\n"));
 }
 
-enum result status_open(struct control *control, struct error *err)
+static enum result status_open(struct control *control, struct error *err)
 {
     const struct http_server_config config = {.handler = handle,
                                               .owner = control,
@@ -162,3 +164,17 @@ enum result status_open(struct control *control, struct error *err)
         return error_wrap(err, "open the status port '%s'", control->options.health_listen);
     return GW_OK;
 }
+
+static void on_stop(struct control *control)
+{
+    if (control->status != NULL)
+        http_server_close(control->status, NULL, NULL);
+}
+
+static struct control_module status_module = {
+    .name = "status",
+    .order = ORDER_STATUS_PORT,
+    .listen = status_open,
+    .stop = on_stop,
+};
+CONTROL_MODULE(status_module);

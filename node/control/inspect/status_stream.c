@@ -4,6 +4,8 @@
 
 #include "base/log.h"
 #include "base/time.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
 #include "node/control/doctor/findings.h"
 #include "raft/fsm/events.h"
 
@@ -18,7 +20,7 @@ struct status_stream {
     uint64_t began_ms, moved_ms;
 };
 
-void status_streams_init(struct status_streams *status_streams)
+static void status_streams_init(struct status_streams *status_streams)
 {
     *status_streams = (struct status_streams){0};
     list_init(&status_streams->list);
@@ -26,7 +28,7 @@ void status_streams_init(struct status_streams *status_streams)
     buffer_init(&status_streams->text, 0);
 }
 
-void status_streams_deinit(struct status_streams *status_streams)
+static void status_streams_deinit(struct status_streams *status_streams)
 {
     traffic_deinit(&status_streams->traffic);
     buffer_deinit(&status_streams->text);
@@ -39,7 +41,7 @@ static void end(struct status_stream *live)
     call->context = NULL;
     call->on_gone = NULL;
     list_remove(&live->link);
-    live->control->status_streams.count--;
+    status_stream_state(live->control)->count--;
     free(live);
     http_server_reply_end(call);
 }
@@ -54,7 +56,7 @@ static void on_gone(struct http_call *call)
 static void look(struct job *job)
 {
     struct control *control = job->owner;
-    struct status_streams *status_streams = &control->status_streams;
+    struct status_streams *status_streams = status_stream_state(control);
     uint64_t first;
     struct txn *txn;
     struct emit emit;
@@ -109,7 +111,7 @@ static void emit_cluster(struct control *control, struct buffer *text)
     emit_key(&emit, "votersHeard");
     emit_u64(&emit, list->have);
     emit_key(&emit, "lastEvent");
-    emit_u64_string(&emit, control->status_streams.last_event);
+    emit_u64_string(&emit, status_stream_state(control)->last_event);
     emit_key(&emit, "members");
     members_emit(&emit, list);
     emit_object_end(&emit);
@@ -128,10 +130,10 @@ static void tell(struct status_stream *live, struct slice text, uint64_t now_ms)
     if (queued == 0)
         live->moved_ms = now_ms;
     if (now_ms - live->moved_ms > STATUS_STREAM_STALL_MS) {
-        live->control->status_streams.cut++;
+        status_stream_state(live->control)->cut++;
         log_event(LOG_WARN, "live", "stream cut", LOG_STR("why", "its client is too slow"));
         end(live);
-    } else if (!admin_still_admits(live->control, live->call) ||
+    } else if (!live->control->is_still_authorized(live->control, live->call) ||
                (queued < QUEUED_MAX &&
                 http_server_reply_write(live->call, text) == GW_CLOSED)) {
         end(live);
@@ -141,7 +143,7 @@ static void tell(struct status_stream *live, struct slice text, uint64_t now_ms)
 static void looked(struct job *job)
 {
     struct control *control = job->owner;
-    struct status_streams *status_streams = &control->status_streams;
+    struct status_streams *status_streams = status_stream_state(control);
     uint64_t now_ms = control_now_ms(control);
     struct list_link all, *link;
 
@@ -161,9 +163,9 @@ static void looked(struct job *job)
     }
 }
 
-void status_stream_tick(struct control *control, uint64_t now_ms)
+static void status_stream_tick(struct control *control, uint64_t now_ms)
 {
-    struct status_streams *status_streams = &control->status_streams;
+    struct status_streams *status_streams = status_stream_state(control);
 
     list_each (&status_streams->list, link) {
         struct status_stream *live = container_of(link, struct status_stream, link);
@@ -186,13 +188,13 @@ void status_stream_tick(struct control *control, uint64_t now_ms)
     job_start(&status_streams->job, control->loop, look, looked, control);
 }
 
-void status_stream_get(struct request *request)
+static void status_stream_get(struct request *request)
 {
     static const struct http_field fields[] = {
         {SLICE("content-type"), SLICE("text/event-stream")},
         {SLICE("cache-control"), SLICE("no-store")}};
     struct control *control = request->control;
-    struct status_streams *status_streams = &control->status_streams;
+    struct status_streams *status_streams = status_stream_state(control);
 
     if (request->call == NULL) {
         request_fail(request, GW_MALFORMED, "a live view is not forwarded");
@@ -228,4 +230,43 @@ void status_stream_get(struct request *request)
         end(live);
     else if (http_server_reply_write(call, SLICE("retry: 1000\n\n")) == GW_CLOSED)
         end(live);
+}
+
+static enum result on_open(struct control *control, struct error *err)
+{
+    (void)err;
+    status_streams_init(status_stream_state(control));
+    return GW_OK;
+}
+
+static void on_deinit(struct control *control)
+{
+    status_streams_deinit(status_stream_state(control));
+}
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/live", LEAST_VIEWER, status_stream_get,
+     "streamLiveState", "Stream the dashboard's data.",
+     .responses = {{200, &api_event_stream}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module status_stream_module = {
+    .name = "status_stream",
+    .order = ORDER_STATUS_STREAM,
+    .state_size = sizeof(struct status_streams),
+    .routes = admin_routes,
+    .open = on_open,
+    .tick_1s = status_stream_tick,
+    .deinit = on_deinit,
+};
+CONTROL_MODULE(status_stream_module);
+
+struct status_streams *status_stream_state(const struct control *control)
+{
+    return control_module_state(control, &status_stream_module);
 }

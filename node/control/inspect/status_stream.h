@@ -16,9 +16,7 @@
 #define STATUS_STREAM_STALL_MS 10000
 
 struct control;
-struct request;
-
-struct status_streams { /* embedded in struct control */
+struct status_streams {
     struct list_link list;
     unsigned count;
     uint64_t begun, refused, cut;
@@ -30,10 +28,7 @@ struct status_streams { /* embedded in struct control */
     uint64_t looked_ms, last_event;
 };
 
-void status_streams_init(struct status_streams *status_streams);
-void status_streams_deinit(struct status_streams *status_streams);
-void status_stream_get(struct request *request);
-/* Each second. */
-void status_stream_tick(struct control *control, uint64_t now_ms);
+/* Returns the module's state. */
+struct status_streams *status_stream_state(const struct control *control);
 
 #endif

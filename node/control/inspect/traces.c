@@ -381,3 +381,35 @@ const struct traces_counts *traces_counts(const struct traces *traces)
 {
     return &traces->counts;
 }
+
+static enum result on_start(struct control *control, struct error *err)
+{
+    control->traces = traces_new(control);
+    return control->traces != NULL ? GW_OK : error_set(err, GW_NO_MEMORY, "start");
+}
+
+static void on_tick(struct control *control, uint64_t now_ms)
+{
+    traces_tick(control->traces, now_ms);
+}
+
+static void on_stop(struct control *control)
+{
+    traces_stop(control->traces);
+}
+
+static void on_close(struct control *control)
+{
+    traces_free(control->traces);
+    control->traces = NULL;
+}
+
+static struct control_module traces_module = {
+    .name = "traces",
+    .order = ORDER_TRACES,
+    .start = on_start,
+    .tick = on_tick,
+    .stop = on_stop,
+    .close = on_close,
+};
+CONTROL_MODULE(traces_module);

@@ -5,8 +5,11 @@
  */
 #include "base/table.h"
 #include "base/time.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
 #include "node/control/core/request_internal.h"
 #include "node/control/doctor/findings.h"
+#include "node/control/inspect/gauges.h"
 #include "node/control/util/traffic_read.h"
 
 struct row {
@@ -107,7 +110,7 @@ static void done(struct job *job)
         request_reply(request, 200, buffer_slice(&request->out));
 }
 
-void traffic_get(struct request *request)
+static void traffic_get(struct request *request)
 {
     const struct control *control = request->control;
     struct listing *listing = arena_zalloc(&request->arena, sizeof *listing);
@@ -124,7 +127,7 @@ void traffic_get(struct request *request)
 }
 
 /* The page of the health port, which an administrator elsewhere does not reach. */
-void traffic_metrics(struct request *request)
+static void traffic_metrics(struct request *request)
 {
     gauges_update(request->control);
     metrics_render(request->control->options.metrics, &request->out);
@@ -132,3 +135,40 @@ void traffic_metrics(struct request *request)
     request_reply_typed(request, 200, "text/plain; version=0.0.4",
                         buffer_slice(&request->out));
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static const struct api_type api_metrics = {.help = "Metrics in the Prometheus text format.",
+     .media_type = "text/plain"};
+
+static TYPE(api_counters, "TrafficCounters", NULL,
+     STRING("name", NULLABLE),
+     INTEGER("requests"),
+     INTEGER("failed"),
+     INTEGER("durations", LIST, HELP("The buckets of the latency histogram.")));
+
+static TYPE(api_traffic, "Traffic", "This node's counters since it started.",
+     INCLUDE(api_stamp),
+     STRING("node"),
+     STRING("region", NULLABLE),
+     INTEGER("atMs", HELP("The node's monotonic clock.")),
+     OBJECTS(api_counters, "routes"),
+     OBJECTS(api_counters, "services"));
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/metrics", LEAST_VIEWER, traffic_metrics,
+     "getMetrics", "Get this node's metrics.",
+     .responses = {{200, &api_metrics}}},
+    {"GET", "v1/traffic", LEAST_VIEWER, traffic_get,
+     "getTraffic", "Get this node's request counters.",
+     .responses = {{200, &api_traffic}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module traffic_module = {
+    .name = "traffic",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(traffic_module);

@@ -4,6 +4,7 @@
 #include "node/control/keys/cert_renew.h"
 
 #include "base/log.h"
+#include "node/control/cluster/clocks.h"
 #include "node/control/keys/admin_file.h"
 #include "node/control/keys/cluster_ca.h"
 #include "node/control/keys/keyring.h"
@@ -39,7 +40,7 @@ struct cert_renew {
     struct cert_renew_counts counts;
 };
 
-struct cert_renew *cert_renew_new(struct control *control)
+static struct cert_renew *cert_renew_new(struct control *control)
 {
     struct cert_renew *cert_renew = calloc(1, sizeof *cert_renew);
 
@@ -51,7 +52,8 @@ struct cert_renew *cert_renew_new(struct control *control)
     return cert_renew;
 }
 
-void cert_renew_free(struct cert_renew *cert_renew)
+/* When no call and no job is under way any more. NULL is fine. */
+static void cert_renew_free(struct cert_renew *cert_renew)
 {
     if (cert_renew == NULL)
         return;
@@ -216,7 +218,7 @@ static void tell(struct cert_renew *cert_renew)
                   control_call(control, MEMBER_PROPOSE, buffer_slice(&payload), 0, 0, told,
                                cert_renew);
     } else {
-        buffer_append_byte(&payload, 'K');
+        buffer_append_byte(&payload, PEER_RPC_KEY_INVENTORY);
         buffer_append_slice(&payload, buffer_slice(&holding));
         is_sent =
             !payload.failed && control_call(control, MEMBER_FORWARD, buffer_slice(&payload),
@@ -337,7 +339,7 @@ static void renew(struct cert_renew *cert_renew)
     key_free(cert_renew->key);
     cert_renew->key = NULL;
     cert_renew->is_busy = true;
-    buffer_append_byte(&request, 'C');
+    buffer_append_byte(&request, PEER_RPC_SIGN_CERTIFICATE);
     if (make_request(cert_renew, &request, &err) != GW_OK) {
         step_failed(cert_renew, "certificate not renewed", err.text);
     } else if (!control_is_leader(control)) {
@@ -421,7 +423,8 @@ static void say_lost(struct cert_renew *cert_renew)
 
 /* ---- step by step ---- */
 
-void cert_renew_tick(struct cert_renew *cert_renew, uint64_t now_ms)
+/* Takes the next step, if there is one. Every 200 ms or so. */
+static void cert_renew_tick(struct cert_renew *cert_renew, uint64_t now_ms)
 {
     struct control *control = cert_renew->control;
 
@@ -455,3 +458,29 @@ void cert_renew_tick(struct cert_renew *cert_renew, uint64_t now_ms)
     else if (!cert_renew->is_told && control->nodes.format >= 2)
         tell(cert_renew);
 }
+
+static enum result on_start(struct control *control, struct error *err)
+{
+    control->cert_renew = cert_renew_new(control);
+    return control->cert_renew != NULL ? GW_OK : error_set(err, GW_NO_MEMORY, "start");
+}
+
+static void on_tick(struct control *control, uint64_t now_ms)
+{
+    cert_renew_tick(control->cert_renew, now_ms);
+}
+
+static void on_close(struct control *control)
+{
+    cert_renew_free(control->cert_renew);
+    control->cert_renew = NULL;
+}
+
+static struct control_module cert_renew_module = {
+    .name = "cert_renew",
+    .order = ORDER_CERT_RENEW,
+    .start = on_start,
+    .tick = on_tick,
+    .close = on_close,
+};
+CONTROL_MODULE(cert_renew_module);

@@ -10,24 +10,17 @@
 
 #include "node/control/keys/credentials.h"
 
+struct control;
 struct cert_renew_counts {
     uint64_t renewed, failed;
 };
 
 struct cert_renew;
 
-struct cert_renew *cert_renew_new(struct control *control);
-/* When no call and no job is under way any more. NULL is fine. */
-void cert_renew_free(struct cert_renew *cert_renew);
-/* Takes the next step, if there is one. Every 200 ms or so. */
-void cert_renew_tick(struct cert_renew *cert_renew, uint64_t now_ms);
 const struct cert_renew_counts *cert_renew_counts(const struct cert_renew *cert_renew);
 
-/* cert_renew_leader.c: what other nodes' upkeep asks of the leader. Take `forwarded`. */
-/* A request to be signed for. */
-void cert_renew_sign(struct control *control, struct member_forwarded *forwarded);
-/* What a node holds now. */
-void cert_renew_told(struct control *control, struct member_forwarded *forwarded);
+/* cert_renew_leader.c */
+
 /* Encodes the entry that records `holding`, packed, in place of what stands there at
  * `revision`. */
 bool cert_renew_encode(struct control *control, uint64_t id, struct slice holding,

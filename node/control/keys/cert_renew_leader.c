@@ -44,7 +44,8 @@ static void recorded(struct control_call *call)
     control_call_free(call);
 }
 
-void cert_renew_told(struct control *control, struct member_forwarded *forwarded)
+/* What a node holds now. */
+static void cert_renew_told(struct control *control, struct member_forwarded *forwarded)
 {
     struct slice bytes = slice_from(buffer_slice(&forwarded->payload), 1);
     struct key_inventory_record holding;
@@ -71,7 +72,8 @@ void cert_renew_told(struct control *control, struct member_forwarded *forwarded
     buffer_deinit(&command);
 }
 
-void cert_renew_sign(struct control *control, struct member_forwarded *forwarded)
+/* A request to be signed for. */
+static void cert_renew_sign(struct control *control, struct member_forwarded *forwarded)
 {
     const struct node_entry *node = nodes_by_id(&control->nodes, forwarded->from);
     struct buffer certificate, authority, out;
@@ -156,3 +158,15 @@ bool cert_renew_tidy(struct control *control)
     buffer_deinit(&command);
     return is_sent;
 }
+
+static const struct peer_handler peer_handlers[] = {
+    {PEER_RPC_SIGN_CERTIFICATE, cert_renew_sign},
+    {PEER_RPC_KEY_INVENTORY, cert_renew_told},
+    {0},
+};
+
+static struct control_module cert_renew_leader_module = {
+    .name = "cert_renew_leader",
+    .peer_handlers = peer_handlers,
+};
+CONTROL_MODULE(cert_renew_leader_module);

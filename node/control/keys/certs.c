@@ -6,8 +6,12 @@
  * twice renews nothing twice. That of the authority begins with a record of the next
  * one; the rest is cluster_ca.h's. */
 #include "base/time.h"
-#include "node/control/api/admin.h"
-#include "node/control/core/admin_forms.h"
+#include "node/control/cluster/clocks.h"
+#include "node/control/cluster/members.h"
+#include "node/control/cluster/upgrade.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
 #include "node/control/keys/cluster_ca.h"
 #include "node/control/keys/renewal.h"
 #include "pki/certificate.h"
@@ -18,6 +22,12 @@
 #include <openssl/sha.h>
 
 #define DAY_MS 86400000
+
+static const struct form certs_rotate_form = {
+    .fields = {{"ca", FORM_FLAG, "Replace the cluster's CA too."},
+               {"csr", FORM_TEXT, "With ca: a PEM request for a new admin certificate."}},
+    .refusal = GW_INVALID,
+    .may_be_missing = true};
 
 /* What the items are judged by; slices borrow from the transaction. */
 struct judging {
@@ -265,7 +275,7 @@ static void list(struct request *request)
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
-void certs_list(struct request *request)
+static void certs_list(struct request *request)
 {
     request_linearize(request, list);
 }
@@ -466,7 +476,7 @@ static void rotate_authority(struct request *request)
 }
 
 /* Body: nothing, or {"ca": true, "csr": PEM}. */
-void certs_rotate(struct request *request)
+static void certs_rotate(struct request *request)
 {
     const struct value *body = request_form(request, &certs_rotate_form);
 
@@ -479,3 +489,51 @@ void certs_rotate(struct request *request)
     request->selector = value_text(body, "csr");
     request_at_leader(request, rotate_authority);
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static TYPE(api_cert, "MemberCertificate", "A certificate of the cluster's CA or of a node.",
+     STRING("kind", HELP("ca or node.")),
+     STRING("node", NULLABLE),
+     STRING("nodeId", NULLABLE),
+     STRING("state", NULLABLE),
+     STRING("status"),
+     STRING("subject", NULLABLE),
+     STRING("names", LIST, NULLABLE),
+     STRING("serial", NULLABLE),
+     TIME("notBefore", NULLABLE),
+     TIME("notAfter", NULLABLE),
+     INTEGER("daysLeft", NULLABLE),
+     STRING("issuer", NULLABLE),
+     STRING("fingerprint", NULLABLE));
+
+static TYPE(api_cert_list, "MemberCertificateList", "The certificates.", INCLUDE(api_stamp),
+     OBJECTS(api_cert, "items"));
+
+static FORM_TYPE(api_certs_rotate_request, "CertificateRotationRequest", certs_rotate_form);
+
+static TYPE(api_certs_rotation, "CertificateRotation", "Whether a rotation was started.",
+     BOOLEAN("changed"),
+     STRING("ca", OPTIONAL, HELP("With ca: the new CA, in PEM.")),
+     STRING("certificate", OPTIONAL, NULLABLE,
+            HELP("With csr: the admin certificate, in PEM.")),
+     INCLUDE(api_warnings));
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/cluster/certs", LEAST_VIEWER, certs_list,
+     "listMemberCertificates", "List the certificates of the CA and the nodes.",
+     QUERY(&param_consistency),
+     .responses = {{200, &api_cert_list}}},
+    {"POST", "v1/cluster/certs/rotate", LEAST_ADMIN, certs_rotate,
+     "rotateMemberCertificates", "Renew the nodes' certificates.",
+     .body = &api_certs_rotate_request, .responses = {{200, &api_certs_rotation}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module certs_module = {
+    .name = "certs",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(certs_module);

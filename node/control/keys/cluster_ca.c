@@ -3,6 +3,7 @@
 #include "node/control/keys/cluster_ca.h"
 
 #include "model/formats/units.h"
+#include "node/control/cluster/clocks.h"
 #include "node/control/keys/keyring.h"
 #include "store/records.h"
 

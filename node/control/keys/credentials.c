@@ -7,6 +7,8 @@
 #include "base/log.h"
 #include "net/tls/tls_server.h"
 #include "net/tls/tls_upstream.h"
+#include "node/control/cluster/clocks.h"
+#include "node/control/publish/relay_peers.h"
 #include "pki/ca_history.h"
 #include "pki/keyfile.h"
 
@@ -17,6 +19,22 @@
 
 #define PEM_MAX   (256u << 10)
 #define PATH_SIZE 4200
+
+static void credentials_free(struct credentials *credentials);
+
+static void renew_relay_tls(struct control *control)
+{
+    struct tls_server *serve;
+    struct tls_upstream *dial;
+    struct error err = ERROR_NONE;
+
+    if (credentials_relay_tls(control->credentials, &serve, &dial, &err) != GW_OK) {
+        log_event(LOG_ERROR, "control", "no calls are relayed with the new certificate",
+                  LOG_STR("why", err.text));
+        return;
+    }
+    relay_peers_set_tls(control, serve, dial);
+}
 
 /* A certificate, its key, who is believed: as texts and read. */
 struct kit {
@@ -140,9 +158,10 @@ static struct tls_self self_of(const struct credentials *credentials)
                                  credentials->control->options.identity.cluster_id};
 }
 
-enum result credentials_peer_tls(const struct credentials *credentials,
-                                 struct tls_context **ret_server,
-                                 struct tls_context **ret_client, struct error *err)
+/* The caller owns a reference of each. */
+static enum result credentials_peer_tls(const struct credentials *credentials,
+                                        struct tls_context **ret_server,
+                                        struct tls_context **ret_client, struct error *err)
 {
     const struct tls_self self = self_of(credentials);
     struct tls_context *server = NULL;
@@ -288,7 +307,7 @@ static enum result use(struct credentials *credentials, struct error *err)
             member_credentials_set(control->member, server, client);
         if (control->admin != NULL)
             http_server_set_tls(control->admin, admin);
-        relay_peers_renew(control);
+        renew_relay_tls(control);
     }
     tls_context_unref(server);
     tls_context_unref(client);
@@ -365,8 +384,9 @@ void credentials_install_authorities(struct credentials *credentials, struct sli
 
 /* ---- life ---- */
 
-enum result credentials_open(struct control *control, struct credentials **ret_credentials,
-                             struct error *err)
+/* Reads node.pem, node.key and ca.pem. */
+static enum result credentials_open(struct control *control,
+                                    struct credentials **ret_credentials, struct error *err)
 {
     struct credentials *credentials = calloc(1, sizeof *credentials);
 
@@ -389,7 +409,8 @@ enum result credentials_open(struct control *control, struct credentials **ret_c
     return GW_OK;
 }
 
-void credentials_free(struct credentials *credentials)
+/* When no job is under way any more. NULL is fine. */
+static void credentials_free(struct credentials *credentials)
 {
     if (credentials == NULL)
         return;
@@ -397,3 +418,33 @@ void credentials_free(struct credentials *credentials)
     kit_deinit(&credentials->fresh);
     free(credentials);
 }
+
+static enum result on_prepare(struct control *control, struct error *err)
+{
+    if (credentials_open(control, &control->credentials, err) != GW_OK)
+        return err->code;
+    renew_relay_tls(control);
+    return GW_OK;
+}
+
+static enum result configure_member(struct control *control, struct member_options *options,
+                                    struct error *err)
+{
+    return credentials_peer_tls(control->credentials, &options->server, &options->client,
+                                err);
+}
+
+static void on_close(struct control *control)
+{
+    credentials_free(control->credentials);
+    control->credentials = NULL;
+}
+
+static struct control_module credentials_module = {
+    .name = "credentials",
+    .order = ORDER_CREDENTIALS,
+    .prepare = on_prepare,
+    .configure_member = configure_member,
+    .close = on_close,
+};
+CONTROL_MODULE(credentials_module);

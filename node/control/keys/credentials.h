@@ -15,12 +15,6 @@ struct credentials;
 struct tls_upstream;
 struct tls_server;
 
-/* Reads node.pem, node.key and ca.pem. */
-enum result credentials_open(struct control *control, struct credentials **ret_credentials,
-                             struct error *err);
-/* When no job is under way any more. NULL is fine. */
-void credentials_free(struct credentials *credentials);
-
 /* Borrowed until the next install. */
 X509 *credentials_certificate(const struct credentials *credentials);
 /* The one that signs first. */
@@ -34,10 +28,7 @@ void credentials_holding(const struct credentials *credentials,
 /* The cluster keys that are here changed: to be told. */
 void credentials_note_keys(struct credentials *credentials);
 
-/* The caller owns a reference of each. */
-enum result credentials_peer_tls(const struct credentials *credentials,
-                                 struct tls_context **ret_server,
-                                 struct tls_context **ret_client, struct error *err);
+/* The caller owns a reference of the context. */
 enum result credentials_admin_tls(const struct credentials *credentials,
                                   struct tls_context **ret_tls, struct error *err);
 

@@ -8,9 +8,11 @@
 #include "base/unpack.h"
 #include "net/tls/tls_server.h"
 #include "net/tls/tls_upstream.h"
-#include "node/control/api/admin.h"
 #include "node/control/core/control_internal.h"
+#include "node/control/core/node_status.h"
+#include "node/control/core/request.h"
 #include "node/control/keys/credentials.h"
+#include "node/control/publish/publish.h"
 #include "pki/certificate.h"
 
 #include <stdio.h>
@@ -56,8 +58,8 @@ static void show(void *owner, struct slice name, uint64_t until_ms)
 void expiry_gauges(struct control *control)
 {
     metrics_hide(control->options.metrics, EXPIRES);
-    if (control->publish.current != NULL)
-        each(control->publish.current, show, control);
+    if (publish_state(control)->current != NULL)
+        each(publish_state(control)->current, show, control);
 }
 
 struct search {
@@ -94,11 +96,11 @@ void expiry_each_due(const struct control *control, uint64_t wall_ms, expiry_fn 
 {
     struct search search = {.wall_ms = wall_ms, .tell = found, .owner = owner};
 
-    if (control->publish.current == NULL || control->visible == NULL)
+    if (publish_state(control)->current == NULL || control->visible == NULL)
         return;
     search.catalog = &control->visible->catalog;
     table_init(&search.found);
-    each(control->publish.current, look, &search);
+    each(publish_state(control)->current, look, &search);
     table_deinit(&search.found);
 }
 
@@ -149,25 +151,26 @@ static void note_own(struct control *control, uint64_t wall_ms)
     certificate_validity(credentials_certificate(control->credentials), &from_ms,
                          &until_ms);
     if (until_ms >= from_ms && wall_ms >= until_ms - (until_ms - from_ms) / 6)
-        expiry_add_node(&control->expiring, control->options.identity.name, until_ms);
+        expiry_add_node(expiry_state(control), control->options.identity.name, until_ms);
 }
 
 static void look_again(struct control *control, uint64_t now_ms, uint64_t wall_ms)
 {
-    struct expiring *expiring = &control->expiring;
+    struct expiring *expiring = expiry_state(control);
 
-    if (expiring->seen == control->publish.current && now_ms < expiring->again_ms)
+    if (expiring->seen == publish_state(control)->current && now_ms < expiring->again_ms)
         return;
-    expiring->seen = control->publish.current;
+    expiring->seen = publish_state(control)->current;
     expiring->again_ms = now_ms + AGAIN_MS;
     expiring->count = 0;
     expiry_each_due(control, wall_ms, note, expiring);
     note_own(control, wall_ms);
 }
 
-void expiry_pack(const struct control *control, struct buffer *status)
+/* A key of its status. */
+static void expiry_pack(struct control *control, struct buffer *status)
 {
-    const struct expiring *expiring = &control->expiring;
+    const struct expiring *expiring = expiry_state(control);
 
     pack_text(status, SLICE("expiring"));
     pack_array(status, 2 * (size_t)expiring->count);
@@ -179,7 +182,7 @@ void expiry_pack(const struct control *control, struct buffer *status)
 
 uint64_t expiry_of_node_s(const struct control *control, uint64_t id)
 {
-    const struct expiring *own = &control->expiring;
+    const struct expiring *own = expiry_state(control);
     struct slice object = {NULL, 0};
     uint64_t until_s = 0;
     struct wire wire;
@@ -189,7 +192,7 @@ uint64_t expiry_of_node_s(const struct control *control, uint64_t id)
     if (id == control->options.identity.node_id && own->count > 0) {
         object = slice_from_string(own->items[own->count - 1].object);
         until_s = own->items[own->count - 1].until_s;
-    } else if (members_say(control, id, SLICE("expiring"), &wire) &&
+    } else if (peer_status_find(control, id, SLICE("expiring"), &wire) &&
                wire_read_array(&wire, &count)) {
         while (count > 1 && wire_read_string(&wire, &object) &&
                wire_read_u64(&wire, &until_s))
@@ -198,14 +201,30 @@ uint64_t expiry_of_node_s(const struct control *control, uint64_t id)
     return slice_starts_with(object, SLICE("node/")) ? until_s : 0;
 }
 
-void expiry_tick(struct control *control, uint64_t now_ms)
+/* Once a second; the log is written when the first configuration is served, and daily. */
+static void expiry_tick(struct control *control, uint64_t now_ms)
 {
     uint64_t wall_ms = time_wall_ms();
 
     look_again(control, now_ms, wall_ms);
-    if (control->publish.current == NULL || control->visible == NULL ||
-        now_ms < control->expiry_due_ms)
+    if (publish_state(control)->current == NULL || control->visible == NULL ||
+        now_ms < expiry_state(control)->log_due_ms)
         return;
-    control->expiry_due_ms = now_ms + DAY_MS;
+    expiry_state(control)->log_due_ms = now_ms + DAY_MS;
     expiry_each_due(control, wall_ms, warn, &wall_ms);
+}
+
+static struct control_module expiry_module = {
+    .name = "expiry",
+    .order = ORDER_EXPIRY,
+    .state_size = sizeof(struct expiring),
+    .tick_1s = expiry_tick,
+    .pack_status = expiry_pack,
+    .status_keys = 1,
+};
+CONTROL_MODULE(expiry_module);
+
+struct expiring *expiry_state(const struct control *control)
+{
+    return control_module_state(control, &expiry_module);
 }

@@ -24,6 +24,7 @@ struct expiring {
     } items[EXPIRING_MAX + 1]; /* the node's own certificate comes last, and always fits */
     const struct runtime_config *seen; /* that it is of: never looked into */
     uint64_t again_ms;
+    uint64_t log_due_ms; /* when expiring certificates are logged next */
 };
 
 /* Adds a Certificate, unless EXPIRING_MAX are listed. */
@@ -33,10 +34,6 @@ void expiry_add_certificate(struct expiring *expiring, struct slice name,
 void expiry_add_node(struct expiring *expiring, const char *name, uint64_t until_ms);
 
 void expiry_gauges(struct control *control);
-/* Once a second; the log is written when the first configuration is served, and daily. */
-void expiry_tick(struct control *control, uint64_t now_ms);
-/* A key of its status. */
-void expiry_pack(const struct control *control, struct buffer *status);
 
 typedef void expiry_fn(void *owner, struct slice certificate, uint64_t until_ms);
 /* Those that are due by their `warnBefore`, or past it, each once; by the wall's clock. */
@@ -45,5 +42,8 @@ void expiry_each_due(const struct control *control, uint64_t wall_ms, expiry_fn 
 /* When the own certificate of a node runs out, by its last status; 0: its renewal is not
  * overdue. */
 uint64_t expiry_of_node_s(const struct control *control, uint64_t id);
+
+/* Returns the module's state. */
+struct expiring *expiry_state(const struct control *control);
 
 #endif

@@ -8,7 +8,8 @@
 #include "base/time.h"
 #include "base/unpack.h"
 #include "model/formats/units.h"
-#include "node/control/api/admin.h"
+#include "node/control/cluster/clocks.h"
+#include "node/control/core/request.h"
 #include "node/control/keys/cluster_ca.h"
 #include "node/control/keys/keyring.h"
 #include "pki/certificate.h"
@@ -335,7 +336,7 @@ static void carried(struct control_call *call)
     control_call_free(call);
 }
 
-void join_arrived(struct control *control, struct member_forwarded *forwarded)
+static void join_arrived(struct control *control, struct member_forwarded *forwarded)
 {
     struct joining *joining = calloc(1, sizeof *joining);
 
@@ -356,3 +357,14 @@ void join_arrived(struct control *control, struct member_forwarded *forwarded)
         refuse(joining, GW_NO_MEMORY, "out of memory");
     }
 }
+
+static const struct peer_handler peer_handlers[] = {
+    {PEER_RPC_JOIN, join_arrived, .accepts_non_members = true},
+    {0},
+};
+
+static struct control_module join_module = {
+    .name = "join",
+    .peer_handlers = peer_handlers,
+};
+CONTROL_MODULE(join_module);

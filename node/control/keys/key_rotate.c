@@ -12,6 +12,8 @@
  * in the nodes' directories. */
 #include "base/log.h"
 #include "base/time.h"
+#include "node/control/config/proposer_env.h"
+#include "node/control/config/write.h"
 #include "node/control/keys/keyring.h"
 #include "node/control/keys/reseal.h"
 #include "node/control/util/secrets.h"
@@ -22,6 +24,12 @@
 #include <stdlib.h>
 
 #define TURN_OBJECTS 200
+
+struct key_rotate_state {
+    bool is_resealing; /* secrets are being sealed with the new key */
+};
+
+static struct key_rotate_state *key_rotate_state(const struct control *control);
 
 struct stepping {
     struct record next, old, keys; /* mod_revision 0: absent; borrow */
@@ -129,7 +137,7 @@ static void turned(struct write *write)
 {
     struct turn *turn = write->owner;
 
-    turn->control->is_resealing = false;
+    key_rotate_state(turn->control)->is_resealing = false;
     if (write->result == GW_OK)
         log_event(LOG_INFO, "keyring", "secrets are sealed by the new key",
                   LOG_U64("revision", write->revision),
@@ -175,7 +183,7 @@ static bool turn_secrets(struct control *control, struct txn *txn)
     struct record_state state;
     struct emit emit;
 
-    if (control->is_resealing || control->visible == NULL ||
+    if (key_rotate_state(control)->is_resealing || control->visible == NULL ||
         record_state_get(txn, &state) != GW_OK ||
         control->visible->catalog.revision != state.revision)
         return true;
@@ -196,8 +204,8 @@ static bool turn_secrets(struct control *control, struct txn *txn)
     turn->write.message = SLICE("cluster key rotated");
     turn->write.owner = turn;
     turn->write.done = turned;
-    control->is_resealing = true;
-    proposer_submit(&control->proposer, &turn->write);
+    key_rotate_state(control)->is_resealing = true;
+    proposer_submit(proposer_of(control), &turn->write);
     return true;
 }
 
@@ -232,4 +240,15 @@ bool keyring_step(struct control *control)
                                       stepped, NULL);
     buffer_deinit(&command);
     return is_sent;
+}
+
+static struct control_module key_rotate_module = {
+    .name = "key_rotate",
+    .state_size = sizeof(struct key_rotate_state),
+};
+CONTROL_MODULE(key_rotate_module);
+
+static struct key_rotate_state *key_rotate_state(const struct control *control)
+{
+    return control_module_state(control, &key_rotate_module);
 }

@@ -3,6 +3,7 @@
 #include "node/control/keys/keyring.h"
 
 #include "base/log.h"
+#include "node/control/publish/publish.h"
 #include "pki/keyfile.h"
 #include "pki/random.h"
 #include "raft/fsm/system.h"

@@ -3,8 +3,11 @@
  * is replicated: until then a backup alone has no secrets. */
 #include "base/log.h"
 #include "base/time.h"
-#include "node/control/api/admin.h"
-#include "node/control/core/admin_forms.h"
+#include "node/control/cluster/members.h"
+#include "node/control/cluster/upgrade.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
 #include "node/control/keys/keyring.h"
 #include "pki/base64.h"
 #include "raft/fsm/key_inventory.h"
@@ -13,6 +16,11 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+
+static const struct form keys_export_form = {
+    .fields = {{"publicKey", FORM_TEXT, "The X25519 key to encrypt to, in base64.",
+                .is_required = true}},
+    .refusal = GW_INVALID};
 
 static void answer(struct request *request)
 {
@@ -120,7 +128,7 @@ static void export(struct request *request)
     buffer_deinit(&command);
 }
 
-void keys_export(struct request *request)
+static void keys_export(struct request *request)
 {
     const struct value *body = request_form(request, &keys_export_form);
     struct buffer public_key;
@@ -204,7 +212,7 @@ static void status(struct request *request)
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
-void keys_status(struct request *request)
+static void keys_status(struct request *request)
 {
     request_linearize(request, status);
 }
@@ -272,7 +280,53 @@ static void rotate(struct request *request)
         propose_next(request);
 }
 
-void keys_rotate(struct request *request)
+static void keys_rotate(struct request *request)
 {
     request_at_leader(request, rotate);
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static TYPE(api_member_keys, "MemberKeys", NULL,
+     STRING("node"),
+     STRING("state"),
+     STRING("key", NULLABLE),
+     STRING("otherKey", NULLABLE));
+
+static TYPE(api_key_status, "KeyStatus",
+     "The name of the cluster key, and the keys that each member has.",
+     INCLUDE(api_stamp),
+     STRING("key"),
+     STRING("rotation", NULLABLE, HELP("The phase of a rotation: taking or changing.")),
+     OBJECTS(api_member_keys, "items"));
+
+static FORM_TYPE(api_keys_export_request, "KeyExportRequest", keys_export_form);
+
+static TYPE(api_key_export, "KeyExport", "The cluster's keys, encrypted to the given public key.",
+     STRING("clusterId"),
+     STRING("keyName"),
+     STRING("sealed"),
+     INCLUDE(api_warnings));
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/cluster/keys", LEAST_VIEWER, keys_status,
+     "getKeys", "Get the state of the cluster key.",
+     QUERY(&param_consistency),
+     .responses = {{200, &api_key_status}}},
+    {"POST", "v1/cluster/keys/rotate", LEAST_ADMIN, keys_rotate,
+     "rotateKeys", "Replace the cluster key.",
+     .responses = {{200, &api_changed}}},
+    {"POST", "v1/cluster/keys/export", LEAST_ADMIN, keys_export,
+     "exportKeys", "Export the cluster's keys.",
+     .is_safe = true,
+     .body = &api_keys_export_request, .responses = {{200, &api_key_export}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module keys_module = {
+    .name = "keys",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(keys_module);

@@ -4,7 +4,13 @@
 
 #include "base/unpack.h"
 #include "model/formats/units.h"
-#include "node/control/api/admin.h"
+#include "node/control/cluster/members.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/node_status.h"
+#include "node/control/core/request.h"
+#include "node/control/publish/listeners.h"
+#include "node/control/publish/publish.h"
 
 #define STATUS_KEY        "failedListeners"
 #define ITEMS_PER_FAILURE 4
@@ -56,10 +62,10 @@ static void pack_failures(const struct publish *publish, size_t max, struct buff
     }
 }
 
-void listener_status_pack(const struct control *control, struct buffer *status)
+static void listener_status_pack(struct control *control, struct buffer *status)
 {
     pack_text(status, SLICE(STATUS_KEY));
-    pack_failures(&control->publish, FAILURES_MAX, status);
+    pack_failures(publish_state(control), FAILURES_MAX, status);
 }
 
 static void emit_node_failures(struct emit *emit, struct wire *wire, const char *node,
@@ -110,7 +116,7 @@ void listener_status_emit_failed(struct emit *emit, const struct request *reques
     if (request->awaited_count == 0)
         return;
     buffer_init(&own, 0);
-    pack_failures(&control->publish, SIZE_MAX, &own);
+    pack_failures(publish_state(control), SIZE_MAX, &own);
     emit->buffer->failed |= own.failed;
     members_gather(control, &list);
     for (size_t i = 0; i < list.count; i++) {
@@ -122,7 +128,7 @@ void listener_status_emit_failed(struct emit *emit, const struct request *reques
             continue;
         if (line->id == control->options.identity.node_id)
             wire_init(&wire, buffer_slice(&own));
-        else if (!members_say(control, line->id, SLICE(STATUS_KEY), &wire))
+        else if (!peer_status_find(control, line->id, SLICE(STATUS_KEY), &wire))
             continue;
         emit_node_failures(emit, &wire, line->node->name, change, &is_list_open);
     }
@@ -131,7 +137,7 @@ void listener_status_emit_failed(struct emit *emit, const struct request *reques
     buffer_deinit(&own);
 }
 
-void listener_status_get(struct request *request)
+static void listener_status_get(struct request *request)
 {
     const struct control *control = request->control;
     const struct node_entry *self = control_self(control);
@@ -143,8 +149,8 @@ void listener_status_get(struct request *request)
     emit_text(&emit, "node", slice_from_string(control->options.identity.name));
     emit_key(&emit, "items");
     emit_array(&emit);
-    for (size_t i = 0; i < control->publish.listener_count; i++) {
-        const struct listener_entry *entry = &control->publish.listeners[i];
+    for (size_t i = 0; i < publish_state(control)->listener_count; i++) {
+        const struct listener_entry *entry = &publish_state(control)->listeners[i];
         char address[NODE_ADDRESS_LIMIT + 16];
         host_port_outside(slice_from_string(entry->bind),
                           slice_from_string(is_local ? "127.0.0.1:1" : self->admin),
@@ -162,3 +168,34 @@ void listener_status_get(struct request *request)
     emit_object_end(&emit);
     request_reply(request, 200, buffer_slice(&request->out));
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static TYPE(api_listener, "ListenerStatus", NULL,
+     STRING("name"),
+     STRING("bind", NULLABLE),
+     STRING("address", NULLABLE, HELP("Where the caller can reach it.")),
+     STRING("state", HELP("open or failed.")),
+     STRING("error", NULLABLE));
+
+static TYPE(api_listener_list, "ListenerStatusList", "The Listeners of this node.",
+     INCLUDE(api_stamp),
+     STRING("node"),
+     OBJECTS(api_listener, "items"));
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/listeners", LEAST_VIEWER, listener_status_get,
+     "listListenerStatus", "List the state of this node's Listeners.",
+     .responses = {{200, &api_listener_list}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module listener_status_module = {
+    .name = "listener_status",
+    .routes = admin_routes,
+    .pack_status = listener_status_pack,
+    .status_keys = 1,
+};
+CONTROL_MODULE(listener_status_module);

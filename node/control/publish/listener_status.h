@@ -9,15 +9,9 @@
 #include "model/catalog/change.h"
 #include "node/control/core/request.h"
 
-#define LISTENER_STATUS_KEYS 1
-
-/* Appends LISTENER_STATUS_KEYS keys to this node's status message. */
-void listener_status_pack(const struct control *control, struct buffer *status);
 /* Emits the key "failedListeners" with the Listeners of `change` that failed on a node that
  * `request` has waited for. Emits nothing if there are none. */
 void listener_status_emit_failed(struct emit *emit, const struct request *request,
                                  const struct change *change);
-/* Handles GET /v1/listeners. */
-void listener_status_get(struct request *request);
 
 #endif

@@ -3,14 +3,19 @@
  * A listener whose bind is as it was keeps what each worker has (-1); a new one is opened
  * once for each worker, probed with a plain bind first. One that cannot be opened leaves
  * the others alone: it is `failed`, told in status and log, and tried again every
- * CONTROL_REDIAL_MS.
+ * 2 s.
  *
  * Only open files limit the number of Listeners. They are opened oldest first, so a new one
  * never costs an older one its port. */
+#include "node/control/publish/listeners.h"
+
 #include "base/log.h"
 #include "model/catalog/config_limits.h"
 #include "net/socket/address.h"
 #include "node/control/core/control_internal.h"
+#include "node/control/core/node_status.h"
+#include "node/control/core/restart.h"
+#include "node/control/publish/publish.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -97,7 +102,7 @@ static void see_to_sockets(struct control *control, struct listener_entry *entry
             log_event(LOG_ERROR, "control", "a worker has no socket of its own",
                       LOG_STR("listener", entry->name), LOG_STR("why", err.text));
     } else if (listen_sockets_open(entry->bind, control->side.workers,
-                                   is_ours(&control->publish, entry->bind) ||
+                                   is_ours(publish_state(control), entry->bind) ||
                                        is_in_own_way(entry),
                                    &fresh, &err) != GW_OK) {
         fail_listener(entry, err.text);
@@ -159,9 +164,9 @@ static bool is_any_serving(const struct publish *publish)
 
 /* A configuration change reaches every node. If a new or moved Listener made a serving node
  * unready, one busy port would take the whole cluster out of its load balancer. */
-unsigned listeners_blocking_readiness(const struct control *control)
+static unsigned listeners_blocking_readiness(const struct control *control)
 {
-    const struct publish *publish = &control->publish;
+    const struct publish *publish = publish_state(control);
     const bool is_serving = is_any_serving(publish);
     unsigned count = 0;
 
@@ -183,7 +188,7 @@ static void carry_over(struct control *control,
                        const struct runtime_config_listener *listener, bool was_serving,
                        struct listener_entry *entry)
 {
-    struct listener_entry *old = find_entry(&control->publish, listener->name);
+    struct listener_entry *old = find_entry(publish_state(control), listener->name);
     const struct resource *resource =
         control->visible == NULL
             ? NULL
@@ -233,7 +238,7 @@ static int by_age(const void *a, const void *b)
 static struct listener_entry *make_entries(struct control *control,
                                            struct runtime_config *runtime)
 {
-    const bool was_serving = is_any_serving(&control->publish);
+    const bool was_serving = is_any_serving(publish_state(control));
     const uint32_t count = runtime_config_listener_count(runtime);
     struct listener_entry *entries = calloc(count + 1, sizeof *entries);
     struct listener_entry **oldest_first =
@@ -270,7 +275,7 @@ static struct listener_entry *make_entries(struct control *control,
             see_to_sockets(control, entry);
         }
         open_sockets = open_sockets - count_before + socket_count(entry);
-        entry->has_new_sockets = control->publish.are_workers_new || had_failed ||
+        entry->has_new_sockets = publish_state(control)->are_workers_new || had_failed ||
                                  entry->sockets != before ||
                                  socket_count(entry) != count_before;
     }
@@ -282,7 +287,7 @@ static struct listener_entry *make_entries(struct control *control,
  * closed before the workers hear of it. */
 void listeners_hand_over(struct control *control, struct runtime_config *runtime)
 {
-    struct publish *publish = &control->publish;
+    struct publish *publish = publish_state(control);
     unsigned workers = control->side.workers;
     struct listener_entry *entries = make_entries(control, runtime);
     const size_t count = runtime_config_listener_count(runtime);
@@ -319,9 +324,9 @@ void listeners_hand_over(struct control *control, struct runtime_config *runtime
 
 void control_forget_listeners(struct control *control)
 {
-    for (size_t i = 0; i < control->publish.listener_count; i++) {
-        listen_sockets_free(control->publish.listeners[i].sockets);
-        control->publish.listeners[i].sockets = NULL;
+    for (size_t i = 0; i < publish_state(control)->listener_count; i++) {
+        listen_sockets_free(publish_state(control)->listeners[i].sockets);
+        publish_state(control)->listeners[i].sockets = NULL;
     }
 }
 
@@ -350,7 +355,7 @@ static struct listener_entry *insert_entry(struct publish *publish,
 void control_inherit(struct control *control, const struct control_listener *listeners,
                      size_t count)
 {
-    struct publish *publish = &control->publish;
+    struct publish *publish = publish_state(control);
 
     for (size_t i = 0; i < count; i++) {
         struct slice name = slice_from_string(listeners[i].name);
@@ -367,7 +372,7 @@ void control_inherit(struct control *control, const struct control_listener *lis
 
 struct control_listener *control_listeners(const struct control *control, size_t *ret_count)
 {
-    const struct publish *publish = &control->publish;
+    const struct publish *publish = publish_state(control);
     size_t count = 0;
 
     for (size_t i = 0; i < publish->listener_count; i++)
@@ -388,20 +393,20 @@ struct control_listener *control_listeners(const struct control *control, size_t
 
 void control_workers_set(struct control *control, unsigned workers)
 {
-    struct publish *publish = &control->publish;
+    struct publish *publish = publish_state(control);
 
     for (unsigned i = control->side.workers; i < workers && i < CONTROL_WORKERS_MAX; i++)
         publish->worker_has[i] = false;
     control->side.workers = workers;
     publish->are_workers_new = true;
-    bans_tell_workers(control);
+    CONTROL_NOTIFY(on_workers_changed, control);
     if (publish->current != NULL && !control->is_draining)
         listeners_hand_over(control, publish->current);
 }
 
-void listeners_retry(struct control *control)
+static void listeners_retry(struct control *control)
 {
-    struct publish *publish = &control->publish;
+    struct publish *publish = publish_state(control);
     bool failed = false;
 
     for (size_t i = 0; i < publish->listener_count; i++)
@@ -409,3 +414,36 @@ void listeners_retry(struct control *control)
     if (failed && publish->current != NULL && !control->is_draining)
         listeners_hand_over(control, publish->current);
 }
+
+static void on_tick_2s(struct control *control, uint64_t now_ms)
+{
+    (void)now_ms;
+    listeners_retry(control);
+}
+
+static bool check_ready(const struct control *control, struct buffer *why)
+{
+    const bool is_old_process_serving =
+        restart_was_ready() && publish_state(control)->failure[0] == '\0';
+    const bool has_config = control->nodes.state.applied != 0 &&
+                            (control->is_serving || is_old_process_serving);
+    const unsigned failed = listeners_blocking_readiness(control);
+    char reason[40];
+
+    if (!has_config)
+        control_add_unready_reason(why, "no configuration loaded");
+    if (failed != 0) {
+        snprintf(reason, sizeof reason, "%u %s", failed,
+                 failed == 1 ? "listener failed" : "listeners failed");
+        control_add_unready_reason(why, reason);
+    }
+    return has_config && failed == 0;
+}
+
+static struct control_module listeners_module = {
+    .name = "listeners",
+    .order = ORDER_LISTENERS,
+    .tick_2s = on_tick_2s,
+    .is_ready = check_ready,
+};
+CONTROL_MODULE(listeners_module);

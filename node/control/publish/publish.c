@@ -3,10 +3,17 @@
  * compiled at once; where one follows on the other, compiling rests ten times as long
  * as it takes, from 5 to 10 ms, or twice as long up to half a second where that is more:
  * so that writers get the cores, and what takes no time is served in no time. */
+#include "node/control/publish/publish.h"
+
 #include "base/log.h"
 #include "base/time.h"
+#include "node/control/cluster/clocks.h"
 #include "node/control/core/control_internal.h"
+#include "node/control/core/node_status.h"
 #include "node/control/core/outgoing_secrets.h"
+#include "node/control/discovery/discover.h"
+#include "node/control/discovery/jwks_fetch.h"
+#include "node/control/discovery/resolver.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -63,15 +70,15 @@ static void unused(void *context, struct runtime_config *runtime)
 /* DNS or an issuer of tokens says other than when the last compile began. */
 static bool has_other_names(const struct control *control)
 {
-    return (control->discover != NULL &&
-            control->publish.discovered_version != discover_version(control->discover)) ||
-           (control->jwks_fetch != NULL &&
-            control->publish.jwks_fetch_version != jwks_fetch_version(control->jwks_fetch));
+    return (control->discover != NULL && publish_state(control)->discovered_version !=
+                                             discover_version(control->discover)) ||
+           (control->jwks_fetch != NULL && publish_state(control)->jwks_fetch_version !=
+                                               jwks_fetch_version(control->jwks_fetch));
 }
 
 static bool publish_has_news(const struct control *control)
 {
-    return has_other_names(control) || control->publish.relays.is_stale;
+    return has_other_names(control) || publish_state(control)->relays.is_stale;
 }
 
 static void names_changed(void *owner)
@@ -99,15 +106,16 @@ static bool authority_of(void *owner, struct slice name, struct buffer *out,
     return false;
 }
 
-enum result publish_open(struct control *control, struct error *err)
+static enum result publish_open(struct control *control, struct error *err)
 {
-    if (mailbox_open(&control->publish.bin, control->loop, bin_delivers, control, err) !=
-        GW_OK)
+    if (mailbox_open(&publish_state(control)->bin, control->loop, bin_delivers, control,
+                     err) != GW_OK)
         return err->code;
     /* It outlives what control does else, and keeps no loop turning. */
-    mailbox_unref(&control->publish.bin);
-    uv_timer_init(control->loop, &control->publish.rest);
-    control->publish.rest.data = control;
+    mailbox_unref(&publish_state(control)->bin);
+    publish_state(control)->has_bin = true;
+    uv_timer_init(control->loop, &publish_state(control)->rest);
+    publish_state(control)->rest.data = control;
     if (discover_open(control->loop, names_changed, control, &control->discover, err) !=
         GW_OK)
         return err->code;
@@ -116,31 +124,26 @@ enum result publish_open(struct control *control, struct error *err)
     if (control->jwks_fetch == NULL)
         return error_set(err, GW_NO_MEMORY, "out of memory");
     jwks_fetch_open_cache(control->jwks_fetch, control->options.data_dir);
-    tls_maker_init(&control->publish.maker);
-    file_cache_init(&control->publish.pages);
+    tls_maker_init(&publish_state(control)->maker);
+    file_cache_init(&publish_state(control)->pages);
     return GW_OK;
 }
 
-void publish_rest_ends(struct control *control)
+static void publish_rest_ends(struct control *control)
 {
     discover_close(control->discover);
     control->discover = NULL;
     jwks_fetch_close(control->jwks_fetch);
-    if (control->publish.rest.data != NULL)
-        uv_close((uv_handle_t *)&control->publish.rest, NULL);
-    control->publish.rest.data = NULL;
-}
-
-void publish_close_bin(struct control *control)
-{
-    mailbox_close(&control->publish.bin, NULL);
+    if (publish_state(control)->rest.data != NULL)
+        uv_close((uv_handle_t *)&publish_state(control)->rest, NULL);
+    publish_state(control)->rest.data = NULL;
 }
 
 /* On the loop: what a compile on the pool reads must not change under it. The binds
  * of before a HUP are kept by main. */
 static struct compile_options options_for(struct control *control, uint64_t revision)
 {
-    struct publish *publish = &control->publish;
+    struct publish *publish = publish_state(control);
 
     const struct secret_keys keys = {control->key, control->other_key,
                                      control->has_other_key};
@@ -156,7 +159,7 @@ static struct compile_options options_for(struct control *control, uint64_t revi
                                         slice_from_string(control->options.identity.name),
                                     .node_region = slice_from_string(publish->region),
                                     .node_zone = slice_from_string(publish->zone),
-                                    .is_witness = publish_is_witness(control),
+                                    .is_witness = control_is_witness(control),
                                     .alone_ms = control_lag_ms(control),
                                     .health_state = control->health_state,
                                     .discovered = publish->discovered,
@@ -175,7 +178,7 @@ static struct compile_options options_for(struct control *control, uint64_t revi
 /* A witness serves nobody, so it asks for nothing. */
 static void follow_names(struct control *control)
 {
-    struct publish *publish = &control->publish;
+    struct publish *publish = publish_state(control);
     const struct catalog *catalog = &control->visible->catalog;
 
     if (control->discover == NULL ||
@@ -183,9 +186,9 @@ static void follow_names(struct control *control)
         return;
     publish->has_followed = true;
     publish->followed_revision = catalog->revision;
-    discover_follow(control->discover, publish_is_witness(control) ? NULL : catalog);
+    discover_follow(control->discover, control_is_witness(control) ? NULL : catalog);
     resolver_read(control);
-    jwks_fetch_follow(control->jwks_fetch, publish_is_witness(control) ? NULL : catalog);
+    jwks_fetch_follow(control->jwks_fetch, control_is_witness(control) ? NULL : catalog);
 }
 
 static bool is_waiting_for_names(struct control *control)
@@ -197,7 +200,7 @@ static bool is_waiting_for_names(struct control *control)
 /* What is known by now, for the next compile; without memory what was known before. */
 static void take_names(struct control *control)
 {
-    struct publish *publish = &control->publish;
+    struct publish *publish = publish_state(control);
     struct discovered *known;
 
     if (control->discover == NULL ||
@@ -211,13 +214,6 @@ static void take_names(struct control *control)
     publish->discovered = known;
     publish->discovered_version = discover_version(control->discover);
     publish->discovered_revision = publish->followed_revision;
-}
-
-/* A witness votes and stores; it serves nobody. */
-bool publish_is_witness(const struct control *control)
-{
-    const struct node_entry *self = control_self(control);
-    return self != NULL && nodes_is_witness(self);
 }
 
 static void warn_unknown_binds(struct control *control, struct runtime_config *runtime)
@@ -234,7 +230,7 @@ static void warn_unknown_binds(struct control *control, struct runtime_config *r
 
 static void adopt(struct control *control, struct runtime_config *runtime)
 {
-    struct publish *publish = &control->publish;
+    struct publish *publish = publish_state(control);
 
     /* A compile for the sake of DNS says nothing new of the configuration; one for the
      * sake of a file may. */
@@ -260,7 +256,7 @@ static void adopt(struct control *control, struct runtime_config *runtime)
 static void compile_run(struct job *job)
 {
     struct control *control = job->owner;
-    struct publish *publish = &control->publish;
+    struct publish *publish = publish_state(control);
 
     runtime_config_compile(&publish->compiling->catalog, &publish->options, &publish->fresh,
                            &publish->err);
@@ -282,7 +278,7 @@ static uint64_t rest_of(uint64_t took_us)
 static void compile_done(struct job *job)
 {
     struct control *control = job->owner;
-    struct publish *publish = &control->publish;
+    struct publish *publish = publish_state(control);
     uint64_t revision = publish->compiling->catalog.revision;
     uint64_t now_us = time_monotonic_us();
 
@@ -313,7 +309,7 @@ static void compile_done(struct job *job)
 
 static void start(struct control *control)
 {
-    struct publish *publish = &control->publish;
+    struct publish *publish = publish_state(control);
 
     if (publish->compiling != NULL || publish->is_looking) {
         publish->has_wanted = true;
@@ -332,13 +328,13 @@ static void rested(uv_timer_t *timer)
 {
     struct control *control = timer->data;
 
-    control->publish.is_resting = false;
+    publish_state(control)->is_resting = false;
     publish_start(control);
 }
 
 void publish_start(struct control *control)
 {
-    struct publish *publish = &control->publish;
+    struct publish *publish = publish_state(control);
 
     if (control->visible == NULL || !control->has_side)
         return;
@@ -381,10 +377,10 @@ static bool has_crossed(const struct catalog *catalog, uint64_t before_ms, uint6
     return false;
 }
 
-void publish_alone(struct control *control)
+static void publish_alone(struct control *control)
 {
     if (control->visible != NULL &&
-        has_crossed(&control->visible->catalog, control->publish.options.alone_ms,
+        has_crossed(&control->visible->catalog, publish_state(control)->options.alone_ms,
                     control_lag_ms(control)))
         publish_again(control);
 }
@@ -395,12 +391,13 @@ void publish_again(struct control *control)
         return;
     follow_names(control);
     if (is_waiting_for_names(control))
-        control->publish.has_wanted = true;
+        publish_state(control)->has_wanted = true;
     else
         start(control);
 }
 
-enum result publish_first(struct control *control, struct error *err)
+/* Compiles on the loop, for the start. */
+static enum result publish_first(struct control *control, struct error *err)
 {
     struct compile_options options;
     struct runtime_config *runtime;
@@ -428,25 +425,25 @@ static void look_run(struct job *job)
 {
     struct control *control = job->owner;
 
-    control->publish.is_stale = tls_maker_is_stale(&control->publish.maker) ||
-                                file_cache_are_stale(&control->publish.pages);
+    publish_state(control)->is_stale = tls_maker_is_stale(&publish_state(control)->maker) ||
+                                       file_cache_are_stale(&publish_state(control)->pages);
 }
 
 static void look_done(struct job *job)
 {
     struct control *control = job->owner;
 
-    control->publish.is_looking = false;
+    publish_state(control)->is_looking = false;
     if (control->is_ending || control->is_draining)
         return;
-    if (control->publish.is_stale || control->publish.has_wanted)
+    if (publish_state(control)->is_stale || publish_state(control)->has_wanted)
         publish_again(control);
 }
 
 /* Compiles wait for the look, and the look for them: both walk what was made. */
-void publish_look(struct control *control)
+static void publish_look(struct control *control)
 {
-    struct publish *publish = &control->publish;
+    struct publish *publish = publish_state(control);
 
     if (publish->compiling != NULL || publish->is_looking || control->is_draining)
         return;
@@ -457,16 +454,16 @@ void publish_look(struct control *control)
     job_start(&publish->look, control->loop, look_run, look_done, control);
 }
 
-void publish_close(struct control *control)
+static void publish_close(struct control *control)
 {
-    runtime_config_unref(control->publish.current);
-    control->publish.current = NULL;
-    runtime_config_unref(control->publish.fresh);
-    control->publish.fresh = NULL;
-    discovered_unref(control->publish.discovered);
-    control->publish.discovered = NULL;
-    tls_maker_deinit(&control->publish.maker);
-    file_cache_deinit(&control->publish.pages);
+    runtime_config_unref(publish_state(control)->current);
+    publish_state(control)->current = NULL;
+    runtime_config_unref(publish_state(control)->fresh);
+    publish_state(control)->fresh = NULL;
+    discovered_unref(publish_state(control)->discovered);
+    publish_state(control)->discovered = NULL;
+    tls_maker_deinit(&publish_state(control)->maker);
+    file_cache_deinit(&publish_state(control)->pages);
     jwks_fetch_free(control->jwks_fetch);
     control->jwks_fetch = NULL;
     relay_peers_close(control);
@@ -474,7 +471,7 @@ void publish_close(struct control *control)
 
 void control_worker_serves(struct control *control, unsigned worker, uint64_t revision)
 {
-    struct publish *publish = &control->publish;
+    struct publish *publish = publish_state(control);
     uint64_t served = UINT64_MAX;
 
     if (worker >= control->side.workers || worker >= CONTROL_WORKERS_MAX)
@@ -487,10 +484,99 @@ void control_worker_serves(struct control *control, unsigned worker, uint64_t re
         if (publish->worker_served[i] < served)
             served = publish->worker_served[i];
     }
-    if (publish->is_served && served == publish->served)
+    if (control->is_serving && served == control->served_revision)
         return;
-    publish->served = served;
-    publish->is_served = true;
+    control->served_revision = served;
+    control->is_serving = true;
     log_event(LOG_INFO, "control", "serving", LOG_U64("revision", served));
-    control_served(control);
+    control_status_send(control);
+    CONTROL_NOTIFY(on_served, control);
+}
+
+static void serve_first(struct control *control)
+{
+    struct error err = ERROR_NONE;
+
+    if (control->has_side && publish_first(control, &err) != GW_OK) {
+        /* Not the end: the next revision may compile, and the node is needed to make it. */
+        log_event(LOG_ERROR, "control", "configuration does not compile",
+                  LOG_STR("why", err.text));
+        snprintf(publish_state(control)->failure, sizeof publish_state(control)->failure,
+                 "%.255s", err.text);
+    }
+}
+
+static enum result on_prepare(struct control *control, struct error *err)
+{
+    struct publish *publish = publish_state(control);
+
+    (void)err;
+    publish->serves_last = publish->are_workers_new;
+    if (!publish->serves_last)
+        serve_first(control);
+    return GW_OK;
+}
+
+static void on_take_over(struct control *control)
+{
+    if (publish_state(control)->serves_last)
+        serve_first(control);
+}
+
+static void on_tick_1s(struct control *control, uint64_t now_ms)
+{
+    (void)now_ms;
+    publish_alone(control);
+}
+
+static void on_tick_2s(struct control *control, uint64_t now_ms)
+{
+    (void)now_ms;
+    publish_look(control);
+}
+
+static void on_nodes_changed(struct control *control, const struct nodes_change *change)
+{
+    if (change->has_witness_role_changed)
+        publish_state(control)->has_followed = false; /* a witness resolves no names */
+    if (change->has_moved || change->has_witness_role_changed)
+        publish_again(control);
+    relay_peers_follow(control);
+}
+
+static void on_deinit(struct control *control)
+{
+    struct publish *publish = publish_state(control);
+
+    if (publish->has_bin) {
+        mailbox_close(&publish->bin, NULL);
+        uv_run(control->loop, UV_RUN_DEFAULT);
+    }
+    control_forget_listeners(control);
+    free(publish->listeners);
+}
+
+static struct control_module publish_module = {
+    .name = "publish",
+    .order = ORDER_PUBLISH,
+    .state_size = sizeof(struct publish),
+    .open = publish_open,
+    .prepare = on_prepare,
+    .take_over = on_take_over,
+    .on_started = publish_start,
+    .tick_1s = on_tick_1s,
+    .tick_2s = on_tick_2s,
+    .on_nodes_changed = on_nodes_changed,
+    .on_catalog = publish_start,
+    .on_quarantine_end = publish_start,
+    .on_reload = publish_again,
+    .on_member_closed = publish_rest_ends,
+    .close = publish_close,
+    .deinit = on_deinit,
+};
+CONTROL_MODULE(publish_module);
+
+struct publish *publish_state(const struct control *control)
+{
+    return control_module_state(control, &publish_module);
 }

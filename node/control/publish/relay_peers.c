@@ -5,7 +5,7 @@
 #include "net/tls/tls_server.h"
 #include "net/tls/tls_upstream.h"
 #include "node/control/core/control_internal.h"
-#include "node/control/keys/credentials.h"
+#include "node/control/publish/publish.h"
 #include "node/steer/headroom.h"
 
 #include <stdio.h>
@@ -25,7 +25,7 @@ static bool is_same(const struct node_entry *a, const struct node_entry *b)
 
 static bool has_changed(const struct control *control)
 {
-    const struct relay_peers *relays = &control->publish.relays;
+    const struct relay_peers *relays = &publish_state(control)->relays;
     size_t count = 0;
 
     for (size_t i = 0; i < control->nodes.count; i++) {
@@ -43,23 +43,16 @@ void relay_peers_follow(struct control *control)
 {
     if (!has_changed(control))
         return;
-    control->publish.relays.is_stale = true;
+    publish_state(control)->relays.is_stale = true;
     if (control->is_started)
         publish_start(control);
 }
 
-void relay_peers_renew(struct control *control)
+void relay_peers_set_tls(struct control *control, struct tls_server *serve,
+                         struct tls_upstream *dial)
 {
-    struct relay_peers *relays = &control->publish.relays;
-    struct tls_server *serve;
-    struct tls_upstream *dial;
-    struct error err = ERROR_NONE;
+    struct relay_peers *relays = &publish_state(control)->relays;
 
-    if (credentials_relay_tls(control->credentials, &serve, &dial, &err) != GW_OK) {
-        log_event(LOG_ERROR, "control", "no calls are relayed with the new certificate",
-                  LOG_STR("why", err.text));
-        return;
-    }
     tls_server_unref(relays->serve);
     tls_upstream_unref(relays->dial);
     relays->serve = serve;
@@ -71,8 +64,8 @@ void relay_peers_renew(struct control *control)
 
 void relay_peers_take(struct control *control)
 {
-    struct relay_peers *relays = &control->publish.relays;
-    struct tls_maker *maker = &control->publish.maker;
+    struct relay_peers *relays = &publish_state(control)->relays;
+    struct tls_maker *maker = &publish_state(control)->maker;
 
     relays->is_stale = false;
     relays->count = 0;
@@ -111,7 +104,7 @@ void relay_peers_weigh(struct control *control, struct slice node, bool is_there
 
 void relay_peers_close(struct control *control)
 {
-    struct relay_peers *relays = &control->publish.relays;
+    struct relay_peers *relays = &publish_state(control)->relays;
 
     tls_server_unref(relays->serve);
     tls_upstream_unref(relays->dial);

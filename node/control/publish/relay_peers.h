@@ -21,8 +21,9 @@ struct relay_peers {
     struct tls_upstream *dial;
 };
 
-/* This node's certificate, or who is believed, is another one. */
-void relay_peers_renew(struct control *control);
+/* Replaces the TLS contexts of relay connections. Takes one reference of each. */
+void relay_peers_set_tls(struct control *control, struct tls_server *serve,
+                         struct tls_upstream *dial);
 /* The node records have changed: compiles again where that matters. */
 void relay_peers_follow(struct control *control);
 /* Before a compile. */

@@ -6,7 +6,9 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/time.h"
-#include "node/control/api/admin.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
 #include "store/backup.h"
 
 #include <errno.h>
@@ -16,6 +18,13 @@
 #include <unistd.h>
 
 #define PIECE_BYTES (64u << 10)
+
+struct backup_state {
+    struct list_link streams; /* backups that clients are downloading */
+    unsigned stream_count;
+};
+
+static struct backup_state *backup_state(const struct control *control);
 
 /* ---- writing it out ---- */
 
@@ -112,7 +121,7 @@ struct sending {
 static void sending_free(struct sending *stream)
 {
     list_remove(&stream->link);
-    stream->control->backup_stream_count--;
+    backup_state(stream->control)->stream_count--;
     if (stream->write.fd >= 0)
         close(stream->write.fd);
     free(stream);
@@ -160,21 +169,22 @@ static void sending_pump(struct http_call *call)
     sending_end(stream);
 }
 
-void backup_tick(struct control *control, uint64_t now_ms)
+static void backup_tick(struct control *control, uint64_t now_ms)
 {
     struct list_link stalled, *link;
 
     list_init(&stalled);
-    list_each (&control->backup_streams, item) {
+    list_each (&backup_state(control)->streams, item) {
         struct sending *stream = container_of(item, struct sending, link);
-        if (stream->call != NULL && (now_ms - stream->moved_ms > BACKUP_STALL_MS ||
-                                     !admin_still_admits(control, stream->call))) {
+        if (stream->call != NULL &&
+            (now_ms - stream->moved_ms > BACKUP_STALL_MS ||
+             !control->is_still_authorized(control, stream->call))) {
             list_remove(item);
             list_append(&stalled, item);
         }
     }
     while ((link = list_take_first(&stalled)) != NULL) {
-        list_append(&control->backup_streams, link);
+        list_append(&backup_state(control)->streams, link);
         struct sending *stream = container_of(link, struct sending, link);
         log_event(LOG_WARN, "backup", "snapshot given up",
                   LOG_STR("why", now_ms - stream->moved_ms > BACKUP_STALL_MS
@@ -223,7 +233,7 @@ static void save(struct request *request)
     struct control *control = request->control;
     struct sending *stream;
 
-    if (control->backup_stream_count >= BACKUP_STREAMS_MAX) {
+    if (backup_state(control)->stream_count >= BACKUP_STREAMS_MAX) {
         control->requests_refused++;
         request_fail(request, GW_LIMIT,
                      "%u snapshots are being taken from this node: try again in a moment",
@@ -246,12 +256,54 @@ static void save(struct request *request)
     }
     stream->control = control;
     stream->request = request;
-    list_append(&control->backup_streams, &stream->link);
-    control->backup_stream_count++;
+    list_append(&backup_state(control)->streams, &stream->link);
+    backup_state(control)->stream_count++;
     job_start(&stream->write.job, control->loop, job_run, job_done, &stream->write);
 }
 
-void backup_get(struct request *request)
+static void backup_get(struct request *request)
 {
     request_linearize(request, save);
+}
+
+static enum result on_open(struct control *control, struct error *err)
+{
+    (void)err;
+    list_init(&backup_state(control)->streams);
+    return GW_OK;
+}
+
+unsigned backup_stream_count(const struct control *control)
+{
+    return backup_state(control)->stream_count;
+}
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static const struct api_type api_snapshot = {.help = "A backup file.",
+     .media_type = "application/octet-stream"};
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/snapshot", LEAST_ADMIN, backup_get,
+     "getSnapshot", "Download a backup.",
+     QUERY(&param_consistency),
+     .responses = {{200, &api_snapshot}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module backup_module = {
+    .name = "backup",
+    .order = ORDER_BACKUP,
+    .state_size = sizeof(struct backup_state),
+    .routes = admin_routes,
+    .open = on_open,
+    .tick_1s = backup_tick,
+};
+CONTROL_MODULE(backup_module);
+
+static struct backup_state *backup_state(const struct control *control)
+{
+    return control_module_state(control, &backup_module);
 }

@@ -29,4 +29,7 @@ void backup_write_init(struct backup_write *write, const struct control *control
 /* Pool: writes and syncs. */
 void backup_write_run(struct backup_write *write);
 
+/* The number of backups that clients are downloading now. */
+unsigned backup_stream_count(const struct control *control);
+
 #endif

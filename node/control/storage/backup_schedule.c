@@ -184,7 +184,8 @@ static void done(struct job *job)
 
 /* ---- by the clock ---- */
 
-void backup_schedule_tick(struct backup_schedule *schedule, uint64_t now_ms)
+/* Begins one when it is due. Every second or so. */
+static void backup_schedule_tick(struct backup_schedule *schedule, uint64_t now_ms)
 {
     if (schedule == NULL || schedule->is_busy || now_ms < schedule->due_ms ||
         schedule->control->is_ending || schedule->control->visible_index == 0)
@@ -214,8 +215,10 @@ static uint64_t first_due(const struct backup_schedule *schedule, uint64_t now_m
     return now_ms + schedule->every_ms - (wall_ms - made_ms);
 }
 
-enum result backup_schedule_open(struct control *control,
-                                 struct backup_schedule **ret_schedule, struct error *err)
+/* *ret_schedule NULL: none is asked for. */
+static enum result backup_schedule_open(struct control *control,
+                                        struct backup_schedule **ret_schedule,
+                                        struct error *err)
 {
     const struct control_options *options = &control->options;
     struct backup_schedule *schedule;
@@ -235,7 +238,8 @@ enum result backup_schedule_open(struct control *control,
     return GW_OK;
 }
 
-void backup_schedule_free(struct backup_schedule *schedule)
+/* When no job is under way any more. NULL is fine. */
+static void backup_schedule_free(struct backup_schedule *schedule)
 {
     free(schedule);
 }
@@ -245,3 +249,28 @@ backup_schedule_counts(const struct backup_schedule *schedule)
 {
     return &schedule->counts;
 }
+
+static enum result on_listen(struct control *control, struct error *err)
+{
+    return backup_schedule_open(control, &control->schedule, err);
+}
+
+static void on_tick_1s(struct control *control, uint64_t now_ms)
+{
+    backup_schedule_tick(control->schedule, now_ms);
+}
+
+static void on_close(struct control *control)
+{
+    backup_schedule_free(control->schedule);
+    control->schedule = NULL;
+}
+
+static struct control_module backup_schedule_module = {
+    .name = "backup_schedule",
+    .order = ORDER_BACKUP_SCHEDULE,
+    .listen = on_listen,
+    .tick_1s = on_tick_1s,
+    .close = on_close,
+};
+CONTROL_MODULE(backup_schedule_module);

@@ -15,13 +15,6 @@ struct backup_schedule_counts {
     uint64_t last_bytes;
 };
 
-/* *ret_schedule NULL: none is asked for. */
-enum result backup_schedule_open(struct control *control,
-                                 struct backup_schedule **ret_schedule, struct error *err);
-/* When no job is under way any more. NULL is fine. */
-void backup_schedule_free(struct backup_schedule *schedule);
-/* Begins one when it is due. Every second or so. */
-void backup_schedule_tick(struct backup_schedule *schedule, uint64_t now_ms);
 const struct backup_schedule_counts *
 backup_schedule_counts(const struct backup_schedule *schedule);
 

@@ -4,7 +4,9 @@
 #include "node/control/storage/disk.h"
 
 #include "base/log.h"
-#include "node/control/api/admin.h"
+#include "node/control/cluster/members.h"
+#include "node/control/core/node_status.h"
+#include "node/control/core/request.h"
 #include "raft/fsm/command.h"
 
 #define TRY_MS   2000          /* between two attempts to come back */
@@ -24,7 +26,7 @@ static uint64_t successor_of(const struct control *control)
     const struct member_line *successor = NULL;
     struct member_list list;
 
-    if (!control->disk.is_low || !control_is_leader(control))
+    if (!control->is_disk_low || !control_is_leader(control))
         return 0;
     members_gather(control, &list);
     for (size_t i = 0; i < list.count; i++) {
@@ -41,18 +43,20 @@ static uint64_t successor_of(const struct control *control)
 /* The member decides; it is told whatever it goes by. */
 static void tell(struct control *control, uint64_t successor)
 {
-    control->disk.successor = successor;
+    disk_state(control)->successor = successor;
     if (control->member != NULL)
-        member_disk_low_set(control->member, control->disk.is_low, successor);
+        member_disk_low_set(control->member, control->is_disk_low, successor);
 }
 
-bool disk_refuses(struct control *control, struct member_call *call)
+/* Whether a call to the member is not to be made, for want of room: then it has come back
+ * already. GW_NOT_LEADER where another is about to lead, GW_DISK_LOW where nobody can. */
+static bool disk_refuses(struct control *control, struct member_call *call)
 {
     struct command_header header;
     struct slice body;
     struct arena arena;
 
-    if (!control->disk.is_low || call->type != MEMBER_PROPOSE ||
+    if (!control->is_disk_low || call->type != MEMBER_PROPOSE ||
         !control_is_leader(control))
         return false;
     /* Some hundred bytes, and what it says may be just this. */
@@ -62,7 +66,7 @@ bool disk_refuses(struct control *control, struct member_call *call)
     uint64_t successor = successor_of(control);
     call->result = successor != 0 ? GW_NOT_LEADER : GW_DISK_LOW;
     if (call->result == GW_DISK_LOW) {
-        control->disk.refused++;
+        disk_state(control)->refused++;
         arena_init(&arena, 0, 0);
         const struct command_detail detail = {
             .text = arena_printf(
@@ -71,13 +75,13 @@ bool disk_refuses(struct control *control, struct member_call *call)
                 "(store.minFree), and no other voter has room and can lead; traffic is "
                 "served as before; next: df -h %s",
                 control->options.identity.name,
-                (unsigned long long)(control->disk.free_bytes >> 20),
+                (unsigned long long)(disk_state(control)->free_bytes >> 20),
                 (unsigned long long)(control->options.min_free >> 20),
                 control->options.data_dir)};
         command_detail_pack(&call->reply, &detail);
         arena_deinit(&arena);
     }
-    if (successor != control->disk.successor)
+    if (successor != disk_state(control)->successor)
         tell(control, successor);
     return mailbox_post(&control->mailbox, &call->head.mail);
 }
@@ -86,10 +90,10 @@ bool disk_refuses(struct control *control, struct member_call *call)
 
 static void start_again(struct control *control)
 {
-    struct disk *disk = &control->disk;
+    struct disk *disk = disk_state(control);
     struct error err = ERROR_NONE;
 
-    disk->life++;
+    control->member_life++;
     disk->successor = 0;
     if (control_start_member(control, &err) != GW_OK) {
         struct member *half = control->member;
@@ -112,8 +116,8 @@ static void old_closed(struct job *job)
 {
     struct control *control = job->owner;
 
-    control->disk.old = NULL;
-    control->disk.is_back_under_way = false;
+    disk_state(control)->old = NULL;
+    disk_state(control)->is_back_under_way = false;
     if (!control->is_ending)
         start_again(control);
 }
@@ -123,7 +127,7 @@ static void close_old(struct job *job)
 {
     struct control *control = job->owner;
 
-    member_close(control->disk.old);
+    member_close(disk_state(control)->old);
 }
 
 /* Pool. The old member's store writes nothing any more. */
@@ -131,13 +135,13 @@ static void prove(struct job *job)
 {
     struct control *control = job->owner;
 
-    control->disk.proved = env_prove(control->env);
+    disk_state(control)->proved = env_prove(control->env);
 }
 
 static void proved(struct job *job)
 {
     struct control *control = job->owner;
-    struct disk *disk = &control->disk;
+    struct disk *disk = disk_state(control);
 
     if (disk->proved == GW_OK && !control->is_ending) {
         if (control->is_health_up)
@@ -158,14 +162,14 @@ static void proved(struct job *job)
 
 static void come_back(struct control *control, uint64_t now_ms)
 {
-    struct disk *disk = &control->disk;
+    struct disk *disk = disk_state(control);
 
     if (!control->is_halted || disk->is_back_under_way || disk->is_hopeless ||
         control->is_ending || (disk->tried_ms != 0 && now_ms - disk->tried_ms < TRY_MS))
         return;
     if (control->member != NULL &&
         (control->view == NULL || control->view->halt_cause != GW_DISK_LOW ||
-         disk->is_low || disk->free_bytes < ROOM_MIN))
+         control->is_disk_low || disk->free_bytes < ROOM_MIN))
         return;
     disk->tried_ms = now_ms;
     if (control->member == NULL) { /* the old one is gone already */
@@ -176,16 +180,17 @@ static void come_back(struct control *control, uint64_t now_ms)
     job_start(&disk->job, control->loop, prove, proved, control);
 }
 
-void disk_tick(struct control *control, uint64_t now_ms)
+static void disk_tick(struct control *control, uint64_t now_ms)
 {
-    struct disk *disk = &control->disk;
+    struct disk *disk = disk_state(control);
     struct env_usage usage = {0};
 
     env_usage(control->env, &usage);
     disk->free_bytes = usage.free_disk_bytes;
-    bool is_low = disk_is_low(disk->free_bytes, control->options.min_free, disk->is_low);
-    if (is_low != disk->is_low) {
-        disk->is_low = is_low;
+    bool is_low =
+        disk_is_low(disk->free_bytes, control->options.min_free, control->is_disk_low);
+    if (is_low != control->is_disk_low) {
+        control->is_disk_low = is_low;
         log_event(is_low ? LOG_WARN : LOG_INFO, "disk",
                   is_low ? "the disk is low" : "the disk has room again",
                   LOG_U64("free_bytes", disk->free_bytes),
@@ -203,8 +208,32 @@ void disk_tick(struct control *control, uint64_t now_ms)
     come_back(control, now_ms);
 }
 
-void disk_settle(struct control *control)
+/* Before the loop ends: nothing is under way any more. */
+static void disk_settle(struct control *control)
 {
-    while (control->disk.is_back_under_way)
+    while (disk_state(control)->is_back_under_way)
         uv_run(control->loop, UV_RUN_ONCE);
+}
+
+static enum result on_start(struct control *control, struct error *err)
+{
+    (void)err;
+    disk_tick(control, control_now_ms(control));
+    return GW_OK;
+}
+
+static struct control_module disk_module = {
+    .name = "disk",
+    .order = ORDER_DISK,
+    .state_size = sizeof(struct disk),
+    .start = on_start,
+    .tick_1s = disk_tick,
+    .rejects_call = disk_refuses,
+    .stop = disk_settle,
+};
+CONTROL_MODULE(disk_module);
+
+struct disk *disk_state(const struct control *control)
+{
+    return control_module_state(control, &disk_module);
 }

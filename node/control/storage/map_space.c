@@ -3,7 +3,9 @@
 #include "base/log.h"
 #include "base/time.h"
 #include "base/unpack.h"
-#include "node/control/doctor/findings.h"
+#include "node/control/cluster/finding_list.h"
+#include "node/control/core/control_internal.h"
+#include "node/control/core/node_status.h"
 #include "raft/fsm/history_trim.h"
 
 #include <stdio.h>
@@ -42,12 +44,12 @@ struct report {
     uint64_t limit_bytes, level;
 };
 
-void map_space_pack(const struct control *control, struct buffer *status)
+static void map_space_pack(struct control *control, struct buffer *status)
 {
     pack_text(status, SLICE("mapSize"));
-    pack_u64(status, control->map_space.usage.map_bytes);
+    pack_u64(status, map_space_state(control)->usage.map_bytes);
     pack_text(status, SLICE("mapLevel"));
-    pack_u64(status, control->map_space.level);
+    pack_u64(status, map_space_state(control)->level);
 }
 
 /* Returns false for an older version, and before the first measurement. */
@@ -55,13 +57,13 @@ static bool report_of(const struct control *control, uint64_t id, struct report 
 {
     struct wire wire;
 
-    *ret_report =
-        (struct report){control->map_space.usage.map_bytes, control->map_space.level};
+    *ret_report = (struct report){map_space_state(control)->usage.map_bytes,
+                                  map_space_state(control)->level};
     if (id == control->options.identity.node_id)
         return ret_report->limit_bytes != 0;
-    return members_say(control, id, SLICE("mapSize"), &wire) &&
+    return peer_status_find(control, id, SLICE("mapSize"), &wire) &&
            wire_read_u64(&wire, &ret_report->limit_bytes) && ret_report->limit_bytes != 0 &&
-           members_say(control, id, SLICE("mapLevel"), &wire) &&
+           peer_status_find(control, id, SLICE("mapLevel"), &wire) &&
            wire_read_u64(&wire, &ret_report->level);
 }
 
@@ -69,7 +71,7 @@ static bool report_of(const struct control *control, uint64_t id, struct report 
  * a smaller setting halts on its own and does not block changes. */
 static uint64_t cluster_limit(const struct control *control)
 {
-    uint64_t limits[MEMBER_PEERS], limit = control->map_space.usage.map_bytes;
+    uint64_t limits[MEMBER_PEERS], limit = map_space_state(control)->usage.map_bytes;
     struct member_list list;
     struct report report;
     unsigned count = 0;
@@ -95,7 +97,7 @@ static uint64_t cluster_limit(const struct control *control)
 
 static enum map_level level_of(const struct control *control)
 {
-    const struct map_space *space = &control->map_space;
+    const struct map_space *space = map_space_state(control);
     const uint64_t data = space->usage.data_bytes, limit = space->usage.map_bytes;
 
     if (data >= usable_of(limit) ||
@@ -114,7 +116,7 @@ static void update_level(struct control *control)
         [MAP_LEVEL_NEARLY_FULL] = "the database is close to store.mapSize",
         [MAP_LEVEL_FULL] = "the database has reached store.mapSize"};
     static const enum log_level severities[] = {LOG_INFO, LOG_WARN, LOG_ERROR};
-    struct map_space *space = &control->map_space;
+    struct map_space *space = map_space_state(control);
 
     if (space->usage.data_bytes < space->refused_at_bytes / 8 * 7)
         space->refused_at_bytes = 0;
@@ -122,6 +124,7 @@ static void update_level(struct control *control)
     if (level == space->level)
         return;
     space->level = level;
+    control->is_map_full = level == MAP_LEVEL_FULL;
     log_event(severities[level], "disk", texts[level],
               LOG_U64("data_bytes", space->usage.data_bytes),
               LOG_U64("map_size_bytes", space->usage.map_bytes),
@@ -133,13 +136,13 @@ static void update_level(struct control *control)
 
 static void trimmed(struct control_call *call)
 {
-    call->control->map_space.is_trimming = false;
+    map_space_state(call->control)->is_trimming = false;
     control_call_free(call);
 }
 
 static void trim_history(struct control *control, uint64_t limit_bytes)
 {
-    struct map_space *space = &control->map_space;
+    struct map_space *space = map_space_state(control);
     const struct command_header header = {.wall_ms = time_wall_ms()};
     const uint64_t now_ms = control_now_ms(control);
     struct buffer command;
@@ -160,9 +163,10 @@ static void trim_history(struct control *control, uint64_t limit_bytes)
               LOG_U64("keep_bytes", limit_bytes / 32));
 }
 
-void map_space_tick(struct control *control)
+/* Measures the database and acts on the result. Call it on every tick. */
+static void map_space_tick(struct control *control)
 {
-    struct map_space *space = &control->map_space;
+    struct map_space *space = map_space_state(control);
 
     env_usage(control->env, &space->usage);
     space->cluster_limit_bytes = cluster_limit(control);
@@ -204,19 +208,6 @@ static bool cost_of(struct control *control, const struct member_call *call,
     return true;
 }
 
-/* Other changes that are proposed but may not be in the measurement yet. */
-static uint64_t in_flight_bytes(struct control *control, const struct member_call *call)
-{
-    uint64_t bytes = 0;
-
-    list_each (&control->proposer.in_flight, link) {
-        const struct write *write = container_of(link, struct write, link);
-        if (&write->call != call)
-            bytes += 2 * write->body.size;
-    }
-    return bytes;
-}
-
 /* A new value is stored in the log and in its record, and an old one in the history. The
  * pages of the old record are not free before the commit. */
 static bool fits(const struct env_usage *usage, uint64_t limit_bytes, struct cost cost,
@@ -235,9 +226,10 @@ static bool fits(const struct env_usage *usage, uint64_t limit_bytes, struct cos
            (can_reuse || usage->used_bytes + bytes <= limit_bytes - reserve / 4);
 }
 
-bool map_space_refuses(struct control *control, struct member_call *call)
+bool map_space_refuses(struct control *control, struct member_call *call,
+                       map_space_pending_fn *in_flight_bytes)
 {
-    struct map_space *space = &control->map_space;
+    struct map_space *space = map_space_state(control);
     struct cost cost;
     char text[400];
 
@@ -280,7 +272,7 @@ void map_space_check(struct findings *findings)
             continue;
         snprintf(object, sizeof object, "node/%s", line->node->name);
         if (report.level >= MAP_LEVEL_FULL ||
-            control->map_space.usage.data_bytes >= usable_of(report.limit_bytes))
+            map_space_state(control)->usage.data_bytes >= usable_of(report.limit_bytes))
             findings_add(findings, SEVERITY_CRITICAL, "map_full", object, NEXT_STEP,
                          "its database has reached store.mapSize (%llu MiB, of which %llu "
                          "MiB are reserved): changes that add data are rejected or halt it",
@@ -291,4 +283,40 @@ void map_space_check(struct findings *findings)
                          "add data will be rejected at %llu MiB",
                          mib(report.limit_bytes), mib(usable_of(report.limit_bytes)));
     }
+}
+
+static enum result on_start(struct control *control, struct error *err)
+{
+    (void)err;
+    map_space_tick(control);
+    return GW_OK;
+}
+
+static void on_tick(struct control *control, uint64_t now_ms)
+{
+    (void)now_ms;
+    map_space_tick(control);
+}
+
+static void on_commit(struct control *control)
+{
+    if (map_space_state(control)->level != MAP_LEVEL_OK)
+        map_space_tick(control);
+}
+
+static struct control_module map_space_module = {
+    .name = "map_space",
+    .order = ORDER_MAP_SPACE,
+    .state_size = sizeof(struct map_space),
+    .start = on_start,
+    .tick = on_tick,
+    .on_commit = on_commit,
+    .pack_status = map_space_pack,
+    .status_keys = 2,
+};
+CONTROL_MODULE(map_space_module);
+
+struct map_space *map_space_state(const struct control *control)
+{
+    return control_module_state(control, &map_space_module);
 }

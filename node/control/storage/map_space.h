@@ -11,9 +11,8 @@
 #include "base/buffer.h"
 #include "store/env.h"
 
-#define MAP_SPACE_STATUS_KEYS 2
-
 struct control;
+struct findings;
 struct member_call;
 
 /* The numbers are sent to peers. */
@@ -28,11 +27,17 @@ struct map_space {
     bool is_trimming;
 };
 
-/* Measures the database and acts on the result. Call it on every tick. */
-void map_space_tick(struct control *control);
+/* Returns the bytes that proposed changes other than `call` may still add. */
+typedef uint64_t map_space_pending_fn(struct control *control,
+                                      const struct member_call *call);
 /* Rejects a change that does not fit. True: the call has been returned with GW_MAP_FULL. */
-bool map_space_refuses(struct control *control, struct member_call *call);
-/* Appends MAP_SPACE_STATUS_KEYS keys to this node's status message. */
-void map_space_pack(const struct control *control, struct buffer *status);
+bool map_space_refuses(struct control *control, struct member_call *call,
+                       map_space_pending_fn *in_flight_bytes);
+
+/* Adds the findings of this module. */
+void map_space_check(struct findings *findings);
+
+/* Returns the module's state. */
+struct map_space *map_space_state(const struct control *control);
 
 #endif

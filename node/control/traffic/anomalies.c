@@ -7,7 +7,11 @@
 #include "base/unpack.h"
 #include "node/control/core/control_internal.h"
 #include "node/control/events/events.h"
+#include "node/control/publish/publish.h"
+#include "node/control/traffic/bans.h"
+#include "node/control/traffic/region.h"
 #include "node/policy/limits/shared_counters.h"
+#include "resilience/traffic/region.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,6 +23,8 @@
 #define LATE_MS          2500  /* a step that is this much longer contained a pause */
 #define EVIDENCE_MS      30000 /* within which a second node has to say the same */
 #define TEXT_SIZE        256
+
+static void anomalies_close(struct control *control);
 
 struct watched_route {
     uint64_t id;
@@ -60,7 +66,7 @@ static void note(struct control *control, struct slice object, struct slice sign
     const struct node_entry *from = nodes_by_id(&control->nodes, node);
 
     if (from == NULL || control->nodes.format < FORMAT_ANOMALIES ||
-        !is_news(&control->anomalies, object, signal, control_now_ms(control)))
+        !is_news(anomaly_state(control), object, signal, control_now_ms(control)))
         return;
     events_tell(control, &(struct event){.type = EVENT_ANOMALY,
                                          .object = object,
@@ -69,7 +75,8 @@ static void note(struct control *control, struct slice object, struct slice sign
                                          .message = message});
 }
 
-void anomalies_told(struct control *control, struct member_forwarded *forwarded)
+/* Another node's word ('E'). */
+static void anomalies_told(struct control *control, struct member_forwarded *forwarded)
 {
     struct unpack in = unpack_init(slice_from(buffer_slice(&forwarded->payload), 1));
 
@@ -85,7 +92,7 @@ void anomalies_told(struct control *control, struct member_forwarded *forwarded)
 
 static void told(struct control_call *call)
 {
-    call->control->anomalies.dropped += call->member.result != GW_OK;
+    anomaly_state(call->control)->dropped += call->member.result != GW_OK;
     control_call_free(call);
 }
 
@@ -120,7 +127,7 @@ static void tell(struct control *control, struct slice route, const struct cidr 
     const struct slice signal = slice_from_string(word);
     snprintf(object, sizeof object, "route/%.*s", SLICE_ARG(route));
     describe(finding, client, control->options.identity.name, message);
-    control->anomalies.found++;
+    anomaly_state(control)->found++;
     log_event(LOG_WARN, "control", "anomaly", LOG_SLICE("route", route),
               LOG_SLICE("signal", signal), LOG_STR("what", message));
     if (control_is_leader(control)) {
@@ -129,14 +136,14 @@ static void tell(struct control *control, struct slice route, const struct cidr 
         return;
     }
     buffer_init(&payload, 0);
-    buffer_append_slice(&payload, SLICE("E"));
+    buffer_append_byte(&payload, PEER_RPC_ANOMALY);
     pack_array(&payload, 3);
     pack_text(&payload, slice_from_string(object));
     pack_text(&payload, signal);
     pack_text(&payload, slice_from_string(message));
     if (!control_call(control, MEMBER_FORWARD, buffer_slice(&payload), 0, CONTROL_WAIT_MS,
                       told, NULL))
-        control->anomalies.dropped++;
+        anomaly_state(control)->dropped++;
     buffer_deinit(&payload);
 }
 
@@ -175,11 +182,11 @@ static struct watched_route *next_route(struct anomaly_state *state, size_t *pos
 static void look(struct control *control, const struct plan *plan, uint64_t now_ms)
 {
     struct anomaly_finding findings[ANOMALY_SIGNAL_COUNT];
-    struct watched_route *route = route_of(&control->anomalies, plan->route_stat);
+    struct watched_route *route = route_of(anomaly_state(control), plan->route_stat);
     struct anomaly_sample sample;
 
     if (route == NULL)
-        route = add_route(&control->anomalies, plan->route_stat);
+        route = add_route(anomaly_state(control), plan->route_stat);
     if (route == NULL || route->seen_ms == now_ms) /* another Listener's plan of it */
         return;
     route->seen_ms = now_ms;
@@ -211,13 +218,13 @@ static void accuse(struct control *control, const struct plan *plan,
 
 static void count_client(struct control *control, uint32_t place)
 {
-    struct watched_client *client = &control->anomalies.clients[place];
+    struct watched_client *client = &anomaly_state(control)->clients[place];
     struct route_stat_report report;
 
     client->route = NULL;
     if (!route_stats_take_client(control->side.route_stats, place, &report))
         return;
-    struct watched_route *route = route_of(&control->anomalies, report.route);
+    struct watched_route *route = route_of(anomaly_state(control), report.route);
     if (client->key != report.key || route == NULL)
         *client = (struct watched_client){.key = report.key};
     if (route == NULL || route->plan == NULL)
@@ -233,7 +240,7 @@ static void count_client(struct control *control, uint32_t place)
 
 static void judge_client(struct control *control, uint32_t place, uint64_t now_ms)
 {
-    struct watched_client *client = &control->anomalies.clients[place];
+    struct watched_client *client = &anomaly_state(control)->clients[place];
     struct watched_route *route = client->route;
     const struct route_stat_report *report = &client->report;
     struct anomaly_finding findings[ANOMALY_SIGNAL_COUNT];
@@ -258,12 +265,12 @@ static void end_step(struct control *control, struct watched_route *route, uint6
     if (route->plan != NULL) {
         const uint32_t warm_up = route->plan->anomaly->warm_up;
         anomaly_note_busiest(&route->watch, route->busiest, warm_up);
-        control->anomalies.learnt += route->watch.busiest.steps >= warm_up;
+        anomaly_state(control)->learnt += route->watch.busiest.steps >= warm_up;
         route->plan = NULL;
         route->busiest = route->told = 0;
     } else if (route->seen_ms != now_ms) {
         route_stats_drop(control->side.route_stats, route->id);
-        table_remove(&control->anomalies.routes, key_of(&route->id));
+        table_remove(&anomaly_state(control)->routes, key_of(&route->id));
         free(route);
     }
 }
@@ -272,13 +279,14 @@ static void end_step(struct control *control, struct watched_route *route, uint6
  * on their return their own. Absence counts too: clients move before the verdict. */
 static void follow_regions(struct control *control)
 {
-    struct anomaly_state *state = &control->anomalies;
-    const struct reachability *reachability = &control->regions.reachability;
+    struct anomaly_state *state = anomaly_state(control);
+    const struct reachability *reachability = &region_state(control)->reachability;
     uint64_t away = 0;
 
     for (uint32_t i = 0; i < reachability->count; i++) {
         const struct slice name = slice_from_string(reachability->items[i].name);
-        const enum region_phase phase = regions_phase(&control->regions.decided, name);
+        const enum region_phase phase =
+            regions_phase(&region_state(control)->decided, name);
         if (phase != REGION_ACTIVE || reachability->items[i].absent_ms != 0)
             away += hash_stable_seeded(name, phase);
     }
@@ -299,16 +307,16 @@ static void discard_step(struct control *control)
     struct route_stat_report report;
     struct watched_route *route;
 
-    for (size_t at = 0; (route = next_route(&control->anomalies, &at)) != NULL;)
+    for (size_t at = 0; (route = next_route(anomaly_state(control), &at)) != NULL;)
         route_stats_take(control->side.route_stats, route->id, &sample);
     for (uint32_t i = 0; i < ROUTE_STAT_CLIENTS; i++)
         route_stats_take_client(control->side.route_stats, i, &report);
 }
 
-void anomalies_tick(struct control *control, uint64_t now_ms)
+static void anomalies_tick(struct control *control, uint64_t now_ms)
 {
-    struct anomaly_state *state = &control->anomalies;
-    const struct runtime_config *runtime = control->publish.current;
+    struct anomaly_state *state = anomaly_state(control);
+    const struct runtime_config *runtime = publish_state(control)->current;
 
     if (now_ms < state->looked_ms + ANOMALY_STEP_MS - EARLY_MS || runtime == NULL ||
         !control->has_side || control->side.route_stats == NULL)
@@ -342,14 +350,34 @@ void anomalies_tick(struct control *control, uint64_t now_ms)
         anomalies_close(control);
 }
 
-void anomalies_close(struct control *control)
+static void anomalies_close(struct control *control)
 {
     struct watched_route *route;
 
-    for (size_t at = 0; (route = next_route(&control->anomalies, &at)) != NULL;)
+    for (size_t at = 0; (route = next_route(anomaly_state(control), &at)) != NULL;)
         free(route);
-    table_deinit(&control->anomalies.routes);
-    table_init(&control->anomalies.routes);
-    free(control->anomalies.clients);
-    control->anomalies.clients = NULL;
+    table_deinit(&anomaly_state(control)->routes);
+    table_init(&anomaly_state(control)->routes);
+    free(anomaly_state(control)->clients);
+    anomaly_state(control)->clients = NULL;
+}
+
+static const struct peer_handler peer_handlers[] = {
+    {PEER_RPC_ANOMALY, anomalies_told},
+    {0},
+};
+
+static struct control_module anomalies_module = {
+    .name = "anomalies",
+    .order = ORDER_ANOMALIES,
+    .state_size = sizeof(struct anomaly_state),
+    .tick_1s = anomalies_tick,
+    .close = anomalies_close,
+    .peer_handlers = peer_handlers,
+};
+CONTROL_MODULE(anomalies_module);
+
+struct anomaly_state *anomaly_state(const struct control *control)
+{
+    return control_module_state(control, &anomalies_module);
 }

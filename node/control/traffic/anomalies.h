@@ -13,7 +13,6 @@
 #include <stdint.h>
 
 struct control;
-struct member_forwarded;
 struct watched_client;
 
 #define ANOMALIES_TOLD 64
@@ -31,10 +30,7 @@ struct anomaly_state {
     unsigned next_told;
 };
 
-/* Once a second. */
-void anomalies_tick(struct control *control, uint64_t now_ms);
-/* Another node's word ('E'). */
-void anomalies_told(struct control *control, struct member_forwarded *forwarded);
-void anomalies_close(struct control *control);
+/* Returns the module's state. */
+struct anomaly_state *anomaly_state(const struct control *control);
 
 #endif

@@ -5,8 +5,11 @@
 #include "base/log.h"
 #include "base/unpack.h"
 #include "model/kinds/kind_region.h"
-#include "node/control/api/admin.h"
+#include "node/control/cluster/members.h"
+#include "node/control/core/node_status.h"
+#include "node/control/core/request.h"
 #include "node/control/events/events.h"
+#include "node/control/traffic/region.h"
 
 #include <stdio.h>
 
@@ -41,7 +44,8 @@ static struct autoscale_observation see(const struct control *control,
                                         const struct member_list *list, struct slice region)
 {
     struct autoscale_observation observation = {
-        .may_shrink = regions_phase(&control->regions.decided, region) == REGION_ACTIVE};
+        .may_shrink =
+            regions_phase(&region_state(control)->decided, region) == REGION_ACTIVE};
     uint64_t busy = 0, told = 0;
 
     for (size_t i = 0; i < list->count; i++) {
@@ -84,7 +88,7 @@ static void tell(struct control *control, const struct autoscale_item *item,
 
 static void lead(struct control *control)
 {
-    struct autoscale_state *state = &control->autoscale, next = {.term = state->term};
+    struct autoscale_state *state = autoscale_state(control), next = {.term = state->term};
     struct slice names[REGIONS_MAX];
     struct member_list list;
     uint32_t count = region_names(control, names);
@@ -115,13 +119,13 @@ static void lead(struct control *control)
 
 static void follow(struct control *control)
 {
-    struct autoscale_state *state = &control->autoscale;
+    struct autoscale_state *state = autoscale_state(control);
     struct wire wire;
     size_t count;
     struct slice name;
     uint64_t desired;
 
-    if (!members_leader_says(control, SLICE("wanted"), &wire) ||
+    if (!leader_status_find(control, SLICE("wanted"), &wire) ||
         !wire_read_array(&wire, &count))
         return;
     state->count = 0;
@@ -133,9 +137,9 @@ static void follow(struct control *control)
     }
 }
 
-void autoscale_tick(struct control *control)
+static void autoscale_tick(struct control *control)
 {
-    struct autoscale_state *state = &control->autoscale;
+    struct autoscale_state *state = autoscale_state(control);
 
     if (!control_is_leader(control)) {
         state->term = 0;
@@ -154,8 +158,8 @@ void autoscale_tick(struct control *control)
 const struct autoscale_item *autoscale_find(const struct control *control,
                                             struct slice region)
 {
-    for (uint32_t i = 0; i < control->autoscale.count; i++) {
-        const struct autoscale_item *item = &control->autoscale.items[i];
+    for (uint32_t i = 0; i < autoscale_state(control)->count; i++) {
+        const struct autoscale_item *item = &autoscale_state(control)->items[i];
         if (slice_equal(slice_from_string(item->name), region) &&
             item->autoscale.desired > 0)
             return item;
@@ -163,9 +167,10 @@ const struct autoscale_item *autoscale_find(const struct control *control,
     return NULL;
 }
 
-void autoscale_pack(const struct control *control, struct buffer *status)
+/* Writes a key and its value into this node's status. */
+static void autoscale_pack(struct control *control, struct buffer *status)
 {
-    const struct autoscale_state *state = &control->autoscale;
+    const struct autoscale_state *state = autoscale_state(control);
 
     pack_text(status, SLICE("wanted"));
     pack_array(status, 2 * (size_t)state->count);
@@ -173,4 +178,25 @@ void autoscale_pack(const struct control *control, struct buffer *status)
         pack_text(status, slice_from_string(state->items[i].name));
         pack_u64(status, state->items[i].autoscale.desired);
     }
+}
+
+static void on_tick_1s(struct control *control, uint64_t now_ms)
+{
+    (void)now_ms;
+    autoscale_tick(control);
+}
+
+static struct control_module autoscale_module = {
+    .name = "autoscale",
+    .order = ORDER_AUTOSCALE,
+    .state_size = sizeof(struct autoscale_state),
+    .tick_1s = on_tick_1s,
+    .pack_status = autoscale_pack,
+    .status_keys = 1,
+};
+CONTROL_MODULE(autoscale_module);
+
+struct autoscale_state *autoscale_state(const struct control *control)
+{
+    return control_module_state(control, &autoscale_module);
 }

@@ -11,7 +11,6 @@
 #include "resilience/traffic/region.h"
 
 struct control;
-
 struct autoscale_state {
     uint64_t term; /* that this node leads in; 0: it does not */
     uint32_t count;
@@ -23,12 +22,11 @@ struct autoscale_state {
     } items[REGIONS_MAX];
 };
 
-/* Once a second. */
-void autoscale_tick(struct control *control);
 /* NULL: nothing is known of it, yet. */
 const struct autoscale_item *autoscale_find(const struct control *control,
                                             struct slice region);
-/* Writes a key and its value into this node's status. */
-void autoscale_pack(const struct control *control, struct buffer *status);
+
+/* Returns the module's state. */
+struct autoscale_state *autoscale_state(const struct control *control);
 
 #endif

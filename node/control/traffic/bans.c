@@ -6,6 +6,7 @@
 #include "base/time.h"
 #include "model/formats/units.h"
 #include "node/control/core/control_internal.h"
+#include "node/control/publish/publish.h"
 #include "node/policy/ban_set.h"
 #include "node/policy/limits/failure_table.h"
 #include "raft/fsm/bans.h"
@@ -51,23 +52,23 @@ static bool keep(struct ban_state *state, const struct strike *strike, uint64_t 
 void bans_accuse(struct control *control, const struct strike *strike, uint64_t now_ms)
 {
     const struct cidr *client = &strike->client;
-    const struct banned *decided = control->bans.cluster;
+    const struct banned *decided = ban_state(control)->cluster;
 
     if (decided != NULL && strike->rules.is_throttle)
         decided = decided->throttled;
     if ((decided == NULL || !cidr_set_has(decided->set, client->address, client->is_v6)) &&
-        !cidr_set_has(runtime_config_settings(control->publish.current)->never_ban,
+        !cidr_set_has(runtime_config_settings(publish_state(control)->current)->never_ban,
                       client->address, client->is_v6))
-        keep(&control->bans, strike, now_ms);
+        keep(ban_state(control), strike, now_ms);
 }
 
 static void add(struct control *control, const struct strike *strike, uint64_t now_ms)
 {
     char client[UNIT_TEXT_SIZE];
 
-    if (!keep(&control->bans, strike, now_ms))
+    if (!keep(ban_state(control), strike, now_ms))
         return;
-    control->bans.local_total++;
+    ban_state(control)->local_total++;
     cidr_print(&strike->client, client);
     log_event(LOG_INFO, "control", "banned here", LOG_STR("client", client),
               LOG_STR("by", strike->why), LOG_U64("failures", strike->count),
@@ -109,7 +110,7 @@ static bool drop_over(struct ban_state *state, uint64_t now_ms)
 
 bool bans_pardon(struct control *control, const struct cidr *client)
 {
-    struct ban_state *state = &control->bans;
+    struct ban_state *state = ban_state(control);
     bool is_changed = false;
 
     for (size_t i = state->local_count; i-- > 0;) {
@@ -162,7 +163,7 @@ static void follow_pardons(struct ban_state *state, const struct banned *before)
 static void read_bans(struct control *control, struct txn *txn,
                       const struct bans_mark *mark)
 {
-    struct ban_state *state = &control->bans;
+    struct ban_state *state = ban_state(control);
     struct banned *before = state->cluster;
     struct reading reading = {.capacity = mark->count,
                               .now_ms = log_clock_now_ms(control),
@@ -193,7 +194,7 @@ static void read_bans(struct control *control, struct txn *txn,
 /* A look costs a lookup, and is taken only when something is new or over. */
 static bool follow(struct control *control)
 {
-    struct ban_state *state = &control->bans;
+    struct ban_state *state = ban_state(control);
     bool is_over = state->cluster != NULL && log_clock_now_ms(control) >= state->until_ms;
     struct bans_mark mark;
     struct txn *txn;
@@ -214,15 +215,16 @@ static bool follow(struct control *control)
 
 /* ---- the workers ---- */
 
-void bans_tell_workers(struct control *control)
+/* There are new ones. */
+static void bans_tell_workers(struct control *control)
 {
     for (unsigned i = 0; control->has_side && i < control->side.workers; i++)
-        control->side.ban(control->side.owner, i, control->bans.current);
+        control->side.ban(control->side.owner, i, ban_state(control)->current);
 }
 
 static void publish(struct control *control, uint64_t now_ms)
 {
-    struct ban_state *state = &control->bans;
+    struct ban_state *state = ban_state(control);
     struct cidr *clients = calloc(state->local_count + 1, sizeof *clients);
     struct banned *next = NULL;
     size_t count = 0;
@@ -245,7 +247,7 @@ static void publish(struct control *control, uint64_t now_ms)
 
 static void hear(struct control *control, const struct ban_act *acts, size_t count)
 {
-    struct ban_state *state = &control->bans;
+    struct ban_state *state = ban_state(control);
 
     if (state->bench == NULL)
         state->bench = calloc(1, sizeof *state->bench);
@@ -253,7 +255,8 @@ static void hear(struct control *control, const struct ban_act *acts, size_t cou
         ban_hear(state->bench, &acts[i].about, acts[i].why, log_clock_now_ms(control));
 }
 
-void bans_told(struct control *control, struct member_forwarded *forwarded)
+/* Another node's word ('A'). */
+static void bans_told(struct control *control, struct member_forwarded *forwarded)
 {
     struct slice payload = slice_from(buffer_slice(&forwarded->payload), 1);
     struct ban_act acts[BANS_BATCH];
@@ -269,13 +272,13 @@ void bans_told(struct control *control, struct member_forwarded *forwarded)
 
 static void proposed(struct control_call *call)
 {
-    call->control->bans.is_out = false;
+    ban_state(call->control)->is_out = false;
     control_call_free(call);
 }
 
 static void propose(struct control *control, struct buffer *command, bool is_sound)
 {
-    control->bans.is_out =
+    ban_state(control)->is_out =
         is_sound &&
         control_call(control, MEMBER_PROPOSE, buffer_slice(command), 0, 0, proposed, NULL);
     buffer_deinit(command);
@@ -294,7 +297,7 @@ static size_t serving_nodes(const struct control *control, uint64_t ids[MEMBER_P
 static void lead(struct control *control)
 {
     const struct command_header header = {.wall_ms = time_wall_ms()};
-    struct ban_state *state = &control->bans;
+    struct ban_state *state = ban_state(control);
     struct ban_pending ready[TELL_MAX];
     struct ban_act acts[TELL_MAX];
     uint64_t nodes[MEMBER_PEERS];
@@ -322,7 +325,7 @@ static void lead(struct control *control)
 
 static void told(struct control_call *call)
 {
-    struct ban_state *state = &call->control->bans;
+    struct ban_state *state = ban_state(call->control);
     bool is_heard =
         call->member.result == GW_OK && buffer_slice(&call->member.reply).size == 1;
 
@@ -336,7 +339,7 @@ static void told(struct control_call *call)
 
 static void tell(struct control *control, uint64_t now_ms)
 {
-    struct ban_state *state = &control->bans;
+    struct ban_state *state = ban_state(control);
     const uint64_t term = control->view == NULL ? 0 : control->view->replica.term;
     struct ban_act acts[TELL_MAX];
     struct buffer payload;
@@ -366,7 +369,7 @@ static void tell(struct control *control, uint64_t now_ms)
         return;
     }
     buffer_init(&payload, 0);
-    buffer_append_slice(&payload, SLICE("A"));
+    buffer_append_byte(&payload, PEER_RPC_BAN_EVIDENCE);
     bans_pack(&payload, acts, count);
     state->is_telling = control_call(control, MEMBER_FORWARD, buffer_slice(&payload), 0,
                                      CONTROL_WAIT_MS, told, NULL);
@@ -375,9 +378,9 @@ static void tell(struct control *control, uint64_t now_ms)
 
 /* ---- the turn ---- */
 
-void bans_tick_node(struct control *control, uint64_t now_ms)
+static void bans_tick_node(struct control *control, uint64_t now_ms)
 {
-    struct ban_state *state = &control->bans;
+    struct ban_state *state = ban_state(control);
     bool is_changed = take_strikes(control, now_ms);
 
     is_changed |= drop_over(state, now_ms);
@@ -390,9 +393,9 @@ void bans_tick_node(struct control *control, uint64_t now_ms)
     lead(control);
 }
 
-void bans_close(struct control *control)
+static void bans_close(struct control *control)
 {
-    struct ban_state *state = &control->bans;
+    struct ban_state *state = ban_state(control);
 
     banned_unref(state->cluster);
     banned_unref(state->current);
@@ -407,8 +410,8 @@ void bans_emit_local(struct emit *emit, const struct control *control)
 {
     const uint64_t now_ms = control_now_ms(control), log_ms = log_clock_now_ms(control);
 
-    for (size_t i = 0; i < control->bans.local_count; i++) {
-        const struct local_ban *local = &control->bans.locals[i];
+    for (size_t i = 0; i < ban_state(control)->local_count; i++) {
+        const struct local_ban *local = &ban_state(control)->locals[i];
         char client[UNIT_TEXT_SIZE];
         if (local->until_ms <= now_ms)
             continue;
@@ -437,4 +440,25 @@ void bans_emit_local(struct emit *emit, const struct control *control)
         emit_array_end(emit);
         emit_object_end(emit);
     }
+}
+
+static const struct peer_handler peer_handlers[] = {
+    {PEER_RPC_BAN_EVIDENCE, bans_told},
+    {0},
+};
+
+static struct control_module bans_module = {
+    .name = "bans",
+    .order = ORDER_BANS,
+    .state_size = sizeof(struct ban_state),
+    .tick = bans_tick_node,
+    .on_workers_changed = bans_tell_workers,
+    .close = bans_close,
+    .peer_handlers = peer_handlers,
+};
+CONTROL_MODULE(bans_module);
+
+struct ban_state *ban_state(const struct control *control)
+{
+    return control_module_state(control, &bans_module);
 }

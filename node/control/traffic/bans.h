@@ -12,7 +12,6 @@
 struct banned;
 struct control;
 struct local_ban;
-struct member_forwarded;
 struct strike;
 
 struct ban_state {
@@ -29,18 +28,14 @@ struct ban_state {
     uint64_t local_total, dropped; /* dropped: there was no room for them */
 };
 
-/* Five times a second. */
-void bans_tick_node(struct control *control, uint64_t now_ms);
 /* Evidence of another room for the leader; it keeps nobody out here. */
 void bans_accuse(struct control *control, const struct strike *strike, uint64_t now_ms);
-/* There are new ones. */
-void bans_tell_workers(struct control *control);
-/* Another node's word ('A'). */
-void bans_told(struct control *control, struct member_forwarded *forwarded);
 /* This node's own that meet `client` are over. False: there were none. */
 bool bans_pardon(struct control *control, const struct cidr *client);
 /* The same, for people: an object each. */
 void bans_emit_local(struct emit *emit, const struct control *control);
-void bans_close(struct control *control);
+
+/* Returns the module's state. */
+struct ban_state *ban_state(const struct control *control);
 
 #endif

@@ -5,13 +5,23 @@
  * address that an order came from is looked at where it came in. */
 #include "base/time.h"
 #include "model/formats/units.h"
-#include "node/control/api/admin.h"
-#include "node/control/core/admin_forms.h"
+#include "node/control/cluster/upgrade.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
+#include "node/control/traffic/bans.h"
 #include "raft/fsm/bans.h"
 
 #include <string.h>
 
 #define LIST_MAX 1000 /* read in place: some 2 ms */
+
+static const struct form ban_form = {
+    .fields = {{"cidr", FORM_TEXT, "An IP address or a prefix.", .is_required = true},
+               {"for", FORM_TEXT, "The duration of the ban, 30d at most.",
+                .is_required = true},
+               {"reason", FORM_TEXT, .is_required = true}},
+    .refusal = GW_INVALID};
 
 /* ---- the list ---- */
 
@@ -65,7 +75,7 @@ static bool list_one(void *owner, struct slice key, const struct record *record)
     return ++listing->count < LIST_MAX;
 }
 
-void bans_list(struct request *request)
+static void bans_list(struct request *request)
 {
     struct control *control = request->control;
     struct bans_mark mark = {0};
@@ -155,7 +165,7 @@ static void add(struct request *request)
         propose(request, &act, request_changed);
 }
 
-void bans_add(struct request *request)
+static void bans_add(struct request *request)
 {
     struct ban_act act;
 
@@ -190,7 +200,7 @@ static bool is_decided(struct control *control, const struct cidr *client)
 }
 
 /* What only this node keeps out, nobody else needs to hear of. */
-void bans_remove(struct request *request)
+static void bans_remove(struct request *request)
 {
     struct cidr client;
 
@@ -200,3 +210,46 @@ void bans_remove(struct request *request)
     else
         request_at_leader(request, remove_ban);
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static PARAMETER(param_cidr, "cidr", .help = "An IP address or a prefix.");
+
+static TYPE(api_ban_evidence, "BanEvidence", NULL, STRING("node"), INTEGER("failures"));
+
+static TYPE(api_ban, "Ban", NULL,
+     STRING("cidr"),
+     STRING("by", HELP("cluster, operator or node.")),
+     STRING("action", HELP("ban or throttle.")),
+     TIME("since", NULLABLE),
+     TIME("until", NULLABLE),
+     STRING("reason"),
+     STRING("actor", NULLABLE),
+     OBJECTS(api_ban_evidence, "evidence"));
+
+static TYPE(api_ban_list, "BanList", "The banned clients.", INCLUDE(api_stamp), INTEGER("count"),
+     OBJECTS(api_ban, "bans"));
+
+static FORM_TYPE(api_ban_request, "BanRequest", ban_form);
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/bans", LEAST_VIEWER, bans_list,
+     "listBans", "List the banned clients.",
+     .responses = {{200, &api_ban_list}}},
+    {"POST", "v1/bans", LEAST_OPERATOR, bans_add,
+     "addBan", "Ban an address or a prefix.",
+     .body = &api_ban_request, .responses = {{200, &api_changed}}},
+    {"DELETE", "v1/bans/*", LEAST_OPERATOR, bans_remove,
+     "removeBan", "Lift a ban.",
+     .path_parameter = &param_cidr,
+     .responses = {{200, &api_empty}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module bans_api_module = {
+    .name = "bans_api",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(bans_api_module);

@@ -1,7 +1,10 @@
 /* GET /v1/breakers/KEY: one breaker in detail, with its rules, its probe, what this node
  * does about it and what would change its state. */
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
 #include "node/control/traffic/breaker_list.h"
 #include "node/control/traffic/breaker_rules.h"
+#include "node/control/traffic/traffic_api_types.h"
 #include "raft/fsm/verdicts.h"
 #include "resilience/breaker/egress_breaker.h"
 #include "resilience/breaker/vote_tally.h"
@@ -356,7 +359,7 @@ static struct slice key_of(struct request *request)
                                            region, text);
 }
 
-void breakers_get(struct request *request)
+static void breakers_get(struct request *request)
 {
     struct slice key = key_of(request);
 
@@ -366,3 +369,69 @@ void breakers_get(struct request *request)
     else
         listing_start(request, key);
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static NULLABLE_TYPE(api_probe, "BreakerProbe", "The lease of the node that probes.",
+     STRING("node"),
+     STRING("epoch"),
+     TIME("until", NULLABLE));
+
+static TYPE(api_suspect, "PathSuspect", "A node that may have a network problem of its own.",
+     STRING("node"),
+     TIME("until", NULLABLE));
+
+static NULLABLE_TYPE(api_local, "LocalBreaker",
+     "The share of requests that this node lets through.",
+     STRING("node"),
+     INTEGER("passPercent"),
+     STRING("by"));
+
+static TYPE(api_ejected, "EjectedEndpoint", NULL, STRING("endpoint"), INCLUDE(api_verdict));
+
+static TYPE(api_panic, "PanicStatus", NULL,
+     OBJECTS(api_ejected, "out"),
+     INTEGER("endpoints"),
+     INTEGER("belowPercent"),
+     STRING("mode"),
+     BOOLEAN("active"));
+
+static TYPE(api_breaker_rules, "BreakerRules", NULL,
+     BOOLEAN("enabled"),
+     INTEGER("windowMs"),
+     INTEGER("minRequests"),
+     INTEGER("failurePercent"),
+     INTEGER("consecutive"),
+     INTEGER("probes"),
+     STRING("configRevision"));
+
+static TYPE(api_breaker_detail, "BreakerDetail", "One breaker, with its rules and evidence.",
+     INCLUDE(api_stamp),
+     INCLUDE(api_breaker),
+     STRING("endpoint", NULLABLE),
+     STRING("health", OPTIONAL),
+     INTEGER("doublings", HELP("How often the open time has doubled.")),
+     OBJECT(api_probe, "probe"),
+     OBJECTS(api_suspect, "pathSuspects"),
+     OBJECT(api_local, "local"),
+     STRING("openIn", LIST, HELP("The regions in which it is open.")),
+     BOOLEAN("everywhere"),
+     OBJECT(api_panic, "panic", OPTIONAL),
+     OBJECT(api_breaker_rules, "rules"),
+     STRING("outlook", HELP("What would change the state.")));
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/breakers/*", LEAST_VIEWER, breakers_get,
+     "getBreaker", "Explain one circuit breaker.",
+     .path_parameter = &param_breaker,
+     .responses = {{200, &api_breaker_detail}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module breaker_explain_module = {
+    .name = "breaker_explain",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(breaker_explain_module);

@@ -7,6 +7,11 @@
 
 #include "base/time.h"
 #include "model/catalog/selector.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/publish/publish.h"
+#include "node/control/traffic/region.h"
+#include "node/control/traffic/traffic_api_types.h"
 #include "raft/fsm/verdicts.h"
 #include "resilience/breaker/egress_breaker.h"
 
@@ -316,7 +321,7 @@ void listing_start(struct request *request, struct slice key)
     listing->is_here = key.size > 0 && verdict_key_parse(key, &parts) &&
                        slice_equal(parts.region, slice_from_string(control->region));
     listing->catalog_version = catalog_version_ref(control->visible);
-    listing->runtime = runtime_config_ref(control->publish.current);
+    listing->runtime = runtime_config_ref(publish_state(control)->current);
     listing->nodes = control->nodes;
     listing->moment = control->moment;
     listing->now_ms = control_now_ms(control);
@@ -327,13 +332,53 @@ void listing_start(struct request *request, struct slice key)
     job_start(&listing->job, control->loop, run, done, listing);
 }
 
-void breakers_list(struct request *request)
+static void breakers_list(struct request *request)
 {
     listing_start(request, SLICE(""));
 }
 
-void health_list(struct request *request)
+static void health_list(struct request *request)
 {
     if (request_selector(request))
         listing_start(request, SLICE(""));
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static TYPE(api_breaker_list, "BreakerList", "The breakers of each Service in each region.",
+     INCLUDE(api_stamp),
+     OBJECTS(api_breaker, "breakers"),
+     OBJECTS(api_breaker, "routeBreakers", OPTIONAL));
+
+static TYPE(api_endpoint_health, "EndpointHealth", NULL,
+     STRING("service"),
+     STRING("endpoint"),
+     STRING("address"),
+     STRING("region"),
+     STRING("labels", MAP),
+     STRING("health", HELP("up, recovering, down or draining.")),
+     STRING("seenFrom", NULLABLE, HELP("The region that made the verdict.")),
+     INCLUDE(api_verdict));
+
+static TYPE(api_health_list, "EndpointHealthList", "The health of each endpoint.",
+     INCLUDE(api_stamp),
+     OBJECTS(api_endpoint_health, "items"));
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/breakers", LEAST_VIEWER, breakers_list,
+     "listBreakers", "List the circuit breakers.",
+     .responses = {{200, &api_breaker_list}}},
+    {"GET", "v1/health", LEAST_VIEWER, health_list,
+     "listEndpointHealth", "List the health of the endpoints.",
+     QUERY(&param_selector),
+     .responses = {{200, &api_health_list}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module breaker_list_module = {
+    .name = "breaker_list",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(breaker_list_module);

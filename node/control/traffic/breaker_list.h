@@ -5,9 +5,10 @@
 #ifndef GW_NODE_CONTROL_TRAFFIC_BREAKER_LIST_H
 #define GW_NODE_CONTROL_TRAFFIC_BREAKER_LIST_H
 
-#include "node/control/api/admin.h"
+#include "node/control/core/request.h"
 #include "node/control/util/catalog_version.h"
 #include "raft/fsm/verdicts.h"
+#include "resilience/traffic/region.h"
 
 struct listing {
     struct job job;

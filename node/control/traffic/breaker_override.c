@@ -2,13 +2,33 @@
  * to themselves again. One entry for all regions that are meant. */
 #include "base/time.h"
 #include "model/formats/units.h"
-#include "node/control/api/admin.h"
-#include "node/control/core/admin_forms.h"
+#include "node/control/cluster/upgrade.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
 #include "node/control/discovery/dns_remote.h"
+#include "node/control/publish/publish.h"
 #include "node/control/traffic/breaker_rules.h"
+#include "node/control/traffic/region.h"
+#include "node/control/traffic/traffic_api_types.h"
 #include "raft/fsm/verdicts.h"
+#include "resilience/traffic/region.h"
 
 #define FOR_MAX "24h"
+
+static const struct form breaker_form = {
+    .fields = {{"reason", FORM_TEXT, "Required for trip and close."},
+               {"for", FORM_TEXT, "Required for trip and close: how long, 24h at most."}},
+    .refusal = GW_INVALID,
+    .may_be_missing = true};
+
+static const struct form health_form = {
+    .fields = {{"service", FORM_TEXT, .is_required = true},
+               {"endpoint", FORM_TEXT, .is_required = true},
+               {"state", FORM_TEXT, .is_required = true, .values = "up down drain auto"},
+               {"reason", FORM_TEXT, "Required unless the state is auto."},
+               {"for", FORM_TEXT, "How long the state is held (default: 24h)."}},
+    .refusal = GW_INVALID};
 
 struct order {
     enum breaker_act_type type;
@@ -21,7 +41,7 @@ struct order {
 /* `name`: "SERVICE:ROUTE". */
 static bool has_route_breaker(const struct control *control, struct slice name)
 {
-    const struct runtime_config *runtime = control->publish.current;
+    const struct runtime_config *runtime = publish_state(control)->current;
     const struct slice service = verdict_name_service(name);
 
     return runtime != NULL && runtime_config_route_health_state(
@@ -119,17 +139,17 @@ static void give_order(struct request *request)
     propose(request, &order);
 }
 
-void breakers_trip(struct request *request)
+static void breakers_trip(struct request *request)
 {
     request_at_leader(request, give_order);
 }
 
-void breakers_close(struct request *request)
+static void breakers_close(struct request *request)
 {
     request_at_leader(request, give_order);
 }
 
-void breakers_reset(struct request *request)
+static void breakers_reset(struct request *request)
 {
     request_at_leader(request, give_order);
 }
@@ -152,9 +172,9 @@ struct slice breaker_address(const struct control *control, struct slice service
                              struct slice name)
 {
     const struct target_service *target =
-        control->publish.current == NULL
+        publish_state(control)->current == NULL
             ? NULL
-            : runtime_config_service(control->publish.current, service);
+            : runtime_config_service(publish_state(control)->current, service);
 
     for (uint32_t i = 0; target != NULL && i < target->endpoint_count; i++) {
         if (slice_equal(target->endpoints[i].name, name))
@@ -199,7 +219,40 @@ static void set_health(struct request *request)
     propose(request, &order);
 }
 
-void health_set(struct request *request)
+static void health_set(struct request *request)
 {
     request_at_leader(request, set_health);
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static FORM_TYPE(api_breaker_request, "BreakerRequest", breaker_form);
+
+static FORM_TYPE(api_health_request, "EndpointHealthRequest", health_form);
+
+static const struct admin_route admin_routes[] = {
+    {"POST", "v1/breakers/*/trip", LEAST_OPERATOR, breakers_trip,
+     "tripBreaker", "Hold a circuit breaker open.",
+     .path_parameter = &param_breaker,
+     .body = &api_breaker_request, .responses = {{200, &api_changed}}},
+    {"POST", "v1/breakers/*/close", LEAST_OPERATOR, breakers_close,
+     "closeBreaker", "Hold a circuit breaker closed.",
+     .path_parameter = &param_breaker,
+     .body = &api_breaker_request, .responses = {{200, &api_changed}}},
+    {"POST", "v1/breakers/*/reset", LEAST_OPERATOR, breakers_reset,
+     "resetBreaker", "Return a circuit breaker to automatic control.",
+     .path_parameter = &param_breaker,
+     .body = &api_breaker_request, .responses = {{200, &api_changed}}},
+    {"POST", "v1/health", LEAST_OPERATOR, health_set,
+     "setEndpointHealth", "Override the health of an endpoint.",
+     .body = &api_health_request, .responses = {{200, &api_changed}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module breaker_override_module = {
+    .name = "breaker_override",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(breaker_override_module);

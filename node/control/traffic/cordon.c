@@ -6,7 +6,10 @@
 
 #include "base/log.h"
 #include "base/unpack.h"
-#include "node/control/api/admin.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/node_status.h"
+#include "node/control/core/request.h"
 #include "node/control/events/events.h"
 #include "node/control/traffic/steering.h"
 
@@ -38,12 +41,14 @@ static void mark(const struct control *control, bool is_on)
 
 static void set(struct control *control, bool is_on)
 {
-    control->leave.is_on = is_on;
-    control->leave.since_ms = control->leave.called_ms = control_now_ms(control);
+    cordon_state(control)->is_on = is_on;
+    cordon_state(control)->since_ms = cordon_state(control)->called_ms =
+        control_now_ms(control);
     log_event(LOG_INFO, "control", is_on ? "drained until gwctl undrain" : "undrained");
 }
 
-void cordon_recall(struct control *control)
+/* At the start: as it was when the node stopped. */
+static void cordon_recall(struct control *control)
 {
     char path[PATH_MAX];
 
@@ -52,9 +57,9 @@ void cordon_recall(struct control *control)
 }
 
 /* Workers are told each time: some may be new. */
-void cordon_tick(struct control *control)
+static void cordon_tick(struct control *control)
 {
-    struct cordon *leave = &control->leave;
+    struct cordon *leave = cordon_state(control);
     const uint64_t before = leave->begun;
 
     leave->begun = leave->in_flight = 0;
@@ -69,10 +74,10 @@ void cordon_tick(struct control *control)
         leave->called_ms = control_now_ms(control);
 }
 
-void cordon_pack(const struct control *control, struct buffer *status)
+static void cordon_pack(struct control *control, struct buffer *status)
 {
     pack_text(status, SLICE("drained"));
-    pack_u64(status, control->leave.is_on);
+    pack_u64(status, cordon_state(control)->is_on);
 }
 
 bool cordon_is_on(const struct control *control, uint64_t id)
@@ -81,8 +86,8 @@ bool cordon_is_on(const struct control *control, uint64_t id)
     uint64_t word;
 
     if (id == control->options.identity.node_id)
-        return control->leave.is_on;
-    return members_say(control, id, SLICE("drained"), &wire) &&
+        return cordon_state(control)->is_on;
+    return peer_status_find(control, id, SLICE("drained"), &wire) &&
            wire_read_u64(&wire, &word) && word != 0;
 }
 
@@ -92,7 +97,7 @@ static const char *state_of(const struct control *control)
 {
     const struct cluster_spec *cluster =
         catalog_settings(control->visible == NULL ? NULL : &control->visible->catalog);
-    const struct cordon *leave = &control->leave;
+    const struct cordon *leave = cordon_state(control);
     const uint64_t now_ms = control_now_ms(control);
 
     if (!leave->is_on)
@@ -118,7 +123,7 @@ static void tell(struct request *request)
     emit_key(&emit, "ready");
     emit_bool(&emit, control_is_ready(control, NULL));
     emit_key(&emit, "inFlight");
-    emit_u64(&emit, control->leave.in_flight);
+    emit_u64(&emit, cordon_state(control)->in_flight);
     emit_object_end(&emit);
     request_reply(request, 200, buffer_slice(&request->out));
 }
@@ -130,7 +135,7 @@ static void order(struct request *request, bool is_on)
 
     if (request_form(request, &nothing) == NULL)
         return;
-    if (control->leave.is_on != is_on) {
+    if (cordon_state(control)->is_on != is_on) {
         set(control, is_on);
         mark(control, is_on);
         steering_look(control);
@@ -150,17 +155,77 @@ static void end(struct request *request)
     order(request, false);
 }
 
-void cordon_get(struct request *request)
+static void cordon_get(struct request *request)
 {
     request_at_node(request, tell);
 }
 
-void cordon_begin(struct request *request)
+static void cordon_begin(struct request *request)
 {
     request_at_node(request, begin);
 }
 
-void cordon_end(struct request *request)
+static void cordon_end(struct request *request)
 {
     request_at_node(request, end);
+}
+
+static void on_tick(struct control *control, uint64_t now_ms)
+{
+    (void)now_ms;
+    cordon_tick(control);
+}
+
+static bool check_ready(const struct control *control, struct buffer *why)
+{
+    if (!cordon_state(control)->is_on)
+        return true;
+    control_add_unready_reason(why, "drained until gwctl undrain");
+    return false;
+}
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static TYPE(api_drain, "DrainStatus", "Whether the node is draining.",
+     INCLUDE(api_stamp),
+     STRING("node"),
+     STRING("state", HELP("active, draining or drained.")),
+     BOOLEAN("ready"),
+     INTEGER("inFlight"),
+     INCLUDE(api_warnings));
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/drain", LEAST_VIEWER, cordon_get,
+     "getDrain", "Check whether a node is draining.",
+     QUERY(&param_node),
+     .responses = {{200, &api_drain}}},
+    {"POST", "v1/drain", LEAST_OPERATOR, cordon_begin,
+     "drainNode", "Drain a node.",
+     QUERY(&param_node), .is_safe = true,
+     .responses = {{200, &api_drain}}},
+    {"POST", "v1/undrain", LEAST_OPERATOR, cordon_end,
+     "undrainNode", "End the drain of a node.",
+     QUERY(&param_node), .is_safe = true,
+     .responses = {{200, &api_drain}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module cordon_module = {
+    .name = "cordon",
+    .order = ORDER_CORDON,
+    .state_size = sizeof(struct cordon),
+    .routes = admin_routes,
+    .load = cordon_recall,
+    .tick = on_tick,
+    .is_ready = check_ready,
+    .pack_status = cordon_pack,
+    .status_keys = 1,
+};
+CONTROL_MODULE(cordon_module);
+
+struct cordon *cordon_state(const struct control *control)
+{
+    return control_module_state(control, &cordon_module);
 }

@@ -7,11 +7,7 @@
 
 #include "base/buffer.h"
 
-#define CORDON_KEYS 1 /* that cordon_pack adds to a status */
-
 struct control;
-struct request;
-
 struct cordon {
     bool is_on;
     uint64_t since_ms;
@@ -19,17 +15,10 @@ struct cordon {
     uint64_t called_ms;        /* when `begun` last changed */
 };
 
-/* At the start: as it was when the node stopped. */
-void cordon_recall(struct control *control);
-/* Five times a second. */
-void cordon_tick(struct control *control);
-void cordon_pack(const struct control *control, struct buffer *status);
 /* Of this node, or of another as it said last. */
 bool cordon_is_on(const struct control *control, uint64_t id);
 
-/* GET /v1/drain, POST /v1/drain, POST /v1/undrain. */
-void cordon_get(struct request *request);
-void cordon_begin(struct request *request);
-void cordon_end(struct request *request);
+/* Returns the module's state. */
+struct cordon *cordon_state(const struct control *control);
 
 #endif

@@ -3,7 +3,8 @@
 #include "node/control/traffic/limit_status.h"
 
 #include "base/time.h"
-#include "node/control/api/admin.h"
+#include "node/control/core/node_status.h"
+#include "node/control/core/request.h"
 
 struct walk {
     void (*visit)(void *owner, const struct limit_status *status);
@@ -49,7 +50,8 @@ static void pack_entry(void *owner, const struct limit_status *status)
     pack_u64(&packing->entries, status->age_ms);
 }
 
-void limit_status_pack(const struct control *control, struct buffer *blob)
+/* Appends the keys and their values to this node's status. */
+static void limit_status_pack(struct control *control, struct buffer *blob)
 {
     struct packing packing = {.level = LIMIT_LEVEL_WARNING};
 
@@ -79,7 +81,7 @@ void limit_status_each(const struct control *control, uint64_t id,
         each_own(control, (struct walk){visit, owner});
         return;
     }
-    if (!members_say(control, id, SLICE("limits"), &wire) ||
+    if (!peer_status_find(control, id, SLICE("limits"), &wire) ||
         !wire_read_array(&wire, &count))
         return;
     for (; count > 0 && wire_open_array(&wire, 4) && wire_read_u64(&wire, &kind) &&
@@ -92,3 +94,10 @@ void limit_status_each(const struct control *control, uint64_t id,
         visit(owner, &status);
     }
 }
+
+static struct control_module limit_status_module = {
+    .name = "limit_status",
+    .pack_status = limit_status_pack,
+    .status_keys = 1,
+};
+CONTROL_MODULE(limit_status_module);

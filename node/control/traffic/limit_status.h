@@ -6,12 +6,10 @@
 #include "base/buffer.h"
 #include "node/policy/limits/limit_hits.h"
 
-#define LIMIT_STATUS_KEYS 1
 /* The most limits that a node tells its peers of, warnings first. */
 #define LIMIT_STATUS_MAX 8u
 
 struct control;
-
 struct limit_status {
     enum limit_kind kind;
     struct slice name; /* of the object; borrowed */
@@ -19,8 +17,6 @@ struct limit_status {
     uint64_t age_ms; /* of the last hit */
 };
 
-/* Appends LIMIT_STATUS_KEYS keys and their values to this node's status. */
-void limit_status_pack(const struct control *control, struct buffer *blob);
 /* Calls `visit` for each limit that the node `id`, this one or a peer, reached recently. */
 void limit_status_each(const struct control *control, uint64_t id,
                        void (*visit)(void *owner, const struct limit_status *status),

@@ -6,8 +6,10 @@
  * asked for its own part ('P'). That needs no quorum, and a node that does not answer is
  * listed without one. */
 #include "base/time.h"
-#include "base/unpack.h"
-#include "node/control/api/admin.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
+#include "node/control/publish/publish.h"
 #include "node/control/traffic/calendar_quotas.h"
 #include "node/policy/limits/shared_counters.h"
 #include "raft/fsm/quotas.h"
@@ -285,7 +287,7 @@ static uint32_t part_here(const struct control *control, uint64_t key, uint64_t 
 }
 
 /* Key, burst and kind of each row; answered with a bare number for each. */
-void limits_asked(struct control *control, struct member_forwarded *forwarded)
+static void limits_asked(struct control *control, struct member_forwarded *forwarded)
 {
     struct unpack in = unpack_init(slice_from(buffer_slice(&forwarded->payload), 1));
     struct buffer out;
@@ -325,7 +327,7 @@ static void ask_nodes(struct survey *survey)
     struct buffer payload;
 
     buffer_init(&payload, 0);
-    buffer_append_byte(&payload, 'P');
+    buffer_append_byte(&payload, PEER_RPC_LIMIT_USAGE);
     pack_array(&payload, (size_t)survey->count * 3);
     for (uint32_t i = 0; i < survey->count; i++) {
         struct row *row = &survey->rows[i];
@@ -358,7 +360,7 @@ static enum result read_record(const struct control *control,
     return result;
 }
 
-void limits_list(struct request *request)
+static void limits_list(struct request *request)
 {
     struct control *control = request->control;
     struct survey *survey = arena_zalloc(&request->arena, sizeof *survey);
@@ -374,9 +376,9 @@ void limits_list(struct request *request)
     survey->key = SLICE("");
     request_query(request, "policy", &survey->policy);
     request_query(request, "key", &survey->key);
-    if (control->publish.current != NULL && control->has_side &&
+    if (publish_state(control)->current != NULL && control->has_side &&
         control->side.quotas != NULL) {
-        survey->runtime = runtime_config_ref(control->publish.current);
+        survey->runtime = runtime_config_ref(publish_state(control)->current);
         survey->region = atomic_load(&control->side.quotas->region);
         gather(survey);
     }
@@ -394,3 +396,68 @@ void limits_list(struct request *request)
     if (survey->calls_out == 0)
         reply(survey);
 }
+
+static const struct peer_handler peer_handlers[] = {
+    {PEER_RPC_LIMIT_USAGE, limits_asked},
+    {0},
+};
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static PARAMETER(param_policy, "policy", QUERY_TEXT,
+          "Only the limits of this Policy or Route.");
+static PARAMETER(param_limit_key, "key", QUERY_TEXT, "Report the usage of this key.");
+
+static TYPE(api_leases, "LimitLeases", NULL, INTEGER("ownershipMs"), INTEGER("grantMs"),
+     BOOLEAN("changing"));
+
+static TYPE(api_quota, "QuotaUsage", NULL,
+     STRING("consumer"),
+     STRING("per"),
+     STRING("timeZone"),
+     INTEGER("limit"),
+     INTEGER("used"),
+     INTEGER("remaining"),
+     TIME("resetsAt"),
+     STRING("warning", NULLABLE));
+
+static TYPE(api_limit_part, "LimitPart", "A node's share of a limit.", STRING("name"),
+     STRING("part", NULLABLE));
+
+static TYPE(api_limit, "LimitUsage", NULL,
+     STRING("policy"),
+     STRING("rate"),
+     INTEGER("burst"),
+     STRING("scope"),
+     BOOLEAN("strict"),
+     STRING("mode"),
+     STRING("by"),
+     STRING("key", NULLABLE),
+     STRING("owner", NULLABLE),
+     INTEGER("used", OPTIONAL, HELP("Present if there is a key.")),
+     INTEGER("remaining", OPTIONAL),
+     OBJECTS(api_limit_part, "nodes"));
+
+static TYPE(api_limit_list, "LimitList", "The rate limits and quotas in force.",
+     INCLUDE(api_stamp),
+     OBJECT(api_leases, "leases"),
+     OBJECTS(api_quota, "quotas"),
+     BOOLEAN("truncated"),
+     OBJECTS(api_limit, "items"));
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/limits", LEAST_VIEWER, limits_list,
+     "listLimits", "List the rate limits and quotas.",
+     QUERY(&param_policy, &param_limit_key),
+     .responses = {{200, &api_limit_list}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module limits_module = {
+    .name = "limits",
+    .routes = admin_routes,
+    .peer_handlers = peer_handlers,
+};
+CONTROL_MODULE(limits_module);

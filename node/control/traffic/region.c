@@ -12,7 +12,8 @@
 #include "model/catalog/config_limits.h"
 #include "model/kinds/kind_cluster.h"
 #include "model/kinds/kind_region.h"
-#include "node/control/api/admin.h"
+#include "node/control/cluster/members.h"
+#include "node/control/core/request.h"
 #include "node/control/core/restart.h"
 #include "raft/fsm/regions.h"
 #include "raft/fsm/verdicts.h"
@@ -219,7 +220,8 @@ static void look_for_outages(struct control *control, const struct region_act *a
     record_walk(txn, BREAKER_PREFIX, take_breaker, &outages);
     txn_abort(txn);
     for (uint32_t i = 0; i < act->observation_count; i++) {
-        if (regions_phase(&control->regions.decided, act->sights[i].name) == REGION_ACTIVE)
+        if (regions_phase(&region_state(control)->decided, act->sights[i].name) ==
+            REGION_ACTIVE)
             active |= 1u << i;
     }
     for (const struct outage *outage = outages.first; outage != NULL;
@@ -239,8 +241,8 @@ static void look_for_outages(struct control *control, const struct region_act *a
         regions[i].out = out[i];
         regions[i].open += outages.cut[i];
         regions[i].is_failing = out[i] > 0 && out[i] * 2 >= services;
-        regions[i].is_recovering =
-            regions_phase(&control->regions.decided, regions[i].name) == REGION_RECOVERING;
+        regions[i].is_recovering = regions_phase(&region_state(control)->decided,
+                                                 regions[i].name) == REGION_RECOVERING;
     }
     table_deinit(&outages.services);
     arena_deinit(&outages.arena);
@@ -271,7 +273,7 @@ static void take_loads(struct region_act *act, const struct member_list *list)
 
 static void look(struct control *control, struct region_act *act, uint64_t now_ms)
 {
-    struct region_state *state = &control->regions;
+    struct region_state *state = region_state(control);
     struct reachability_site sites[REACHABILITY_SITES_MAX];
     struct reachability_region regions[REGIONS_MAX] = {0};
     struct member_list list;
@@ -322,13 +324,13 @@ void region_act_of(struct control *control, struct region_act *ret_act)
 
 static void proposed(struct control_call *call)
 {
-    call->control->regions.is_out = false;
+    region_state(call->control)->is_out = false;
     control_call_free(call);
 }
 
 bool region_is_avoided(const struct control *control, struct slice name)
 {
-    enum region_phase phase = regions_phase(&control->regions.decided, name);
+    enum region_phase phase = regions_phase(&region_state(control)->decided, name);
 
     return (phase == REGION_DRAINING || phase == REGION_EVACUATED) &&
            !slice_equal(name, slice_from_string(control->region));
@@ -351,8 +353,8 @@ static void tell_workers(struct control *control, const struct region_act *act)
         /* The state of a Region without gateways says nothing of its upstreams. */
         if (nodes_count_in(&control->nodes, observation->name, false) == 0)
             continue;
-        stands_in |=
-            regions_phase(&control->regions.decided, observation->name) != REGION_ACTIVE;
+        stands_in |= regions_phase(&region_state(control)->decided, observation->name) !=
+                     REGION_ACTIVE;
         if (region_is_avoided(control, observation->name))
             avoided |= health_state_region_bit(control->health_state, observation->name);
     }
@@ -360,9 +362,9 @@ static void tell_workers(struct control *control, const struct region_act *act)
                              stands_in ? (uint32_t)excess : 0);
 }
 
-void region_tick(struct control *control)
+static void region_tick(struct control *control)
 {
-    struct region_state *state = &control->regions;
+    struct region_state *state = region_state(control);
     struct region_act act;
     struct regions next;
     struct buffer command;
@@ -389,7 +391,7 @@ void region_tick(struct control *control)
 
 void region_visible(struct control *control)
 {
-    struct region_state *state = &control->regions;
+    struct region_state *state = region_state(control);
     struct regions next;
     struct txn *txn;
 
@@ -418,9 +420,37 @@ uint32_t region_share_of(const struct control *control, struct slice name)
 {
     struct region_rules rules;
 
-    if (regions_find(&control->regions.decided, name) == NULL)
+    if (regions_find(&region_state(control)->decided, name) == NULL)
         return REGION_SHARE_ALL;
     rules_of(control, &rules);
-    return regions_share(&control->regions.decided, &rules, name,
+    return regions_share(&region_state(control)->decided, &rules, name,
                          log_clock_now_ms(control));
+}
+
+static enum result on_prepare(struct control *control, struct error *err)
+{
+    (void)err;
+    region_visible(control); /* steering must not name an evacuated region */
+    return GW_OK;
+}
+
+static void on_tick_1s(struct control *control, uint64_t now_ms)
+{
+    (void)now_ms;
+    region_tick(control);
+}
+
+static struct control_module region_module = {
+    .name = "region",
+    .order = ORDER_REGIONS,
+    .state_size = sizeof(struct region_state),
+    .prepare = on_prepare,
+    .tick_1s = on_tick_1s,
+    .on_commit = region_visible,
+};
+CONTROL_MODULE(region_module);
+
+struct region_state *region_state(const struct control *control)
+{
+    return control_module_state(control, &region_module);
 }

@@ -12,7 +12,6 @@
 #include "resilience/traffic/reachability.h"
 
 struct control;
-
 struct region_state {
     struct regions decided; /* as of what is visible */
     struct reachability reachability;
@@ -22,8 +21,6 @@ struct region_state {
     uint64_t changes;
 };
 
-/* Once a second. */
-void region_tick(struct control *control);
 /* More is visible: perhaps another decision. */
 void region_visible(struct control *control);
 /* Of all regions there are, in order. Borrowed until the loop's next turn. */
@@ -37,5 +34,8 @@ bool region_lacks_witness(const struct control *control, enum nodes_votes votes)
 void region_act_of(struct control *control, struct region_act *ret_act);
 /* The part of its entry traffic that a region gets now, in hundredths of a percent. */
 uint32_t region_share_of(const struct control *control, struct slice name);
+
+/* Returns the module's state. */
+struct region_state *region_state(const struct control *control);
 
 #endif

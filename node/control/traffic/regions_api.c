@@ -5,12 +5,25 @@
  * it sees just then: the state machine refuses what is not safe by that. */
 #include "base/time.h"
 #include "model/formats/units.h"
-#include "node/control/api/admin.h"
-#include "node/control/core/admin_forms.h"
+#include "node/control/cluster/members.h"
+#include "node/control/cluster/upgrade.h"
+#include "node/control/core/api_common.h"
+#include "node/control/core/api_macros.h"
+#include "node/control/core/request.h"
+#include "node/control/traffic/autoscale.h"
+#include "node/control/traffic/region.h"
 #include "raft/fsm/regions.h"
+#include "resilience/traffic/reachability.h"
 
 #define DRAIN_MS     300000
 #define DRAIN_MAX_MS 86400000
+
+static const struct form region_form = {
+    .fields = {{"over", FORM_TEXT, "For drain: the duration of the ramp, 24h at most."},
+               {"force", FORM_FLAG, "Proceed even if that is not safe."},
+               {"dryRun", FORM_FLAG, "Check the change without applying it."}},
+    .refusal = GW_INVALID,
+    .may_be_missing = true};
 
 static void emit_number(struct emit *emit, const char *key, uint64_t value, bool is_known)
 {
@@ -40,7 +53,7 @@ static void emit_region(struct emit *emit, struct control *control,
                         const struct member_list *list)
 {
     const struct region *region =
-        regions_find(&control->regions.decided, observation->name);
+        regions_find(&region_state(control)->decided, observation->name);
     bool is_leader = control_is_leader(control);
     unsigned nodes, live;
 
@@ -105,7 +118,7 @@ static void reply_with_regions(struct request *request, const bool *changed)
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
-void regions_list(struct request *request)
+static void regions_list(struct request *request)
 {
     reply_with_regions(request, NULL);
 }
@@ -136,7 +149,7 @@ static void emit_evidence(struct emit *emit, const struct control *control,
                           const struct member_list *list)
 {
     const struct reachability_item *item =
-        reachability_find(&control->regions.reachability, observation->name);
+        reachability_find(&region_state(control)->reachability, observation->name);
 
     emit_key(emit, "evidence");
     emit_object(emit);
@@ -230,7 +243,7 @@ static void explain(struct request *request, const struct region_rules *rules,
     static const struct region untouched = {.phase = REGION_ACTIVE};
     struct control *control = request->control;
     const struct region *region =
-        regions_find(&control->regions.decided, observation->name);
+        regions_find(&region_state(control)->decided, observation->name);
     uint64_t now_ms = log_clock_now_ms(control);
     struct member_list list;
     struct emit emit;
@@ -249,15 +262,16 @@ static void explain(struct request *request, const struct region_rules *rules,
     emit_evidence(&emit, control, observation, &list);
     emit_rules(&emit, rules, observation);
     emit_damping(&emit, &region->damping, &rules->damping, now_ms);
-    log_clock_emit(&emit, control, "nextAt",
-                   regions_next_ms(&control->regions.decided, rules, observation, now_ms));
+    log_clock_emit(
+        &emit, control, "nextAt",
+        regions_next_ms(&region_state(control)->decided, rules, observation, now_ms));
     emit_key(&emit, "outlook");
     emit_cstring(&emit, outlook_of(region, rules, observation));
     emit_object_end(&emit);
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
-void regions_explain(struct request *request)
+static void regions_explain(struct request *request)
 {
     struct region_act act;
 
@@ -330,7 +344,7 @@ static void give_order(struct request *request)
     act.has_order = true;
     act.order = order;
     /* Tried here first: a refusal needs no entry, and a trial run is no more than this. */
-    struct regions next = control->regions.decided;
+    struct regions next = region_state(control)->decided;
     enum result result = regions_order(&next, &order, act.sights, act.observation_count,
                                        log_clock_now_ms(control), &err);
     if (result != GW_OK) {
@@ -351,17 +365,106 @@ static void give_order(struct request *request)
     buffer_deinit(&command);
 }
 
-void regions_drain(struct request *request)
+static void regions_drain(struct request *request)
 {
     request_at_leader(request, give_order);
 }
 
-void regions_evacuate(struct request *request)
+static void regions_evacuate(struct request *request)
 {
     request_at_leader(request, give_order);
 }
 
-void regions_restore(struct request *request)
+static void regions_restore(struct request *request)
 {
     request_at_leader(request, give_order);
 }
+
+/* ---- admin routes ---- */
+
+/* clang-format off */
+static TYPE(api_region, "RegionStatus", NULL,
+     STRING("name"),
+     STRING("state"),
+     STRING("reason", NULLABLE),
+     BOOLEAN("orderSuspended"),
+     TIME("since", NULLABLE),
+     INTEGER("share", HELP("The percentage of its traffic that it receives.")),
+     INTEGER("nodes"),
+     INTEGER("live"),
+     BOOLEAN("well", NULLABLE, HELP("Known only on the leader.")),
+     INTEGER("load", NULLABLE, HELP("Known only on the leader.")),
+     INTEGER("capacity", NULLABLE),
+     INTEGER("busy", NULLABLE, HELP("Known only on the leader.")),
+     INTEGER("desiredNodes", NULLABLE));
+
+static TYPE(api_region_list, "RegionStatusList", "The state of each region.",
+     INCLUDE(api_stamp),
+     BOOLEAN("changed", OPTIONAL, HELP("Present in the response to a write.")),
+     OBJECTS(api_region, "regions"),
+     INCLUDE(api_warnings));
+
+static TYPE(api_region_evidence, "RegionEvidence", NULL,
+     STRING("seenBy"),
+     INTEGER("absentMs"),
+     INTEGER("failingMs"),
+     INTEGER("cleanMs"),
+     INTEGER("servicesOut", NULLABLE),
+     STRING("votes", MAP, HELP("By node: present, absent or unheard.")));
+
+static TYPE(api_region_rules, "RegionRules", NULL,
+     STRING("mode"),
+     INTEGER("evacuateAfterMs"),
+     STRING("failback"),
+     INTEGER("cleanForMs"),
+     INTEGER("stepTimeMs"),
+     INTEGER("steps", LIST));
+
+static TYPE(api_damping, "RegionDamping", NULL,
+     INTEGER("penalty"),
+     BOOLEAN("suppressed"),
+     INTEGER("suppress"),
+     INTEGER("reuse"),
+     INTEGER("halfLifeMs"));
+
+static TYPE(api_region_detail, "RegionDetail", "One region, with its rules and evidence.",
+     INCLUDE(api_stamp),
+     INCLUDE(api_region),
+     STRING("index", NULLABLE),
+     INTEGER("reasonForMs", NULLABLE),
+     OBJECT(api_region_evidence, "evidence"),
+     OBJECT(api_region_rules, "rules"),
+     OBJECT(api_damping, "damping"),
+     TIME("nextAt", NULLABLE),
+     STRING("outlook", HELP("What would change the state.")));
+
+static FORM_TYPE(api_region_request, "RegionRequest", region_form);
+
+static const struct admin_route admin_routes[] = {
+    {"GET", "v1/regions", LEAST_VIEWER, regions_list,
+     "listRegions", "List the state of the regions.",
+     .responses = {{200, &api_region_list}}},
+    {"GET", "v1/regions/*", LEAST_VIEWER, regions_explain,
+     "getRegion", "Explain the state of a region.",
+     .responses = {{200, &api_region_detail}}},
+    {"POST", "v1/regions/*/drain", LEAST_OPERATOR, regions_drain,
+     "drainRegion", "Move traffic out of a region gradually.",
+     .has_dry_run_in_body = true,
+     .body = &api_region_request, .responses = {{200, &api_region_list}}},
+    {"POST", "v1/regions/*/evacuate", LEAST_OPERATOR, regions_evacuate,
+     "evacuateRegion", "Move traffic out of a region at once.",
+     .has_dry_run_in_body = true,
+     .body = &api_region_request, .responses = {{200, &api_region_list}}},
+    {"POST", "v1/regions/*/restore", LEAST_OPERATOR, regions_restore,
+     "restoreRegion", "Return traffic to a region.",
+     .has_dry_run_in_body = true,
+     .body = &api_region_request, .responses = {{200, &api_region_list}}},
+    {0},
+};
+/* clang-format on */
+
+static struct control_module regions_api_module = {
+    .name = "regions_api",
+    .routes = admin_routes,
+};
+CONTROL_MODULE(regions_api_module);

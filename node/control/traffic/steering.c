@@ -7,8 +7,14 @@
 #include "base/log.h"
 #include "model/formats/units.h"
 #include "model/kinds/kind_cluster.h"
+#include "node/control/cluster/members.h"
+#include "node/control/core/node_status.h"
 #include "node/control/core/ports.h"
 #include "node/control/core/restart.h"
+#include "node/control/publish/publish.h"
+#include "node/control/traffic/cordon.h"
+#include "node/control/traffic/region.h"
+#include "resilience/traffic/region.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -16,6 +22,8 @@
 
 #define RESOLVE_EVERY_MS 30000
 #define RETRY_EVERY_MS   2000
+
+static void steering_follow(struct control *control);
 
 /* ---- addresses of this node ---- */
 
@@ -259,7 +267,7 @@ static unsigned weigh(struct control *control, uint64_t now_ms)
     const struct control_entry *entry = &control->options.entry;
     struct headroom_limits limits = limits_of(control);
 
-    if (!steering->is_ready || entry->weight == 0 || publish_is_witness(control) ||
+    if (!steering->is_ready || entry->weight == 0 || control_is_witness(control) ||
         steering->is_stranded)
         return 0;
     if (steering->is_suspect)
@@ -303,7 +311,7 @@ static void write_line(struct control *control)
     struct steering *steering = control->steering;
     struct buffer why;
 
-    if (control->is_draining || control->leave.is_on) {
+    if (control->is_draining || cordon_state(control)->is_on) {
         snprintf(steering->line, sizeof steering->line, "drain");
     } else if (steering->is_ready) {
         snprintf(steering->line, sizeof steering->line, "ready up %u%%",
@@ -360,7 +368,8 @@ static uint64_t fingerprint(const struct catalog *catalog)
     return sum;
 }
 
-void steering_follow(struct control *control)
+/* Another configuration is visible. */
+static void steering_follow(struct control *control)
 {
     struct steering *steering = control->steering;
 
@@ -428,7 +437,7 @@ static enum result open_responder(struct control *control, struct error *err)
 static bool wants_responder(const struct control *control)
 {
     return (control->options.dns_listen != NULL || control->options.agent_listen != NULL) &&
-           !publish_is_witness(control);
+           !control_is_witness(control);
 }
 
 /* A node may become a witness, and be one no more. */
@@ -482,7 +491,10 @@ void steering_look(struct control *control)
     memcpy(steering->told_line, steering->line, sizeof steering->told_line);
 }
 
-enum result steering_open(struct control *control, bool is_seasoned, struct error *err)
+/* Opens the ports that gwd.yaml names. `is_seasoned`: this node has its load already, as
+ * only its program or its control side is new. */
+static enum result steering_open(struct control *control, bool is_seasoned,
+                                 struct error *err)
 {
     struct steering *steering = calloc(1, sizeof *steering);
 
@@ -504,7 +516,8 @@ enum result steering_open(struct control *control, bool is_seasoned, struct erro
     return GW_OK;
 }
 
-void steering_close(struct control *control)
+/* Closes them. steering_free follows once the loop has nothing left to do. */
+static void steering_close(struct control *control)
 {
     struct steering *steering = control->steering;
 
@@ -516,7 +529,7 @@ void steering_close(struct control *control)
         address_resolve_cancel(&steering->lookup);
 }
 
-void steering_free(struct control *control)
+static void steering_free(struct control *control)
 {
     free(control->steering);
     control->steering = NULL;
@@ -536,3 +549,42 @@ struct steering_counts steering_counts(const struct control *control)
             steering->next.nodes[i].is_heard && steering->next.nodes[i].is_ready;
     return counts;
 }
+
+static enum result on_start(struct control *control, struct error *err)
+{
+    const struct publish *publish = publish_state(control);
+
+    return steering_open(control, publish->listener_count > 0 && publish->serves_last, err);
+}
+
+static void on_tick(struct control *control, uint64_t now_ms)
+{
+    (void)now_ms;
+    steering_look(control);
+}
+
+static void on_hand_over(struct control *control)
+{
+    restart_save(control, control->steering->headroom.since_ms, steering_peer_status);
+}
+
+static void module_describe_self(const struct control *control, struct member_line *line)
+{
+    steering_load(control, &line->load);
+}
+
+static struct control_module steering_module = {
+    .name = "steering",
+    .order = ORDER_STEERING,
+    .start = on_start,
+    .tick = on_tick,
+    .after_view = steering_look,
+    .on_catalog = steering_follow,
+    .on_reload = steering_look,
+    .on_drain = steering_look,
+    .on_hand_over = on_hand_over,
+    .describe_self = module_describe_self,
+    .stop = steering_close,
+    .close = steering_free,
+};
+CONTROL_MODULE(steering_module);

@@ -9,25 +9,13 @@
 struct control;
 struct headroom_word;
 
-/* Opens the ports that gwd.yaml names. `is_seasoned`: this node has its load already, as
- * only its program or its control side is new. */
-enum result steering_open(struct control *control, bool is_seasoned, struct error *err);
-/* Closes them. steering_free follows once the loop has nothing left to do. */
-void steering_close(struct control *control);
-void steering_free(struct control *control);
-
 /* Something may have changed: readiness, load, other nodes, settings. */
 void steering_look(struct control *control);
-/* Another configuration is visible. */
-void steering_follow(struct control *control);
 
 /* How much of its traffic this node is fit for, 0 to 100; 0 while it is not ready. */
 unsigned steering_weight(const struct control *control);
 /* What this node has to do. */
 void steering_load(const struct control *control, struct headroom_word *ret_word);
-/* Writes so many keys and values into this node's status. */
-#define STEERING_KEYS 10
-void steering_pack(const struct control *control, struct buffer *status);
 
 struct steering_counts {
     const struct responder_counts *responder; /* NULL: no port is open */

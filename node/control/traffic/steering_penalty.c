@@ -3,6 +3,7 @@
  * after an entry, or while somebody is suspected. */
 #include "node/control/traffic/steering_internal.h"
 
+#include "node/control/publish/publish.h"
 #include "raft/fsm/verdicts.h"
 #include "resilience/breaker/observer.h"
 
@@ -60,7 +61,7 @@ static void look_for_suspects(struct control *control)
 /* Half of the services are out, as for a region that fails. */
 static bool is_stranded(const struct control *control)
 {
-    const struct runtime_config *runtime = control->publish.current;
+    const struct runtime_config *runtime = publish_state(control)->current;
     uint32_t out = 0;
 
     if (runtime == NULL || control_leader(control) != 0 ||

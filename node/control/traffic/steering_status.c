@@ -4,6 +4,8 @@
 #include "base/unpack.h"
 #include "model/formats/units.h"
 #include "node/control/core/restart.h"
+#include "node/control/publish/listeners.h"
+#include "node/control/publish/publish.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -36,8 +38,8 @@ unsigned steering_ports(const struct control *control, struct chart_port *ports)
 {
     unsigned count = 0;
 
-    for (size_t i = 0; i < control->publish.listener_count; i++) {
-        const struct listener_entry *entry = &control->publish.listeners[i];
+    for (size_t i = 0; i < publish_state(control)->listener_count; i++) {
+        const struct listener_entry *entry = &publish_state(control)->listeners[i];
         struct slice host;
         uint16_t port;
         if (entry->state != LISTENER_OPEN || count == CHART_PORTS ||
@@ -51,7 +53,7 @@ unsigned steering_ports(const struct control *control, struct chart_port *ports)
     return count;
 }
 
-void steering_pack(const struct control *control, struct buffer *status)
+static void steering_pack(struct control *control, struct buffer *status)
 {
     const struct steering *steering = control->steering;
     const struct chart_node *own = &steering->own;
@@ -166,3 +168,10 @@ void steering_read(struct slice status, struct chart_node *node,
     node->weight = (uint16_t)(weight > 100 ? 100 : weight);
     node->share = (uint16_t)(share > 1000 ? 1000 : share);
 }
+
+static struct control_module steering_status_module = {
+    .name = "steering_status",
+    .pack_status = steering_pack,
+    .status_keys = 10,
+};
+CONTROL_MODULE(steering_status_module);

@@ -50,14 +50,21 @@ static inline void configure(const char *yaml)
     assert_true(is_sound);
 }
 
+static inline int open_states(void **state)
+{
+    (void)state;
+    return control_module_states_init(&control) ? 0 : -1;
+}
+
 static inline int unconfigure(void **state)
 {
     (void)state;
+    control_module_states_deinit(&control);
     catalog_version_unref(control.visible);
     memset(&control, 0, sizeof control);
     return 0;
 }
 
-#define TEST(name) cmocka_unit_test_teardown(name, unconfigure)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_states, unconfigure)
 
 #endif

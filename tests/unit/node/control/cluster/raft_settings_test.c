@@ -1,5 +1,7 @@
 /* From Cluster.raft to the time of agreement and to who votes; from Cluster.fence to
  * whether a node is ready. */
+#include "node/control/cluster/raft_settings.h"
+#include "node/control/core/node_status.h"
 #include "tests/unit/node/control/configured_fixture.h"
 
 #define RAFT(fields) CLUSTER("raft: {" fields "}")
@@ -126,7 +128,7 @@ static void behind_a_fence_a_node_without_a_leader_is_not_ready(void **state)
     control.view = &view;
     control.options.fence = CONTROL_FENCE_CLUSTER;
     control.nodes.state.applied = 1;
-    control.publish.is_served = true;
+    control.is_serving = true;
     configure(CLUSTER("fence: none"));
     assert_true(control_is_ready(&control, NULL));
     configure(CLUSTER("fence: minority"));

@@ -9,10 +9,9 @@
 
 static const struct admin_route *route_of(const char *method, const char *path)
 {
-    for (size_t i = 0; i < admin_route_count; i++)
-        if (strcmp(admin_routes[i].method, method) == 0 &&
-            strcmp(admin_routes[i].path, path) == 0)
-            return &admin_routes[i];
+    admin_route_each (route)
+        if (strcmp(route->method, method) == 0 && strcmp(route->path, path) == 0)
+            return route;
     fail_msg("no route %s %s", method, path);
     return NULL;
 }
@@ -48,8 +47,7 @@ static void no_write_ignores_a_misspelt_dry_run(void **state)
         "mode=dry-run", "a=1;dryrun=1",  "&&amp;dryrun", "--dry-run",     "dryRun%20=true"};
 
     (void)state;
-    for (size_t i = 0; i < admin_route_count; i++) {
-        const struct admin_route *route = &admin_routes[i];
+    admin_route_each (route) {
         const bool has_dry_run = query_declared(route->query, SLICE("dryRun")) != NULL;
         if (!admin_route_is_write(route))
             continue;

@@ -317,10 +317,11 @@ static void each_address_takes_a_role(void **state)
     size_t place = 0;
 
     (void)state;
-    for (; place < admin_route_count; place++) {
-        const char *method = admin_routes[place].method, *path = admin_routes[place].path;
-        const char *role = admin_route_role(&admin_routes[place]);
+    admin_route_each (route) {
+        const char *method = route->method, *path = route->path;
+        const char *role = admin_route_role(route);
         const char *expected = NULL;
+        place++;
         for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
             if (strcmp(all[i].method, method) == 0 && strcmp(all[i].path, path) == 0)
                 expected = all[i].role;

@@ -29,7 +29,6 @@ static int begin(void **state)
     memset(&control, 0, sizeof control);
     list_init(&control.requests);
     list_init(&control.waiting);
-    list_init(&control.laggards);
     return 0;
 }
 

@@ -5,9 +5,13 @@
 
 #include "model/review/catalog_check.h"
 #include "node/balance/spill.h"
+#include "node/control/config/write.h"
+#include "node/control/discovery/discover.h"
 #include "node/control/doctor/findings.h"
+#include "node/control/keys/expiry.h"
 #include "node/control/publish/file_cache.h"
 #include "node/control/publish/tls_contexts.h"
+#include "node/control/traffic/region.h"
 #include "node/control/util/active_alerts.h"
 #include "node/proxy/exchange/client_cert.h"
 #include "node/runtime_config/pattern.h"
@@ -378,12 +382,12 @@ static void expiring_certificates_are_cut_off_but_not_the_nodes_own(void **state
 {
     (void)state;
     for (unsigned count = EXPIRING_MAX; count <= EXPIRING_MAX + 1; count++) {
-        control.expiring.count = 0;
+        expiry_state(&control)->count = 0;
         for (unsigned i = 0; i < count; i++)
-            expiry_add_certificate(&control.expiring, SLICE("shop"), 1000);
-        assert_int_equal(control.expiring.count, EXPIRING_MAX);
+            expiry_add_certificate(expiry_state(&control), SLICE("shop"), 1000);
+        assert_int_equal(expiry_state(&control)->count, EXPIRING_MAX);
         assert_int_equal(expiry_of_node_s(&control, control.options.identity.node_id), 0);
-        expiry_add_node(&control.expiring, "n1", 5000);
+        expiry_add_node(expiry_state(&control), "n1", 5000);
         assert_int_equal(expiry_of_node_s(&control, control.options.identity.node_id), 5);
     }
 }
@@ -519,24 +523,30 @@ static void doctor_reports_entry_addresses_that_are_not_announced(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(
-            each_limit_is_accepted_and_one_more_is_rejected_with_the_number, reset),
+        cmocka_unit_test_setup_teardown(
+            each_limit_is_accepted_and_one_more_is_rejected_with_the_number, open_states,
+            reset),
         cmocka_unit_test(the_page_has_exactly_these_limits),
         cmocka_unit_test(a_chain_has_at_most_ten_certificates),
-        cmocka_unit_test_teardown(a_regex_is_limited_in_size_and_depth, reset),
-        cmocka_unit_test_teardown(expiring_certificates_are_cut_off_but_not_the_nodes_own,
-                                  reset),
+        cmocka_unit_test_setup_teardown(a_regex_is_limited_in_size_and_depth, open_states,
+                                        reset),
+        cmocka_unit_test_setup_teardown(
+            expiring_certificates_are_cut_off_but_not_the_nodes_own, open_states, reset),
         cmocka_unit_test(a_tier_after_the_limit_does_not_spill_gradually),
-        cmocka_unit_test_teardown(a_count_over_its_limit_blocks_only_growth, reset),
-        cmocka_unit_test_teardown(listeners_are_counted_for_each_region, reset),
-        cmocka_unit_test_teardown(listeners_without_srv_records_get_a_warning, reset),
-        cmocka_unit_test_teardown(inherited_anomaly_detection_counts, reset),
-        cmocka_unit_test_teardown(a_policy_cannot_push_a_route_over_the_header_limit,
-                                  reset),
-        cmocka_unit_test_teardown(of_too_many_the_oldest_stay_and_doctor_names_the_others,
-                                  reset),
-        cmocka_unit_test_teardown(doctor_reports_entry_addresses_that_are_not_announced,
-                                  reset),
+        cmocka_unit_test_setup_teardown(a_count_over_its_limit_blocks_only_growth,
+                                        open_states, reset),
+        cmocka_unit_test_setup_teardown(listeners_are_counted_for_each_region, open_states,
+                                        reset),
+        cmocka_unit_test_setup_teardown(listeners_without_srv_records_get_a_warning,
+                                        open_states, reset),
+        cmocka_unit_test_setup_teardown(inherited_anomaly_detection_counts, open_states,
+                                        reset),
+        cmocka_unit_test_setup_teardown(a_policy_cannot_push_a_route_over_the_header_limit,
+                                        open_states, reset),
+        cmocka_unit_test_setup_teardown(
+            of_too_many_the_oldest_stay_and_doctor_names_the_others, open_states, reset),
+        cmocka_unit_test_setup_teardown(
+            doctor_reports_entry_addresses_that_are_not_announced, open_states, reset),
     };
 
     diagnostics_init(&diagnostics);

@@ -1,6 +1,8 @@
 /* Findings: the sliced scan of Services, late checks, and the health of the cluster. */
 #include "node/control/doctor/findings.h"
 
+#include "node/control/doctor/findings_state.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

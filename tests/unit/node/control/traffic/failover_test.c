@@ -1,5 +1,6 @@
 /* From Cluster.failover and a Region's fields, by way of an entry of the log, to when a
  * region goes and comes back. Time is simulated, a second a turn. */
+#include "node/control/traffic/region.h"
 #include "tests/unit/node/control/configured_fixture.h"
 
 #define REGIONS(eu, us)  OBJECT("Region", "eu", eu) OBJECT("Region", "us", us)
@@ -23,7 +24,7 @@ static void begin(const char *yaml)
     struct region_act seen;
 
     configure(yaml);
-    control.regions.decided = (struct regions){0};
+    region_state(&control)->decided = (struct regions){0};
     region_act_of(&control, &seen);
     buffer_deinit(&entry);
     buffer_init(&entry, 0);
@@ -38,11 +39,12 @@ static uint32_t seconds_until(enum region_phase phase)
     struct region_observation *us = &act.sights[US];
     uint32_t seconds = 0;
 
-    while (seconds < NEVER && regions_phase(&control.regions.decided, us->name) != phase) {
+    while (seconds < NEVER &&
+           regions_phase(&region_state(&control)->decided, us->name) != phase) {
         seconds++;
         now_ms += 1000;
         *(us->is_well ? &us->clean_ms : &us->absent_ms) += 1000;
-        regions_decide(&control.regions.decided, &act.rules, act.sights, 2, now_ms);
+        regions_decide(&region_state(&control)->decided, &act.rules, act.sights, 2, now_ms);
     }
     return seconds;
 }
@@ -78,7 +80,7 @@ static uint32_t flaps(unsigned times)
 
 static uint32_t share(void)
 {
-    return regions_share(&control.regions.decided, &act.rules, SLICE("us"), now_ms);
+    return regions_share(&region_state(&control)->decided, &act.rules, SLICE("us"), now_ms);
 }
 
 static void in_manual_mode_a_lost_region_waits_for_a_person(void **state)
@@ -132,7 +134,8 @@ static void traffic_returns_by_the_steps_each_for_its_time(void **state)
     flaps(1);
     for (unsigned second = 0; second < 8 * 7; second++) {
         assert_int_equal(share(), shares[second / 7]);
-        regions_decide(&control.regions.decided, &act.rules, act.sights, 2, now_ms += 1000);
+        regions_decide(&region_state(&control)->decided, &act.rules, act.sights, 2,
+                       now_ms += 1000);
     }
     assert_int_equal(share(), REGION_SHARE_ALL);
 }
@@ -183,7 +186,8 @@ static enum result evacuate_with(uint64_t load)
     struct error err = ERROR_NONE;
 
     act.sights[US].load = load;
-    return regions_order(&control.regions.decided, &order, act.sights, 2, now_ms, &err);
+    return regions_order(&region_state(&control)->decided, &order, act.sights, 2, now_ms,
+                         &err);
 }
 
 static void nobody_is_evacuated_into_a_region_without_the_capacity(void **state)

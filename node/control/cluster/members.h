@@ -1,0 +1,54 @@
+/* The state of all members as this node sees it, from the node records, the Raft
+ * configuration and the peers' status messages. Control thread only. */
+#ifndef GW_NODE_CONTROL_CLUSTER_MEMBERS_H
+#define GW_NODE_CONTROL_CLUSTER_MEMBERS_H
+
+#include "node/control/cluster/member_problems.h"
+#include "node/control/util/nodes.h"
+#include "node/steer/headroom.h"
+
+struct control;
+struct emit;
+
+struct member_line {
+    const struct node_entry *node; /* NULL if the member has no visible record */
+    uint64_t id;
+    const char *role, *state;
+    bool is_reachable;
+    bool is_available; /* reachable, and able to vote and to store entries */
+    enum member_problem problem;
+    bool has_status; /* `served`, `visible` and `lag` are known */
+    uint64_t served, visible;
+    uint64_t lag;     /* log entries behind the most advanced member */
+    uint64_t seen_ms; /* the time since its last message */
+    bool was_seen;
+    bool is_voter;
+
+    /* From its last status message. */
+    bool is_halted, is_low; /* its disk has failed, or is low on space */
+    bool is_quarantined;
+    uint64_t resolver; /* enum resolver_word */
+    bool has_digest;
+    uint64_t digest; /* of its state at `visible` */
+    struct headroom_word load;
+    uint64_t answered, failed, probes; /* since it started */
+    unsigned hears_count;
+    uint64_t hears[MEMBER_PEERS]; /* the IDs of the peers that it reaches */
+};
+
+struct member_list {
+    struct member_line lines[MEMBER_PEERS];
+    size_t count;
+    unsigned voters, have, reachable; /* `have` counts the available voters */
+    const char *health;               /* "ok", "degraded" or "no-quorum" */
+};
+
+/* The lines borrow the records in `control->nodes`. */
+void members_gather(const struct control *control, struct member_list *ret_list);
+/* Emits the list as an array. */
+void members_emit(struct emit *emit, const struct member_list *list);
+
+/* The roles that an admin can give to a member. */
+#define MEMBER_ROLE_NAMES "auto voter standby witness"
+
+#endif

@@ -1,0 +1,148 @@
+/* Keeps this node's record in the cluster equal to gwd.yaml. The record is proposed at the
+ * start, and only if it differs. */
+#include "base/log.h"
+#include "base/time.h"
+#include "base/unpack.h"
+#include "node/control/core/control_internal.h"
+#include "raft/fsm/command.h"
+
+struct node_record_state {
+    bool has_told_record; /* the record matches gwd.yaml, or the update was rejected */
+    bool is_telling;      /* an update is in flight */
+};
+
+static struct node_record_state *node_record_state(const struct control *control);
+
+static void record_told(struct control_call *call)
+{
+    struct control *control = call->control;
+    enum result result = call->member.result;
+    struct wire wire;
+    size_t count;
+    uint64_t word;
+
+    node_record_state(control)->is_telling = false;
+    if (result == GW_OK && call->member.type == MEMBER_FORWARD) {
+        wire_init(&wire, buffer_slice(&call->member.reply));
+        result = wire_read_array(&wire, &count) && wire_read_u64(&wire, &word) &&
+                         word < GW_RESULT_COUNT
+                     ? (enum result)word
+                     : GW_MALFORMED;
+    }
+    if (result == GW_OK || result == GW_INVALID)
+        node_record_state(control)->has_told_record = true; /* refused for good, or done */
+    if (result == GW_INVALID)
+        log_event(LOG_ERROR, "control", "the cluster refuses this node's place",
+                  LOG_STR("region", control->region));
+    control_call_free(call);
+}
+
+static bool differs(const char *have, const char *want)
+{
+    return want != NULL && want[0] != '\0' && strcmp(have, want) != 0;
+}
+
+static void node_status_tell_record(struct control *control)
+{
+    const struct node_entry *self = control_self(control);
+    struct buffer payload;
+
+    if (self == NULL || node_record_state(control)->has_told_record ||
+        node_record_state(control)->is_telling || control_leader(control) == 0)
+        return;
+    if (!differs(self->region, control->region) && !differs(self->zone, control->zone) &&
+        !differs(self->peer, control->options.peer_advertise) &&
+        !differs(self->admin, control->options.admin_advertise) &&
+        !differs(self->version, CONTROL_VERSION)) {
+        node_record_state(control)->has_told_record = true;
+        return;
+    }
+    const char *peer = control->options.peer_advertise;
+    const char *admin = control->options.admin_advertise;
+    /* No role: it keeps the one it has. That is the admins' to change. */
+    const struct node_record record = {
+        .id = self->id,
+        .name = slice_from_string(self->name),
+        .region = slice_from_string(control->region),
+        .zone = slice_from_string(control->zone),
+        .peer = slice_from_string(peer != NULL && peer[0] != '\0' ? peer : self->peer),
+        .admin = slice_from_string(admin != NULL && admin[0] != '\0' ? admin : self->admin),
+        .version = SLICE(CONTROL_VERSION),
+        .joined_ms = self->joined_ms};
+
+    buffer_init(&payload, 0);
+    if (control_is_leader(control)) {
+        const struct command_header header = {.number = COMMAND_NODE_UPDATE,
+                                              .wall_ms = time_wall_ms(),
+                                              .actor = slice_from_string(self->name)};
+        if (node_update_encode(&payload, &header, &record))
+            node_record_state(control)->is_telling = control_call(
+                control, MEMBER_PROPOSE, buffer_slice(&payload), 0, 0, record_told, NULL);
+    } else {
+        buffer_append_byte(&payload, PEER_RPC_NODE_RECORD);
+        node_record_pack(&payload, &record);
+        node_record_state(control)->is_telling = control_call(
+            control, MEMBER_FORWARD, buffer_slice(&payload), 0, 0, record_told, NULL);
+    }
+    buffer_deinit(&payload);
+}
+
+/* A node says where it stands. It may speak for itself only. */
+static void propose_peer_record(struct control *control, struct member_forwarded *forwarded)
+{
+    const struct command_header header = {.number = COMMAND_NODE_UPDATE,
+                                          .wall_ms = time_wall_ms()};
+    struct node_record record;
+    struct buffer command;
+
+    if (!node_record_unpack(slice_from(buffer_slice(&forwarded->payload), 1), &record) ||
+        record.id != forwarded->from) {
+        control_answer_index(control, forwarded, GW_MALFORMED, 0);
+        return;
+    }
+    record.role =
+        (struct slice){NULL, 0}; /* keeps the one it has: that is the admins' to change */
+    struct command_header with_actor = header;
+    with_actor.actor = record.name;
+    buffer_init(&command, 0);
+    if (!node_update_encode(&command, &with_actor, &record))
+        control_answer_index(control, forwarded, GW_MALFORMED, 0);
+    else if (!control_call(control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0,
+                           control_answer_call, forwarded))
+        control_answer_index(control, forwarded, GW_NO_MEMORY, 0);
+    buffer_deinit(&command);
+}
+
+static void on_tick_1s(struct control *control, uint64_t now_ms)
+{
+    (void)now_ms;
+    node_status_tell_record(control);
+}
+
+static void on_nodes_changed(struct control *control, const struct nodes_change *change)
+{
+    (void)change;
+    /* A change of this node's role may have crossed with one of its addresses. */
+    node_record_state(control)->has_told_record = false;
+}
+
+static const struct peer_handler peer_handlers[] = {
+    {PEER_RPC_NODE_RECORD, propose_peer_record},
+    {0},
+};
+
+static struct control_module node_record_module = {
+    .name = "node_record",
+    .order = ORDER_NODE_RECORD,
+    .state_size = sizeof(struct node_record_state),
+    .tick_1s = on_tick_1s,
+    .after_view = node_status_tell_record,
+    .on_nodes_changed = on_nodes_changed,
+    .peer_handlers = peer_handlers,
+};
+CONTROL_MODULE(node_record_module);
+
+static struct node_record_state *node_record_state(const struct control *control)
+{
+    return control_module_state(control, &node_record_module);
+}
