@@ -328,6 +328,39 @@ static const struct field anomaly_fields[] = {
 };
 SCHEMA(anomaly_schema, struct anomaly_policy, "anomaly", .fields = anomaly_fields);
 
+static const struct field fault_delay_fields[] = {
+    DURATION(1, struct fault_delay, duration_ms, "duration", .required = true, .min = 1,
+             .max = 300000,
+             .help = "Time for which a request is held. It counts against timeout."),
+    SHARE(2, struct fault_delay, share, "share", .initial = "100%", .min = 0, .max = 10000,
+          .help = "Share of the requests to delay."),
+    NUMBER(3, struct fault_delay, max_active, "maxActive", .initial = "1000", .min = 1,
+           .max = 100000,
+           .help = "Requests that this section holds at a time, per node. Further requests "
+                   "pass without a delay."),
+    END,
+};
+SCHEMA(fault_delay_schema, struct fault_delay, "delay", .fields = fault_delay_fields);
+
+static const struct field fault_abort_fields[] = {
+    NUMBER(1, struct fault_abort, status, "status", .initial = "503", .min = 400,
+           .max = 599,
+           .help = "Status of the response. A TCP connection is closed instead."),
+    SHARE(2, struct fault_abort, share, "share", .initial = "100%", .min = 0, .max = 10000,
+          .help = "Share of the requests to abort."),
+    END,
+};
+SCHEMA(fault_abort_schema, struct fault_abort, "abort", .fields = fault_abort_fields);
+
+static const struct field fault_fields[] = {
+    SECTION(1, struct fault_policy, delay, "delay", fault_delay_schema,
+            .help = "Holds requests before they are forwarded."),
+    SECTION(2, struct fault_policy, abort, "abort", fault_abort_schema,
+            .help = "Rejects requests with fault_injected, after any delay."),
+    END,
+};
+SCHEMA(fault_schema, struct fault_policy, "fault", .fields = fault_fields);
+
 static const struct field fields[] = {
     DURATION(
         1, struct policy_spec, timeout_ms, "timeout", .min = 0, .max = 86400000, HONOURED,
@@ -379,6 +412,10 @@ static const struct field fields[] = {
              .max = 32767000, .format = 7, HONOURED,
              .help = "Silence before TCP keep-alive probes on both sides of a tunnel; 0s "
                      "none (default: 60s)."),
+    SECTION(
+        21, struct policy_spec, fault, "fault", fault_schema, .format = 7,
+        .help =
+            "Fault injection: delays or aborts a share of the requests, to test clients."),
     END,
 };
 

@@ -181,10 +181,29 @@ struct anomaly_policy {
     struct rate min_rate;
 };
 
+struct fault_delay {
+    uint64_t set;
+    uint64_t duration_ms;
+    uint32_t share;
+    int64_t max_active;
+};
+
+struct fault_abort {
+    uint64_t set;
+    int64_t status;
+    uint32_t share;
+};
+
+struct fault_policy {
+    uint64_t set;
+    const struct fault_delay *delay;
+    const struct fault_abort *abort;
+};
+
 /* The sections that a filter compiles and enforces by itself: X(name, struct). Each line
  * adds a member to `policy_spec` and to the effective policy, where a later section
  * replaces an earlier one, and puts NAME_filter into the proxy's filter chain. */
-#define POLICY_FILTER_SECTIONS(X)
+#define POLICY_FILTER_SECTIONS(X) X(fault, struct fault_policy)
 
 struct policy_spec {
     uint64_t set;

@@ -54,6 +54,7 @@
     X(BULKHEAD_FULL, 503, "bulkhead_full", "too many requests are active or queued")       \
     X(UPSTREAM_TIMEOUT, 504, "upstream_timeout", "the upstream did not respond in time")   \
     X(MAINTENANCE, 503, "maintenance", "the route is down for maintenance")                \
+    X(FAULT_INJECTED, 503, "fault_injected", "a fault policy aborted the request")         \
     X(SECRET_UNAVAILABLE, 503, "secret_unavailable",                                       \
       "a secret of the route cannot be read")                                              \
     X(REQUEST_TIMEOUT, 504, "request_timeout", "the request took too long")                \

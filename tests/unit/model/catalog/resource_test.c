@@ -117,6 +117,8 @@ static const char *const whole[] = {
        "\"192.0.2.1\"}}\n"
        "  responseHeaderTimeout: 9s\n  tcpKeepAlive: 30s\n"
        "  trace: {sample: \"1%\"}\n  accessLog: {sample: \"2%\"}\n"
+       "  fault: {delay: {duration: 2s, share: \"5%\", maxActive: 9}, "
+       "abort: {status: 429, share: \"1%\"}}\n"
        "  anomaly: {warmUp: 1m, action: ban, for: 1h, minRate: 5/1s}\n",
 
     GW "kind: Route\nmetadata: {name: r}\nspec:\n"
