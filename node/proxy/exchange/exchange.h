@@ -1,10 +1,10 @@
-/* One request and its answer: from the parsed head to the last byte with the
- * kernel. It pins a serving, owns an arena, and keeps one deadline on the wheel.
+/* An exchange: one request and its response, from the parsed head to the last byte written.
+ * It pins a configuration, owns an arena and has one timer.
  *
- * The rooms: exchange.c begins, decides and ends; attempt.c tries upstreams;
- * response.c takes what they say; body_stream.c moves bodies; header_rewrite.c writes
- * heads; local_reply.c answers for the gateway. Exchanges are kept and used again, arena
- * included, so that a warm worker allocates nothing for one. The worker's thread only. */
+ * exchange_begin.c routes it and runs its filters, attempt/ tries upstreams, response.c
+ * handles their responses, body_stream.c moves bodies, header_rewrite.c writes heads,
+ * local_reply.c writes the gateway's own responses, and exchange.c ends it. Exchanges are
+ * reused with their arena, so a warm worker allocates nothing. The worker's thread only. */
 #ifndef GW_NODE_PROXY_EXCHANGE_EXCHANGE_H
 #define GW_NODE_PROXY_EXCHANGE_EXCHANGE_H
 
@@ -18,22 +18,22 @@
 #include "node/proxy/exchange/downstream.h"
 #include "node/proxy/io/body_buffer.h"
 
-#define EXCHANGE_FAILURES 5u /* told of: as many as there may be retries */
+#define EXCHANGE_FAILURES 5u /* logged; as many as there may be retries */
 #define EXCHANGE_GATES    2u /* the route's bulkhead, then the service's */
 
 enum exchange_phase {
     PHASE_FREE,
     PHASE_PAUSED,  /* by a filter, see filter.h */
-    PHASE_QUEUE,   /* for a place in a bulkhead */
-    PHASE_WAIT,    /* for a retry's time */
-    PHASE_RESOLVE, /* for a name */
+    PHASE_QUEUE,   /* waiting for a bulkhead slot */
+    PHASE_WAIT,    /* waiting for a retry's backoff */
+    PHASE_RESOLVE, /* waiting for DNS */
     PHASE_CONNECT,
-    PHASE_HOLE,   /* a fault point: the endpoint never answers */
-    PHASE_SENT,   /* the head is on its way; waiting for the answer's head */
-    PHASE_RELAY,  /* the answer's head is relayed */
+    PHASE_HOLE,   /* a drill's black hole: the endpoint never responds */
+    PHASE_SENT,   /* the head is sent; waiting for the response head */
+    PHASE_RELAY,  /* the response head has been relayed */
     PHASE_UPLOAD, /* the response is complete, the request is not; see upload.h */
     PHASE_TUNNEL, /* after 101: bytes both ways, see tunnel.h */
-    PHASE_FLUSH   /* all is said; the client's queue empties */
+    PHASE_FLUSH   /* the response is complete; its write queue drains */
 };
 
 /* A response header to change, expanded while the request's bytes were there. */
@@ -43,9 +43,9 @@ struct exchange_change {
     bool add;
 };
 
-/* An attempt, as traces tell of it (tracing.h). */
+/* The span of an attempt (tracing.h). */
 struct attempt_span {
-    uint64_t id;     /* 0: nobody is told */
+    uint64_t id;     /* 0: not traced */
     unsigned number; /* of the exchange's, from 0 */
 };
 
@@ -77,7 +77,7 @@ struct exchange {
     struct arena arena;
     struct deadline deadline;
     uint8_t phase; /* enum exchange_phase */
-    bool is_raw;   /* no HTTP: the bytes of a connection, see raw.h */
+    bool is_raw;   /* a TCP connection, not an HTTP request */
 
     /* The request. */
     uint8_t method; /* enum http_method */
@@ -86,20 +86,19 @@ struct exchange {
     uint8_t reason; /* enum reason of what went wrong */
     struct match_state match;
     struct slice request_id;
-    struct slice
-        consumer; /* who calls, as far as he was asked or has shown a certificate */
-    const struct consumer_rate *own_rate; /* of him; the snapshot's; NULL: none */
+    struct slice consumer; /* the authenticated name, or the certificate's subject */
+    const struct consumer_rate *own_rate; /* the Consumer's; borrowed; NULL: none */
     struct slice log_part; /* of the access log's line, see access_format.h; in the arena */
-    bool is_sampled;       /* it gets a line whatever becomes of it */
+    bool is_sampled;       /* it is logged whatever its outcome */
     struct trace *trace;   /* in the arena; NULL: there are none (tracing.h) */
     uint64_t started_us;   /* time_monotonic_us */
     uint64_t total_due_ms, try_due_ms, active_ms;
     uint64_t connect_due_ms;             /* `try_due_ms` may be earlier, for a failover */
     uint32_t idle_ms, header_timeout_ms; /* 0: none */
     uint8_t framing;                     /* enum http_framing of the body as it comes */
-    uint8_t upstream_framing; /* as it goes on by HTTP/1: NONE, LENGTH or CHUNKED */
-    bool body_ended;          /* FRAMING_STREAM: nothing follows what is given now */
-    bool body_done;           /* all of it is taken from the client */
+    uint8_t upstream_framing;            /* if sent by HTTP/1: NONE, LENGTH or CHUNKED */
+    bool body_ended; /* FRAMING_STREAM: nothing follows what is given now */
+    bool body_done;  /* all of it is taken from the client */
     bool body_discard;
     /* Before it is proxied: the body is over the limit, or waits for 100 Continue. */
     bool is_body_unwanted;
@@ -109,15 +108,15 @@ struct exchange {
     struct chunked body_chunked;
     struct grpc_messages grpc_messages; /* see body_limit.h */
     struct body_buffer held;            /* of the body: not sent yet, or kept */
-    bool held_is_all;         /* it is everything of the body so far: can be sent again */
-    bool keep_held;           /* worth keeping once sent */
-    bool is_repeatable;       /* its method is one of `retry` */
+    bool held_is_all;                   /* it has the whole body so far, for a retry */
+    bool keep_held;                     /* worth keeping once sent */
+    bool is_repeatable;                 /* its method is one of `retry` */
     bool expects;             /* the client waits for 100 before it sends its body */
-    bool is_grpc;             /* a call by gRPC: refused in its own words */
+    bool is_grpc;             /* a gRPC call: errors are sent as grpc-status */
     bool accepts_events;      /* it asks for text/event-stream */
     uint64_t grpc_due_ms;     /* its own deadline; UINT64_MAX: none */
     bool has_client_deadline; /* the client, not the route, set `total_due_ms` */
-    bool wants_trailers;      /* it said "TE: trailers" */
+    bool wants_trailers;      /* it sent "TE: trailers" */
     uint32_t forwards;        /* Max-Forwards of TRACE and OPTIONS, counted down */
     bool has_forwards;
     struct slice upgrade; /* protocols that go upstream; in the arena */
@@ -136,7 +135,7 @@ struct exchange {
 
     /* Attempts. */
     struct slice head; /* for the upstream; in the arena */
-    char *head_end; /* of it, where each attempt writes anew (deadline_header.h); or NULL */
+    char *head_end;    /* rewritten by each attempt (deadline_header.h); or NULL */
     struct worker_config_service *service;
     struct affinity affinity;
     uint64_t forwarded_client; /* see pool_call.client */
@@ -154,14 +153,14 @@ struct exchange {
     const struct location_map *location; /* in the arena; NULL: none (location.h) */
     struct exchange_change *changes;
     uint32_t change_count;
-    uint32_t plain_changes;   /* without those of `body_encoder` */
-    const struct plan *reply; /* whose answer local_reply_plan gives; NULL: the plan's */
+    uint32_t plain_changes;           /* without those of `body_encoder` */
+    const struct plan *reply;         /* what local_reply_plan() sends; NULL: `plan` */
     const struct slice *reply_values; /* of its headers, then its body; made early */
-    uint64_t retry_after_s;           /* told with a problem; 0: not */
+    uint64_t retry_after_s;           /* for the Retry-After of an error; 0: none */
     const char *tls_failure;    /* static: why TLS failed in the last attempt, or NULL */
     struct slice reason_detail; /* of `reason`, for the log; not owned */
     struct slice bad_request_cause; /* for the client; static, safe in JSON; or empty */
-    uint64_t verdict;               /* index of what health decided; 0: none */
+    uint64_t verdict;               /* index of the health verdict; 0: none */
     bool is_rate_undecided;         /* it got 429 without being known to be over a limit */
     uint8_t client_ip[16];          /* network order; only where bans are asked (ban.c) */
     bool is_client_ip6;
@@ -174,16 +173,16 @@ struct exchange {
     struct revocation_mark revocation;
     /* See peer_relay_out.h. */
     struct worker_config_service
-        *relay_out_for;       /* reached by another gateway; NULL: none is asked */
-    struct slice direct_head; /* as without the detour */
+        *relay_out_for;       /* reached through another gateway; NULL: not relayed */
+    struct slice direct_head; /* the head for a direct attempt */
     char *direct_end;
-    uint8_t told_reason; /* enum reason: why the other gateway answered by itself */
-    bool is_surplus;     /* this node has too much to do: any gateway will do */
+    uint8_t told_reason; /* enum reason of the other gateway's local reply */
+    bool is_surplus;     /* this node is overloaded, so another one serves it */
     bool is_counted_surplus;
     /* See peer_relay_in.h. */
-    bool is_guest;              /* another gateway relays it to this one */
-    uint8_t tier;               /* its importance; a guest's is what the other one said */
-    struct service_live *hosts; /* where it counts as such */
+    bool is_guest;                   /* another gateway relays it to this one */
+    uint8_t tier;                    /* its importance; if relayed here, the sender's */
+    struct service_live *hosts;      /* the Service that counts it as relayed */
     struct health_slot *guest_route; /* of the route that it matched there; may be NULL */
     /* See breaker_check.h. */
     uint64_t client;
@@ -191,12 +190,12 @@ struct exchange {
     struct extra_trial extra_trial;
     uint64_t trial, endpoint_trial, route_trial; /* numbers; 0: none */
     bool was_extra_trial;                        /* at its current Service */
-    bool is_admitted;                            /* the next attempt needs not ask */
-    bool is_booked;                              /* the one under way */
+    bool is_admitted;                            /* the next attempt skips the breaker */
+    bool is_booked;                              /* the current attempt is recorded */
     uint32_t tried[BALANCE_TRIED_MAX];
     uint32_t tried_count;
-    uint8_t place_waits; /* so often it waited for a connection of others */
-    bool is_placeless;   /* it does now */
+    uint8_t place_waits; /* how often it waited for a connection to be free */
+    bool is_placeless;   /* it waits for one now */
     uint32_t endpoint_index;
     struct endpoint *endpoint; /* of the attempt under way */
     struct upstream *upstream;
@@ -214,29 +213,29 @@ struct exchange {
     struct hedge *hedges; /* further attempts under way; owned (hedge.c) */
     bool stale_used;      /* the one retry for a kept connection that had died */
     bool was_reused;
-    bool is_unprocessed;  /* the upstream said that it did nothing of the last attempt */
-    bool is_unavailable;  /* its answer says so by gRPC, and the plan tries again then */
+    bool is_unprocessed;  /* the upstream did not process the last attempt */
+    bool is_unavailable;  /* gRPC UNAVAILABLE, which the plan retries */
     uint8_t grpc_status;  /* in the response headers; 0: OK or absent */
-    bool upstream_broken; /* takes no more of the body; its answer may yet come */
+    bool upstream_broken; /* it accepts no more of the body, but may still respond */
     struct attempt_span span;
     uint64_t attempt_ms; /* when it began, by the loop's clock */
     uint64_t attempt_us; /* the same, finer */
-    uint64_t took_us;    /* to the head of its answer; 0: not there yet */
+    uint64_t took_us;    /* until the response head; 0: not received yet */
     /* See evidence.h. */
     uint64_t body_ms;     /* when bytes of the request body last arrived */
     bool has_local_error; /* the gateway lacked a resource for this attempt */
     bool was_read_slowly; /* the response had to wait for the client */
     bool is_response_evidence, is_latency_sample;
 
-    /* The answer. */
+    /* The response. */
     unsigned status;
     bool answer_started; /* bytes went to the client */
-    bool answer_done;    /* all of it came */
+    bool answer_done;    /* all of it was received */
     bool client_chunked;
-    bool upstream_ended;   /* in a tunnel: it says nothing more */
-    bool hides_length;     /* that of the answer as it came is not what the client gets */
+    bool upstream_ended;   /* in a tunnel: it has closed its side */
+    bool hides_length;     /* the body is encoded, so its length changes */
     uint8_t interim_count; /* 1xx of this attempt */
-    bool upstream_unclean; /* bytes came that nobody asked for */
+    bool upstream_unclean; /* it sent bytes after the response */
     uint64_t answer_size;
     bool is_accounted;
     bool is_done_reported;
@@ -246,20 +245,20 @@ struct exchange {
     struct list_link in_detached;
 };
 
-/* A connection of bytes, to go where the plan's service is: the caller has told what
- * stands in the log. The exchange may be over on return, and with it the caller. */
+/* Relays a TCP connection to the plan's service. `protocol` and `server_name` are for the
+ * access log. The exchange and the connection may be over on return. */
 void exchange_begin_raw(struct downstream *downstream, const struct plan *plan,
                         struct slice protocol, struct slice server_name);
-/* One that goes nowhere: it is counted and in the log, and is the caller's to end. */
+/* Counts and logs a rejected TCP connection. The caller closes it. */
 void exchange_refuse_raw(struct downstream *downstream, enum reason reason,
                          struct slice protocol, struct slice server_name);
-/* A request's head has come; `*rest` is what followed and loses what is taken
- * of it. The message is borrowed for the call. The exchange may be over on return. */
+/* Starts a request. `*rest` holds the bytes after its head, and is advanced past those
+ * consumed. The message is borrowed for the call. The exchange may be over on return. */
 void exchange_begin(struct downstream *downstream, const struct http_message *message,
                     struct slice *rest);
 /* More of the body. Takes what it can from *data; the exchange may be over on return. */
 void exchange_body(struct exchange *exchange, struct slice *data);
-/* A stream says so before it gives the last of its body, which may be empty. */
+/* Called before a stream passes the last part of its body, which may be empty. */
 static inline void exchange_body_ends(struct exchange *exchange)
 {
     exchange->body_ended = exchange->framing == HTTP_FRAMING_STREAM;
@@ -277,7 +276,7 @@ void exchange_client_gone(struct exchange *exchange);
 void exchange_resume(struct exchange *exchange);
 /* The client's queue is empty again. */
 void exchange_drained(struct exchange *exchange);
-/* No more attempts: answers for the gateway if nothing was relayed, else aborts. */
+/* Gives up: sends an error response, or aborts if a response has already begun. */
 void exchange_fail(struct exchange *exchange, enum reason reason);
 /* Its endpoint was removed, and the time to finish is over. */
 void exchange_cut(struct exchange *exchange);
@@ -297,13 +296,13 @@ static inline void exchange_add_change(struct exchange *exchange, struct slice n
         (struct exchange_change){.name = name, .value = value, .add = add};
 }
 
-/* Something moved: the idle time begins anew. */
+/* Records progress, which restarts the idle timeout. */
 static inline void exchange_touch(struct exchange *exchange)
 {
     exchange->active_ms = core_now_ms(exchange->worker);
 }
-/* For an answer's head: whether the connection ends after it. A drain that begins later
- * changes nothing: a client who was not told sends his next request. */
+/* Decides for a response head whether the connection closes after it. A later drain changes
+ * nothing, because the client may already send its next request. */
 bool exchange_decide_close(const struct exchange *exchange);
 void exchange_free_all(struct worker *worker);
 
