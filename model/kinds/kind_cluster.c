@@ -121,10 +121,11 @@ static const struct field verdicts_fields[] = {
     DURATION(1, struct cluster_verdicts, evidence_ms, "evidence", .initial = "10s",
              .min = 1000, .max = 600000,
              .help = "How long a node's observations of an upstream count as evidence."),
-    DURATION(2, struct cluster_verdicts, confirm_ms, "confirm", .initial = "2s", .min = 0,
-             .max = 600000,
-             .help = "Time in which a node must confirm an older failure vote for the vote "
-                     "to count."),
+    DURATION(
+        2, struct cluster_verdicts, confirm_ms, "confirm", .initial = "2s", .min = 0,
+        .max = 600000,
+        .help =
+            "A failure vote older than this counts only if that node's check also fails."),
     DURATION(3, struct cluster_verdicts, local_eject_ms, "overlay", .initial = "10s",
              .min = 0, .max = 600000,
              .help = "How long a node acts on its own observations without a cluster "
