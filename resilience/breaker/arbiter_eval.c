@@ -221,6 +221,32 @@ static bool is_egress_failure(struct look *look)
            egress_breaker_has_evidence(&act);
 }
 
+/* When a Service starts to recover, nodes withdraw the votes on its endpoints that date
+ * from the outage. Until the withdrawals arrive, those votes could eject an endpoint that
+ * is healthy again, because its recovering siblings no longer fill the limit on ejections.
+ * Votes with a failing check are not subject to that limit, and still count. */
+static void ignore_votes_before_recovery(struct look *look, size_t count)
+{
+    const struct verdict_key *parts = &look->subject->parts;
+    char key[VERDICT_KEY_MAX];
+
+    if (parts->endpoint.size == 0 || !look->rules->has_series)
+        return;
+    const struct subject *service =
+        table_get(&look->arbiter->subjects,
+                  verdict_key_make(parts->service, SLICE(""), parts->region, key));
+    if (service == NULL || service->record == NULL ||
+        service->record->state != BREAKER_RECOVERING)
+        return;
+    for (size_t i = 0; i < count; i++) {
+        struct node_vote *vote = &look->votes[i];
+
+        if (vote->vote == VOTE_BAD && vote->check != CHECK_FAILS &&
+            vote->at_ms < service->record->since_ms)
+            *vote = (struct node_vote){.node = vote->node};
+    }
+}
+
 static bool weigh_votes(struct look *look)
 {
     struct subject *subject = look->subject;
@@ -235,6 +261,8 @@ static bool weigh_votes(struct look *look)
                               .votes = look->votes,
                               .vote_count =
                                   arbiter_gather(look->arbiter, subject, look->votes)};
+
+    ignore_votes_before_recovery(look, act.vote_count);
     struct tally tally = tally_votes(act.votes, act.vote_count, look->rules, &region);
 
     if (!tally.is_open)
