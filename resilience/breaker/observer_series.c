@@ -434,6 +434,21 @@ static bool is_held_elsewhere(const struct observer *observer,
            (hooks->is_live == NULL || hooks->is_live(hooks->owner, lease->node));
 }
 
+/* How long a node waits for the lease before it probes without. A silent holder does not
+ * release its lease, and no other is granted until it expires, so waiting would only delay
+ * the recovery. */
+static uint64_t lease_wait_ms(const struct observer *observer,
+                              const struct observed *observed,
+                              const struct observer_time *time)
+{
+    const struct breaker_lease *lease = &observed->record->lease;
+    const bool is_holder_silent = lease->epoch != 0 && lease->node != observer->node &&
+                                  time->log_ms < lease->until_ms &&
+                                  !is_held_elsewhere(observer, observed, time);
+
+    return is_holder_silent ? 0 : NO_LEASE_MS;
+}
+
 /* If the release were lost, the other nodes would wait for the end of the lease. */
 static void repeat_release(struct observer *observer, struct observed *observed,
                            uint64_t now_ms)
@@ -466,7 +481,8 @@ static void await_lease(struct observer *observer, struct observed *observed,
         claim_lease(observer, observed, context, time);
     /* In doubt, a request that could go elsewhere must get the chance to be a trial. */
     if ((observed->lease.waiting_ms != 0 &&
-         time->now_ms >= observed->lease.waiting_ms + NO_LEASE_MS) ||
+         time->now_ms >=
+             observed->lease.waiting_ms + lease_wait_ms(observer, observed, time)) ||
         (is_due && series->is_in_doubt && !series_is_down(series)) ||
         (is_due && tries_connections(observed)))
         run_series(observer, observed, PROBE_ALONE, context);
