@@ -12,6 +12,7 @@
 #define SETTLED_MS 7000 /* nothing is due till the run has ended */
 #define NEWS_MS    500  /* till the leader knows that a node does */
 #define DOUBT_US   (BREAKER_DOUBT_MS * 990ull)
+#define NOT_LEARNT (UINT64_MAX / 2) /* in health_key.learnt_ms */
 
 /* ---- the truth ---- */
 
@@ -55,10 +56,14 @@ void health_probed(struct sim_node *node, const struct message_item *item)
 
 static void begin_state(struct sim *sim, struct health_key *truth)
 {
-    memcpy(truth->failures_before, truth->failures, sizeof truth->failures);
-    memset(truth->failures, 0, sizeof truth->failures);
-    for (int i = 0; i <= SCHEDULE_SLOTS; i++)
-        truth->learnt_ms[i] = UINT64_MAX / 2;
+    for (int i = 0; i <= SCHEDULE_SLOTS; i++) {
+        /* A node that has missed the state that ends here has kept its earlier failures. */
+        if (truth->learnt_ms[i] != NOT_LEARNT)
+            truth->failures_before[i] = 0;
+        truth->failures_before[i] += truth->failures[i];
+        truth->failures[i] = 0;
+        truth->learnt_ms[i] = NOT_LEARNT;
+    }
     truth->periods = 0;
     truth->period_us = sim->now_us + PERIOD_US;
 }

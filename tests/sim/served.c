@@ -26,6 +26,24 @@ static uint64_t requests_bound_ms(void)
     return longest_open_ms() + TRIALS_BOUND_MS;
 }
 
+/* A Service without checks stays open after an outage until a request succeeds, however
+ * long it is idle. Meanwhile a node lets requests through only until one fails. */
+static bool awaits_first_request(const struct sim *sim, int service)
+{
+    if (upstreams_has_checks(sim, service))
+        return false;
+    for (int slot = 1; slot <= SCHEDULE_SLOTS; slot++) {
+        const struct health_node *health = sim->nodes[slot].health;
+        if (health == NULL)
+            continue;
+        const struct observed *observed =
+            observed_find(health->observer, health_name(service * (1 + HEALTH_ENDPOINTS)));
+        if (observed != NULL && observed->series.is_in_doubt)
+            return true;
+    }
+    return false;
+}
+
 /* 0: the fault does not concern the Service. */
 static uint64_t bound_ms(const struct sim *sim, const struct fault *fault, int service)
 {
@@ -45,7 +63,8 @@ static uint64_t bound_ms(const struct sim *sim, const struct fault *fault, int s
         return outage_ms;
     case FAULT_POISON:
         /* It opens nothing, but its requests may take the trials of another outage. */
-        return is_hit && sim->now_us <= sim->upstreams->endpoints_due_us[service]
+        return is_hit && (sim->now_us <= sim->upstreams->endpoints_due_us[service] ||
+                          awaits_first_request(sim, service))
                    ? requests_bound_ms()
                    : 0;
     case FAULT_LIAR: /* its votes count for a while, and it may hold the lease */
