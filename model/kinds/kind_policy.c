@@ -23,39 +23,39 @@ static bool is_condition(struct slice text)
 }
 
 static const struct field retry_fields[] = {
-    NUMBER(1, struct retry_policy, max, "max", .initial = "1", .min = 0, .max = 5, HONOURED,
+    NUMBER(1, struct retry_policy, max, "max", .initial = "1", .min = 0, .max = 5,
            .help = "Attempts after the first. If unset, failed connects do not count: the "
                    "request moves on through all endpoints."),
     LIST(STRING, 2, struct retry_policy, when, "when",
-         .initial = "[connect-failure, reset]", .check = is_condition, HONOURED,
+         .initial = "[connect-failure, reset]", .check = is_condition,
          .expected =
              "connect-failure, reset, timeout, grpc-unavailable or a status such as "
              "503 or 5xx",
          .help = "What is tried again; also timeout, statuses, grpc-unavailable."),
     DURATION(3, struct retry_policy, per_try_ms, "perTry", .min = 1, .max = 86400000,
-             HONOURED, .help = "Timeout of one try; default: the rest of timeout."),
+             .help = "Timeout of one try; default: the rest of timeout."),
     LIST(METHOD, 4, struct retry_policy, methods, "methods",
-         .initial = "[GET, HEAD, OPTIONS, PUT, DELETE, TRACE]", HONOURED,
+         .initial = "[GET, HEAD, OPTIONS, PUT, DELETE, TRACE]",
          .help = "Methods tried again; connect-failure binds none."),
-    DURATION(5, struct retry_policy, backoff_ms, "backoff", .initial = "25ms", HONOURED,
-             .min = 0, .max = 60000, .help = "Before the first retry; doubled each time."),
+    DURATION(5, struct retry_policy, backoff_ms, "backoff", .initial = "25ms", .min = 0,
+             .max = 60000, .help = "Before the first retry; doubled each time."),
     DURATION(6, struct retry_policy, backoff_max_ms, "backoffMax", .initial = "250ms",
-             HONOURED, .min = 0, .max = 60000, .help = "Longest."),
-    BOOL(7, struct retry_policy, retry_after, "retryAfter", .initial = "true", HONOURED,
+             .min = 0, .max = 60000, .help = "Longest."),
+    BOOL(7, struct retry_policy, retry_after, "retryAfter", .initial = "true",
          .help = "Follow Retry-After."),
-    SIZE(8, struct retry_policy, buffer_bytes, "buffer", .initial = "64KiB", HONOURED,
-         .min = 0, .max = 16 << 20, .help = "Of a request body kept for a retry."),
+    SIZE(8, struct retry_policy, buffer_bytes, "buffer", .initial = "64KiB", .min = 0,
+         .max = 16 << 20, .help = "Of a request body kept for a retry."),
     END,
 };
 SCHEMA(retry_schema, struct retry_policy, "retry", .fields = retry_fields);
 
 static const struct field hedge_fields[] = {
-    DURATION(1, struct hedge_policy, after_ms, "after", .required = true, HONOURED,
-             .min = 1, .max = 600000, .help = "A second try is sent."),
-    NUMBER(2, struct hedge_policy, max, "max", .initial = "1", .min = 1, .max = 5, HONOURED,
+    DURATION(1, struct hedge_policy, after_ms, "after", .required = true, .min = 1,
+             .max = 600000, .help = "A second try is sent."),
+    NUMBER(2, struct hedge_policy, max, "max", .initial = "1", .min = 1, .max = 5,
            .help = "More tries."),
     SHARE(3, struct hedge_policy, budget, "budget", .initial = "5%", .min = 0, .max = 10000,
-          HONOURED, .help = "Of all requests."),
+          .help = "Of all requests."),
     END,
 };
 SCHEMA(hedge_schema, struct hedge_policy, "hedge", .fields = hedge_fields);
@@ -67,12 +67,12 @@ static bool is_free_in_request(struct slice name)
 }
 
 #define CHANGE_ROWS(check_, secrets)                                              \
-    MAP(TEMPLATE, 1, struct header_changes, replace, "set", HONOURED,             \
-        .check_name = check_, .takes_secrets = (secrets), .help = "Replaces."),   \
-        MAP(TEMPLATE, 2, struct header_changes, add, "add", HONOURED,             \
-            .check_name = check_, .takes_secrets = (secrets), .help = "Adds."),   \
-        LIST(HEADER, 3, struct header_changes, remove, "remove", HONOURED,        \
-             .check = check_, .empty = EMPTY_NOT_NULL,                            \
+    MAP(TEMPLATE, 1, struct header_changes, replace, "set", .check_name = check_, \
+        .takes_secrets = (secrets), .help = "Replaces."),                         \
+        MAP(TEMPLATE, 2, struct header_changes, add, "add", .check_name = check_, \
+            .takes_secrets = (secrets), .help = "Adds."),                         \
+        LIST(HEADER, 3, struct header_changes, remove, "remove", .check = check_, \
+             .empty = EMPTY_NOT_NULL,                                             \
              .expected = "a header that may be changed; it is the gateway's own", \
              .help = "Removes."),                                                 \
         END
@@ -86,10 +86,10 @@ SCHEMA(response_changes_schema, struct header_changes, "response",
        .fields = response_changes_fields);
 
 static const struct field headers_fields[] = {
-    STRUCT(1, struct headers_policy, request, "request", request_changes_schema, HONOURED,
+    STRUCT(1, struct headers_policy, request, "request", request_changes_schema,
            .help = "On the way to the service."),
     STRUCT(2, struct headers_policy, response, "response", response_changes_schema,
-           HONOURED, .help = "On the way back."),
+           .help = "On the way back."),
     END,
 };
 SCHEMA(headers_schema, struct headers_policy, "headers", .fields = headers_fields);
@@ -102,19 +102,19 @@ static uint64_t origin_format(const void *value)
 }
 
 static const struct field cors_fields[] = {
-    LIST(STRING, 1, struct cors_policy, origins, "origins", .required = true, HONOURED,
+    LIST(STRING, 1, struct cors_policy, origins, "origins", .required = true,
          .value_format = origin_format,
          .help = "Such as https://example.com or https://*.example.com; \"*\" only without "
                  "credentials."),
     LIST(METHOD, 2, struct cors_policy, methods, "methods", .initial = "[GET, HEAD, POST]",
-         HONOURED, .help = "Methods that a preflight allows; \"*\" for all."),
-    LIST(HEADER, 3, struct cors_policy, headers, "headers", HONOURED,
+         .help = "Methods that a preflight allows; \"*\" for all."),
+    LIST(HEADER, 3, struct cors_policy, headers, "headers",
          .help = "Request headers that a preflight allows; \"*\" for all."),
-    LIST(HEADER, 4, struct cors_policy, expose, "expose", HONOURED,
+    LIST(HEADER, 4, struct cors_policy, expose, "expose",
          .help = "Response headers that scripts may read; \"*\" for all."),
-    BOOL(5, struct cors_policy, credentials, "credentials", .initial = "false", HONOURED,
+    BOOL(5, struct cors_policy, credentials, "credentials", .initial = "false",
          .help = "Allow requests with cookies or HTTP authentication."),
-    DURATION(6, struct cors_policy, max_age_ms, "maxAge", .initial = "10m", HONOURED,
+    DURATION(6, struct cors_policy, max_age_ms, "maxAge", .initial = "10m",
              .help = "How long a browser may cache a preflight response."),
     END,
 };
@@ -155,39 +155,38 @@ SCHEMA(cors_schema, struct cors_policy, "cors", .fields = cors_fields, .check = 
 
 static const struct field compress_fields[] = {
     LIST(STRING, 1, struct compress_policy, algorithms, "algorithms", .initial = "[gzip]",
-         .values = algorithms, .reserved = "br zstd", HONOURED, .help = "By preference."),
+         .values = algorithms, .reserved = "br zstd", .help = "By preference."),
     LIST(STRING, 2, struct compress_policy, types, "types",
-         .initial = "['text/*', application/json]", HONOURED, .help = "Media types."),
+         .initial = "['text/*', application/json]", .help = "Media types."),
     SIZE(3, struct compress_policy, min_bytes, "minBytes", .initial = "1KiB", .min = 0,
-         .max = 1 << 30, HONOURED, .help = "Smaller ones are left alone."),
+         .max = 1 << 30, .help = "Smaller ones are left alone."),
     NUMBER(4, struct compress_policy, level, "level", .initial = "5", .min = 1, .max = 9,
-           HONOURED, .help = "Effort."),
+           .help = "Effort."),
     END,
 };
 SCHEMA(compress_schema, struct compress_policy, "compress", .fields = compress_fields);
 
 static const struct field rate_limit_fields[] = {
-    RATE(1, struct rate_limit_policy, rate, "rate", HONOURED, .required = true,
+    RATE(1, struct rate_limit_policy, rate, "rate", .required = true,
          .help = "Let through."),
-    NUMBER(2, struct rate_limit_policy, burst, "burst", HONOURED, .empty = EMPTY_NOT_NULL,
-           .min = 1, .max = 1000000000,
+    NUMBER(2, struct rate_limit_policy, burst, "burst", .empty = EMPTY_NOT_NULL, .min = 1,
+           .max = 1000000000,
            .help = "At once after a quiet time; default: the rate's count."),
-    CHOICE(3, struct rate_limit_policy, key, "key", HONOURED, .values = limit_keys,
+    CHOICE(3, struct rate_limit_policy, key, "key", .values = limit_keys,
            .initial = "client-ip", .help = "What is counted apart."),
-    HEADER(4, struct rate_limit_policy, header, "header", HONOURED,
-           .help = "With key header."),
-    CHOICE(5, struct rate_limit_policy, scope, "scope", HONOURED, .values = scopes,
+    HEADER(4, struct rate_limit_policy, header, "header", .help = "With key header."),
+    CHOICE(5, struct rate_limit_policy, scope, "scope", .values = scopes,
            .initial = "cluster", .help = "Where it is counted together."),
-    BOOL(6, struct rate_limit_policy, strict, "strict", HONOURED, .empty = EMPTY_NOT_NULL,
+    BOOL(6, struct rate_limit_policy, strict, "strict", .empty = EMPTY_NOT_NULL,
          .initial = "false",
          .help =
              "Never exceed the limit: wait for the key's owner, and refuse without it."),
-    CHOICE(7, struct rate_limit_policy, mode, "mode", HONOURED, .values = modes,
-           .initial = "enforce", .help = "dry-run: only tell."),
-    NUMBER(8, struct rate_limit_policy, cost, "cost", HONOURED, .initial = "1", .min = 1,
+    CHOICE(7, struct rate_limit_policy, mode, "mode", .values = modes, .initial = "enforce",
+           .help = "dry-run: only tell."),
+    NUMBER(8, struct rate_limit_policy, cost, "cost", .initial = "1", .min = 1,
            .max = 1000000, .help = "Of a request."),
-    NUMBER(9, struct rate_limit_policy, ipv6_prefix, "ipv6Prefix", HONOURED,
-           .initial = "64", .min = 1, .max = 128, .help = "One client."),
+    NUMBER(9, struct rate_limit_policy, ipv6_prefix, "ipv6Prefix", .initial = "64",
+           .min = 1, .max = 128, .help = "One client."),
     END,
 };
 
@@ -220,12 +219,11 @@ SCHEMA(rate_limit_schema, struct rate_limit_policy, "rateLimit",
        .fields = rate_limit_fields, .check = check_rate_limit);
 
 static const struct field in_flight_fields[] = {
-    NUMBER(1, struct in_flight_policy, max, "max", .required = true, HONOURED, .min = 1,
+    NUMBER(1, struct in_flight_policy, max, "max", .required = true, .min = 1,
            .max = 1000000, .help = "Requests at a time, per node."),
-    CHOICE(2, struct in_flight_policy, key, "key", HONOURED, .values = limit_keys,
+    CHOICE(2, struct in_flight_policy, key, "key", .values = limit_keys,
            .initial = "client-ip", .help = "What is counted apart."),
-    HEADER(3, struct in_flight_policy, header, "header", HONOURED,
-           .help = "With key header."),
+    HEADER(3, struct in_flight_policy, header, "header", .help = "With key header."),
     END,
 };
 
@@ -240,20 +238,19 @@ SCHEMA(in_flight_schema, struct in_flight_policy, "inFlight", .fields = in_fligh
 
 static const struct field ban_fields[] = {
     NUMBER(1, struct ban_policy, after, "after", .required = true, .min = 1, .max = 10000,
-           HONOURED,
            .help = "Number of counted responses within the window that bans a client."),
-    LIST(STATUS, 2, struct ban_policy, status, "status", .initial = "[401, 403]", HONOURED,
+    LIST(STATUS, 2, struct ban_policy, status, "status", .initial = "[401, 403]",
          .help = "Response statuses that count towards a ban."),
     DURATION(3, struct ban_policy, window_ms, "window", .initial = "1m", .min = 1000,
-             .max = 86400000, HONOURED, .help = "Period in which responses are counted."),
+             .max = 86400000, .help = "Period in which responses are counted."),
     DURATION(4, struct ban_policy, for_ms, "for", .initial = "10m", .min = 1000,
-             .max = 2592000000, HONOURED,
+             .max = 2592000000,
              .help = "Duration of the ban on all nodes, once two nodes report the client."),
     DURATION(5, struct ban_policy, local_ms, "local", .initial = "30s", .min = 0,
-             .max = 86400000, HONOURED,
+             .max = 86400000,
              .help = "Duration of the ban on the node that counted the responses."),
     NUMBER(6, struct ban_policy, ipv6_prefix, "ipv6Prefix", .initial = "64", .min = 1,
-           .max = 128, HONOURED,
+           .max = 128,
            .help = "Prefix length of the IPv6 network that counts as one client."),
     END,
 };
@@ -270,13 +267,12 @@ static void check_ban(struct decode *decode, const void *object, const struct va
 SCHEMA(ban_schema, struct ban_policy, "ban", .fields = ban_fields, .check = check_ban);
 
 static const struct field addresses_fields[] = {
-    LIST(CIDR, 1, struct addresses_policy, allow, "allow", HONOURED,
-         .empty = EMPTY_REJECTED,
+    LIST(CIDR, 1, struct addresses_policy, allow, "allow", .empty = EMPTY_REJECTED,
          .help = "Only these clients pass; deny and denyList then have no effect."),
-    LIST(CIDR, 2, struct addresses_policy, deny, "deny", HONOURED, .empty = EMPTY_NOT_NULL,
+    LIST(CIDR, 2, struct addresses_policy, deny, "deny", .empty = EMPTY_NOT_NULL,
          .help = "Clients to deny, in a section without allow."),
-    BLOB(3, struct addresses_policy, deny_list, "denyList", HONOURED,
-         .empty = EMPTY_NOT_NULL, .value_format = content_list_format,
+    BLOB(3, struct addresses_policy, deny_list, "denyList", .empty = EMPTY_NOT_NULL,
+         .value_format = content_list_format,
          .help = "More clients to deny, one prefix per line."),
     END,
 };
@@ -297,14 +293,14 @@ SCHEMA(addresses_schema, struct addresses_policy, "addresses", .fields = address
        .check = check_addresses);
 
 static const struct field log_fields[] = {
-    SHARE(1, struct sample_policy, sample, "sample", .min = 0, .max = 10000, HONOURED,
+    SHARE(1, struct sample_policy, sample, "sample", .min = 0, .max = 10000,
           .help = "Of requests, instead of the Cluster's."),
     END,
 };
 SCHEMA(log_schema, struct sample_policy, "accessLog", .fields = log_fields);
 
 static const struct field sample_fields[] = {
-    SHARE(1, struct sample_policy, sample, "sample", .min = 0, .max = 10000, HONOURED,
+    SHARE(1, struct sample_policy, sample, "sample", .min = 0, .max = 10000,
           .help = "Of requests without a sampling decision, instead of the Cluster's."),
     END,
 };
@@ -314,15 +310,15 @@ static const char *const anomaly_actions[] = {"event", "throttle", "ban", NULL};
 
 static const struct field anomaly_fields[] = {
     DURATION(1, struct anomaly_policy, warm_up_ms, "warmUp", .initial = "10m", .min = 10000,
-             .max = 86400000, HONOURED,
+             .max = 86400000,
              .help = "Time to learn the baseline before anomalies are reported."),
     CHOICE(2, struct anomaly_policy, action, "action", .values = anomaly_actions,
-           .initial = "event", HONOURED,
+           .initial = "event",
            .help = "Action when two nodes find a client's rate anomalous: only an event, "
                    "429, or a ban."),
     DURATION(3, struct anomaly_policy, for_ms, "for", .initial = "10m", .min = 1000,
-             .max = 2592000000, HONOURED, .help = "Duration of the throttle or ban."),
-    RATE(4, struct anomaly_policy, min_rate, "minRate", .initial = "10/1s", HONOURED,
+             .max = 2592000000, .help = "Duration of the throttle or ban."),
+    RATE(4, struct anomaly_policy, min_rate, "minRate", .initial = "10/1s",
          .help = "A client's rate on one node is never an anomaly below this."),
     END,
 };
@@ -362,54 +358,50 @@ static const struct field fault_fields[] = {
 SCHEMA(fault_schema, struct fault_policy, "fault", .fields = fault_fields);
 
 static const struct field fields[] = {
-    DURATION(
-        1, struct policy_spec, timeout_ms, "timeout", .min = 0, .max = 86400000, HONOURED,
-        .help = "Whole request with retries, to the last byte; 0s none (default: none)."),
-    DURATION(2, struct policy_spec, idle_ms, "idle", .min = 0, .max = 86400000, HONOURED,
+    DURATION(1, struct policy_spec, timeout_ms, "timeout", .min = 0, .max = 86400000,
+             .help =
+                 "Whole request with retries, to the last byte; 0s none (default: none)."),
+    DURATION(2, struct policy_spec, idle_ms, "idle", .min = 0, .max = 86400000,
              .help = "Silence on a started body, stream or tunnel; 0s none (default: 60s, "
                      "and 1h for a tunnel)."),
-    CHOICE(3, struct policy_spec, importance, "importance", .values = importances, HONOURED,
+    CHOICE(3, struct policy_spec, importance, "importance", .values = importances,
            .help = "Shed tiers, best-effort first; normal where none says."),
-    SECTION(4, struct policy_spec, retry, "retry", retry_schema, HONOURED,
-            .help = "Trying again."),
-    SECTION(5, struct policy_spec, hedge, "hedge", hedge_schema, HONOURED,
+    SECTION(4, struct policy_spec, retry, "retry", retry_schema, .help = "Trying again."),
+    SECTION(5, struct policy_spec, hedge, "hedge", hedge_schema,
             .help = "A second try early."),
-    SECTION(6, struct policy_spec, headers, "headers", headers_schema, HONOURED,
+    SECTION(6, struct policy_spec, headers, "headers", headers_schema,
             .help = "Changes of headers. Stacks."),
-    SIZE(7, struct policy_spec, body_bytes, "bodyBytes", HONOURED, .empty = EMPTY_NOT_NULL,
+    SIZE(7, struct policy_spec, body_bytes, "bodyBytes", .empty = EMPTY_NOT_NULL,
          .help = "Overrides the Listener's; 0B unlimited."),
-    SECTION(8, struct policy_spec, cors, "cors", cors_schema, HONOURED,
-            .help = "Other origins."),
-    SECTION(9, struct policy_spec, compress, "compress", compress_schema, HONOURED,
+    SECTION(8, struct policy_spec, cors, "cors", cors_schema, .help = "Other origins."),
+    SECTION(9, struct policy_spec, compress, "compress", compress_schema,
             .help = "Of responses."),
-    SECTION(10, struct policy_spec, auth, "auth", policy_auth_schema, HONOURED,
+    SECTION(10, struct policy_spec, auth, "auth", policy_auth_schema,
             .empty = EMPTY_NOT_NULL,
             .help = "Authentication methods; with none, clients are anonymous."),
     SECTION(11, struct policy_spec, authorize, "authorize", policy_authorize_schema,
-            HONOURED, .empty = EMPTY_NOT_NULL, .help = "Authorization rules. Stacks."),
-    SECTION(12, struct policy_spec, rate_limit, "rateLimit", rate_limit_schema, HONOURED,
+            .empty = EMPTY_NOT_NULL, .help = "Authorization rules. Stacks."),
+    SECTION(12, struct policy_spec, rate_limit, "rateLimit", rate_limit_schema,
             .empty = EMPTY_NOT_NULL, .help = "How often; answers 429. Stacks."),
-    SECTION(13, struct policy_spec, in_flight, "inFlight", in_flight_schema, HONOURED,
+    SECTION(13, struct policy_spec, in_flight, "inFlight", in_flight_schema,
             .empty = EMPTY_NOT_NULL, .help = "How many at a time. Stacks."),
-    SECTION(14, struct policy_spec, ban, "ban", ban_schema, HONOURED,
-            .empty = EMPTY_NOT_NULL,
+    SECTION(14, struct policy_spec, ban, "ban", ban_schema, .empty = EMPTY_NOT_NULL,
             .help = "Bans a client that gets too many error responses. Stacks."),
-    SECTION(15, struct policy_spec, addresses, "addresses", addresses_schema, HONOURED,
+    SECTION(15, struct policy_spec, addresses, "addresses", addresses_schema,
             .empty = EMPTY_NOT_NULL, .help = "By client address. Stacks."),
-    SECTION(16, struct policy_spec, trace, "trace", sample_schema, HONOURED,
-            .help = "Tracing."),
-    SECTION(17, struct policy_spec, access_log, "accessLog", log_schema, HONOURED,
+    SECTION(16, struct policy_spec, trace, "trace", sample_schema, .help = "Tracing."),
+    SECTION(17, struct policy_spec, access_log, "accessLog", log_schema,
             .help = "Access log."),
-    SECTION(18, struct policy_spec, anomaly, "anomaly", anomaly_schema, HONOURED,
+    SECTION(18, struct policy_spec, anomaly, "anomaly", anomaly_schema,
             .empty = EMPTY_NOT_NULL,
             .help = "Reports traffic that deviates from its baseline, and can throttle or "
                     "ban a client."),
     DURATION(19, struct policy_spec, response_header_timeout_ms, "responseHeaderTimeout",
-             .min = 0, .max = 86400000, .format = 7, HONOURED,
+             .min = 0, .max = 86400000, .format = 7,
              .help = "Wait for response headers after the end of the request; 0s none "
                      "(default: 60s, or none if timeout or retry.perTry is set)."),
     DURATION(20, struct policy_spec, tcp_keep_alive_ms, "tcpKeepAlive", .min = 0,
-             .max = 32767000, .format = 7, HONOURED,
+             .max = 32767000, .format = 7,
              .help = "Silence before TCP keep-alive probes on both sides of a tunnel; 0s "
                      "none (default: 60s)."),
     SECTION(

@@ -66,23 +66,21 @@ static uint64_t claims_format(const void *value)
 }
 
 static const struct field jwt_fields[] = {
-    REF(1, struct auth_jwt, jwks, "jwks", KIND_JWKS, .required = true, HONOURED,
-        .help = "Keys."),
-    LIST(STRING, 2, struct auth_jwt, audience, "audience", HONOURED,
-         .empty = EMPTY_REJECTED, .help = "One must be named."),
+    REF(1, struct auth_jwt, jwks, "jwks", KIND_JWKS, .required = true, .help = "Keys."),
+    LIST(STRING, 2, struct auth_jwt, audience, "audience", .empty = EMPTY_REJECTED,
+         .help = "One must be named."),
     LIST(STRING, 3, struct auth_jwt, from, "from", .initial = "[header.authorization]",
-         .check = is_place, .expected = "header.NAME or query.NAME", HONOURED,
+         .check = is_place, .expected = "header.NAME or query.NAME",
          .empty = EMPTY_REJECTED, .help = "Where the token stands."),
-    LIST(STRING, 4, struct auth_jwt, scopes, "scopes", HONOURED, .empty = EMPTY_REJECTED,
+    LIST(STRING, 4, struct auth_jwt, scopes, "scopes", .empty = EMPTY_REJECTED,
          .help = "All needed."),
     MAP(STRING, 5, struct auth_jwt, claims_to_headers, "claimsToHeaders",
         .check = is_own_header,
         .expected = "a header of your own, in lower case (entries are CLAIM: HEADER)",
-        HONOURED, .empty = EMPTY_NOT_NULL, .value_format = claims_format,
+        .empty = EMPTY_NOT_NULL, .value_format = claims_format,
         .help = "Claims to send to the upstream. The key is the claim (a name or dotted "
                 "path) and the value is the header: `{sub: x-user}`."),
-    BOOL(6, struct auth_jwt, forward, "forward", .initial = "true", HONOURED,
-         .help = "Pass it on."),
+    BOOL(6, struct auth_jwt, forward, "forward", .initial = "true", .help = "Pass it on."),
     END,
 };
 
@@ -131,24 +129,24 @@ static void check_jwt(struct decode *decode, const void *object, const struct va
 SCHEMA(jwt_schema, struct auth_jwt, "jwt", .fields = jwt_fields, .check = check_jwt);
 
 static const struct field api_key_fields[] = {
-    HEADER(1, struct auth_api_key, header, "header", .initial = "x-api-key", HONOURED,
+    HEADER(1, struct auth_api_key, header, "header", .initial = "x-api-key",
            .help = "Where it stands."),
-    STRING(2, struct auth_api_key, query, "query", HONOURED, .help = "Or there."),
-    BOOL(3, struct auth_api_key, forward, "forward", .initial = "false", HONOURED,
+    STRING(2, struct auth_api_key, query, "query", .help = "Or there."),
+    BOOL(3, struct auth_api_key, forward, "forward", .initial = "false",
          .help = "Pass it on."),
     END,
 };
 SCHEMA(api_key_schema, struct auth_api_key, "apiKey", .fields = api_key_fields);
 
 static const struct field basic_fields[] = {
-    STRING(1, struct auth_basic, realm, "realm", HONOURED, .help = "Shown to people."),
+    STRING(1, struct auth_basic, realm, "realm", .help = "Shown to people."),
     END,
 };
 SCHEMA(basic_schema, struct auth_basic, "basic", .fields = basic_fields);
 
 static const struct field client_cert_fields[] = {
     CHOICE(1, struct auth_client_cert, consumer, "consumer", .values = cert_consumers,
-           .initial = "subject", HONOURED, .help = "What of it names the Consumer."),
+           .initial = "subject", .help = "What of it names the Consumer."),
     END,
 };
 SCHEMA(client_cert_schema, struct auth_client_cert, "clientCert",
@@ -179,31 +177,29 @@ static uint64_t host_format(const void *value)
 
 static const struct field forward_fields[] = {
     REF(1, struct auth_forward, service, "service", KIND_SERVICE, .required = true,
-        HONOURED, .help = "The auth service, which gets a subrequest for each request."),
+        .help = "The auth service, which gets a subrequest for each request."),
     PATH(2, struct auth_forward, path, "path", .initial = "/", .check = target_is_valid,
-         HONOURED, .convert = schema_url_escape, .empty = EMPTY_NOT_NULL,
+         .convert = schema_url_escape, .empty = EMPTY_NOT_NULL,
          .help = "Path and query of the subrequest."),
     DURATION(3, struct auth_forward, timeout_ms, "timeout", .min = 1, .max = 600000,
-             HONOURED,
              .help = "Limit for the subrequest and its retries (default: 10s, or 500ms "
                      "with `onError: allow`)."),
     CHOICE(4, struct auth_forward, on_error, "onError", .values = on_errors,
-           .initial = "deny", HONOURED,
-           .help = "What to do after a 5xx or without a response."),
-    LIST(HEADER, 5, struct auth_forward, send, "send", HONOURED,
+           .initial = "deny", .help = "What to do after a 5xx or without a response."),
+    LIST(HEADER, 5, struct auth_forward, send, "send",
          .help = "More request headers to send to the auth service."),
     LIST(HEADER, 6, struct auth_forward, take, "take", .check = is_taken_header,
          .value_format = taken_header_format,
-         .expected = "a header of your own or authorization, in lower case", HONOURED,
+         .expected = "a header of your own or authorization, in lower case",
          .empty = EMPTY_NOT_NULL,
          .help = "Headers of a 2xx response to add to the upstream request."),
     DURATION(7, struct auth_forward, cache_ms, "cache", .initial = "0s", .min = 0,
-             .max = 86400000, HONOURED,
+             .max = 86400000,
              .help = "How long a decision is reused for identical subrequests."),
-    BOOL(8, struct auth_forward, relay, "relay", .initial = "true", HONOURED,
+    BOOL(8, struct auth_forward, relay, "relay", .initial = "true",
          .value_format = relay_format,
          .help = "Pass the auth service's redirects, denials and cookies to the client."),
-    CHOICE(9, struct auth_forward, host, "host", .values = forward_hosts, HONOURED,
+    CHOICE(9, struct auth_forward, host, "host", .values = forward_hosts,
            .value_format = host_format,
            .help =
                "Host header of the subrequest (default: endpoint for an endpoint with a "
@@ -214,18 +210,18 @@ SCHEMA(forward_schema, struct auth_forward, "forward", .fields = forward_fields)
 
 static const struct field auth_fields[] = {
     CHOICE(1, struct auth_policy, require, "require", .values = requires, .initial = "any",
-           HONOURED, .empty = EMPTY_NOT_NULL, .help = "Of those given."),
-    BOOL(2, struct auth_policy, optional, "optional", .initial = "false", HONOURED,
+           .empty = EMPTY_NOT_NULL, .help = "Of those given."),
+    BOOL(2, struct auth_policy, optional, "optional", .initial = "false",
          .help = "Anonymous may pass, wrong credentials may not."),
-    SECTION(3, struct auth_policy, jwt, "jwt", jwt_schema, HONOURED, .empty = EMPTY_ENABLES,
+    SECTION(3, struct auth_policy, jwt, "jwt", jwt_schema, .empty = EMPTY_ENABLES,
             .help = "Bearer tokens."),
-    SECTION(4, struct auth_policy, api_key, "apiKey", api_key_schema, HONOURED,
+    SECTION(4, struct auth_policy, api_key, "apiKey", api_key_schema,
             .empty = EMPTY_ENABLES, .help = "API keys."),
-    SECTION(5, struct auth_policy, basic, "basic", basic_schema, HONOURED,
-            .empty = EMPTY_ENABLES, .help = "Basic."),
-    SECTION(6, struct auth_policy, client_cert, "clientCert", client_cert_schema, HONOURED,
+    SECTION(5, struct auth_policy, basic, "basic", basic_schema, .empty = EMPTY_ENABLES,
+            .help = "Basic."),
+    SECTION(6, struct auth_policy, client_cert, "clientCert", client_cert_schema,
             .empty = EMPTY_ENABLES, .help = "Client certificates."),
-    SECTION(7, struct auth_policy, forward, "forward", forward_schema, HONOURED,
+    SECTION(7, struct auth_policy, forward, "forward", forward_schema,
             .empty = EMPTY_ENABLES, .help = "Asks a Service."),
     RESERVED(8, "oidc"),
     END,
@@ -234,23 +230,23 @@ PUBLIC_SCHEMA(policy_auth_schema, struct auth_policy, "auth", .fields = auth_fie
 
 static const struct field rule_fields[] = {
     CHOICE(1, struct authorize_rule, effect, "effect", .values = effects,
-           .initial = "allow", HONOURED, .empty = EMPTY_NOT_NULL, .help = "What it does."),
-    LIST(METHOD, 2, struct authorize_rule, methods, "methods", HONOURED,
-         .empty = EMPTY_REJECTED, .help = "Of these."),
-    LIST(PATH, 3, struct authorize_rule, paths, "paths", HONOURED, .empty = EMPTY_REJECTED,
+           .initial = "allow", .empty = EMPTY_NOT_NULL, .help = "What it does."),
+    LIST(METHOD, 2, struct authorize_rule, methods, "methods", .empty = EMPTY_REJECTED,
+         .help = "Of these."),
+    LIST(PATH, 3, struct authorize_rule, paths, "paths", .empty = EMPTY_REJECTED,
          .help = "And what is below."),
-    REF_LIST(4, struct authorize_rule, consumers, "consumers", KIND_CONSUMER, HONOURED,
+    REF_LIST(4, struct authorize_rule, consumers, "consumers", KIND_CONSUMER,
              .empty = EMPTY_REJECTED, .help = "Names of Consumers."),
-    LIST(STRING, 5, struct authorize_rule, groups, "groups", HONOURED,
-         .empty = EMPTY_REJECTED, .help = "Of Consumers."),
-    LIST(STRING, 6, struct authorize_rule, scopes, "scopes", HONOURED,
-         .empty = EMPTY_REJECTED, .help = "Of tokens."),
-    MAP(STRING, 7, struct authorize_rule, claims, "claims", HONOURED,
-        .empty = EMPTY_REJECTED, .value_format = claims_format,
+    LIST(STRING, 5, struct authorize_rule, groups, "groups", .empty = EMPTY_REJECTED,
+         .help = "Of Consumers."),
+    LIST(STRING, 6, struct authorize_rule, scopes, "scopes", .empty = EMPTY_REJECTED,
+         .help = "Of tokens."),
+    MAP(STRING, 7, struct authorize_rule, claims, "claims", .empty = EMPTY_REJECTED,
+        .value_format = claims_format,
         .help = "Token claims that must match, by name or dotted path."),
-    LIST(CIDR, 8, struct authorize_rule, sources, "sources", HONOURED,
-         .empty = EMPTY_REJECTED, .help = "Client addresses."),
-    LIST(STRING, 9, struct authorize_rule, certificates, "certificates", HONOURED,
+    LIST(CIDR, 8, struct authorize_rule, sources, "sources", .empty = EMPTY_REJECTED,
+         .help = "Client addresses."),
+    LIST(STRING, 9, struct authorize_rule, certificates, "certificates",
          .empty = EMPTY_REJECTED,
          .help = "Subjects of client certificates, as `CN=ann,O=Shop`."),
     END,
@@ -259,10 +255,10 @@ SCHEMA(rule_schema, struct authorize_rule, "rule", .fields = rule_fields);
 
 static const struct field authorize_fields[] = {
     CHOICE(1, struct authorize_policy, initial, "default", .values = defaults,
-           .initial = "deny", HONOURED, .help = "Where no rule matches."),
+           .initial = "deny", .help = "Where no rule matches."),
     CHOICE(2, struct authorize_policy, mode, "mode", .values = modes, .initial = "enforce",
-           HONOURED, .help = "dry-run: only tell."),
-    STRUCT_LIST(3, struct authorize_policy, rules, "rules", rule_schema, HONOURED,
+           .help = "dry-run: only tell."),
+    STRUCT_LIST(3, struct authorize_policy, rules, "rules", rule_schema,
                 .empty = EMPTY_NOT_NULL, .help = "The first match wins."),
     END,
 };

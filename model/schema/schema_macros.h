@@ -123,9 +123,6 @@
         .name = NULL \
     }
 
-/* Has no effect. */
-#define HONOURED .is_binary = false
-
 /* Defines a table: SCHEMA() with internal linkage, PUBLIC_SCHEMA() with external
  * linkage. */
 #define SCHEMA(variable, s, title, ...)          \
