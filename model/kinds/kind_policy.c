@@ -3,6 +3,8 @@
 #include "model/kinds/kind_policy.h"
 
 #include "model/formats/units.h"
+#include "model/kinds/kind_type.h"
+#include "model/kinds/policy_format.h"
 #include "model/schema/content.h"
 #include "model/schema/schema_internal.h"
 #include "model/schema/schema_macros.h"
@@ -424,3 +426,5 @@ const char *policy_spec_name(size_t offset)
         field++;
     return field->name;
 }
+
+KIND_TYPE(policy, 1, KIND_WITH_SECRETS, .spec_format = policy_format);

@@ -2,7 +2,6 @@
 #include "model/kinds/policy_format.h"
 
 #include "model/kinds/kind_policy.h"
-#include "model/kinds/kind_type.h"
 
 uint64_t policy_format(const void *spec)
 {
@@ -17,5 +16,3 @@ uint64_t policy_format(const void *spec)
             return 5;
     return policy->auth != NULL || policy->authorize != NULL ? 4 : 1;
 }
-
-KIND_TYPE(policy, 1, KIND_WITH_SECRETS, .spec_format = policy_format);
