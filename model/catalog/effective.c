@@ -189,7 +189,7 @@ static void emit_origin(struct emit *emit, const char *key, struct effective_ori
     buffer_deinit(&buffer);
 }
 
-/* A row of policy_schema by name, and a struct to hold its value for printing. */
+/* Writes the field `name` of policy_schema, using a temporary struct for its value. */
 static void emit_row(struct emit *emit, const char *name, const struct policy_spec *holder)
 {
     const void *object = holder;

@@ -26,43 +26,48 @@ static bool is_condition(struct slice text)
 
 static const struct field retry_fields[] = {
     NUMBER(1, struct retry_policy, max, "max", .initial = "1", .min = 0, .max = 5,
-           .help = "Attempts after the first. If unset, failed connects do not count: the "
-                   "request moves on through all endpoints."),
+           .help = "Number of attempts after the first. If unset, failed connects do not "
+                   "count, and the request moves on through all endpoints."),
     LIST(STRING, 2, struct retry_policy, when, "when",
          .initial = "[connect-failure, reset]", .check = is_condition,
          .expected =
              "connect-failure, reset, timeout, grpc-unavailable or a status such as "
              "503 or 5xx",
-         .help = "What is tried again; also timeout, statuses, grpc-unavailable."),
+         .help = "Failures that are retried: connect-failure, reset, timeout, "
+                 "grpc-unavailable or a status."),
     DURATION(3, struct retry_policy, per_try_ms, "perTry", .min = 1, .max = 86400000,
-             .help = "Timeout of one try; default: the rest of timeout."),
+             .help = "Time limit of one attempt (default: what remains of timeout)."),
     LIST(METHOD, 4, struct retry_policy, methods, "methods",
          .initial = "[GET, HEAD, OPTIONS, PUT, DELETE, TRACE]",
-         .help = "Methods tried again; connect-failure binds none."),
+         .help =
+             "Methods that may be retried. A connect-failure is retried for any method."),
     DURATION(5, struct retry_policy, backoff_ms, "backoff", .initial = "25ms", .min = 0,
-             .max = 60000, .help = "Before the first retry; doubled each time."),
+             .max = 60000,
+             .help = "Delay before the first retry. It doubles with each retry."),
     DURATION(6, struct retry_policy, backoff_max_ms, "backoffMax", .initial = "250ms",
-             .min = 0, .max = 60000, .help = "Longest."),
+             .min = 0, .max = 60000, .help = "Upper limit of the delay between retries."),
     BOOL(7, struct retry_policy, retry_after, "retryAfter", .initial = "true",
-         .help = "Follow Retry-After."),
+         .help = "Honour the upstream's Retry-After header."),
     SIZE(8, struct retry_policy, buffer_bytes, "buffer", .initial = "64KiB", .min = 0,
-         .max = 16 << 20, .help = "Of a request body kept for a retry."),
+         .max = 16 << 20,
+         .help = "Largest request body that is buffered so that it can be retried."),
     END,
 };
 SCHEMA(retry_schema, struct retry_policy, "retry", .fields = retry_fields);
 
 static const struct field hedge_fields[] = {
     DURATION(1, struct hedge_policy, after_ms, "after", .required = true, .min = 1,
-             .max = 600000, .help = "A second try is sent."),
+             .max = 600000,
+             .help = "Time without a response after which another attempt is sent."),
     NUMBER(2, struct hedge_policy, max, "max", .initial = "1", .min = 1, .max = 5,
-           .help = "More tries."),
+           .help = "Limit on additional attempts per request."),
     SHARE(3, struct hedge_policy, budget, "budget", .initial = "5%", .min = 0, .max = 10000,
-          .help = "Of all requests."),
+          .help = "Limit on hedged attempts, as a share of all requests."),
     END,
 };
 SCHEMA(hedge_schema, struct hedge_policy, "hedge", .fields = hedge_fields);
 
-/* Host of a request is for rewrite.host. */
+/* A request's Host header is changed with rewrite.host instead. */
 static bool is_free_in_request(struct slice name)
 {
     return header_is_free(name) && !slice_equal(name, SLICE("host"));
@@ -70,13 +75,15 @@ static bool is_free_in_request(struct slice name)
 
 #define CHANGE_ROWS(check_, secrets)                                              \
     MAP(TEMPLATE, 1, struct header_changes, replace, "set", .check_name = check_, \
-        .takes_secrets = (secrets), .help = "Replaces."),                         \
+        .takes_secrets = (secrets),                                               \
+        .help = "Headers to set, replacing any existing value."),                 \
         MAP(TEMPLATE, 2, struct header_changes, add, "add", .check_name = check_, \
-            .takes_secrets = (secrets), .help = "Adds."),                         \
+            .takes_secrets = (secrets),                                           \
+            .help = "Headers to add, keeping existing values."),                  \
         LIST(HEADER, 3, struct header_changes, remove, "remove", .check = check_, \
              .empty = EMPTY_NOT_NULL,                                             \
-             .expected = "a header that may be changed; it is the gateway's own", \
-             .help = "Removes."),                                                 \
+             .expected = "a header that may be changed: the gateway manages it",  \
+             .help = "Headers to remove."),                                       \
         END
 
 static const struct field request_changes_fields[] = {
@@ -89,9 +96,9 @@ SCHEMA(response_changes_schema, struct header_changes, "response",
 
 static const struct field headers_fields[] = {
     STRUCT(1, struct headers_policy, request, "request", request_changes_schema,
-           .help = "On the way to the service."),
+           .help = "Changes to the request that is sent upstream."),
     STRUCT(2, struct headers_policy, response, "response", response_changes_schema,
-           .help = "On the way back."),
+           .help = "Changes to the response that is sent to the client."),
     END,
 };
 SCHEMA(headers_schema, struct headers_policy, "headers", .fields = headers_fields);
@@ -106,8 +113,8 @@ static uint64_t origin_format(const void *value)
 static const struct field cors_fields[] = {
     LIST(STRING, 1, struct cors_policy, origins, "origins", .required = true,
          .value_format = origin_format,
-         .help = "Such as https://example.com or https://*.example.com; \"*\" only without "
-                 "credentials."),
+         .help = "Allowed origins, such as https://example.com or https://*.example.com. "
+                 "\"*\" is allowed only without credentials."),
     LIST(METHOD, 2, struct cors_policy, methods, "methods", .initial = "[GET, HEAD, POST]",
          .help = "Methods that a preflight allows; \"*\" for all."),
     LIST(HEADER, 3, struct cors_policy, headers, "headers",
@@ -145,7 +152,7 @@ static void check_cors(struct decode *decode, const void *object, const struct v
     for (size_t i = 0; i < cors->origins.count; i++)
         if (!is_origin(cors->origins.items[i]))
             decode_error(decode, value, "origins", "bad_value",
-                         "'%.*s' is no origin: write scheme://host[:port] or "
+                         "'%.*s' is not an origin: write scheme://host[:port] or "
                          "scheme://*.domain[:port] without a path, or \"*\" alone",
                          SLICE_ARG(cors->origins.items[i]));
     for (size_t i = 0; i < cors->origins.count && cors->credentials; i++)
@@ -157,38 +164,45 @@ SCHEMA(cors_schema, struct cors_policy, "cors", .fields = cors_fields, .check = 
 
 static const struct field compress_fields[] = {
     LIST(STRING, 1, struct compress_policy, algorithms, "algorithms", .initial = "[gzip]",
-         .values = algorithms, .reserved = "br zstd", .help = "By preference."),
+         .values = algorithms, .reserved = "br zstd",
+         .help = "Compression algorithms, in order of preference."),
     LIST(STRING, 2, struct compress_policy, types, "types",
-         .initial = "['text/*', application/json]", .help = "Media types."),
+         .initial = "['text/*', application/json]", .help = "Media types to compress."),
     SIZE(3, struct compress_policy, min_bytes, "minBytes", .initial = "1KiB", .min = 0,
-         .max = 1 << 30, .help = "Smaller ones are left alone."),
+         .max = 1 << 30, .help = "Smaller responses are not compressed."),
     NUMBER(4, struct compress_policy, level, "level", .initial = "5", .min = 1, .max = 9,
-           .help = "Effort."),
+           .help = "Compression level. Higher levels compress better and use more CPU."),
     END,
 };
 SCHEMA(compress_schema, struct compress_policy, "compress", .fields = compress_fields);
 
 static const struct field rate_limit_fields[] = {
     RATE(1, struct rate_limit_policy, rate, "rate", .required = true,
-         .help = "Let through."),
+         .help = "Allowed request rate."),
     NUMBER(2, struct rate_limit_policy, burst, "burst", .empty = EMPTY_NOT_NULL, .min = 1,
            .max = 1000000000,
-           .help = "At once after a quiet time; default: the rate's count."),
+           .help = "Number of requests allowed in a burst after an idle period (default: "
+                   "the rate's count)."),
     CHOICE(3, struct rate_limit_policy, key, "key", .values = limit_keys,
-           .initial = "client-ip", .help = "What is counted apart."),
-    HEADER(4, struct rate_limit_policy, header, "header", .help = "With key header."),
-    CHOICE(5, struct rate_limit_policy, scope, "scope", .values = scopes,
-           .initial = "cluster", .help = "Where it is counted together."),
+           .initial = "client-ip",
+           .help = "What requests are grouped by. Each group has its own limit."),
+    HEADER(4, struct rate_limit_policy, header, "header",
+           .help = "The header to group by. Required with `key: header`."),
+    CHOICE(
+        5, struct rate_limit_policy, scope, "scope", .values = scopes, .initial = "cluster",
+        .help =
+            "Whether the limit is shared by the cluster, by each region or by each node."),
     BOOL(6, struct rate_limit_policy, strict, "strict", .empty = EMPTY_NOT_NULL,
          .initial = "false",
-         .help =
-             "Never exceed the limit: wait for the key's owner, and refuse without it."),
+         .help = "Never exceed the limit: wait for the node that owns the key, and reject "
+                 "requests if it is unavailable."),
     CHOICE(7, struct rate_limit_policy, mode, "mode", .values = modes, .initial = "enforce",
-           .help = "dry-run: only tell."),
+           .help = "With dry-run, requests over the limit are reported but not rejected."),
     NUMBER(8, struct rate_limit_policy, cost, "cost", .initial = "1", .min = 1,
-           .max = 1000000, .help = "Of a request."),
+           .max = 1000000, .help = "Number of tokens that one request uses."),
     NUMBER(9, struct rate_limit_policy, ipv6_prefix, "ipv6Prefix", .initial = "64",
-           .min = 1, .max = 128, .help = "One client."),
+           .min = 1, .max = 128,
+           .help = "Prefix length of the IPv6 network that counts as one client."),
     END,
 };
 
@@ -196,9 +210,10 @@ static void check_header(struct decode *decode, const struct value *value, int k
                          struct slice header)
 {
     if (key == KEY_HEADER && header.size == 0)
-        decode_error(decode, value, "key", "required", "key header needs a header");
+        decode_error(decode, value, "key", "required", "'key: header' needs a header name");
     if (key != KEY_HEADER && header.size > 0)
-        decode_error(decode, value, "header", "not_allowed", "only with key header");
+        decode_error(decode, value, "header", "not_allowed",
+                     "is only allowed with 'key: header'");
 }
 
 static void check_rate_limit(struct decode *decode, const void *object,
@@ -215,17 +230,19 @@ static void check_rate_limit(struct decode *decode, const void *object,
         limit->burst == GW_ABSENT_NUMBER ? limit->rate.count : (uint64_t)limit->burst;
     if ((uint64_t)limit->cost > burst)
         decode_error(decode, value, "cost", "out_of_bounds",
-                     "above the burst, so nothing would ever pass");
+                     "is above the burst, so every request would be rejected");
 }
 SCHEMA(rate_limit_schema, struct rate_limit_policy, "rateLimit",
        .fields = rate_limit_fields, .check = check_rate_limit);
 
 static const struct field in_flight_fields[] = {
     NUMBER(1, struct in_flight_policy, max, "max", .required = true, .min = 1,
-           .max = 1000000, .help = "Requests at a time, per node."),
+           .max = 1000000, .help = "Limit on concurrent requests, per node."),
     CHOICE(2, struct in_flight_policy, key, "key", .values = limit_keys,
-           .initial = "client-ip", .help = "What is counted apart."),
-    HEADER(3, struct in_flight_policy, header, "header", .help = "With key header."),
+           .initial = "client-ip",
+           .help = "What requests are grouped by. Each group has its own limit."),
+    HEADER(3, struct in_flight_policy, header, "header",
+           .help = "The header to group by. Required with `key: header`."),
     END,
 };
 
@@ -296,14 +313,15 @@ SCHEMA(addresses_schema, struct addresses_policy, "addresses", .fields = address
 
 static const struct field log_fields[] = {
     SHARE(1, struct sample_policy, sample, "sample", .min = 0, .max = 10000,
-          .help = "Of requests, instead of the Cluster's."),
+          .help = "Share of requests that are logged. Overrides the Cluster's."),
     END,
 };
 SCHEMA(log_schema, struct sample_policy, "accessLog", .fields = log_fields);
 
 static const struct field sample_fields[] = {
     SHARE(1, struct sample_policy, sample, "sample", .min = 0, .max = 10000,
-          .help = "Of requests without a sampling decision, instead of the Cluster's."),
+          .help = "Share of requests without a sampling decision that are traced. "
+                  "Overrides the Cluster's."),
     END,
 };
 SCHEMA(sample_schema, struct sample_policy, "sample", .fields = sample_fields);
@@ -361,51 +379,67 @@ SCHEMA(fault_schema, struct fault_policy, "fault", .fields = fault_fields);
 
 static const struct field fields[] = {
     DURATION(1, struct policy_spec, timeout_ms, "timeout", .min = 0, .max = 86400000,
-             .help =
-                 "Whole request with retries, to the last byte; 0s none (default: none)."),
+             .help = "Time limit of the whole request, including retries, up to the last "
+                     "byte; 0s means no limit (default: no limit)."),
     DURATION(2, struct policy_spec, idle_ms, "idle", .min = 0, .max = 86400000,
-             .help = "Silence on a started body, stream or tunnel; 0s none (default: 60s, "
-                     "and 1h for a tunnel)."),
+             .help = "Idle timeout of a started body, stream or tunnel; 0s means no limit "
+                     "(default: 60s, and 1h for a tunnel)."),
     CHOICE(3, struct policy_spec, importance, "importance", .values = importances,
-           .help = "Shed tiers, best-effort first; normal where none says."),
-    SECTION(4, struct policy_spec, retry, "retry", retry_schema, .help = "Trying again."),
+           .help = "Priority under overload; best-effort is shed first (default: normal)."),
+    SECTION(4, struct policy_spec, retry, "retry", retry_schema,
+            .help = "Retries of failed attempts."),
     SECTION(5, struct policy_spec, hedge, "hedge", hedge_schema,
-            .help = "A second try early."),
-    SECTION(6, struct policy_spec, headers, "headers", headers_schema,
-            .help = "Changes of headers. Stacks."),
+            .help = "Hedging: sends another attempt while the first is still waiting for a "
+                    "response."),
+    SECTION(
+        6, struct policy_spec, headers, "headers", headers_schema,
+        .help =
+            "Changes to request and response headers. The sections of all Policies apply."),
     SIZE(7, struct policy_spec, body_bytes, "bodyBytes", .empty = EMPTY_NOT_NULL,
-         .help = "Overrides the Listener's; 0B unlimited."),
-    SECTION(8, struct policy_spec, cors, "cors", cors_schema, .help = "Other origins."),
+         .help = "Limit on the size of a request body; 0B means no limit. Overrides the "
+                 "Listener's."),
+    SECTION(8, struct policy_spec, cors, "cors", cors_schema,
+            .help = "Cross-origin resource sharing (CORS)."),
     SECTION(9, struct policy_spec, compress, "compress", compress_schema,
-            .help = "Of responses."),
+            .help = "Response compression."),
     SECTION(10, struct policy_spec, auth, "auth", policy_auth_schema,
             .empty = EMPTY_NOT_NULL,
             .help = "Authentication methods; with none, clients are anonymous."),
     SECTION(11, struct policy_spec, authorize, "authorize", policy_authorize_schema,
-            .empty = EMPTY_NOT_NULL, .help = "Authorization rules. Stacks."),
+            .empty = EMPTY_NOT_NULL,
+            .help = "Authorization rules. The sections of all Policies apply."),
     SECTION(12, struct policy_spec, rate_limit, "rateLimit", rate_limit_schema,
-            .empty = EMPTY_NOT_NULL, .help = "How often; answers 429. Stacks."),
+            .empty = EMPTY_NOT_NULL,
+            .help = "Limits the request rate; excess requests get 429. The sections of all "
+                    "Policies apply."),
     SECTION(13, struct policy_spec, in_flight, "inFlight", in_flight_schema,
-            .empty = EMPTY_NOT_NULL, .help = "How many at a time. Stacks."),
+            .empty = EMPTY_NOT_NULL,
+            .help = "Limits concurrent requests. The sections of all Policies apply."),
     SECTION(14, struct policy_spec, ban, "ban", ban_schema, .empty = EMPTY_NOT_NULL,
-            .help = "Bans a client that gets too many error responses. Stacks."),
+            .help = "Bans a client that gets too many error responses. The sections of all "
+                    "Policies apply."),
     SECTION(15, struct policy_spec, addresses, "addresses", addresses_schema,
-            .empty = EMPTY_NOT_NULL, .help = "By client address. Stacks."),
-    SECTION(16, struct policy_spec, trace, "trace", sample_schema, .help = "Tracing."),
+            .empty = EMPTY_NOT_NULL,
+            .help =
+                "Allows or denies clients by address. The sections of all Policies apply."),
+    SECTION(16, struct policy_spec, trace, "trace", sample_schema,
+            .help = "Trace sampling."),
     SECTION(17, struct policy_spec, access_log, "accessLog", log_schema,
-            .help = "Access log."),
+            .help = "Access log sampling."),
     SECTION(18, struct policy_spec, anomaly, "anomaly", anomaly_schema,
             .empty = EMPTY_NOT_NULL,
             .help = "Reports traffic that deviates from its baseline, and can throttle or "
                     "ban a client."),
-    DURATION(19, struct policy_spec, response_header_timeout_ms, "responseHeaderTimeout",
-             .min = 0, .max = 86400000, .format = 7,
-             .help = "Wait for response headers after the end of the request; 0s none "
-                     "(default: 60s, or none if timeout or retry.perTry is set)."),
+    DURATION(
+        19, struct policy_spec, response_header_timeout_ms, "responseHeaderTimeout",
+        .min = 0, .max = 86400000, .format = 7,
+        .help =
+            "Time limit for the response headers, from the end of the request; 0s means no "
+            "limit (default: 60s, or no limit if timeout or retry.perTry is set)."),
     DURATION(20, struct policy_spec, tcp_keep_alive_ms, "tcpKeepAlive", .min = 0,
              .max = 32767000, .format = 7,
-             .help = "Silence before TCP keep-alive probes on both sides of a tunnel; 0s "
-                     "none (default: 60s)."),
+             .help = "Idle time before TCP keep-alive probes are sent on both sides of a "
+                     "tunnel; 0s disables them (default: 60s)."),
     SECTION(
         21, struct policy_spec, fault, "fault", fault_schema, .format = 7,
         .help =
@@ -414,9 +448,9 @@ static const struct field fields[] = {
 };
 
 PUBLIC_SCHEMA(policy_schema, struct policy_spec, "Policy", .fields = fields,
-              .help =
-                  "What happens to a call on its way. Order: Cluster defaults, Listener, "
-                  "Route's list, Route inline.");
+              .help = "Reusable settings for handling requests. They apply in this order: "
+                      "the Cluster's defaults, the Listener's Policies, the Route's "
+                      "Policies, the Route's inline fields.");
 
 const char *policy_spec_name(size_t offset)
 {

@@ -19,7 +19,7 @@ static const char *const defaults[] = {"deny", "allow", NULL};
 static const char *const effects[] = {"allow", "deny", NULL};
 static const char *const modes[] = {"enforce", "dry-run", NULL};
 
-/* Where a token may stand. */
+/* Where a token may be read from. */
 static bool is_place(struct slice text)
 {
     size_t dot = slice_find_byte(text, '.');
@@ -29,8 +29,8 @@ static bool is_place(struct slice text)
            (slice_equal(kind, SLICE("header")) || slice_equal(kind, SLICE("query")));
 }
 
-/* No client may send it any more, on any route: so it is none that clients have a use for.
- */
+/* The header is removed from client requests on every route, so it must not be one that
+ * clients need. */
 static bool is_own_header(struct slice text)
 {
     static const char *const taken[] = {"authorization",
@@ -66,21 +66,24 @@ static uint64_t claims_format(const void *value)
 }
 
 static const struct field jwt_fields[] = {
-    REF(1, struct auth_jwt, jwks, "jwks", KIND_JWKS, .required = true, .help = "Keys."),
+    REF(1, struct auth_jwt, jwks, "jwks", KIND_JWKS, .required = true,
+        .help = "The Jwks whose keys verify the tokens."),
     LIST(STRING, 2, struct auth_jwt, audience, "audience", .empty = EMPTY_REJECTED,
-         .help = "One must be named."),
+         .help = "Accepted audiences. The token's `aud` must contain one of them."),
     LIST(STRING, 3, struct auth_jwt, from, "from", .initial = "[header.authorization]",
          .check = is_place, .expected = "header.NAME or query.NAME",
-         .empty = EMPTY_REJECTED, .help = "Where the token stands."),
+         .empty = EMPTY_REJECTED,
+         .help = "Where to look for the token: header.NAME or query.NAME."),
     LIST(STRING, 4, struct auth_jwt, scopes, "scopes", .empty = EMPTY_REJECTED,
-         .help = "All needed."),
+         .help = "Scopes that the token must all have."),
     MAP(STRING, 5, struct auth_jwt, claims_to_headers, "claimsToHeaders",
         .check = is_own_header,
         .expected = "a header of your own, in lower case (entries are CLAIM: HEADER)",
         .empty = EMPTY_NOT_NULL, .value_format = claims_format,
         .help = "Claims to send to the upstream. The key is the claim (a name or dotted "
                 "path) and the value is the header: `{sub: x-user}`."),
-    BOOL(6, struct auth_jwt, forward, "forward", .initial = "true", .help = "Pass it on."),
+    BOOL(6, struct auth_jwt, forward, "forward", .initial = "true",
+         .help = "Forward the token to the upstream."),
     END,
 };
 
@@ -130,23 +133,26 @@ SCHEMA(jwt_schema, struct auth_jwt, "jwt", .fields = jwt_fields, .check = check_
 
 static const struct field api_key_fields[] = {
     HEADER(1, struct auth_api_key, header, "header", .initial = "x-api-key",
-           .help = "Where it stands."),
-    STRING(2, struct auth_api_key, query, "query", .help = "Or there."),
+           .help = "The header that carries the API key."),
+    STRING(2, struct auth_api_key, query, "query",
+           .help = "A query parameter that may carry the API key instead."),
     BOOL(3, struct auth_api_key, forward, "forward", .initial = "false",
-         .help = "Pass it on."),
+         .help = "Forward the API key to the upstream."),
     END,
 };
 SCHEMA(api_key_schema, struct auth_api_key, "apiKey", .fields = api_key_fields);
 
 static const struct field basic_fields[] = {
-    STRING(1, struct auth_basic, realm, "realm", .help = "Shown to people."),
+    STRING(1, struct auth_basic, realm, "realm",
+           .help = "The realm in the WWW-Authenticate challenge."),
     END,
 };
 SCHEMA(basic_schema, struct auth_basic, "basic", .fields = basic_fields);
 
 static const struct field client_cert_fields[] = {
     CHOICE(1, struct auth_client_cert, consumer, "consumer", .values = cert_consumers,
-           .initial = "subject", .help = "What of it names the Consumer."),
+           .initial = "subject",
+           .help = "The part of the certificate that identifies the Consumer."),
     END,
 };
 SCHEMA(client_cert_schema, struct auth_client_cert, "clientCert",
@@ -210,19 +216,22 @@ SCHEMA(forward_schema, struct auth_forward, "forward", .fields = forward_fields)
 
 static const struct field auth_fields[] = {
     CHOICE(1, struct auth_policy, require, "require", .values = requires, .initial = "any",
-           .empty = EMPTY_NOT_NULL, .help = "Of those given."),
+           .empty = EMPTY_NOT_NULL,
+           .help = "Whether any one or all of the configured methods must succeed."),
     BOOL(2, struct auth_policy, optional, "optional", .initial = "false",
-         .help = "Anonymous may pass, wrong credentials may not."),
+         .help =
+             "Allow requests without credentials. Invalid credentials are still rejected."),
     SECTION(3, struct auth_policy, jwt, "jwt", jwt_schema, .empty = EMPTY_ENABLES,
-            .help = "Bearer tokens."),
+            .help = "Authentication with JWT bearer tokens."),
     SECTION(4, struct auth_policy, api_key, "apiKey", api_key_schema,
-            .empty = EMPTY_ENABLES, .help = "API keys."),
+            .empty = EMPTY_ENABLES, .help = "Authentication with API keys."),
     SECTION(5, struct auth_policy, basic, "basic", basic_schema, .empty = EMPTY_ENABLES,
-            .help = "Basic."),
+            .help = "HTTP Basic authentication."),
     SECTION(6, struct auth_policy, client_cert, "clientCert", client_cert_schema,
-            .empty = EMPTY_ENABLES, .help = "Client certificates."),
+            .empty = EMPTY_ENABLES, .help = "Authentication with TLS client certificates."),
     SECTION(7, struct auth_policy, forward, "forward", forward_schema,
-            .empty = EMPTY_ENABLES, .help = "Asks a Service."),
+            .empty = EMPTY_ENABLES,
+            .help = "Authentication by a subrequest to an external auth service."),
     RESERVED(8, "oidc"),
     END,
 };
@@ -230,22 +239,23 @@ PUBLIC_SCHEMA(policy_auth_schema, struct auth_policy, "auth", .fields = auth_fie
 
 static const struct field rule_fields[] = {
     CHOICE(1, struct authorize_rule, effect, "effect", .values = effects,
-           .initial = "allow", .empty = EMPTY_NOT_NULL, .help = "What it does."),
+           .initial = "allow", .empty = EMPTY_NOT_NULL,
+           .help = "Whether a matching request is allowed or denied."),
     LIST(METHOD, 2, struct authorize_rule, methods, "methods", .empty = EMPTY_REJECTED,
-         .help = "Of these."),
+         .help = "Methods that the rule matches."),
     LIST(PATH, 3, struct authorize_rule, paths, "paths", .empty = EMPTY_REJECTED,
-         .help = "And what is below."),
+         .help = "Path prefixes that the rule matches."),
     REF_LIST(4, struct authorize_rule, consumers, "consumers", KIND_CONSUMER,
-             .empty = EMPTY_REJECTED, .help = "Names of Consumers."),
+             .empty = EMPTY_REJECTED, .help = "Names of Consumers that the rule matches."),
     LIST(STRING, 5, struct authorize_rule, groups, "groups", .empty = EMPTY_REJECTED,
-         .help = "Of Consumers."),
+         .help = "Consumer groups that the rule matches."),
     LIST(STRING, 6, struct authorize_rule, scopes, "scopes", .empty = EMPTY_REJECTED,
-         .help = "Of tokens."),
+         .help = "Token scopes that the rule matches. One of them is enough."),
     MAP(STRING, 7, struct authorize_rule, claims, "claims", .empty = EMPTY_REJECTED,
         .value_format = claims_format,
         .help = "Token claims that must match, by name or dotted path."),
     LIST(CIDR, 8, struct authorize_rule, sources, "sources", .empty = EMPTY_REJECTED,
-         .help = "Client addresses."),
+         .help = "Client addresses that the rule matches."),
     LIST(STRING, 9, struct authorize_rule, certificates, "certificates",
          .empty = EMPTY_REJECTED,
          .help = "Subjects of client certificates, as `CN=ann,O=Shop`."),
@@ -255,11 +265,12 @@ SCHEMA(rule_schema, struct authorize_rule, "rule", .fields = rule_fields);
 
 static const struct field authorize_fields[] = {
     CHOICE(1, struct authorize_policy, initial, "default", .values = defaults,
-           .initial = "deny", .help = "Where no rule matches."),
+           .initial = "deny", .help = "The decision if no rule matches."),
     CHOICE(2, struct authorize_policy, mode, "mode", .values = modes, .initial = "enforce",
-           .help = "dry-run: only tell."),
+           .help = "With dry-run, denials are reported but not enforced."),
     STRUCT_LIST(3, struct authorize_policy, rules, "rules", rule_schema,
-                .empty = EMPTY_NOT_NULL, .help = "The first match wins."),
+                .empty = EMPTY_NOT_NULL,
+                .help = "Rules in order. The first one that matches decides."),
     END,
 };
 PUBLIC_SCHEMA(policy_authorize_schema, struct authorize_policy, "authorize",

@@ -345,20 +345,20 @@ static void errors_stand_where_they_are_and_suggest(void **state)
     check_error(ROUTE "  headers: {request: {set: {Host: b}}}\n", 6, 29, "reserved_header",
                 "header 'host'", NULL);
     check_error(ROUTE "  headers: {response: {remove: [Transfer-Encoding]}}\n", 6, 33,
-                "bad_value", "the gateway's own", NULL);
+                "bad_value", "the gateway manages it", NULL);
     check_error(ROUTE "  rewrite: {path: \"/a#b\"}\n", 6, 19, "bad_value",
                 "is not valid in a URL", NULL);
     check_error(ROUTE "  rewrite: {prefix: \"/a?b\"}\n", 6, 21, "bad_value", "", NULL);
     check_error(ROUTE "  cors: {origins: [\"https://a.*.example\"]}\n", 6, 10, "bad_value",
-                "is no origin", NULL);
+                "is not an origin", NULL);
     check_error(ROUTE "  cors: {origins: [\"https://a.example/\"]}\n", 6, 10, "bad_value",
-                "is no origin", NULL);
+                "is not an origin", NULL);
     check_error(ROUTE "  cors: {origins: [\"https://*a.example\"]}\n", 6, 10, "bad_value",
-                "is no origin", NULL);
+                "is not an origin", NULL);
     check_error(ROUTE "  cors: {origins: [\"https://*.\"]}\n", 6, 10, "bad_value",
-                "is no origin", NULL);
+                "is not an origin", NULL);
     check_error(ROUTE "  cors: {origins: [a.example]}\n", 6, 10, "bad_value",
-                "is no origin", NULL);
+                "is not an origin", NULL);
     check_error(ROUTE "  policies: p\n", 6, 13, "bad_type", "must be a list", NULL);
     check_error(ROUTE "  auth: {oidc: {}}\n", 6, 10, "reserved", "reserved", NULL);
     check_error(ROUTE "  compress: {algorithms: [zstd]}\n", 6, 27, "reserved", "zstd",
