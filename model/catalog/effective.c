@@ -1,5 +1,5 @@
-/* Combining policies: one pass over the sources in order, each laid over what
- * came before. */
+/* Combines policies in one pass over the sources, each applied on top of the earlier
+ * ones. */
 #include "model/catalog/effective.h"
 
 #include "model/formats/name_list.h"

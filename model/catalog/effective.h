@@ -1,10 +1,10 @@
-/* The policy that holds for a route on a listener: Cluster defaults, then the
- * Listener's list, then the Route's list, then the Route's own sections, then the
- * Listener's mandatory list.
+/* The effective policy of a route on a listener. The sources apply in this order: the
+ * Cluster's defaults, the Listener's Policies, the Route's Policies, the Route's inline
+ * sections, and the Listener's mandatory Policies.
  *
- * headers, rateLimit, inFlight, ban, addresses and authorize stack: all apply,
- * in that order. Any other section is replaced whole by the later one.
- * One exception: a Route's `auth` that is stricter than a mandatory one stays.
+ * headers, rateLimit, inFlight, ban, addresses and authorize stack: all of them apply,
+ * in that order. For any other section, a later one replaces the earlier one entirely,
+ * except that a Route's `auth` is kept if it is stricter than a mandatory one.
  * Everything is borrowed from the catalog's resources. */
 #ifndef GW_MODEL_CATALOG_EFFECTIVE_H
 #define GW_MODEL_CATALOG_EFFECTIVE_H
@@ -27,7 +27,7 @@ struct effective_stack {
     size_t count, capacity;
 };
 
-/* A replaced section: pointer and origin; the pointer is NULL when nobody gave it. */
+/* Sections that replace each other. Each has a pointer, NULL if unset, and an origin. */
 #define EFFECTIVE_SECTIONS(X)           \
     X(retry, struct retry_policy)       \
     X(hedge, struct hedge_policy)       \
@@ -55,7 +55,7 @@ struct effective {
     uint64_t idle_ms, tunnel_idle_ms; /* `idle` sets both; their defaults differ */
     uint64_t tcp_keep_alive_ms;
     int importance;
-    uint64_t body_bytes; /* 0: unlimited; the Listener's unless a Policy says */
+    uint64_t body_bytes; /* 0: unlimited; the Listener's unless a Policy sets it */
     struct effective_origin timeout_origin, idle_origin, importance_origin,
         body_bytes_origin, response_header_timeout_origin, tcp_keep_alive_origin;
 #define X(member, type) \
@@ -77,9 +77,9 @@ static inline bool effective_is_from_route(struct effective_origin origin)
     return owner != NULL && owner->kind == KIND_ROUTE;
 }
 
-/* `listener` may be NULL (any), and `route` where a listener has none. Lists go into
- * `arena`. False: out of memory. Policies that do not exist are passed over: catalog_check
- * refuses them. */
+/* `listener` may be NULL (any listener), and `route` is NULL for a listener without
+ * routes. Lists are allocated in `arena`. Returns false if out of memory. Missing
+ * Policies are skipped, because catalog_check() rejects them. */
 bool effective_policy(struct arena *arena, const struct catalog *catalog,
                       const struct resource *listener, const struct resource *route,
                       struct effective *ret_effective);

@@ -1,5 +1,5 @@
-/* The fields of Policy, a table per section. Authentication and authorisation
- * stand in kind_policy_auth.c. */
+/* The fields of Policy, with one table per section. Authentication and authorization are
+ * in kind_policy_auth.c. */
 #include "model/kinds/kind_policy.h"
 
 #include "model/formats/units.h"

@@ -1,5 +1,5 @@
-/* Policy: what happens to a call on its way, in sections that combine
- * (effective.h says how). Every section is NULL when left out. */
+/* Policy: settings for handling requests, in sections. model/catalog/effective.h
+ * describes how the sections of several Policies combine. An absent section is NULL. */
 #ifndef GW_MODEL_KINDS_KIND_POLICY_H
 #define GW_MODEL_KINDS_KIND_POLICY_H
 
@@ -17,7 +17,7 @@ enum importance {
 };
 enum policy_mode { MODE_ENFORCE, MODE_DRY_RUN };
 enum limit_key { KEY_CLIENT_IP, KEY_CONSUMER, KEY_HEADER, KEY_ROUTE };
-extern const char *const limit_keys[]; /* their words */
+extern const char *const limit_keys[]; /* their names */
 enum limit_scope { SCOPE_CLUSTER, SCOPE_REGION, SCOPE_NODE };
 enum auth_require { REQUIRE_ANY, REQUIRE_ALL };
 enum cert_consumer { CERT_SUBJECT, CERT_SAN_DNS, CERT_SAN_URI, CERT_NONE };
@@ -27,8 +27,8 @@ enum authorize_default { DEFAULT_DENY, DEFAULT_ALLOW };
 
 struct retry_policy {
     uint64_t set;
-    int64_t max;              /* tries after the first */
-    ARRAY(struct slice) when; /* conditions_add */
+    int64_t max;              /* attempts after the first */
+    ARRAY(struct slice) when; /* parsed by conditions_add() */
     uint64_t per_try_ms;      /* GW_ABSENT: the rest of the timeout */
     ARRAY(struct slice) methods;
     uint64_t backoff_ms, backoff_max_ms;
