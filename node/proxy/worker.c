@@ -377,17 +377,17 @@ enum result worker_start(const struct worker_options *options, struct worker **r
     fd_limit_init(worker, options->metrics, options->descriptors);
     overload_init(worker, options->metrics, options->memory_used_bytes);
     worker->log_written = metrics_counter(options->metrics, "gw_access_log_lines_total",
-                                          "Lines of the access log.",
+                                          "Access log lines written.",
                                           (struct slice){NULL, 0}, (int)options->number);
-    worker->log_lost = metrics_counter(options->metrics, "gw_access_log_lost_lines_total",
-                                       "Lines lost: nobody took them fast enough, or they "
-                                       "could not be written.",
-                                       (struct slice){NULL, 0}, (int)options->number);
+    worker->log_lost = metrics_counter(
+        options->metrics, "gw_access_log_lost_lines_total",
+        "Access log lines lost because the reader was too slow or a write failed.",
+        (struct slice){NULL, 0}, (int)options->number);
     tracing_start(worker, options->metrics);
-    worker->slow_lane =
-        metrics_counter(options->metrics, "gw_slow_lane_total",
-                        "Times that a connection was served behind all others.",
-                        (struct slice){NULL, 0}, (int)options->number);
+    worker->slow_lane = metrics_counter(
+        options->metrics, "gw_slow_lane_total",
+        "Times that a connection was deferred until all others had been served.",
+        (struct slice){NULL, 0}, (int)options->number);
     int rc = uv_loop_init(&worker->uv);
     if (rc == 0 && (rc = io_batch_open(&worker->flows, &worker->uv)) != 0)
         uv_loop_close(&worker->uv);

@@ -74,10 +74,10 @@ void node_status_count(const struct control *control, uint64_t *ret_answered,
                        uint64_t *ret_failed, uint64_t *ret_probes)
 {
     /* The health thread's own cell: the same name and shard give the same one. */
-    const struct metric_cell *probes =
-        metrics_counter(control->options.metrics, "gw_breaker_probes_total",
-                        "Single calls and checks to upstreams that are kept away.",
-                        (struct slice){NULL, 0}, -1);
+    const struct metric_cell *probes = metrics_counter(
+        control->options.metrics, "gw_breaker_probes_total",
+        "Trial requests and health checks sent to upstreams whose breaker is open.",
+        (struct slice){NULL, 0}, -1);
 
     *ret_answered = *ret_failed = 0;
     *ret_probes = atomic_load_explicit(&probes->value, memory_order_relaxed);

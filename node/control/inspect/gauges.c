@@ -79,62 +79,67 @@ static void update_raft(struct control *control)
     const struct replica_counters *counters = &view->replica_counters;
     buffer_init(&labels, 1024);
     for (unsigned i = 0; i < 4; i++)
-        set(control, "gw_raft_role", "What this node is in Raft.",
+        set(control, "gw_raft_role", "Raft role of this node: 1 for the current role.",
             label(&labels, "role", roles[i]), replica->state == (enum replica_state)i);
-    set(control, "gw_raft_term", "Raft's term.", none, replica->term);
-    set(control, "gw_raft_leader", "Id of the leader, 0 without.", none, replica->leader);
-    set(control, "gw_raft_last_index", "Last index of the log.", none, replica->last);
-    set(control, "gw_raft_commit_index", "Last committed index.", none, replica->commit);
-    set(control, "gw_raft_applied_index", "Last index that readers see.", none,
+    set(control, "gw_raft_term", "Current Raft term.", none, replica->term);
+    set(control, "gw_raft_leader", "Member ID of the leader, or 0 if none is known.", none,
+        replica->leader);
+    set(control, "gw_raft_last_index", "Index of the last entry in the Raft log.", none,
+        replica->last);
+    set(control, "gw_raft_commit_index", "Index of the last committed entry.", none,
+        replica->commit);
+    set(control, "gw_raft_applied_index",
+        "Index of the last entry that is applied and visible to readers.", none,
         replica->visible);
     /* 52 bits, so that a double holds it to the digit. Equal at equal applied index. */
-    set(control, "gw_state_digest", "Digest of the replicated state, its low 52 bits.",
+    set(control, "gw_state_digest", "Low 52 bits of the digest of the replicated state.",
         none, control->nodes.state.digest & ((1ull << 52) - 1));
-    total(control, "gw_raft_elections_total", "Elections begun by this node.", none,
+    total(control, "gw_raft_elections_total", "Elections started by this node.", none,
           counters->elections);
-    total(control, "gw_raft_transfers_total", "Times this node handed leadership over.",
-          none, counters->transfers);
+    total(control, "gw_raft_transfers_total", "Leadership transfers by this node.", none,
+          counters->transfers);
     total(control, "gw_raft_proposals_total", "Entries proposed by this node.", none,
           counters->proposals);
-    total(control, "gw_raft_messages_received_total", "Raft messages in.", none,
+    total(control, "gw_raft_messages_received_total", "Raft messages received.", none,
           counters->messages_in);
-    total(control, "gw_raft_messages_sent_total", "Raft messages out.", none,
+    total(control, "gw_raft_messages_sent_total", "Raft messages sent.", none,
           counters->messages_out);
     total(control, "gw_raft_messages_gathered_total",
-          "Raft messages that went with another.", none, counters->gathered);
-    total(control, "gw_raft_snapshot_taken_total", "Snapshots taken.", none,
+          "Raft messages merged into another message.", none, counters->gathered);
+    total(control, "gw_raft_snapshot_taken_total", "Raft snapshots taken.", none,
           counters->snapshots_taken);
     total(control, "gw_raft_compacted_by_bytes_total",
-          "Snapshots taken as the log had grown too long in bytes.", none,
+          "Raft snapshots taken because the log exceeded its size in bytes.", none,
           counters->compacted_by_bytes);
     total(control, "gw_raft_dropped_total",
-          "Raft messages dropped with too much in flight or waiting for the disk.", none,
-          counters->dropped);
-    set(control, "gw_raft_log_entries", "Entries in the log.", none, replica->log_entries);
-    set(control, "gw_raft_log_bytes", "Bytes of the log, in memory and on the disk.", none,
+          "Raft messages dropped because too much was in flight or waiting for the disk.",
+          none, counters->dropped);
+    set(control, "gw_raft_log_entries", "Entries in the Raft log.", none,
+        replica->log_entries);
+    set(control, "gw_raft_log_bytes",
+        "Size of the Raft log, which is kept in memory and on disk.", none,
         replica->log_bytes);
-    total(control, "gw_raft_dumps_sent_total", "Dumps sent to peers.", none,
-          counters->dumps_sent);
-    total(control, "gw_raft_dumps_installed_total", "Dumps installed here.", none,
+    total(control, "gw_raft_dumps_sent_total",
+          "Dumps (full copies of the state) sent to peers.", none, counters->dumps_sent);
+    total(control, "gw_raft_dumps_installed_total", "Dumps installed on this node.", none,
           counters->dumps_installed);
-    total(control, "gw_raft_dump_pieces_sent_total", "Pieces of dumps sent.", none,
+    total(control, "gw_raft_dump_pieces_sent_total", "Dump chunks sent.", none,
           counters->dump_pieces_sent);
-    total(control, "gw_raft_dump_pieces_received_total", "Pieces of dumps taken in.", none,
+    total(control, "gw_raft_dump_pieces_received_total", "Dump chunks received.", none,
           counters->dump_pieces_received);
     total(control, "gw_raft_dump_bytes_sent_total", "Bytes of dumps sent.", none,
           counters->dump_bytes_sent);
-    total(control, "gw_raft_dump_bytes_received_total", "Bytes of dumps taken in.", none,
+    total(control, "gw_raft_dump_bytes_received_total", "Bytes of dumps received.", none,
           counters->dump_bytes_received);
     total(control, "gw_raft_dump_resumes_total",
-          "Times a dump under way went on from what its receiver had.", none,
+          "Dump transfers resumed from the receiver's position.", none,
           counters->dump_resumes);
-    total(control, "gw_raft_dump_aborts_total", "Dumps given up, sent or received.", none,
-          counters->dump_aborts);
-    total(control, "gw_raft_dumps_damaged_total", "Dumps received that did not check.",
-          none, counters->dumps_damaged);
+    total(control, "gw_raft_dump_aborts_total",
+          "Dump transfers aborted, in either direction.", none, counters->dump_aborts);
+    total(control, "gw_raft_dumps_damaged_total",
+          "Received dumps that failed verification.", none, counters->dumps_damaged);
     total(control, "gw_raft_dumps_refused_total",
-          "Pieces of dumps refused for want of room on the disk.", none,
-          counters->dumps_refused);
+          "Dump chunks rejected for lack of disk space.", none, counters->dumps_refused);
     buffer_deinit(&labels);
 }
 
@@ -145,23 +150,26 @@ static void update_links(struct control *control)
     if (control->view == NULL)
         return;
     const struct member_counters *counters = &control->view->counters;
-    total(control, "gw_link_frames_received_total", "Frames from peers.", none,
+    total(control, "gw_link_frames_received_total", "Frames received from peers.", none,
           counters->frames_in);
-    total(control, "gw_link_frames_sent_total", "Frames to peers.", none,
+    total(control, "gw_link_frames_sent_total", "Frames sent to peers.", none,
           counters->frames_out);
-    total(control, "gw_link_bytes_received_total", "Bytes from peers.", none,
+    total(control, "gw_link_bytes_received_total", "Bytes received from peers.", none,
           counters->bytes_in);
-    total(control, "gw_link_bytes_sent_total", "Bytes to peers.", none,
+    total(control, "gw_link_bytes_sent_total", "Bytes sent to peers.", none,
           counters->bytes_out);
-    total(control, "gw_link_malformed_total", "Links closed for what they said.", none,
+    total(control, "gw_link_malformed_total",
+          "Peer connections closed because of a malformed message.", none,
           counters->malformed);
-    total(control, "gw_link_opened_total", "Links opened.", none, counters->links_opened);
-    total(control, "gw_link_refused_total", "Links refused.", none,
+    total(control, "gw_link_opened_total", "Peer connections opened.", none,
+          counters->links_opened);
+    total(control, "gw_link_refused_total", "Peer connections rejected.", none,
           counters->links_refused);
-    total(control, "gw_link_dropped_total", "Messages dropped with too much waiting.", none,
+    total(control, "gw_link_dropped_total",
+          "Messages to peers dropped because the send queue was full.", none,
           counters->dropped_over_limit);
-    total(control, "gw_link_joins_total", "Join requests.", none, counters->joins);
-    total(control, "gw_joins_refused_total", "Join requests that were refused here.", none,
+    total(control, "gw_link_joins_total", "Join requests received.", none, counters->joins);
+    total(control, "gw_joins_refused_total", "Join requests that this node rejected.", none,
           control->joins_refused);
 }
 
@@ -222,19 +230,20 @@ static void update_store(struct control *control)
     struct env_usage usage = {0};
 
     env_usage(control->env, &usage);
-    set(control, "gw_lmdb_used_bytes", "Bytes of the database in use.", none,
+    set(control, "gw_lmdb_used_bytes", "Bytes in use in the LMDB database.", none,
         usage.used_bytes);
-    set(control, "gw_lmdb_map_size_bytes", "Bytes the database may have.", none,
+    set(control, "gw_lmdb_map_size_bytes", "Maximum size of the LMDB database.", none,
         usage.map_bytes);
-    set(control, "gw_disk_free_bytes", "Bytes free on the data directory's disk.", none,
-        usage.free_disk_bytes);
-    set(control, "gw_disk_low", "1 below store.minFree: this node does not lead.", none,
-        control->is_disk_low);
+    set(control, "gw_disk_free_bytes", "Free space on the data directory's file system.",
+        none, usage.free_disk_bytes);
+    set(control, "gw_disk_low",
+        "1 while free disk space is below store.minFree. The node then avoids leadership.",
+        none, control->is_disk_low);
     total(control, "gw_disk_low_refused_total",
-          "Proposals refused since the leader's disk is low.", none,
+          "Proposals rejected because the leader is low on disk space.", none,
           disk_state(control)->refused);
     total(control, "gw_member_returns_total",
-          "Times the member came back after a full disk.", none,
+          "Times that the Raft member recovered from a full disk.", none,
           disk_state(control)->returns);
 }
 
@@ -244,21 +253,22 @@ static void update_backups(struct control *control)
     const struct backup_schedule_counts *counts;
     struct buffer labels;
 
-    set(control, "gw_snapshots_streaming", "Snapshots on their way to a client.", none,
+    set(control, "gw_snapshots_streaming",
+        "Snapshots that are being downloaded through the admin API.", none,
         backup_stream_count(control));
     if (control->schedule == NULL)
         return;
     counts = backup_schedule_counts(control->schedule);
     buffer_init(&labels, 256);
-    total(control, "gw_backups_total", "Backups by the clock.",
+    total(control, "gw_backups_total", "Scheduled backups, by result.",
           label(&labels, "result", "ok"), counts->done);
-    total(control, "gw_backups_total", "Backups by the clock.",
+    total(control, "gw_backups_total", "Scheduled backups, by result.",
           label(&labels, "result", "failed"), counts->failed);
     buffer_deinit(&labels);
     set(control, "gw_backup_last_success_timestamp_seconds",
-        "When the newest backup was made; 0: none since the start.", none,
-        counts->last_ms / 1000);
-    set(control, "gw_backup_last_size_bytes", "Size of the newest backup.", none,
+        "Unix time of the last successful backup, or 0 if there was none since the start.",
+        none, counts->last_ms / 1000);
+    set(control, "gw_backup_last_size_bytes", "Size of the last successful backup.", none,
         counts->last_bytes);
 }
 
@@ -275,14 +285,14 @@ static void update_credentials(struct control *control)
     certificate_validity(credentials_certificate(control->credentials), &from_ms,
                          &until_ms);
     set(control, "gw_node_certificate_expiry_timestamp_seconds",
-        "When this node's own certificate runs out.", none, until_ms / 1000);
+        "Unix time at which this node's certificate expires.", none, until_ms / 1000);
     buffer_init(&labels, 256);
     total(control, "gw_node_certificate_renewals_total",
-          "Renewals of this node's own certificate.", label(&labels, "result", "ok"),
+          "Renewals of this node's certificate, by result.", label(&labels, "result", "ok"),
           counts->renewed);
     total(control, "gw_node_certificate_renewals_total",
-          "Renewals of this node's own certificate.", label(&labels, "result", "failed"),
-          counts->failed);
+          "Renewals of this node's certificate, by result.",
+          label(&labels, "result", "failed"), counts->failed);
     buffer_deinit(&labels);
 }
 
@@ -292,16 +302,17 @@ static void update_divergence(struct control *control)
     const struct slice none = {0};
 
     set(control, "gw_member_quarantined",
-        "1 while this node's state is not that of the majority: no writes, no leading.",
+        "1 while this node's state differs from the majority's. It then rejects writes and "
+        "does not lead.",
         none, divergence->is_quarantined);
     set(control, "gw_state_split",
-        "1 while states differ and no majority of the voters is one.", none,
+        "1 while members' states differ and no majority of the voters agrees.", none,
         divergence->is_split);
     set(control, "gw_apply_lagging",
-        "1 while something was committed over 5 s ago and is not visible here.", none,
+        "1 while an entry committed over 5 s ago is not visible on this node.", none,
         divergence->is_lagging);
     total(control, "gw_admin_quarantined_total",
-          "Requests refused since this node is quarantined.", none,
+          "Admin API requests rejected because this node is quarantined.", none,
           control->quarantine_refused);
 }
 
@@ -310,16 +321,16 @@ static void update_watches(struct control *control)
     const struct watches *watches = watch_state(control);
     const struct slice none = {0};
 
-    set(control, "gw_watches", "Watches that are open.", none, watches->count);
-    set(control, "gw_watch_held_bytes", "Changes read for watches and not sent yet.", none,
+    set(control, "gw_watches", "Open watches.", none, watches->count);
+    set(control, "gw_watch_held_bytes", "Bytes of changes buffered for watches.", none,
         watches->bytes);
-    total(control, "gw_watches_begun_total", "Watches begun.", none, watches->begun);
-    total(control, "gw_watches_refused_total", "Watches over the limit.", none,
-          watches->refused);
-    total(control, "gw_watches_cut_total", "Watches whose client took nothing.", none,
-          watches->cut);
+    total(control, "gw_watches_begun_total", "Watches started.", none, watches->begun);
+    total(control, "gw_watches_refused_total",
+          "Watches rejected because too many were open.", none, watches->refused);
+    total(control, "gw_watches_cut_total",
+          "Watches closed because the client stopped reading.", none, watches->cut);
     total(control, "gw_watches_compacted_total",
-          "Watches so slow that the history no longer had what came next.", none,
+          "Watches ended because their next revision was already compacted.", none,
           watches->compacted);
 }
 
@@ -327,15 +338,18 @@ static void update_dashboard(struct control *control)
 {
     const struct slice none = {0};
 
-    set(control, "gw_live_streams", "Live views that are open.", none,
+    set(control, "gw_live_streams", "Open streams of /v1/live.", none,
         status_stream_state(control)->count);
-    total(control, "gw_live_streams_refused_total", "Live views over the limit.", none,
+    total(control, "gw_live_streams_refused_total",
+          "Streams of /v1/live rejected because too many were open.", none,
           status_stream_state(control)->refused);
-    total(control, "gw_live_streams_cut_total", "Live views whose client took nothing.",
-          none, status_stream_state(control)->cut);
-    total(control, "gw_dashboard_logins_total", "Sessions of browsers begun.", none,
+    total(control, "gw_live_streams_cut_total",
+          "Streams of /v1/live closed because the client stopped reading.", none,
+          status_stream_state(control)->cut);
+    total(control, "gw_dashboard_logins_total", "Successful dashboard logins.", none,
           dashboard_state(control)->begun);
-    total(control, "gw_dashboard_logins_refused_total", "Codes that opened nothing.", none,
+    total(control, "gw_dashboard_logins_refused_total",
+          "Dashboard logins rejected because the code was invalid.", none,
           dashboard_state(control)->refused);
 }
 
@@ -361,23 +375,25 @@ static void update_discovery(struct control *control)
     const struct discover_counts *counts = discover_counts(control->discover);
     buffer_init(&labels, 256);
     for (int i = 0; i < DISCOVER_RESULTS; i++)
-        total(control, "gw_dns_lookups_total", "Names of Services asked for, by outcome.",
+        total(control, "gw_dns_lookups_total", "DNS lookups for Services, by result.",
               label(&labels, "result", discover_result_names[i]), counts->lookups[i]);
     buffer_deinit(&labels);
-    set(control, "gw_dns_names", "Names of Services that are asked for.", none,
+    set(control, "gw_dns_names", "DNS names of Services that are being resolved.", none,
         counts->names);
-    set(control, "gw_dns_endpoints", "Addresses that they stand for.", none,
-        counts->endpoints);
-    set(control, "gw_dns_own_names", "Names that stand for what this node alone found.",
+    set(control, "gw_dns_endpoints", "Addresses that the DNS names of Services resolve to.",
+        none, counts->endpoints);
+    set(control, "gw_dns_own_names",
+        "DNS names for which this node uses its own result instead of the replicated one.",
         none, counts->alone);
-    set(control, "gw_dns_index", "Index of the newest entry about what names stand for.",
-        none, counts->index);
-    set(control, "gw_dns_resolver", "1: this node asks for all of its region.", none,
-        discover_role(control->discover) == DISCOVER_RESOLVES);
-    total(control, "gw_dns_changes_total", "Times a name stood for other addresses.", none,
-          counts->changes);
-    total(control, "gw_dns_dropped_total", "Addresses and targets over the limit of 64.",
-          none, counts->addresses_dropped);
+    set(control, "gw_dns_index", "Log index of the latest replicated DNS result.", none,
+        counts->index);
+    set(control, "gw_dns_resolver", "1 if this node resolves DNS names for its region.",
+        none, discover_role(control->discover) == DISCOVER_RESOLVES);
+    total(control, "gw_dns_changes_total",
+          "Times that the addresses of a DNS name changed.", none, counts->changes);
+    total(control, "gw_dns_dropped_total",
+          "Addresses and SRV targets ignored because they exceeded the limit of 64.", none,
+          counts->addresses_dropped);
     set(control, "gw_dns_names_refused", "Names not looked up for lack of memory.", none,
         counts->names_refused);
 }
@@ -387,21 +403,21 @@ static void update_webhooks(struct control *control)
     const struct webhook_counts *counts = webhooks_counts(control->webhooks);
     const struct slice none = {0};
 
-    total(control, "gw_webhook_events_sent_total", "Events that a Webhook's receiver took.",
+    total(control, "gw_webhook_events_sent_total", "Events delivered to Webhook receivers.",
           none, counts->sent);
-    total(control, "gw_webhook_retries_total", "Events that it did not take at once.", none,
+    total(control, "gw_webhook_retries_total", "Retries of Webhook deliveries.", none,
           counts->retried);
     total(control, "gw_webhook_events_dropped_total",
-          "Events that it never took, or not before they were forgotten.", none,
-          counts->dropped);
+          "Events never delivered to a Webhook receiver, because delivery failed or the "
+          "event expired.",
+          none, counts->dropped);
 }
 
 static void update_traces(struct control *control)
 {
     static const char name[] = "gw_trace_spans_total",
-                      help[] =
-                          "Spans of traces: sent, refused by the collector, or dropped "
-                          "for want of room.";
+                      help[] = "Trace spans, by result: sent, refused by the collector, or "
+                               "dropped because a buffer was full.";
     const struct traces_counts *counts = traces_counts(control->traces);
     struct buffer labels;
 
@@ -409,7 +425,7 @@ static void update_traces(struct control *control)
     total(control, name, help, label(&labels, "result", "sent"), counts->sent);
     total(control, name, help, label(&labels, "result", "refused"), counts->refused);
     total(control, name, help, label(&labels, "result", "dropped"), counts->dropped);
-    set(control, "gw_trace_spans_waiting", "Spans that wait for the collector.",
+    set(control, "gw_trace_spans_waiting", "Spans waiting to be sent to the collector.",
         (struct slice){0}, counts->waiting);
     buffer_deinit(&labels);
 }
@@ -422,7 +438,8 @@ static void add_reading(void *owner, const struct metric_reading *reading)
 static void update_dropped(struct control *control)
 {
     static const char name[] = "gw_telemetry_dropped_total",
-                      help[] = "Lines, spans and events that never reached their sink.";
+                      help[] = "Log lines, spans and events that never reached their sink: "
+                               "log, access_log, traces or webhooks.";
     const struct traces_counts *spans = traces_counts(control->traces);
     uint64_t lines = 0;
 
@@ -437,10 +454,10 @@ static void update_dropped(struct control *control)
 
 static void update_bans(struct control *control)
 {
-    static const char name[] = "gw_bans",
-                      help[] =
-                          "Addresses and networks that are shut out, by the cluster or "
-                          "by this node alone.";
+    static const char
+        name[] = "gw_bans",
+        help[] =
+            "Addresses and networks that are banned, by the cluster or only by this node.";
     const struct ban_state *state = ban_state(control);
     struct failure_table *strikes = control->has_side ? control->side.strikes : NULL;
     const struct slice none = {0};
@@ -451,15 +468,15 @@ static void update_bans(struct control *control)
         state->cluster == NULL ? 0 : state->cluster->count);
     set(control, name, help, label(&labels, "by", "node"), state->local_count);
     buffer_deinit(&labels);
-    total(control, "gw_banned_total", "Times this node shut a client out.", none,
+    total(control, "gw_banned_total", "Bans that this node imposed.", none,
           state->local_total);
     if (strikes == NULL)
         return;
     total(control, "gw_ban_clients_forgotten_total",
-          "Clients with failures that gave way to others, as more failed than are counted.",
-          none, atomic_load_explicit(&strikes->forgotten, memory_order_relaxed));
+          "Clients evicted from the table of failure counts because it was full.", none,
+          atomic_load_explicit(&strikes->forgotten, memory_order_relaxed));
     total(control, "gw_bans_dropped_total",
-          "Bans without effect, as there were too many at once.", none,
+          "Bans not enforced because there were too many at once.", none,
           state->dropped + atomic_load_explicit(&strikes->lost, memory_order_relaxed) +
               (state->bench == NULL ? 0 : state->bench->forgotten));
 }
@@ -469,12 +486,14 @@ static void update_anomalies(struct control *control)
     const struct slice none = {0};
 
     total(control, "gw_anomalies_total",
-          "Times a route or client strayed from what is usual at this node.", none,
+          "Traffic anomalies of routes or clients that this node detected.", none,
           anomaly_state(control)->found);
-    total(control, "gw_anomalies_dropped_total", "Those of which no leader heard.", none,
+    total(control, "gw_anomalies_dropped_total",
+          "Detected anomalies that did not reach a leader.", none,
           anomaly_state(control)->dropped);
-    set(control, "gw_anomaly_routes", "Routes of which this node knows what is usual.",
-        none, anomaly_state(control)->learnt);
+    set(control, "gw_anomaly_routes",
+        "Routes for which this node has learned a traffic baseline.", none,
+        anomaly_state(control)->learnt);
 }
 
 static void update_autoscale(struct control *control)
@@ -485,14 +504,14 @@ static void update_autoscale(struct control *control)
 
     buffer_init(&labels, 256);
     for (uint32_t i = 0; i < autoscale_state(control)->count; i++)
-        set(control, "gw_desired_nodes", "Nodes that a region should have, by its load.",
+        set(control, "gw_desired_nodes",
+            "Number of nodes that a region needs for its load.",
             label(&labels, "region", autoscale_state(control)->items[i].name),
             autoscale_state(control)->items[i].autoscale.desired);
     buffer_deinit(&labels);
     steering_load(control, &load);
-    set(control, "gw_busy_percent",
-        "How busy this node is: 100 where it begins to refuse calls.", none,
-        load.busy / 100);
+    set(control, "gw_busy_percent", "Load of this node. At 100 it starts to shed requests.",
+        none, load.busy / 100);
 }
 
 static void update_lag(struct control *control)
@@ -506,7 +525,7 @@ static void update_lag(struct control *control)
         control->side.load(control->side.owner, i, &load);
         snprintf(labels, sizeof labels, "worker=\"%u\"", i);
         metric_set(metrics_gauge_seconds(control->options.metrics, name,
-                                         "How late a worker's loop was in the last second.",
+                                         "Lag of a worker's event loop in the last second.",
                                          slice_from_string(labels), CONTROL_SHARD),
                    load.lag_ms * 1000);
     }
@@ -520,37 +539,43 @@ static void update_steering(struct control *control)
     const struct slice none = {0};
     struct buffer labels;
 
-    set(control, "gw_entry_weight", "How much of its traffic this node is fit for, 0-100.",
-        none, steering_weight(control));
+    set(control, "gw_entry_weight",
+        "Share of its normal traffic that this node can take, from 0 to 100.", none,
+        steering_weight(control));
     if (counts == NULL)
         return;
-    set(control, "gw_entry_nodes", "Nodes that clients may be sent to.", none,
-        steering.nodes);
-    set(control, "gw_entry_nodes_healthy", "Those that are heard of and ready.", none,
-        steering.healthy);
+    set(control, "gw_entry_nodes", "Entry nodes: the nodes that clients can be steered to.",
+        none, steering.nodes);
+    set(control, "gw_entry_nodes_healthy", "Entry nodes that are reachable and ready.",
+        none, steering.healthy);
     buffer_init(&labels, 256);
     for (int tcp = 0; tcp < 2; tcp++) {
         for (int i = 0; i < ZONE_RESULTS; i++) {
             label(&labels, "transport", transports[tcp]);
             metric_label(&labels, "result", slice_from_string(zone_result_names[i]));
-            total(control, "gw_entry_dns_answers_total", "Questions of DNS, by outcome.",
+            total(control, "gw_entry_dns_answers_total",
+                  "Queries to the DNS responder, by transport and result.",
                   buffer_slice(&labels), counts->answers[tcp][i]);
         }
     }
     buffer_deinit(&labels);
     total(control, "gw_entry_dns_limited_total",
-          "Questions over the rate of their network, left unanswered.", none,
+          "DNS queries dropped because their network exceeded its rate limit.", none,
           counts->limited);
     total(control, "gw_entry_dns_shortened_total",
-          "Questions over the rate of their network, sent to TCP.", none,
-          counts->shortened);
-    total(control, "gw_entry_dns_unsent_total", "Answers that the socket did not take.",
-          none, counts->unsent);
-    total(control, "gw_entry_connections_total", "Connections by TCP, of both ports.", none,
+          "DNS queries over their network's rate limit that got a truncated response, to "
+          "force TCP.",
+          none, counts->shortened);
+    total(control, "gw_entry_dns_unsent_total",
+          "DNS responses that could not be written to the socket.", none, counts->unsent);
+    total(control, "gw_entry_connections_total",
+          "TCP connections to the DNS responder and the agent check port.", none,
           counts->connections);
-    total(control, "gw_entry_connections_evicted_total", "Those closed for newer ones.",
+    total(control, "gw_entry_connections_evicted_total",
+          "TCP connections to the DNS responder and the agent check port that were closed "
+          "to admit newer ones.",
           none, counts->evicted);
-    total(control, "gw_entry_agent_checks_total", "Times a load balancer asked.", none,
+    total(control, "gw_entry_agent_checks_total", "Agent checks by load balancers.", none,
           counts->agent_checks);
 }
 
@@ -569,13 +594,13 @@ static void update_regions(struct control *control)
             buffer_reset(&labels);
             metric_label(&labels, "region", names[i]);
             metric_label(&labels, "state", slice_from_string(region_phase_name(phases[k])));
-            set(control, "gw_region_state", "1: the region is in this state.",
+            set(control, "gw_region_state", "State of a region: 1 for the current state.",
                 buffer_slice(&labels), phase == phases[k]);
         }
     }
     buffer_deinit(&labels);
-    total(control, "gw_region_changes_total", "Times a region came into another state.",
-          none, region_state(control)->changes);
+    total(control, "gw_region_changes_total", "Changes of a region's state.", none,
+          region_state(control)->changes);
 }
 
 void gauges_update(struct control *control)
@@ -587,38 +612,41 @@ void gauges_update(struct control *control)
 
     for (size_t i = 0; i < publish->listener_count; i++)
         failed += publish->listeners[i].state == LISTENER_FAILED;
-    set(control, "gw_config_revision", "Revision that all workers serve.", none,
-        control->served_revision);
-    set(control, "gw_config_visible_revision", "Revision that is committed here.", none,
+    set(control, "gw_config_revision", "Configuration revision that all workers serve.",
+        none, control->served_revision);
+    set(control, "gw_config_visible_revision",
+        "Latest committed configuration revision that this node knows.", none,
         control->visible_revision);
-    total(
-        control, "gw_config_compiles_deferred_total",
-        "News of a revision while compiling rested, so that several were compiled as one.",
-        none, publish->skipped);
-    total(control, "gw_config_compile_failures_total", "Revisions that did not compile.",
+    total(control, "gw_config_compiles_deferred_total",
+          "Compilations deferred so that several revisions are compiled together.", none,
+          publish->skipped);
+    total(control, "gw_config_compile_failures_total", "Revisions that failed to compile.",
           none, publish->failures);
     set(control, "gw_listeners_failed", "Listeners that could not be opened.", none,
         failed);
-    set(control, "gw_ready", "1 while /readyz says so.", none,
+    set(control, "gw_ready", "1 while /readyz reports that the node is ready.", none,
         control_is_ready(control, NULL));
     total(control, "gw_admin_requests_total", "Requests to the admin API.", none,
           control->requests_total);
-    total(control, "gw_admin_requests_refused_total", "Requests without right or room.",
+    total(control, "gw_admin_requests_refused_total",
+          "Admin API requests rejected for lack of authentication, permission or capacity.",
           none, control->requests_refused);
     total(control, "gw_admin_tokens_wrong_total",
-          "Requests with a token that is nobody's, or no more.", none,
+          "Admin API requests with an unknown or no longer valid token.", none,
           control->login_throttle.wrong_total);
-    total(control, "gw_admin_tokens_limited_total",
-          "Requests with a token from an address that had tried too many.", none,
-          control->login_throttle.limited_total);
-    total(control, "gw_admin_writes_total", "Writes answered.", none,
+    total(
+        control, "gw_admin_tokens_limited_total",
+        "Admin API requests throttled because their address sent too many invalid tokens.",
+        none, control->login_throttle.limited_total);
+    total(control, "gw_admin_writes_total", "Admin API writes completed.", none,
           control->writes_total);
-    total(control, "gw_admin_forwards_total", "Requests forwarded to the leader.", none,
-          control->forwards_total);
-    total(control, "gw_admin_rechecks_total", "Writes checked once more.", none,
-          proposer_of(control)->counters_again);
+    total(control, "gw_admin_forwards_total", "Admin API requests forwarded to the leader.",
+          none, control->forwards_total);
+    total(control, "gw_admin_rechecks_total",
+          "Writes validated again because the configuration changed during validation.",
+          none, proposer_of(control)->counters_again);
     buffer_init(&labels, 256);
-    set(control, "gw_build_info", "The version that runs.",
+    set(control, "gw_build_info", "Always 1. The label has the version of gwd.",
         label(&labels, "version", CONTROL_VERSION), 1);
     buffer_deinit(&labels);
     update_raft(control);

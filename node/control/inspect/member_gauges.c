@@ -25,10 +25,11 @@ static void count_kinds(struct control *control, const struct member_list *list,
             buffer_reset(labels);
             metric_label(labels, "role", slice_from_string(roles[r]));
             metric_label(labels, "state", slice_from_string(states[s]));
-            metric_set(metrics_gauge(control->options.metrics, "gw_members",
-                                     "Members by role and state, as this node sees them.",
-                                     buffer_slice(labels), CONTROL_SHARD),
-                       count);
+            metric_set(
+                metrics_gauge(control->options.metrics, "gw_members",
+                              "Cluster members by role and state, as this node sees them.",
+                              buffer_slice(labels), CONTROL_SHARD),
+                count);
         }
     }
 }
@@ -41,12 +42,14 @@ static void tell_distance(struct control *control, const struct member_line *lin
     buffer_reset(labels);
     metric_label(labels, "peer", slice_from_string(line->node->name));
     if (line->has_status)
-        metric_set(metrics_gauge(metrics, LAG,
-                                 "Log entries that a peer is behind, as it said last.",
-                                 buffer_slice(labels), CONTROL_SHARD),
+        metric_set(metrics_gauge(
+                       metrics, LAG,
+                       "Log entries that a peer is behind, according to its last report.",
+                       buffer_slice(labels), CONTROL_SHARD),
                    line->lag);
     if (line->was_seen)
-        metric_set(metrics_gauge_seconds(metrics, CONTACT, "Since a peer was heard last.",
+        metric_set(metrics_gauge_seconds(metrics, CONTACT,
+                                         "Time since the last message from a peer.",
                                          buffer_slice(labels), CONTROL_SHARD),
                    line->seen_ms * 1000);
 }
@@ -67,12 +70,13 @@ void members_gauges(struct control *control)
             tell_distance(control, &list.lines[i], &labels);
     buffer_deinit(&labels);
     metric_set(metrics_gauge(control->options.metrics, "gw_member_halted",
-                             "1 after an error of the log: no vote, traffic goes on.",
+                             "1 if the Raft member halted after a log error. The node "
+                             "serves traffic but does not vote.",
                              (struct slice){0}, CONTROL_SHARD),
                control->is_halted);
     metric_set(metrics_counter(control->options.metrics, "gw_raft_leader_changes_total",
-                               "Times this node heard of another leader.",
-                               (struct slice){0}, CONTROL_SHARD),
+                               "Leader changes seen by this node.", (struct slice){0},
+                               CONTROL_SHARD),
                control->leader_changes);
 }
 
@@ -83,10 +87,10 @@ static void observe(void *owner, uint64_t us)
 
 static struct member_stopwatch members_stopwatch(struct control *control)
 {
-    struct metric_histogram *histogram = metrics_histogram(
-        control->options.metrics, "gw_raft_apply_duration_seconds",
-        "Applying one committed entry to the state, without the disk's sync.",
-        (struct slice){0}, CONTROL_SHARD);
+    struct metric_histogram *histogram =
+        metrics_histogram(control->options.metrics, "gw_raft_apply_duration_seconds",
+                          "Time to apply one committed entry, excluding the disk sync.",
+                          (struct slice){0}, CONTROL_SHARD);
 
     return (struct member_stopwatch){observe, histogram};
 }

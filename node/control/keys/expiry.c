@@ -48,10 +48,11 @@ static void show(void *owner, struct slice name, uint64_t until_ms)
 
     buffer_init(&labels, 256);
     metric_label(&labels, "certificate", name);
-    metric_set(metrics_gauge(control->options.metrics, EXPIRES,
-                             "When a certificate that this node uses runs out.",
-                             buffer_slice(&labels), -1),
-               until_ms / 1000);
+    metric_set(
+        metrics_gauge(control->options.metrics, EXPIRES,
+                      "Unix time at which a certificate that this node uses expires.",
+                      buffer_slice(&labels), -1),
+        until_ms / 1000);
     buffer_deinit(&labels);
 }
 

@@ -31,8 +31,8 @@ void tracing_start(struct worker *worker, struct metrics *metrics)
     metric_label(&labels, "result", SLICE("dropped"));
     worker->spans_dropped =
         metrics_counter(metrics, "gw_trace_spans_total",
-                        "Spans of traces: sent, refused by the collector, or dropped for "
-                        "want of room.",
+                        "Trace spans, by result: sent, refused by the collector, or "
+                        "dropped because a buffer was full.",
                         buffer_slice(&labels), (int)worker->number);
     buffer_deinit(&labels);
     tracing_sweep(worker);

@@ -93,14 +93,15 @@ void backpressure_init(struct backpressure *backpressure, struct loop *loop,
         .loop = loop,
         .tick = {.fire = on_tick},
         .waiting_now = metrics_gauge(metrics, "gw_reads_waiting",
-                                     "Connections and streams whose bytes are not read "
-                                     "while the memory for them is used up.",
+                                     "Connections and streams whose reads are paused "
+                                     "because buffer memory is used up.",
                                      none, shard),
-        .waited = metrics_counter(metrics, "gw_reads_waited_total",
-                                  "Reads put off because the memory for them was used up.",
-                                  none, shard),
+        .waited =
+            metrics_counter(metrics, "gw_reads_waited_total",
+                            "Reads paused because buffer memory was used up.", none, shard),
         .turns = metrics_counter(metrics, "gw_reads_in_turn_total",
-                                 "Of those, let through one by one: nothing became free.",
+                                 "Paused reads resumed one at a time, to avoid a deadlock "
+                                 "while no memory was freed.",
                                  none, shard),
     };
     list_init(&backpressure->waiting);

@@ -12,14 +12,15 @@ void fd_limit_init(struct worker *worker, struct metrics *metrics, uint64_t desc
         .descriptors = descriptors,
         .full = UINT64_MAX,
         .open = metrics_gauge(metrics, "gw_sockets_open",
-                              "Connections of clients and to endpoints.", none, shard),
+                              "Open client and upstream connections.", none, shard),
         .limit = metrics_gauge(metrics, "gw_sockets_limit",
-                               "How many may be open: the limit on open files, less a "
-                               "reserve. 0: no limit.",
+                               "Maximum number of connections: the open file limit minus a "
+                               "reserve. 0 means no limit.",
                                none, shard),
-        .denied = metrics_counter(metrics, "gw_sockets_denied_total",
-                                  "Connections to endpoints not made for want of a socket.",
-                                  none, shard),
+        .denied = metrics_counter(
+            metrics, "gw_sockets_denied_total",
+            "Upstream connections not opened because no socket was available.", none,
+            shard),
     };
 }
 

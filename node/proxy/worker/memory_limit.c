@@ -90,14 +90,13 @@ void memory_limit_init(struct worker *worker, struct metrics *metrics,
         .memory_bytes = memory_bytes,
         .node_bytes = &worker->shared_counters->buffer_bytes,
         .used = metrics_gauge(metrics, "gw_buffer_bytes",
-                              "Held by connections and by bytes that wait.", none, shard),
+                              "Memory used by connections and buffered data.", none, shard),
         .limit = metrics_gauge(metrics, "gw_buffer_limit_bytes",
-                               "Above it new calls are refused; overload.bufferMemory. 0: "
-                               "no limit.",
+                               "Buffer memory above which new requests are rejected "
+                               "(overload.bufferMemory). 0 means no limit.",
                                none, shard),
         .denied = metrics_counter(metrics, "gw_buffers_denied_total",
-                                  "Calls cut short because memory for their bytes was "
-                                  "used up.",
+                                  "Requests aborted because buffer memory was used up.",
                                   none, shard),
     };
     backpressure_init(&worker->backpressure, &worker->loop, used_for_backpressure, metrics,

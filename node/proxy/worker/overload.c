@@ -22,22 +22,22 @@ void overload_init(struct worker *worker, struct metrics *metrics,
     *overload = (struct overload){
         .memory_used_bytes = memory_used_bytes,
         .level = metrics_gauge(metrics, "gw_shedding_level",
-                               "Requests that are refused by importance: each tier has ten "
-                               "steps, best-effort first.",
+                               "Load shedding level, summed over workers. Each importance "
+                               "tier has ten steps, and best-effort is shed first.",
                                none, shard),
     };
     /* One for the node. */
     if (shard == 0 && memory_used_bytes != NULL)
-        overload->memory =
-            metrics_gauge(metrics, "gw_memory_used_bytes",
-                          "Of the process, without files in memory.", none, shard);
+        overload->memory = metrics_gauge(
+            metrics, "gw_memory_used_bytes",
+            "Memory used by the process, excluding mapped files.", none, shard);
     for (unsigned i = 0; i < POLICY_TIERS; i++) {
         struct buffer labels;
         buffer_init(&labels, 0);
         metric_label(&labels, "importance", slice_from_string(names[i]));
-        overload->shed[i] = metrics_counter(metrics, "gw_requests_shed_total",
-                                            "Requests refused as the node was busy.",
-                                            buffer_slice(&labels), shard);
+        overload->shed[i] = metrics_counter(
+            metrics, "gw_requests_shed_total",
+            "Requests shed because the node was overloaded.", buffer_slice(&labels), shard);
         buffer_deinit(&labels);
     }
 }
