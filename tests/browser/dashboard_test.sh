@@ -60,11 +60,11 @@ check "a route that nobody calls is there, too" wait_until 20 shows \
     'return [...document.querySelectorAll("#routes th")].some((name) => name.innerText === "unasked")'
 kill -9 "${upstream_pid[sick-1]}"
 check "an upstream that is cut off stands first" wait_until 40 shows \
-    'return /sick: (cut off|being tried)/.test(document.querySelector("#troubles").innerText)'
+    'return /sick: breaker (open|half-open)/.test(document.querySelector("#troubles").innerText)'
 check "the doctor's finding is listed too" wait_until 20 shows \
     'return /service\/sick\s+no healthy endpoint/.test(document.querySelector("#troubles").innerText)'
 check "with the evidence" wait_until 10 shows 'return /eu-1 saw \d+ of \d+ requests fail/.test(document.querySelector("#upstreams").innerText)'
-check "and when" shows 'return /cut off from/.test(document.querySelector(".timeline").getAttribute("aria-label"))'
+check "and when" shows 'return / open from/.test(document.querySelector(".timeline").getAttribute("aria-label"))'
 
 page 'document.querySelector("#url").value = "http://any.example/cart"; document.querySelector("#explain button").click()' >/dev/null
 check "a request is explained" wait_until 10 shows 'return /shop/.test(document.querySelector("#answer").innerText)'
@@ -119,14 +119,14 @@ note "$complaints"
 
 is_old() { shows "return document.body.classList.contains('old') === $1 && /$2/.test(document.querySelector('#seen').innerText)"; }
 node_pause 1
-check "a node that is silent is missed" wait_until 20 is_old true 'Nothing heard from this node'
+check "a node that is silent is missed" wait_until 20 is_old true 'No update from this node'
 node_resume 1
-check "and the page goes on when it is back" wait_until 20 is_old false 'eu-1 leads'
+check "and the page goes on when it is back" wait_until 20 is_old false 'The leader is eu-1'
 node_kill 1
 node_start 1
-check "after a restart it asks for a new login" wait_until 30 shows 'return /session is over/.test(document.querySelector("#seen").innerText)'
+check "after a restart it asks for a new login" wait_until 30 shows 'return /session has ended/.test(document.querySelector("#seen").innerText)'
 browse about:blank
 browse "$(gw 1 dashboard -q)"
-check "and with one it fills again" wait_until 20 is_old false 'eu-1 leads'
+check "and with one it fills again" wait_until 20 is_old false 'The leader is eu-1'
 browser_close
 tap_end

@@ -1,10 +1,10 @@
-// What somebody should look at, the worst first, each with what to do.
+// The "Needs attention" section: current problems, worst first, each with the next step.
 import { $, el, rows, say } from "/ui/dom.js";
 import { breakerWords, levelOf, plural, reason, routeName, serviceName, share } from "/ui/words.js";
 
 const WORST = { bad: 0, warn: 1 };
 
-// One for a Service that fares alike in several regions: at night a list should be short.
+// Regions in which a Service's breaker has the same state share one entry, to keep the list short.
 function ofBreakers(breakers, findings) {
   const groups = Map.groupBy(breakers.filter(({ state }) => state !== "closed"), ({ service, state }) => `${state} ${service}`);
   return [...groups.values()].map((group) => {
@@ -16,8 +16,8 @@ function ofBreakers(breakers, findings) {
     return {
       id: `breaker ${state} ${service}`,
       level: findings.some(({ condition, object }) => condition === "unused_service_unavailable" && object === `service/${service}`) ? "note" : levelOf(state),
-      title: `${serviceName(service)}: ${breakerWords[state] ?? state} in ${group.map(({ region }) => region).join(", ")}`,
-      fact: `${why ? `Because ${why}. ` : ""}${requests ? `${failures} of ${requests} requests failed, as ${[...new Set(bad.map(({ node }) => node))].join(", ")} saw.` : ""}`,
+      title: `${serviceName(service)}: breaker ${breakerWords[state] ?? state} in ${group.map(({ region }) => region).join(", ")}`,
+      fact: `${why ? `Because ${why}. ` : ""}${requests ? `${failures} of ${requests} node))].join(", ")} saw. => requests failed, as seen by ${[...new Set(bad.map(({ node }) => node))].join(", ")}. => node))].join(", ")} saw.` : ""}`,
       next: `gwctl explain breaker ${service}@${region}`,
     };
   });
@@ -28,7 +28,7 @@ function ofRoute(route) {
     id: `route ${route.name}`,
     level: "bad",
     title: `Route ${routeName(route.name)}: ${share(route.failed, route.rate)} of requests fail`,
-    fact: "Counted at this node, over the last seconds.",
+    fact: "Measured on this node over the last few seconds.",
     next: "gwctl events --since 10m",
   };
 }
@@ -56,7 +56,7 @@ export function showAttention(state) {
 
   const isLost = state.live?.health === "no-quorum";
   const count = troubles.length;
-  say($("verdict"), isLost ? "No quorum: traffic goes on as last configured, nothing can be changed." : count ? `${plural(count, "thing")} to look at, the worst first.` : state.isKnown ? "Nothing. All is well." : "Looking…");
+  say($("verdict"), isLost ? "No quorum: traffic is served with the last configuration, and changes are rejected." : count ? `${plural(count, "problem")}, worst first.` : state.isKnown ? "No problems found." : "Loading…");
   $("verdict").className = isLost || troubles.some(({ level }) => level === "bad") ? "bad" : count ? "warn" : "good";
   document.title = `${count ? `(${count}) ` : ""}${state.live?.clusterName || "Quorumgate"}`;
 }

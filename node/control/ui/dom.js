@@ -1,4 +1,4 @@
-// Elements are made from text, never from markup: what users named can do nothing here.
+// DOM helpers. Elements are built from text and never from markup, so user-supplied names cannot inject HTML.
 const SVG = "http://www.w3.org/2000/svg";
 
 function fill(node, attributes, children) {
@@ -11,8 +11,8 @@ export const el = (tag, attributes = {}, ...children) => fill(document.createEle
 export const svg = (tag, attributes = {}, ...children) => fill(document.createElementNS(SVG, tag), attributes, children);
 export const $ = (id) => document.getElementById(id);
 
-// A row for each item, in their order. Rows stay what they are while their item says the same, so that focus, selection and
-// what is folded open survive. `make` returns one row.
+// Renders one row per item, in order. A row is kept while its item is unchanged, which preserves focus, selection and
+// expanded details. `make` returns one row.
 const shown = new WeakMap();
 export function rows(parent, items, key, make) {
   const before = shown.get(parent) ?? new Map();
@@ -36,7 +36,7 @@ export function rows(parent, items, key, make) {
   shown.set(parent, now);
 }
 
-// Only where it differs: else a screen reader would say it again each second.
+// Sets the text only if it changed. Otherwise a screen reader would announce it every second.
 export function say(node, text) {
   if (node.textContent !== text) node.textContent = text;
 }

@@ -1,4 +1,4 @@
-// What happened, the newest first.
+// The "Events" section, newest first.
 import { $, el, rows } from "/ui/dom.js";
 import { breakerWords, moment, reason } from "/ui/words.js";
 

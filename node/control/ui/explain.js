@@ -1,4 +1,4 @@
-// The form that tells which route takes a request, and why no other does. Nothing is sent anywhere.
+// The "Explain a request" form: shows which route matches and why the others do not. No request is sent upstream.
 import { $, el } from "/ui/dom.js";
 
 function headers(text) {
@@ -10,15 +10,15 @@ function headers(text) {
 
 function told(answer) {
   const lines = [
-    ["Result", answer.result === "proxy" ? "passed on to the service" : answer.result],
-    ["Route", answer.route ?? "none takes it"],
+    ["Result", answer.result === "proxy" ? "proxied to the Service" : answer.result],
+    ["Route", answer.route ?? "no match"],
     ["Service", answer.service ?? "none"],
-    ["Endpoint", answer.endpoint ?? (answer.service ? "none that is up" : "none")],
+    ["Endpoint", answer.endpoint ?? (answer.service ? "none available" : "none")],
     ["Policies", answer.policies.join(", ") || "none"],
     ["Listener", answer.listener],
   ];
   const skipped = answer.skipped.map(({ route, why }) => el("li", {}, el("b", {}, route), `: ${why}`));
-  return [el("dl", { class: "told" }, ...lines.flatMap(([name, value]) => [el("dt", {}, name), el("dd", {}, value)])), skipped.length > 0 && el("h3", {}, "Not taken by"), skipped.length > 0 && el("ul", {}, ...skipped)];
+  return [el("dl", { class: "told" }, ...lines.flatMap(([name, value]) => [el("dt", {}, name), el("dd", {}, value)])), skipped.length > 0 && el("h3", {}, "Skipped routes"), skipped.length > 0 && el("ul", {}, ...skipped)];
 }
 
 async function explain(event) {
@@ -30,7 +30,7 @@ async function explain(event) {
     const answer = await response.json();
     shown = response.ok ? told(answer) : [el("p", { class: "bad" }, answer.detail)];
   } catch {
-    shown = [el("p", { class: "bad" }, "This node does not answer.")];
+    shown = [el("p", { class: "bad" }, "This node is not responding.")];
   }
   $("answer").replaceChildren(...shown.filter(Boolean));
 }

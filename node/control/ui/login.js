@@ -1,4 +1,4 @@
-// The address that `gwctl dashboard` prints has the code behind the #: sent once, and not kept in the history.
+// The URL that `gwctl dashboard` prints has the login code in its fragment. Submit it once and remove it from the history.
 "use strict";
 
 const code = location.hash.slice(1);

@@ -1,4 +1,4 @@
-// Keeps what is known and shows it: figures each second, from the stream; the rest when something happened, and now and then.
+// Holds the page's state and renders it. Traffic arrives every second on /v1/live. The rest is fetched after an event, and every 5 s.
 import { showAttention } from "/ui/attention.js";
 import { showCluster } from "/ui/cluster.js";
 import { $, say } from "/ui/dom.js";
@@ -11,7 +11,7 @@ const EVENTS_KEPT = 1000;
 const state = { live: null, breakers: [], items: [], regions: [], findings: [], events: [], routes: { names: [] }, isKnown: false };
 let heardAt = Date.now();
 let isAsking = false;
-let lastEvent = null; // as of the newest answers
+let lastEvent = null; // the latest event that the fetched state includes
 let askedAt = 0;
 
 async function get(path) {
@@ -20,7 +20,7 @@ async function get(path) {
   return response.json();
 }
 
-// Traffic knows of no route that nobody has called.
+// The traffic figures omit routes that have had no request, so fetch the list of routes too.
 async function askRoutes() {
   if (state.routes.revision === state.live.revision) return;
   const list = await get(`/v1/resources/route?consistency=stale&limit=${ROUTES_SHOWN}`);
@@ -35,7 +35,7 @@ async function ask() {
   const since = state.events.at(-1)?.id ?? "24h";
   const answers = await Promise.allSettled([get("/v1/breakers"), get("/v1/health"), get("/v1/regions"), get("/v1/doctor"), get(`/v1/events?limit=1000&since=${since}`), askRoutes()]);
   const [breakers, health, regions, doctor, events] = answers.map(({ value }) => value);
-  // What did not answer stays as it was.
+  // If a request failed, keep the previous data.
   if (breakers) state.breakers = breakers.breakers;
   if (health) state.items = health.items;
   if (regions) state.regions = regions.regions;
@@ -60,7 +60,7 @@ function hear({ data }) {
   heardAt = Date.now();
   const { clusterName, node, region, leader, revision } = state.live;
   say($("name"), clusterName || "Quorumgate");
-  say($("seen"), `As ${node} in ${region} sees it. ${leader ? `${leader} leads.` : "Nobody leads."} Revision ${revision}.`);
+  say($("seen"), `Node ${node} in region ${region}. ${leader ? `The leader is ${leader}.` : "There is no leader."} Revision ${revision}.`);
   showTraffic(state.live, state.routes);
   show();
   if (state.live.lastEvent !== lastEvent || state.live.health !== health || Date.now() - askedAt > 5000) ask();
@@ -72,7 +72,7 @@ setInterval(() => {
   const seconds = Math.round((Date.now() - heardAt) / 1000);
   const isOld = seconds > 4;
   document.body.classList.toggle("old", isOld);
-  if (stream.readyState === EventSource.CLOSED) say($("seen"), "This session is over, or the node refuses it. Load the page again to log in.");
-  else if (isOld) say($("seen"), `Nothing heard from this node for ${seconds} s: what you see is old. Trying again.`);
+  if (stream.readyState === EventSource.CLOSED) say($("seen"), "The session has ended, or the node rejected it. Reload the page to log in.");
+  else if (isOld) say($("seen"), `No update from this node for ${seconds} s, so the data is stale. Reconnecting.`);
 }, 1000);
 listen();

@@ -1,10 +1,10 @@
-// How much goes through this node, and how much of it fails.
+// The "Traffic" section: this node's request rate, error rates and latency, in total and by route.
 import { $, el, rows, say, svg } from "/ui/dom.js";
 import { number, plural, routeName, share, time } from "/ui/words.js";
 
 export const ROUTES_SHOWN = 50;
 const SECONDS = 120;
-const past = []; // of the last two minutes, the newest last
+const past = []; // one sample per second for the last two minutes, newest last
 
 const figure = ({ name, value, level }) => el("div", { class: level }, el("dt", {}, name), el("dd", {}, value));
 
@@ -18,7 +18,7 @@ function chart() {
   const from = SECONDS - past.length;
   const area = (value) => `${line(top, value)}L${SECONDS - 1} 40L${from} 40Z`;
   $("chart").replaceChildren(svg("path", { class: "all", d: area(({ rate }) => rate) }), svg("path", { class: "failed", d: area(({ failed }) => failed) }));
-  $("chart").setAttribute("aria-label", `Requests a second over the last two minutes: ${number(past.at(-1).rate)} now, ${number(top)} at most`);
+  $("chart").setAttribute("aria-label", `Requests per second over the last two minutes: ${number(past.at(-1).rate)} now, peak ${number(top)}`);
 }
 
 const row = (route) =>
@@ -40,15 +40,15 @@ export function showTraffic({ traffic, routes, routesMore }, { names, hasMore })
   const rate = mean((traffic) => traffic.rate);
   const failed = mean((traffic) => traffic.failed);
   const figures = [
-    { name: "requests a second", value: number(rate) },
-    { name: "fail (5xx)", value: share(failed, rate), level: failed > rate / 100 ? "bad" : null },
-    { name: "are refused (4xx)", value: share(mean((traffic) => traffic.refused), rate) },
-    { name: "99 % are answered within", value: time(traffic.p99Ms) },
+    { name: "requests per second", value: number(rate) },
+    { name: "server errors (5xx)", value: share(failed, rate), level: failed > rate / 100 ? "bad" : null },
+    { name: "client errors (4xx)", value: share(mean((traffic) => traffic.refused), rate) },
+    { name: "p99 latency", value: time(traffic.p99Ms) },
   ];
   rows($("figures"), figures, ({ name }) => name, figure);
   const idle = names.filter((name) => !routes.some((route) => route.name === name)).map((name) => ({ name, rate: 0, failed: 0, p99Ms: 0 }));
   const all = [...routes, ...idle];
   rows($("routes"), all.slice(0, ROUTES_SHOWN), ({ name }) => name, row);
   $("routes-more").hidden = routesMore === 0 && !hasMore && all.length <= ROUTES_SHOWN;
-  say($("routes-more"), routesMore > 0 ? `and ${plural(routesMore, "route")} with less` : "gwctl get route lists all routes");
+  say($("routes-more"), routesMore > 0 ? `and ${plural(routesMore, "route")} with less traffic` : "gwctl get route lists all routes");
 }

@@ -1,10 +1,10 @@
-// Each Service: how it fares in each region, what was seen of it, and on what evidence it was cut off.
+// The "Upstreams" section: for each Service, its breaker in each region, the evidence that opened it, and its endpoints.
 import { $, el, rows, svg } from "/ui/dom.js";
 import { breakerWords, clock, levelOf, moment, number, pill, reason, serviceName, share, time } from "/ui/words.js";
 
 const MINUTES = 30;
 
-// How a breaker stood, as pieces of the last half hour.
+// Returns the breaker's states over the last 30 minutes, as intervals.
 function pieces(breaker, events, now) {
   const start = now - MINUTES * 60000;
   const told = events.filter(({ object, region }) => object === `service/${breaker.service}` && region === breaker.region);
@@ -14,7 +14,7 @@ function pieces(breaker, events, now) {
     if (from <= start) list[0].state = value;
     else list.push({ from, state: value });
   }
-  // The list has changes that are told of; how it stands now it knows itself.
+  // Events may miss a change, so take the current state from the breaker itself.
   if (list.at(-1).state !== breaker.state) list.push({ from: Math.max(start, Date.parse(breaker.since) || now), state: breaker.state });
   return list.map((piece, i) => ({ ...piece, until: list[i + 1]?.from ?? now }));
 }
@@ -34,7 +34,7 @@ function timeline(breaker, events) {
 function evidence({ evidence }) {
   if (evidence.length === 0) return null;
   const vote = ({ node, vote, requests, failures, at }) =>
-    el("li", {}, el("b", {}, node), vote === "bad" ? ` saw ${failures} of ${requests} requests fail, at ` : vote === "well" ? ` found it well in ${requests} requests, at ` : " had no traffic, at ", moment(at));
+    el("li", {}, el("b", {}, node), vote === "bad" ? ` saw ${failures} of ${requests} requests fail, at ` : vote === "well" ? ` found it healthy in ${requests} requests, at ` : " had no traffic, at ", moment(at));
   return el("ul", { class: "evidence" }, ...evidence.map(vote));
 }
 
@@ -44,7 +44,7 @@ function region(breaker, events) {
     "li",
     {},
     el("div", { class: "region" }, el("b", {}, breaker.region), pill(levelOf(state), breakerWords[state] ?? state), timeline(breaker, events)),
-    state !== "closed" && el("p", {}, "Since ", since ? moment(since) : "–", breaker.reason && `, because ${reason(breaker.reason)}`, nextAt && ". Tried again from ", nextAt && moment(nextAt)),
+    state !== "closed" && el("p", {}, "Since ", since ? moment(since) : "–", breaker.reason && `, because ${reason(breaker.reason)}`, nextAt && ". Next probe at ", nextAt && moment(nextAt)),
     evidence(breaker),
   );
 }
@@ -74,20 +74,20 @@ function card({ name, traffic, breakers, items, events, condition }, before) {
   const down = new Set(items.filter(({ health }) => health === "down").map(({ endpoint }) => endpoint)).size;
   const found = findingWords[condition];
   const level = ill.length ? levelOf(ill[0].state) : found ? found[0] : down ? "warn" : "good";
-  const word = ill.length ? `${breakerWords[ill[0].state]} in ${ill.map(({ region }) => region).join(", ")}` : found ? found[1] : down ? `${down} of ${new Set(items.map(({ endpoint }) => endpoint)).size} endpoints down` : "fine";
-  const rate = traffic ? `${number(traffic.rate)}/s, ${share(traffic.failed, traffic.rate)} fail, 99 % within ${time(traffic.p99Ms)}` : "no traffic from this node";
+  const word = ill.length ? `breaker ${breakerWords[ill[0].state]} in ${ill.map(({ region }) => region).join(", ")}` : found ? found[1] : down ? `${down} of ${new Set(items.map(({ endpoint }) => endpoint)).size} endpoints down` : "healthy";
+  const rate = traffic ? `${number(traffic.rate)}/s, ${share(traffic.failed, traffic.rate)} errors, p99 ${time(traffic.p99Ms)}` : "no traffic from this node";
   const node = before ?? el("details", {}, el("summary"), el("div"));
-  // Unfolded when it falls ill; who folds it up then has seen it.
+  // Expand the card when a breaker opens, but only once, so that the user can collapse it.
   if (ill.length && !node.isIll) node.open = true;
   node.isIll = ill.length > 0;
   node.firstChild.replaceChildren(el("b", {}, serviceName(name)), pill(level, word), el("span", { class: "quiet" }, rate));
-  // Behind the summary only what changes when something happens: somebody may be reading it.
+  // Redraw the details only when they change, because the user may be reading them.
   const inner = JSON.stringify([breakers, items, events.length]);
   if (node.inner !== inner) {
     node.inner = inner;
     node.lastChild.replaceChildren(el("h3", {}, `Last ${MINUTES} minutes, by region`), el("ul", { class: "regions" }, ...breakers.map((breaker) => region(breaker, events))), el("h3", {}, "Endpoints"), items.length ? endpoints(items) : el("p", {}, "none"));
   } else if (node.open) {
-    node.querySelectorAll(".timeline").forEach((old, i) => old.replaceWith(timeline(breakers[i], events))); // time passes
+    node.querySelectorAll(".timeline").forEach((old, i) => old.replaceWith(timeline(breakers[i], events))); // advance the time axis
   }
   return node;
 }

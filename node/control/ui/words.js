@@ -1,4 +1,4 @@
-// What the API says, as one would say it.
+// Formats numbers, times and API values for display.
 import { el } from "/ui/dom.js";
 
 export const number = (n) => (n >= 100 ? Math.round(n).toLocaleString("en") : n >= 10 ? n.toFixed(0) : n > 0 ? n.toFixed(1) : "0");
@@ -10,7 +10,7 @@ export function share(part, all) {
 }
 
 export const clock = (at) => new Date(at).toLocaleTimeString("en-GB");
-// The day too, where it was another.
+// Includes the date unless it is today.
 export function moment(at) {
   const date = new Date(at);
   const day = date.toDateString() === new Date().toDateString() ? "" : `${date.toLocaleDateString("en-GB", { day: "numeric", month: "short" })} `;
@@ -18,12 +18,12 @@ export function moment(at) {
 }
 
 export const breakerWords = {
-  closed: "fine",
-  open: "cut off",
-  "half-open": "being tried",
-  recovering: "coming back",
-  "forced-open": "cut off by an operator",
-  "forced-closed": "held open to traffic by an operator",
+  closed: "closed",
+  open: "open",
+  "half-open": "half-open",
+  recovering: "recovering",
+  "forced-open": "forced open",
+  "forced-closed": "forced closed",
 };
 export const levelOf = (state) => (state === "closed" ? "good" : /open$/.test(state) && state !== "half-open" ? "bad" : "warn");
 
@@ -31,12 +31,12 @@ const reasons = {
   requests: "too many requests failed",
   checks: "its health checks fail",
   probe: "a trial request failed",
-  "region-path": "the way out of the region is broken",
+  "region-path": "the region's outbound network path is down",
 };
 export const reason = (text) => reasons[text] ?? text;
 
 export const routeName = (name) => ({ _none: "(no route)", _other: "(all others)" })[name] ?? name;
-export const serviceName = (name) => ({ _relay: "(by way of other regions)", _path: "the way out of the region" })[name] ?? name;
+export const serviceName = (name) => ({ _relay: "(relayed through other regions)", _path: "(the region's outbound network path)" })[name] ?? name;
 
 export const pill = (level, text) => el("span", { class: `pill ${level}` }, text);
 export const plural = (n, one, many = `${one}s`) => `${n} ${n === 1 ? one : many}`;
