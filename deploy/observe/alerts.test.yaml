@@ -2,7 +2,7 @@
 rule_files: [alerts.yaml]
 evaluation_interval: 15s
 tests:
-  - name: all is well
+  - name: a healthy cluster fires no alert
     interval: 15s
     input_series:
       - {series: 'up{job="quorumgate",instance="a"}', values: 1x80}
@@ -20,7 +20,7 @@ tests:
       - {series: 'gw_config_revision{instance="a"}', values: 10+100x80}
     promql_expr_test:
       - {expr: 'ALERTS', eval_time: 20m, exp_samples: []}
-  - name: a leader is missed after half a minute
+  - name: there is no leader for 30 seconds
     interval: 15s
     input_series:
       - {series: 'gw_raft_leader{instance="a"}', values: 2x4 0x20}
@@ -30,8 +30,8 @@ tests:
         alertname: NoLeader
         exp_alerts:
           - exp_labels: {severity: critical}
-            exp_annotations: {summary: "changes are refused: no node leads; traffic is served", runbook: docs/runbooks/no-leader.md}
-  - name: of three voters one is lost, so no more may be
+            exp_annotations: {summary: "the cluster has no leader: changes are rejected, but traffic is served", runbook: docs/runbooks/no-leader.md}
+  - name: one of three voters is lost, which leaves no spare voter
     interval: 15s
     input_series:
       - {series: 'gw_members{instance="a",role="voter",state="leader"}', values: 1x20}
@@ -42,8 +42,8 @@ tests:
         alertname: NoSpareVoter
         exp_alerts:
           - exp_labels: {severity: critical, instance: a}
-            exp_annotations: {summary: "one more voter lost, and nothing can be changed", runbook: docs/runbooks/lost-majority.md}
-  - name: a region is away, and a breaker open
+            exp_annotations: {summary: "losing one more voter would lose the quorum", runbook: docs/runbooks/lost-majority.md}
+  - name: a region is not active, and a breaker is open
     interval: 15s
     input_series:
       - {series: 'gw_region_state{instance="a",region="us",state="active"}', values: 0x20}
@@ -53,12 +53,12 @@ tests:
         alertname: RegionAway
         exp_alerts:
           - exp_labels: {severity: critical, region: us}
-            exp_annotations: {summary: "us takes no traffic, or not all of its own", runbook: docs/runbooks/region-lost.md}
+            exp_annotations: {summary: "us is not active: some or all of its traffic goes elsewhere", runbook: docs/runbooks/region-lost.md}
       - eval_time: 2m
         alertname: BreakerOpen
         exp_alerts:
           - exp_labels: {severity: warning, service: hello, region: eu}
-            exp_annotations: {summary: "nodes of eu keep calls away from hello: gwctl explain breaker hello", runbook: docs/guides/health-checks.md}
+            exp_annotations: {summary: "the breaker of hello is open in eu: gwctl explain breaker hello", runbook: docs/guides/health-checks.md}
   - name: a tenth of the requests fail
     interval: 15s
     input_series:
@@ -79,8 +79,8 @@ tests:
         alertname: CertificateEnds
         exp_alerts:
           - exp_labels: {severity: warning, certificate: own}
-            exp_annotations: {summary: "own ends in 10d 0h 0m 0s", runbook: docs/runbooks/expired-certificate.md}
-  - name: a node is missed after a minute
+            exp_annotations: {summary: "own expires in 10d 0h 0m 0s", runbook: docs/runbooks/expired-certificate.md}
+  - name: a node is unreachable for a minute
     interval: 15s
     input_series:
       - {series: 'up{job="quorumgate",instance="a"}', values: 1x3 0x20}
@@ -91,7 +91,7 @@ tests:
         alertname: NodeUnreachable
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, job: quorumgate}
-            exp_annotations: {summary: "a does not answer", runbook: docs/runbooks/region-lost.md}
+            exp_annotations: {summary: "a is unreachable", runbook: docs/runbooks/region-lost.md}
   - name: a member stays far behind
     interval: 15s
     input_series:
@@ -113,7 +113,7 @@ tests:
         alertname: MemberHalted
         exp_alerts:
           - exp_labels: {severity: critical, instance: a}
-            exp_annotations: {summary: "a cannot write its log; it serves what it has", runbook: docs/runbooks/disk-full.md}
+            exp_annotations: {summary: "a cannot write its Raft log; it serves its last configuration", runbook: docs/runbooks/disk-full.md}
   - name: a disk stays low
     interval: 15s
     input_series:
@@ -124,7 +124,7 @@ tests:
         alertname: DiskLow
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
-            exp_annotations: {summary: "a has little room left, and does not lead", runbook: docs/runbooks/disk-full.md}
+            exp_annotations: {summary: "a is low on disk space and avoids leadership", runbook: docs/runbooks/disk-full.md}
   - name: a node is quarantined
     interval: 15s
     input_series:
@@ -135,7 +135,7 @@ tests:
         alertname: StatesDiffer
         exp_alerts:
           - exp_labels: {severity: critical, instance: a}
-            exp_annotations: {summary: "a has another state than the majority", runbook: docs/runbooks/restore.md}
+            exp_annotations: {summary: "a has a state that differs from the majority's", runbook: docs/runbooks/restore.md}
   - name: no state has a majority
     interval: 15s
     input_series:
@@ -147,7 +147,7 @@ tests:
         alertname: StatesDiffer
         exp_alerts:
           - exp_labels: {severity: critical, instance: a}
-            exp_annotations: {summary: "a has another state than the majority", runbook: docs/runbooks/restore.md}
+            exp_annotations: {summary: "a has a state that differs from the majority's", runbook: docs/runbooks/restore.md}
   - name: requests are shed for a minute
     interval: 15s
     input_series:
@@ -158,8 +158,8 @@ tests:
         alertname: RequestsShed
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
-            exp_annotations: {summary: "a refuses requests since it is busy", runbook: docs/runbooks/scale-out.md}
-  - name: a node that is wanted does not come
+            exp_annotations: {summary: "a is overloaded and is shedding requests", runbook: docs/runbooks/scale-out.md}
+  - name: the load requires more nodes than are ready
     interval: 15s
     input_series:
       - {series: 'gw_desired_nodes{instance="a",region="eu"}', values: 1x3 2x60}
@@ -170,7 +170,7 @@ tests:
         alertname: MoreNodesWanted
         exp_alerts:
           - exp_labels: {severity: warning}
-            exp_annotations: {summary: "2 nodes are wanted by the load", runbook: docs/runbooks/scale-out.md}
+            exp_annotations: {summary: "the load requires 2 nodes", runbook: docs/runbooks/scale-out.md}
   - name: a node's own certificate has five days left
     interval: 15s
     input_series:
@@ -181,7 +181,7 @@ tests:
         alertname: NodeCertificateEnds
         exp_alerts:
           - exp_labels: {severity: critical, instance: a}
-            exp_annotations: {summary: "a will be refused by its peers in 5d 0h 0m 0s", runbook: docs/runbooks/expired-certificate.md}
+            exp_annotations: {summary: "the node certificate of a expires in 5d 0h 0m 0s; its peers will then reject it", runbook: docs/runbooks/expired-certificate.md}
   - name: a revision is known and not served
     interval: 15s
     input_series:
@@ -193,7 +193,7 @@ tests:
         alertname: RevisionNotServed
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
-            exp_annotations: {summary: "a serves an older configuration than it knows; see its log", runbook: docs/runbooks/README.md}
+            exp_annotations: {summary: "a does not serve the latest configuration revision; see its log", runbook: docs/runbooks/README.md}
   - name: lines of the access log are lost
     interval: 15s
     input_series:
@@ -204,7 +204,7 @@ tests:
         alertname: AccessLogLost
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
-            exp_annotations: {summary: "a lost 8 lines of its access log", runbook: docs/operations/access-log.md}
+            exp_annotations: {summary: "a lost 8 access log lines", runbook: docs/operations/access-log.md}
   - name: spans are lost
     interval: 15s
     input_series:
@@ -216,7 +216,7 @@ tests:
         alertname: SpansLost
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, sink: traces}
-            exp_annotations: {summary: "a lost 8 spans of its traces", runbook: docs/operations/traces.md}
+            exp_annotations: {summary: "a lost 8 trace spans", runbook: docs/operations/traces.md}
   - name: a backup fails
     interval: 15s
     input_series:
@@ -228,7 +228,7 @@ tests:
         alertname: BackupFailed
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, result: failed}
-            exp_annotations: {summary: "a could not back up", runbook: docs/operations/backup.md}
+            exp_annotations: {summary: "a failed to write a backup", runbook: docs/operations/backup.md}
   - name: each finding of two nodes fires one alert, which ends with it
     interval: 15s
     input_series:

@@ -1,4 +1,4 @@
-# What somebody should be told of. Each alert names the page that says what to do; deploy/observe/alerts.test.yaml tests when
+# Prometheus alert rules. Each alert names its runbook; deploy/observe/alerts.test.yaml tests when
 # they fire. tests/e2e/alerts_test.sh fires the first group on a live cluster; tests/e2e/status_test.sh tests gw_finding.
 groups:
   - name: quorumgate
@@ -7,17 +7,17 @@ groups:
         expr: up{job="quorumgate"} == 0
         for: 1m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} does not answer", runbook: docs/runbooks/region-lost.md}
+        annotations: {summary: "{{ $labels.instance }} is unreachable", runbook: docs/runbooks/region-lost.md}
       - alert: NoLeader
         expr: max(gw_raft_leader) == 0
         for: 30s
         labels: {severity: critical}
-        annotations: {summary: "changes are refused: no node leads; traffic is served", runbook: docs/runbooks/no-leader.md}
+        annotations: {summary: "the cluster has no leader: changes are rejected, but traffic is served", runbook: docs/runbooks/no-leader.md}
       - alert: NoSpareVoter
         expr: sum by (instance) (gw_members{role="voter",state=~"leader|follower"}) <= floor(sum by (instance) (gw_members{role="voter"}) / 2) + 1 and sum by (instance) (gw_members{role="voter"}) > 2
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: "one more voter lost, and nothing can be changed", runbook: docs/runbooks/lost-majority.md}
+        annotations: {summary: "losing one more voter would lose the quorum", runbook: docs/runbooks/lost-majority.md}
       - alert: MemberBehind
         expr: gw_raft_peer_lag_entries > 10000
         for: 2m
@@ -26,28 +26,28 @@ groups:
       - alert: MemberHalted
         expr: gw_member_halted == 1
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} cannot write its log; it serves what it has", runbook: docs/runbooks/disk-full.md}
+        annotations: {summary: "{{ $labels.instance }} cannot write its Raft log; it serves its last configuration", runbook: docs/runbooks/disk-full.md}
       - alert: DiskLow
         expr: gw_disk_low == 1
         for: 1m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} has little room left, and does not lead", runbook: docs/runbooks/disk-full.md}
+        annotations: {summary: "{{ $labels.instance }} is low on disk space and avoids leadership", runbook: docs/runbooks/disk-full.md}
       - alert: StatesDiffer
         expr: gw_member_quarantined == 1 or gw_state_split == 1
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} has another state than the majority", runbook: docs/runbooks/restore.md}
+        annotations: {summary: "{{ $labels.instance }} has a state that differs from the majority's", runbook: docs/runbooks/restore.md}
       - alert: RegionAway
         expr: max by (region) (gw_region_state{state="active"}) == 0
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.region }} takes no traffic, or not all of its own", runbook: docs/runbooks/region-lost.md}
+        annotations: {summary: "{{ $labels.region }} is not active: some or all of its traffic goes elsewhere", runbook: docs/runbooks/region-lost.md}
       - alert: BreakerOpen
         expr: >-
           max by (service, region) (gw_breaker_state{state=~"open|half-open|forced-open"}) == 1
           unless on (service) label_replace(gw_finding{condition="unused_service_unavailable"}, "service", "$1", "object", "service/(.*)")
         for: 30s
         labels: {severity: warning}
-        annotations: {summary: "nodes of {{ $labels.region }} keep calls away from {{ $labels.service }}: gwctl explain breaker {{ $labels.service }}", runbook: docs/guides/health-checks.md}
+        annotations: {summary: "the breaker of {{ $labels.service }} is open in {{ $labels.region }}: gwctl explain breaker {{ $labels.service }}", runbook: docs/guides/health-checks.md}
       - alert: RequestsFail
         expr: sum by (route) (rate(gw_http_requests_total{code=~"5.."}[5m])) / sum by (route) (rate(gw_http_requests_total[5m])) > 0.05
         for: 2m
@@ -57,40 +57,40 @@ groups:
         expr: sum by (instance) (rate(gw_requests_shed_total[1m])) > 0
         for: 1m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} refuses requests since it is busy", runbook: docs/runbooks/scale-out.md}
+        annotations: {summary: "{{ $labels.instance }} is overloaded and is shedding requests", runbook: docs/runbooks/scale-out.md}
       - alert: MoreNodesWanted
         expr: sum(max by (region) (gw_desired_nodes)) > sum(gw_ready)
         for: 10m
         labels: {severity: warning}
-        annotations: {summary: "{{ $value }} nodes are wanted by the load", runbook: docs/runbooks/scale-out.md}
+        annotations: {summary: "the load requires {{ $value }} nodes", runbook: docs/runbooks/scale-out.md}
       - alert: CertificateEnds
         expr: min by (certificate) (gw_tls_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.certificate }} ends in {{ $value | humanizeDuration }}", runbook: docs/runbooks/expired-certificate.md}
+        annotations: {summary: "{{ $labels.certificate }} expires in {{ $value | humanizeDuration }}", runbook: docs/runbooks/expired-certificate.md}
       - alert: NodeCertificateEnds
         expr: gw_node_certificate_expiry_timestamp_seconds - time() < 7 * 86400
         for: 5m
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} will be refused by its peers in {{ $value | humanizeDuration }}", runbook: docs/runbooks/expired-certificate.md}
+        annotations: {summary: "the node certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}; its peers will then reject it", runbook: docs/runbooks/expired-certificate.md}
       - alert: RevisionNotServed
-        # Of what it knew a minute ago: under a stream of changes it is always a moment behind.
+        # Compares with the revision of a minute ago, because a node always lags slightly during continuous changes.
         expr: min_over_time(gw_config_visible_revision[1m]) > gw_config_revision
         for: 1m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} serves an older configuration than it knows; see its log", runbook: docs/runbooks/README.md}
+        annotations: {summary: "{{ $labels.instance }} does not serve the latest configuration revision; see its log", runbook: docs/runbooks/README.md}
       - alert: AccessLogLost
         expr: increase(gw_access_log_lost_lines_total[5m]) > 0
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} lost {{ $value }} lines of its access log", runbook: docs/operations/access-log.md}
+        annotations: {summary: "{{ $labels.instance }} lost {{ $value }} access log lines", runbook: docs/operations/access-log.md}
       - alert: SpansLost
         expr: increase(gw_telemetry_dropped_total{sink="traces"}[5m]) > 0
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} lost {{ $value }} spans of its traces", runbook: docs/operations/traces.md}
+        annotations: {summary: "{{ $labels.instance }} lost {{ $value }} trace spans", runbook: docs/operations/traces.md}
       - alert: BackupFailed
         expr: increase(gw_backups_total{result="failed"}[1d]) > 0
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} could not back up", runbook: docs/operations/backup.md}
+        annotations: {summary: "{{ $labels.instance }} failed to write a backup", runbook: docs/operations/backup.md}
   # gw_finding is what gwctl doctor reports. Every node exports the findings of all nodes, so each alert fires once.
   - name: quorumgate-findings
     rules:

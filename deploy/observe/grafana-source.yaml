@@ -1,4 +1,4 @@
-# Where Grafana of docker-compose.yml has its figures from.
+# Provisions the data source for the Grafana of docker-compose.yml.
 apiVersion: 1
 datasources:
   - {name: Prometheus, uid: prometheus, type: prometheus, access: proxy, url: "http://prometheus:9090", isDefault: true}

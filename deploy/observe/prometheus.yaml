@@ -1,4 +1,4 @@
-# What Prometheus of docker-compose.yml reads: each node there is, by name.
+# The Prometheus configuration of docker-compose.yml: scrapes every node by name.
 global: {scrape_interval: 5s}
 rule_files: [alerts.yaml]
 scrape_configs:
