@@ -1,11 +1,11 @@
-# Three nodes in three regions and three sample upstreams, from one image. Read docs/operations/containers.md before it carries
-# anything of value. For Compose v2; Debian's docker-compose 1.29 takes it too, which is why it has no `name:`.
+# Three nodes in three regions and three sample upstreams, from one image. Read docs/operations/containers.md before using it
+# in production. Written for Compose v2. It has no `name:`, so that Debian's docker-compose 1.29 also accepts it.
 #
 #   docker compose up -d                      (where no image can be pulled: deploy/image.sh first)
 #   curl -H 'host: demo.example' http://127.0.0.1:8080/hello
 #   docker compose exec eu-1 gwctl cluster status
 #
-# Only loopback ports are published. Nodes talk to each other over the network `peers`, which has no way out; clients
+# Only loopback ports are published. Nodes talk to each other over the network `peers`, which is internal; clients
 # and upstreams are on `front`.
 
 x-image: &image
@@ -20,7 +20,7 @@ x-node: &node
   <<: *image
   command: [gw-node, join]
   restart: unless-stopped
-  # A drain takes 5 s, and up to 30 s more where calls are long.
+  # A drain takes 5 s, and up to 30 s more for long requests.
   stop_grace_period: 45s
   mem_limit: 1g
   pids_limit: 256
@@ -70,7 +70,7 @@ services:
     volumes: ["us-2:/var/lib/quorumgate", "shared:/shared"]
     ports: ["127.0.0.1:8084:8080", "127.0.0.1:7041:7001", "127.0.0.1:7042:7002"]
 
-  # As many as there shall be, without names and ports of their own: deploy/compose/autoscale.sh, or by hand
+  # Additional nodes without fixed names or published ports. Scale them with deploy/compose/autoscale.sh, or manually:
   # docker compose up -d --no-recreate --scale eu-more=2 eu-more
   eu-more: &more
     <<: *node
@@ -85,7 +85,7 @@ services:
   hello-2: {<<: *upstream, command: [upstream, --listen, "0.0.0.0:9000", --name, hello-2]}
   next-1: {<<: *upstream, command: [upstream, --listen, "0.0.0.0:9000", --name, next-1]}
 
-  # Applies examples/compose.yaml once, if nothing is configured, through the socket of eu-1; then it ends.
+  # Applies examples/compose.yaml once, if nothing is configured, through the socket of eu-1, then exits.
   example:
     <<: *image
     command: [gw-node, example]
@@ -108,7 +108,7 @@ services:
     ports: ["127.0.0.1:9090:9090"]
     mem_limit: 512m
     volumes: ["./deploy/observe/prometheus.yaml:/etc/prometheus.yaml:ro", "./deploy/observe/alerts.yaml:/etc/alerts.yaml:ro", "prometheus:/var/lib/prometheus/metrics2"]
-  # An image of others, so a profile of its own: --profile obs --profile grafana. Then http://127.0.0.1:3000
+  # A third-party image, so it has its own profile: --profile obs --profile grafana. Then http://127.0.0.1:3000
   grafana:
     image: ${GW_GRAFANA_IMAGE:-grafana/grafana:11.4.0}
     profiles: [grafana]

@@ -10,10 +10,10 @@ add_compile_options(
   -Wcast-qual -Wwrite-strings -Wformat=2 -Wundef -Wvla -Wno-missing-field-initializers
   -fno-strict-aliasing -fno-common)
 if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
-  # Text cut to the size of its buffer is meant so wherever snprintf's result is not looked at.
+  # Truncation is intended wherever the result of snprintf is ignored.
   add_compile_options(-Wno-format-truncation)
 else()
-  # clang is for the fuzzers; it calls for attributes on every function that hands a format on.
+  # clang is for the fuzzers; it would require an attribute on every function that forwards a format string.
   add_compile_options(-Wno-format-nonliteral -Wno-cast-qual -Wno-unknown-warning-option)
 endif()
 add_compile_definitions(_GNU_SOURCE)
@@ -25,19 +25,19 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_BUILD_TYPE STREQUAL "RelWithDebI
     add_compile_options(-fcf-protection)
   endif()
   add_compile_definitions(_FORTIFY_SOURCE=2)
-  # Assertions state what cannot happen; they stay on (a broken invariant must stop the member, not corrupt it).
+  # Assertions stay on: a broken invariant must stop the member, not corrupt it.
   add_compile_options(-UNDEBUG)
   add_link_options(-pie -Wl,-z,relro,-z,now,-z,noexecstack)
 endif()
 
-# A request passes through some hundred small functions of eight folders. Optimised as one when gwd is linked, they take
-# a quarter less time (docs/reference/benchmarks.md). Their objects hold ordinary code too, so that no other program pays for such a link.
+# A request passes through a few hundred small functions in eight folders. Link-time optimisation of gwd cuts their time by
+# a quarter (docs/reference/benchmarks.md). The objects also hold ordinary code, so other programs link without it.
 set(gw_request_path "")
 if(CMAKE_BUILD_TYPE MATCHES "^Rel" AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND NOT GW_SANITIZE)
   set(gw_request_path base http observe health_state policy balance runtime_config proxy)
   set(gw_request_path_options -O3 -flto -ffat-lto-objects -fno-plt)
   if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64")
-    # `rep stos` takes longer to begin than the libc takes to clear a few hundred bytes.
+    # `rep stos` takes longer to start than libc takes to clear a few hundred bytes.
     list(APPEND gw_request_path_options -mstringop-strategy=libcall)
   endif()
   add_link_options($<IF:$<STREQUAL:$<TARGET_PROPERTY:NAME>,gwd>,-flto=auto,-fno-lto>)

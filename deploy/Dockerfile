@@ -3,8 +3,8 @@
 #
 #   docker build -f deploy/Dockerfile -t quorumgate:dev .       or deploy/image.sh, where no image can be pulled
 #
-# Everything a build needs beyond its base is installed only where it is missing, so that deploy/image.sh can hand in
-# bases that have it already, where a build does not reach Debian's packages.
+# Build dependencies are installed only if the base image lacks them. Where a build cannot reach Debian's packages,
+# deploy/image.sh supplies base images that already have them.
 ARG BUILDER=debian:trixie-slim
 ARG RUNTIME=debian:trixie-slim
 
@@ -30,7 +30,7 @@ RUN set -e; missing=; \
         DEBIAN_FRONTEND=noninteractive apt-get -q -y install --no-install-recommends $missing && \
         rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin /var/log/*; \
     fi
-# Volumes start with the owner of what they are mounted over.
+# A new volume inherits the owner of its mount point.
 RUN groupadd -g 10001 gw && \
     useradd -u 10001 -g gw -M -d /var/lib/quorumgate -s /usr/sbin/nologin gw && \
     install -d -o gw -g gw -m 0700 /var/lib/quorumgate /shared
@@ -42,7 +42,7 @@ RUN ! ldd /usr/local/bin/gwd /usr/local/bin/gwctl /usr/local/bin/upstream | grep
 
 USER 10001:10001
 WORKDIR /var/lib/quorumgate
-# gwctl finds the node by its default socket; without a home it looks for no context, and makes no folder for them.
+# gwctl finds the node by its default socket. Without a home directory, it neither reads contexts nor creates their folder.
 ENV HOME=/nonexistent
 EXPOSE 7000 7001 7002 8080
 STOPSIGNAL SIGTERM

@@ -1,11 +1,11 @@
 #!/bin/sh
-# Makes a minimal Debian of a suite in a directory.
+# Creates a minimal Debian root file system in a directory.
 #
 #   deploy/debian-root.sh bookworm|trixie DIRECTORY [PACKAGE...]
 #
-# debootstrap's smallest set and the packages named, from where apt of this machine gets its own: mirror, proxies, how
-# strictly dates are taken, name resolution. Afterwards apt works in it as it does here, and nothing but Debian's
-# main archive of that suite is configured there. Needs root and debootstrap. Price: about half a minute, 200 MB.
+# It installs debootstrap's smallest set and the given packages, with this machine's apt settings: mirror, proxies, date
+# checks and name resolution. apt then works inside it, with only that suite of Debian's main archive configured.
+# Requires root and debootstrap. Takes about 30 seconds and 200 MB.
 set -eu
 export LC_ALL=C
 keyring=/usr/share/keyrings/debian-archive-keyring.gpg
@@ -43,7 +43,7 @@ debootstrap --variant=minbase --keyring="$keyring" ${include:+"--include=$includ
 apt-config dump | grep -E '^Acquire::([a-z]+::Proxy|Check-Valid-Until|Check-Date)' >"$root/etc/apt/apt.conf.d/99machine" || :
 cat /etc/resolv.conf >"$root/etc/resolv.conf" 2>/dev/null || :
 cat /etc/hosts >"$root/etc/hosts" 2>/dev/null || :
-# One suite with each source format, since both occur.
+# The two suites use different source formats, so that both are tested.
 if [ "$suite" = trixie ]; then
     rm -f "$root/etc/apt/sources.list"
     printf 'Types: deb\nURIs: %s\nSuites: trixie\nComponents: main\nSigned-By: %s\n' "$mirror" "$keyring" \

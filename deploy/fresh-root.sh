@@ -1,18 +1,18 @@
 #!/bin/sh
-# Shows that a verb works as the first command ever typed on a machine with nothing installed.
+# Checks that a verb of ./run works on a freshly installed machine.
 #
 #   deploy/fresh-root.sh [--keep] bookworm|trixie [COMMAND...]
 #
-# Makes a minimal Debian of that suite in a temporary directory (debootstrap, nothing but apt), and runs each COMMAND
-# in a root and a clean clone of its own, as the first thing there. The default is the two commands that matter:
+# Creates a minimal Debian of that suite in a temporary directory (debootstrap, only apt), and runs each COMMAND in its
+# own copy of that root, with a clean clone. The default commands are:
 #
 #   './run demo --for 30s --json'  and  './run test'
 #
 # Prints the end of each command's output and one line "ok|not ok SUITE: COMMAND in N s"; exit 1 if any failed.
-# Needs root, debootstrap, git. Takes the mirror, proxies and name resolution of this machine. All mounts are made
-# in a mount namespace of their own and nothing of the machine is mounted into the root, so that when the command
-# ends, in whatever way, nothing is left mounted and nothing of the machine can be deleted with the root. The
-# commands run in a process namespace too: what they leave running ends with them, and is reported.
+# Requires root, debootstrap and git. Uses this machine's mirror, proxies and name resolution. All mounts are made in a
+# private mount namespace, and no host directory is mounted into the root. So no mount outlives the command, and deleting
+# the root cannot delete host files. The commands also run in a PID namespace: processes that they leave running are
+# reported and end with them.
 set -eu
 export LC_ALL=C
 repository=$(cd "$(dirname "$0")/.." && pwd)
@@ -32,14 +32,14 @@ for tool in debootstrap git unshare; do
 done
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/fresh-root.XXXXXX")
-# The namespaces are gone when this runs; --one-file-system is for the case that something else was mounted there.
+# The namespaces are gone when this runs; --one-file-system protects anything else that was mounted there.
 cleanup() { if [ -n "$keep" ]; then say "kept in $work"; else rm -rf --one-file-system "$work"; fi; }
 trap cleanup EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 
 say "making a minimal $suite"
-"$repository/deploy/debian-root.sh" "$suite" "$work/base" || die "there is no $suite to try in"
+"$repository/deploy/debian-root.sh" "$suite" "$work/base" || die "cannot create a minimal $suite"
 
 # enter ROOT COMMAND: runs in new mount and process namespaces. Tests need /proc, terminals, and a root that is a mount
 # point, to make namespaces of their own.
@@ -64,7 +64,7 @@ for command in "$@"; do
     say "$suite: $command"
     started=$(date +%s)
     status=0
-    # What still runs when the command has ended was left behind: the listing comes from within its namespace.
+    # After the command ends, list the processes that it left running in its namespace.
     enter "$root" "( $command ); status=\$?; for p in /proc/[0-9]*; do n=\${p#/proc/}; [ \$n = 1 ] || [ \$n = \$\$ ] || [ ! -s \$p/cmdline ] || echo \"left running: \$(tr '\\0' ' ' <\$p/cmdline)\"; done; exit \$status" \
         >"$work/$number.out" 2>"$work/$number.err" || status=$?
     took=$(($(date +%s) - started))

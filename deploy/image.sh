@@ -1,16 +1,15 @@
 #!/bin/sh
-# Builds the image of deploy/Dockerfile, also where no image can be pulled and no build reaches Debian's packages.
+# Builds the image of deploy/Dockerfile, even if no image can be pulled and builds cannot reach Debian's packages.
 #
 #   deploy/image.sh [TAG]          default: quorumgate:dev, which docker-compose.yml uses
-#   deploy/image.sh prometheus     quorumgate-prometheus:dev, for its profile obs: Debian's own, made by debootstrap
+#   deploy/image.sh prometheus     quorumgate-prometheus:dev for the profile obs: Debian's Prometheus, by debootstrap
 #
-# 1. The base debian:trixie-slim: what is there, else pulled, else made by debootstrap under that name (half a minute).
-# 2. The build, on this machine's network, since a bridge may lead nowhere.
-# 3. If the packages cannot be fetched from within a container even so: bases that have them already, made by
-#    debootstrap from outside, and the build once more.
+# 1. Gets the base debian:trixie-slim: the local image, else a pull, else debootstrap under that name (about 30 seconds).
+# 2. Builds on the host network, because a bridge network may have no outside access.
+# 3. If containers still cannot fetch packages, creates base images that contain them with debootstrap, and builds again.
 #
-# What is made stays, for the next time: debian:trixie-slim, and for 3 quorumgate-builder and quorumgate-runtime.
-# GW_IMAGE_SEALED=yes goes to 3 at once. Steps 1 (made) and 3 need root and debootstrap.
+# The images are kept for the next run: debian:trixie-slim, and from step 3 quorumgate-builder and quorumgate-runtime.
+# GW_IMAGE_SEALED=yes skips to step 3. The steps that use debootstrap require root.
 set -eu
 export LC_ALL=C
 cd "$(dirname "$0")/.."
@@ -21,7 +20,7 @@ say() { printf 'image: %s\n' "$*" >&2; }
 die() { say "$*"; exit 2; }
 
 command -v docker >/dev/null 2>&1 || die "docker is missing; install docker.io, or Docker's own packages"
-docker info >/dev/null 2>&1 || die "no engine answers; start the Docker daemon, or ask for the right to use it"
+docker info >/dev/null 2>&1 || die "cannot reach the Docker daemon; start it, or get permission to use it"
 
 work=
 trap '[ -z "$work" ] || rm -rf --one-file-system "$work"' EXIT
@@ -37,7 +36,7 @@ make() {
     say "making $image with debootstrap"
     work=$(mktemp -d "${TMPDIR:-/tmp}/image.XXXXXX")
     deploy/debian-root.sh trixie "$work/root" "$@" || die "$image could not be made"
-    # Docker hands in its own of these two; the rest is what slim images do without.
+    # Docker supplies its own copies of the first two files. Slim images omit the rest.
     rm -rf "$work"/root/etc/hosts "$work"/root/etc/resolv.conf "$work"/root/var/cache/apt/archives/*.deb \
         "$work"/root/usr/share/doc/* "$work"/root/usr/share/man/* "$work"/root/usr/share/locale/*
     [ "$image" != quorumgate-builder:trixie ] || libraft_into "$work/root"
@@ -46,7 +45,7 @@ make() {
     work=
 }
 
-# Built in there, where its C library is, but from out here, where the network is.
+# Builds libraft inside the root, against its C library, but with the host's network.
 libraft_into() { # ROOT
     mkdir -p "$1/tmp/deploy"
     cp deploy/libraft.sh "$1/tmp/deploy/"
@@ -59,7 +58,7 @@ libraft_into() { # ROOT
 
 if [ "$tag" = prometheus ]; then
     has quorumgate-prometheus:dev || make quorumgate-prometheus:dev prometheus
-    say "quorumgate-prometheus:dev is there"
+    say "quorumgate-prometheus:dev is ready"
     exit 0
 fi
 
@@ -74,7 +73,7 @@ build() { # NETWORK ARGUMENTS...
     docker build --network "$network" -f deploy/Dockerfile -t "$tag" "$@" . >&2
 }
 
-# Where packages can be had, a failed build has another reason, and bases that have them would not help.
+# If packages are reachable, the build failed for another reason, and prepared base images would not help.
 packages_reached() { docker run --rm --network host "$base" apt-get -q update >/dev/null 2>&1; }
 
 sealed=${GW_IMAGE_SEALED:-}
@@ -83,7 +82,7 @@ if [ "$sealed" != yes ] && ! build host; then
     sealed=yes
 fi
 if [ "$sealed" = yes ]; then
-    say "no packages from within a container; using bases that have them"
+    say "containers cannot fetch packages; using base images that contain them"
     has quorumgate-runtime:trixie || make quorumgate-runtime:trixie \
         iproute2 libcares2 libcrypt1 libidn2-0 libjansson4 liblmdb0 libnghttp2-14 libpcre2-8-0 libssl3t64 libuv1t64 libxxhash0 libyaml-0-2 tzdata zlib1g
     has quorumgate-builder:trixie || make quorumgate-builder:trixie \

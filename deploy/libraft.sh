@@ -140,7 +140,7 @@ build() {
         xargs -n 4 -P 4 "$compiler" -std=gnu11 -g -fPIC -UNDEBUG -fno-strict-aliasing -w -I../include "$@" -c) ||
         die "the source did not compile"
     ar rcs "$archive" "$directory"/*.o
-    # Assertions must really be in: a build without them stores nothing when a step fails, and says nothing.
+    # Assertions are required: without them, a failed step silently stores nothing.
     nm "$archive" | grep -q ' U __assert_fail$' || die "the build has no assertions; refusing to use it"
     nm "$archive" | grep -q ' T LegacyFireCompletedRequests$' || die "the build lacks LegacyFireCompletedRequests"
 }

@@ -21,7 +21,7 @@ data=${GW_DATA_DIR:-/var/lib/quorumgate} shared=${GW_SHARED_DIR:-/shared}
 
 say() { printf 'gw-node: %s\n' "$*" >&2; }
 
-# As process 1 a shell would not end by TERM while it waits for a command in the foreground.
+# As PID 1, a shell would not exit on SIGTERM while it waits for a command in the foreground.
 child=
 trap 'exit 143' TERM
 trap 'exit 130' INT
@@ -71,7 +71,7 @@ join)
 example)
     await gwctl cluster wait --healthy --timeout 120s
     if gwctl get route -o name | grep -q .; then
-        say "there are routes already; the example stays out of the way"
+        say "routes already exist; the example is not applied"
     else
         await gwctl apply -f /usr/share/quorumgate/compose.yaml
     fi

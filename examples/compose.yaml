@@ -1,4 +1,4 @@
-# The example of docker-compose.yml: demo.yaml, with the names that containers have there.
+# The example of docker-compose.yml: demo.yaml, with the containers' host names.
 #   docker compose exec -T eu-1 gwctl apply -f - <examples/compose.yaml
 # Then: curl -H 'host: demo.example' http://127.0.0.1:8080/hello
 apiVersion: gw/v1

@@ -1,15 +1,15 @@
 #!/bin/sh
-# shop.sh: what shop.yaml needs to be tried on one machine. For trying alone: keys made so are nobody's secret.
+# Creates the files that shop.yaml needs, to try it on one machine. Do not use these keys in production.
 #
 #     shop.sh DIRECTORY
 #
-#   shop.yaml                   a copy, since it names the files beside it
-#   certs/shop.pem, .key        of shop.example and www.shop.example, by certs/ca.pem
-#   certs/checkout.pem, .key    of checkout.internal, by certs/internal-ca.pem
-#   jwks.json                   the key of the sample issuer of tokens
-#   customer.jwt                a token of customer-1 for a day
+#   shop.yaml                   a copy, because it refers to the files next to it
+#   certs/shop.pem, .key        for shop.example and www.shop.example, signed by certs/ca.pem
+#   certs/checkout.pem, .key    for checkout.internal, signed by certs/internal-ca.pem
+#   jwks.json                   the public key of the sample token issuer
+#   customer.jwt                a token for customer-1, valid for one day
 #   partner.key                 the API key of the Consumer `mobile`
-#   variables                   NAME=VALUE for shop.yaml, as far as they come from here
+#   variables                   NAME=VALUE lines for the variables of shop.yaml that this script sets
 set -eu
 [ $# -eq 1 ] || { echo "usage: shop.sh DIRECTORY" >&2; exit 2; }
 here=$(cd "$(dirname "$0")" && pwd)
@@ -40,7 +40,7 @@ authority certs/internal-ca 'Sample authority inside'
 certificate certs/shop certs/ca shop.example www.shop.example
 certificate certs/checkout certs/internal-ca checkout.internal
 
-# Ed25519 (RFC 8037): the last 32 bytes of the public key's DER are the key, and signatures are as tokens want them.
+# Ed25519 (RFC 8037): the last 32 bytes of the public key's DER are the key, and signatures already have the JWT format.
 openssl genpkey -algorithm ed25519 -out issuer.key
 public=$(openssl pkey -in issuer.key -pubout -outform DER | tail -c 32 | base64url)
 printf '{"keys":[{"kty":"OKP","crv":"Ed25519","use":"sig","alg":"EdDSA","kid":"sample","x":"%s"}]}\n' "$public" >jwks.json

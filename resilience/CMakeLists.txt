@@ -1,5 +1,5 @@
 gw_library(resilience gw_model m)
-# The simulator's own, in which a bug can be planted (base/injected_bug.h).
+# The simulator's copy, in which a bug can be injected (base/injected_bug.h).
 file(GLOB_RECURSE resilience_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*.c")
 add_library(gw_resilience_planted STATIC EXCLUDE_FROM_ALL ${resilience_sources})
 target_link_libraries(gw_resilience_planted PUBLIC gw_model m)

@@ -1,4 +1,4 @@
-# What three-region.yaml begins with.
+# The initial configuration of three-region.yaml.
 apiVersion: gw/v1
 kind: Cluster
 metadata: {name: quorumgate}

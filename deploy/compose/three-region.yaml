@@ -1,12 +1,12 @@
-# Five nodes in three regions (2 + 2 + 1), each region a network of its own with a sample upstream. Between two regions
-# every packet goes through `wan`, the lab's link emulator, which makes the distance. docs/operations/containers.md says more.
+# Five nodes in three regions (2 + 2 + 1). Each region is a separate network with a sample upstream. Packets between regions
+# pass through `wan`, the lab's link emulator, which adds latency. See docs/operations/containers.md.
 #
 #   docker compose -f deploy/compose/three-region.yaml up -d
 #   curl -H 'host: demo.example' http://127.0.0.1:8080/hello               (eu-1; 8081 eu-2, 8082 us-1, 8083 us-2, 8084 ap-1)
-#   docker compose -f deploy/compose/three-region.yaml exec wan gw-wan cut eu us          (gw-wan heal mends it)
+#   docker compose -f deploy/compose/three-region.yaml exec wan gw-wan cut eu us          (gw-wan heal undoes it)
 #
-# GW_DELAY_EU_US, GW_DELAY_EU_AP, GW_DELAY_US_AP: milliseconds one way; GW_JITTER: so many more at most; GW_LOSS: percent.
-# GW_NET: how the addresses begin, where 10.87 is taken.
+# GW_DELAY_EU_US, GW_DELAY_EU_AP, GW_DELAY_US_AP: one-way delay in ms. GW_JITTER: maximum extra delay in ms. GW_LOSS: percent.
+# GW_NET: the first two octets of the addresses, if 10.87 is in use.
 
 x-image: &image
   image: ${GW_IMAGE:-quorumgate:dev}
@@ -20,10 +20,10 @@ x-node: &node
   <<: *image
   command: [gw-node, join]
   depends_on: [wan]
-  # The engine tells names only within a network.
+  # Docker resolves container names only within one network.
   extra_hosts: ["hello-eu:${GW_NET:-10.87}.1.100", "hello-us:${GW_NET:-10.87}.2.100", "hello-ap:${GW_NET:-10.87}.3.100"]
   restart: unless-stopped
-  # A drain takes 5 s, and up to 30 s more where calls are long.
+  # A drain takes 5 s, and up to 30 s more for long requests.
   stop_grace_period: 45s
   mem_limit: 1g
   pids_limit: 256
@@ -72,7 +72,7 @@ services:
   upstream-us: {<<: *upstream, command: [upstream, --listen, "0.0.0.0:9002", --name, hello-us], networks: {us: {ipv4_address: "${GW_NET:-10.87}.2.100"}}}
   upstream-ap: {<<: *upstream, command: [upstream, --listen, "0.0.0.0:9003", --name, hello-ap], networks: {ap: {ipv4_address: "${GW_NET:-10.87}.3.100"}}}
 
-  # The router of every region, and the links between them. The only one with a right: that over its own network.
+  # The router of every region, and the links between them. Only this container needs a capability (NET_ADMIN).
   wan:
     <<: *image
     command: [gw-wan, route]
@@ -98,7 +98,7 @@ services:
     mem_limit: 256m
     pids_limit: 32
 
-  # Applies three-region.config.yaml once, if nothing is configured, through the socket of eu-1; then it ends.
+  # Applies three-region.config.yaml once, if nothing is configured, through the socket of eu-1, then exits.
   example:
     <<: *image
     command: [gw-node, example]
@@ -107,8 +107,8 @@ services:
     network_mode: none
     volumes: ["eu-1:/var/lib/quorumgate:ro", "./three-region.config.yaml:/usr/share/quorumgate/compose.yaml:ro"]
 
-# DefaultGatewayIPv4 is the engine's word for where containers send what is for another network: so no node needs a
-# right to set routes.
+# DefaultGatewayIPv4 makes Docker set the containers' default route, so no node needs the
+# capability to change routes.
 networks:
   eu: {ipam: {config: [{subnet: "${GW_NET:-10.87}.1.0/24", aux_addresses: {DefaultGatewayIPv4: "${GW_NET:-10.87}.1.254"}}]}}
   us: {ipam: {config: [{subnet: "${GW_NET:-10.87}.2.0/24", aux_addresses: {DefaultGatewayIPv4: "${GW_NET:-10.87}.2.254"}}]}}

@@ -1,11 +1,11 @@
-# Two regions that take traffic, and a witness at a third site: it votes and stores, and serves nobody. Without it nobody
-# could tell a lost region from a cut between the two. docs/operations/containers.md says more.
+# Two regions that serve traffic, and a witness at a third site, which votes and stores data but serves no traffic. Without it, a
+# lost region could not be distinguished from a partition between the two. See docs/operations/containers.md.
 #
 #   docker compose -f deploy/compose/two-region-witness.yaml up -d
 #   curl -H 'host: demo.example' http://127.0.0.1:8080/hello               (eu-1; 8081 eu-2, 8082 us-1, 8083 us-2)
 #   docker compose -f deploy/compose/two-region-witness.yaml exec wan gw-wan cut eu us
 #
-# GW_DELAY_EU_US, GW_DELAY_EU_THIRD, GW_DELAY_US_THIRD: milliseconds one way; GW_JITTER, GW_LOSS, GW_NET as in three-region.yaml.
+# GW_DELAY_EU_US, GW_DELAY_EU_THIRD, GW_DELAY_US_THIRD: one-way delay in ms. GW_JITTER, GW_LOSS, GW_NET as in three-region.yaml.
 
 x-image: &image
   image: ${GW_IMAGE:-quorumgate:dev}
@@ -19,10 +19,10 @@ x-node: &node
   <<: *image
   command: [gw-node, join]
   depends_on: [wan]
-  # The engine tells names only within a network.
+  # Docker resolves container names only within one network.
   extra_hosts: ["hello-eu:${GW_NET:-10.87}.1.100", "hello-us:${GW_NET:-10.87}.2.100"]
   restart: unless-stopped
-  # A drain takes 5 s, and up to 30 s more where calls are long.
+  # A drain takes 5 s, and up to 30 s more for long requests.
   stop_grace_period: 45s
   mem_limit: 1g
   pids_limit: 256
@@ -70,7 +70,7 @@ services:
   upstream-eu: {<<: *upstream, command: [upstream, --listen, "0.0.0.0:9001", --name, hello-eu], networks: {eu: {ipv4_address: "${GW_NET:-10.87}.1.100"}}}
   upstream-us: {<<: *upstream, command: [upstream, --listen, "0.0.0.0:9002", --name, hello-us], networks: {us: {ipv4_address: "${GW_NET:-10.87}.2.100"}}}
 
-  # The router of every region, and the links between them. The only one with a right: that over its own network.
+  # The router of every region, and the links between them. Only this container needs a capability (NET_ADMIN).
   wan:
     <<: *image
     command: [gw-wan, route]
@@ -97,7 +97,7 @@ services:
     pids_limit: 32
 
   # Applies two-region.config.yaml once, if nothing is configured, through the socket of eu-1; makes third-1 a
-  # witness, and ends.
+  # witness, and exits.
   example:
     <<: *image
     command: [sh, -c, "gw-node example && until gwctl cluster role third-1 witness; do sleep 1; done"]
@@ -106,8 +106,8 @@ services:
     network_mode: none
     volumes: ["eu-1:/var/lib/quorumgate:ro", "./two-region.config.yaml:/usr/share/quorumgate/compose.yaml:ro"]
 
-# DefaultGatewayIPv4 is the engine's word for where containers send what is for another network: so no node needs a
-# right to set routes.
+# DefaultGatewayIPv4 makes Docker set the containers' default route, so no node needs the
+# capability to change routes.
 networks:
   eu: {ipam: {config: [{subnet: "${GW_NET:-10.87}.1.0/24", aux_addresses: {DefaultGatewayIPv4: "${GW_NET:-10.87}.1.254"}}]}}
   us: {ipam: {config: [{subnet: "${GW_NET:-10.87}.2.0/24", aux_addresses: {DefaultGatewayIPv4: "${GW_NET:-10.87}.2.254"}}]}}

@@ -1,4 +1,4 @@
-# What two-region-witness.yaml begins with.
+# The initial configuration of two-region-witness.yaml.
 apiVersion: gw/v1
 kind: Cluster
 metadata: {name: quorumgate}

@@ -1,16 +1,16 @@
 #!/bin/sh
-# What the container `wan` runs (in there: gw-wan): the router of every region, and between each two a link of the lab's
-# emulator (tests/lab/link.c). Packets are held up and lost, so TCP at both ends sees the way as it is.
+# The program of the container `wan` (gw-wan in the image). It routes for every region and connects each pair of regions
+# with the lab's link emulator (tests/lab/link.c). It delays and drops packets, so TCP at both ends sees a real WAN.
 #
-#   gw-wan route             lays the links and becomes the emulator
-#   gw-wan cut REGION REGION nothing passes between the two, in silence
-#   gw-wan heal              undoes all cuts
+#   gw-wan route             create the links and run the emulator
+#   gw-wan cut REGION REGION silently drop all packets between two regions
+#   gw-wan heal              undo all cuts
 #
-# GW_REGIONS ("eu=10.87.1 us=10.87.2": each a /24 whose router is .254) · GW_LINKS ("eu-us=40": milliseconds one way)
-# GW_JITTER (so many more at most) · GW_LOSS (percent, each way)
+# GW_REGIONS ("eu=10.87.1 us=10.87.2": each a /24 whose router is .254), GW_LINKS ("eu-us=40": one-way delay in ms),
+# GW_JITTER (maximum extra delay in ms), GW_LOSS (percent, in each direction)
 #
-# The link eu-us is the devices eu-us and us-eu. What goes into one comes out of the other, and is routed a second time:
-# so the way into a link is in a table that only packets from that region's network are looked up in.
+# The link eu-us consists of the devices eu-us and us-eu. A packet that enters one leaves the other and is routed again.
+# The route into a link is therefore in a table that applies only to packets from that region's network.
 set -eu
 
 die() { printf 'gw-wan: %s\n' "$*" >&2; exit 2; }
@@ -28,7 +28,7 @@ router_new() { # NET
     ip rule add priority 200 iif "$device" table "$(table_of "$1")"
 }
 
-# All ends have one hardware address and ask for none, so a frame is always for the end that it comes out of.
+# All link ends share one MAC address and use no ARP, so the receiving end accepts every frame.
 end_new() { # FROM TO
     from=$(net_of "$1")
     to=$(net_of "$2")
@@ -39,7 +39,7 @@ end_new() { # FROM TO
 
 case ${1:-}/$# in
 route/1)
-    ip route flush exact 0.0.0.0/0 # the engine's leads to the router, which is this
+    ip route flush exact 0.0.0.0/0 # Docker's default route points to this container
     echo 0 >/run/settings
     set --
     for link in $GW_LINKS; do

@@ -1,5 +1,5 @@
-/* What the rooms of the demo share: who plays, where they are, what was asked for. The
- * main thread's alone. */
+/* State and types shared by the demo's files: options, nodes and upstreams. Main thread
+ * only. */
 #ifndef DEPLOY_DEMO_CAST_H
 #define DEPLOY_DEMO_CAST_H
 
@@ -14,8 +14,7 @@ enum {
     NODES_MAX = 7,
     UPSTREAMS_MAX = 10,
     ATTEMPTS = 4,
-    START_MS =
-        30000, /* for one step; a busy machine is slow, a broken one is not worth more */
+    START_MS = 30000, /* per step; long enough for a busy machine */
 };
 
 struct role {
@@ -25,28 +24,28 @@ extern const struct role cast[NODES_MAX];
 
 struct upstream_role {
     const char *name;
-    const char *service; /* NULL: it is beside the gateway, not behind; those come last */
-    /* Environment of the example: its port between two words. */
+    const char *service; /* NULL: a helper server, not an upstream; those come last */
+    /* The example's environment variable, set to `before`, the port and `after`. */
     const char *variable, *before, *after;
     struct {
-        const char *option, *name; /* the file is among the properties */
-    } files[2];                    /* as far as it needs any */
+        const char *option, *name; /* a file that the `properties` program creates */
+    } files[2];                    /* optional */
 };
-/* An example: whom it needs, and what to ask. */
+/* An example: the upstreams that it needs, and the request to send. */
 struct play {
     const char *name;
-    const char *properties; /* makes the files that it needs; NULL: it needs none */
-    bool has_tls;           /* a Listener https */
+    const char *properties; /* the program that creates its files; NULL: none */
+    bool has_tls;           /* it has a Listener named https */
     const char *route_host, *route_path;
     size_t upstream_count;
     struct upstream_role upstreams[UPSTREAMS_MAX];
 };
-/* NULL: there is none of that name. */
+/* Returns NULL if no example has that name. */
 const struct play *play_find(const char *name);
 
 struct node {
     struct port proxy, tls, peer, admin, health;
-    pid_t pid; /* 0: not running, as far as we know */
+    pid_t pid; /* 0: not known to be running */
     char directory[PATH_MAX], log[PATH_MAX], socket[PATH_MAX];
     struct traffic traffic;
 };
@@ -58,7 +57,7 @@ struct upstream {
 };
 
 struct demo {
-    /* what was asked for */
+    /* command-line options */
     const char *bin, *examples;
     const struct play *play;
     long long for_ms; /* 0: until stopped */
@@ -77,21 +76,20 @@ struct demo {
 extern struct demo demo;
 
 long long now_ms(void);
-/* A line for people, to where people read. */
+/* Prints a line for people: to stdout, or to stderr with --json. */
 void say(const char *format, ...) __attribute__((format(printf, 1, 2)));
-/* Paths here are a temporary directory and a short name; one that does not fit is refused
- * at the start. */
+/* Formats a path or other short text. Exits if it does not fit. */
 void text(char *out, size_t size, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Runs a gwctl command; the arguments end with NULL. */
 bool gwctl(char *output, size_t size, const char *const arguments[]);
 
-/* stage.c: start_all begins with a directory of its own; end_all leaves nothing. */
+/* stage.c: start_all creates a temporary directory; end_all removes everything. */
 bool start_all(bool usual);
 void end_all(void);
-/* Notes which of our processes have ended. Returns the last node among them, or NULL. */
+/* Records which child processes have exited. Returns the last node among them, or NULL. */
 struct node *reap(int *ret_status);
-/* Whether a log says that a port was taken, which is worth another attempt. */
+/* Whether a log reports a port in use, in which case the demo tries again. */
 bool log_says_in_use(const char *path);
 
 /* tell.c. */
@@ -99,7 +97,7 @@ void show_log(const char *path);
 void write_running(void);
 void remove_running(void);
 void print_json(void);
-size_t leader(void); /* as the cluster says; the first if it says nothing */
+size_t leader(void); /* the leader's index; 0 if the cluster reports none */
 void print_for_people(size_t leading, long long took_ms);
 void print_counts(const char *when);
 

@@ -2,15 +2,15 @@
  *
  *   demo --bin DIR --examples DIR [--for 60s] [--nodes 3] [--example demo|shop] [--json]
  *
- * The story, in order: a temporary directory, ports, upstreams, the first node, the others
- * by its token, the example applied, every node seen to serve it, URLs printed, then
- * waiting for the end of the time or for Ctrl-C. Each step is what a person would type; the
- * commands stand in demo.log of the temporary directory.
+ * It creates a temporary directory, reserves ports, and starts the upstreams and the nodes.
+ * It then applies the example, waits until every node serves it, prints the URLs, and runs
+ * until the time is up or Ctrl-C. Each step is a command that a user could type, and is
+ * logged to demo.log in the temporary directory.
  *
  * With --json the first line on stdout is one object for scripts and everything meant for
- * people goes to stderr. A node that ends meanwhile is reported and left alone: killing one
- * is the point of the demo. A node that somebody started again on a directory of ours is
- * found by its socket and ended with the rest. */
+ * people goes to stderr. A node that exits is reported and not restarted, because users
+ * are meant to kill one. A node that the user restarted on one of the demo's directories is
+ * found by its socket and stopped with the rest. */
 #include "deploy/demo/cast.h"
 
 #include <errno.h>
@@ -76,7 +76,7 @@ bool gwctl(char *output, size_t size, const char *const arguments[])
     return process_run(argv, demo.log, output, size, 2 * START_MS) == 0;
 }
 
-/* Until the time is over or somebody stops us. */
+/* Runs until the time is up or a signal stops the demo. */
 static void watch(void)
 {
     long long begin = now_ms(), tell_at = begin + 10000;
@@ -97,7 +97,8 @@ static void watch(void)
         int status = 0;
         struct node *ended = reap(&status);
         if (ended != NULL)
-            say("%s has ended (%s %d); the others go on. Start it again: %s --data-dir %s",
+            say("%s has exited (%s %d); the others keep running. Restart it: %s --data-dir "
+                "%s",
                 cast[ended - demo.node].name, WIFSIGNALED(status) ? "signal" : "status",
                 WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status), demo.gwd,
                 ended->directory);
@@ -145,7 +146,7 @@ static void arguments(int argc, char **argv)
             demo.json = true;
             continue;
         }
-        /* A name this does not know says so, rather than that it lacks a value. */
+        /* Report an unknown option as unknown, not as lacking a value. */
         static const char *const known[] = {"--bin", "--examples", "--for", "--nodes",
                                             "--example"};
         size_t which = 0;
@@ -213,7 +214,7 @@ int main(int argc, char **argv)
         find(demo.yaml, demo.examples, "demo.yaml");
     find(bin, demo.bin, "..");
     text(demo.running, sizeof demo.running, "%s/demo.running", bin);
-    /* A context or endpoints of the caller's own must not lead these commands to another
+    /* The user's own context or endpoints must not direct these commands to another
      * cluster. */
     unsetenv("GWCTL_ENDPOINTS");
     unsetenv("GWCTL_CONTEXT");
@@ -248,7 +249,7 @@ int main(int argc, char **argv)
             end_all();
             return 1;
         }
-        fprintf(stderr, "demo: a port was taken meanwhile; starting again with others\n");
+        fprintf(stderr, "demo: a port is in use; starting again with other ports\n");
         end_all();
     }
     if (ready) {

@@ -39,7 +39,7 @@ static const struct play plays[] = {
                     "http://127.0.0.1:",
                     "/jwks",
                     {{"--file", "jwks.json"}}},
-                   /* These take what is told, and say nothing of it. */
+                   /* These accept notifications and discard them. */
                    {.name = "oncall",
                     .variable = "GW_WEBHOOK",
                     .before = "http://127.0.0.1:",

@@ -1,6 +1,6 @@
-/* Whether a port is free is asked by listening on it: two sockets may be bound to one
- * address with SO_REUSEADDR, but only one may listen. Without SO_REUSEADDR the connections
- * of the last demo would keep its ports from this one. */
+/* Tests whether a port is free by listening on it: with SO_REUSEADDR two sockets can bind
+ * to one address, but only one can listen. Without SO_REUSEADDR, the previous demo's
+ * connections would block its ports. */
 #include "deploy/demo/ports.h"
 
 #include <arpa/inet.h>

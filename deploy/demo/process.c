@@ -25,7 +25,7 @@ enum { KEPT_MAX = 16 };
 static struct {
     sigset_t signals;
     bool stop_wanted;
-    /* Ends of other children that process_run came across. */
+    /* Exits of other children that process_run reaped. */
     struct {
         pid_t pid;
         int status;
@@ -144,7 +144,7 @@ static void keep(pid_t pid, int status)
     }
 }
 
-/* Reads what is there; returns false at the end of the stream. */
+/* Reads the available bytes. Returns false at the end of the stream. */
 static bool drain(int file, char *output, size_t size, size_t *used)
 {
     char scrap[4096];

@@ -12,15 +12,15 @@
 #include <sys/types.h>
 
 enum process_event {
-    PROCESS_TIME,  /* the time given is over */
-    PROCESS_CHILD, /* a child may have ended; ask process_reap */
-    PROCESS_STOP,  /* somebody wants the demo to end */
+    PROCESS_TIME,  /* the timeout expired */
+    PROCESS_CHILD, /* a child may have exited; call process_reap */
+    PROCESS_STOP,  /* a signal asked the demo to stop */
 };
 
 /* Blocks the signals above. Call first. */
 void process_init(void);
 
-/* Waits for one of the events, at most so long. */
+/* Waits for an event, up to the timeout. */
 enum process_event process_wait_event(int milliseconds);
 
 /* Starts argv[0], output appended to the log file. Returns its id, or -1 with a message on

@@ -1,4 +1,4 @@
-/* Sets the stage and clears it: directory, ports, upstreams, nodes, the example. */
+/* Starts and stops the demo: its directory, ports, upstreams, nodes and example. */
 #include "deploy/demo/cast.h"
 
 #include <errno.h>
@@ -44,8 +44,8 @@ struct node *reap(int *ret_status)
     return ended;
 }
 
-/* Polls until the port answers; false when the process behind it ended, the time is over,
- * or we shall stop. */
+/* Polls until the port accepts connections. Returns false if its process exits, the step
+ * times out or the demo is stopped. */
 static bool wait_for_port(const struct port *port, const pid_t *pid)
 {
     long long end_at = now_ms() + START_MS;
@@ -132,7 +132,7 @@ static bool start_node(size_t index)
     return node->pid > 0 && (index > 0 || wait_for_port(&node->peer, &node->pid));
 }
 
-/* The files that the example names, and what it wants to know of them. */
+/* Creates the example's files and sets its environment variables. */
 static bool make_properties(void)
 {
     char output[4096], path[PATH_MAX], line[512];
@@ -178,9 +178,9 @@ static bool apply_example(void)
                           "wait", "--healthy", "--voters",  voters, NULL};
     const char *apply[] = {"-e",    endpoint, "--timeout", "30s",
                            "apply", "-f",     demo.yaml,   NULL};
-    /* The stand-bys become voters after a second; the example need not wait for that. Nor
-     * does it wait until all serve it: the last node may not have met the leader yet, and
-     * every_node_serves asks them. */
+    /* Standbys become voters after a second, and the example need not wait for that. Nor
+     * does apply wait for all nodes, because the last one may not have reached the leader
+     * yet; every_node_serves checks them. */
     return gwctl(output, sizeof output, apply) && gwctl(output, sizeof output, wait);
 }
 
@@ -255,7 +255,7 @@ bool start_all(bool usual)
     for (size_t i = 0; i < demo.nodes; i++)
         if (!start_node(i))
             return false;
-    /* Waited for only now, so that they all start at the same time. */
+    /* Wait only now, so that they all start in parallel. */
     for (size_t i = 0; i < demo.play->upstream_count; i++)
         if (!wait_for_port(&demo.up[i].port, &demo.up[i].pid))
             return false;

@@ -1,4 +1,4 @@
-/* What the demo tells: to people, to scripts, to `./run gwctl`. */
+/* The demo's output: for people, for scripts and for `./run gwctl`. */
 #include "deploy/demo/cast.h"
 
 #include <errno.h>
@@ -39,7 +39,7 @@ void write_running(void)
     for (size_t i = 0; i < demo.nodes; i++)
         fprintf(file, "%sunix:%s", i > 0 ? "," : "", demo.node[i].socket);
     fputc('\n', file);
-    /* What the example asks for, so that it can be applied again by hand. */
+    /* The example's variables, so that the user can apply it again. */
     for (char **variable = environ; *variable != NULL; variable++) {
         if (strncmp(*variable, "GW_", 3) == 0 && strchr(*variable, '\n') == NULL)
             fprintf(file, "%s\n", *variable);
@@ -61,7 +61,7 @@ void remove_running(void)
     fclose(file);
 }
 
-/* --- telling --- */
+/* --- output --- */
 
 static void json_string(const char *string)
 {
@@ -127,7 +127,7 @@ size_t leader(void)
     return 0;
 }
 
-/* Where TLS and credentials are needed. */
+/* Prints the shop's sample requests, which need TLS and credentials. */
 static void say_of_shop(void)
 {
     int port = demo.node[0].tls.number;
@@ -159,8 +159,7 @@ void print_for_people(size_t leading, long long took_ms)
     for (size_t i = 0; i < demo.play->upstream_count; i++) {
         const char *service = demo.play->upstreams[i].service;
         say("  %-9s pid %-7d %s%s at 127.0.0.1:%d", demo.play->upstreams[i].name,
-            (int)demo.up[i].pid,
-            service == NULL ? "beside the gateway" : "upstream of service ",
+            (int)demo.up[i].pid, service == NULL ? "helper server" : "upstream of service ",
             service == NULL ? "" : service, demo.up[i].port.number);
     }
     say("  files in %s", demo.work);
@@ -176,11 +175,11 @@ void print_for_people(size_t leading, long long took_ms)
         demo.play->route_path);
     say("  open a breaker     ./run gwctl breakers trip %s --reason demo --for 1m",
         demo.play->upstreams[0].service);
-    say("  see it all         open what this prints: ./run gwctl dashboard");
-    say("  look around        ./run gwctl get all; ./run gwctl describe route %s",
+    say("  view the dashboard open the URL from: ./run gwctl dashboard");
+    say("  list resources     ./run gwctl get all; ./run gwctl describe route %s",
         demo.play->upstreams[0].service);
-    say("\nTwenty requests a second go to each node. Ctrl-C ends everything and leaves "
-        "nothing behind.");
+    say("\nEach node gets 20 requests per second. Ctrl-C stops the demo and removes "
+        "its files.");
 }
 
 void print_counts(const char *when)

@@ -1,6 +1,5 @@
-/* The smallest HTTP client that tells a good answer from a bad one: a connection per
- * request, read to its end. Slow on purpose; it shows that requests are answered, not how
- * fast. */
+/* A minimal HTTP client: one connection per request, read to the end. It shows that
+ * requests succeed, and does not measure speed. */
 #include "deploy/demo/traffic.h"
 
 #include <arpa/inet.h>
@@ -46,7 +45,7 @@ int traffic_once(int port, const char *host, const char *path)
         ssize_t got = fits ? recv(fd, answer + used, sizeof answer - 1 - used, 0)
                            : recv(fd, scrap, sizeof scrap, 0);
         if (got < 0)
-            goto done; /* reset, or too late: no whole answer */
+            goto done; /* reset or timeout: no complete response */
         if (got == 0)
             break;
         if (fits)

@@ -16,12 +16,12 @@ struct traffic {
     bool started;
     atomic_bool stop;
     atomic_ulong answered; /* status 2xx */
-    atomic_ulong failed;   /* any other status, cut off, or too late */
-    atomic_ulong refused;  /* nobody listens: the node is down */
+    atomic_ulong failed;   /* any other status, a truncated response or a timeout */
+    atomic_ulong refused;  /* connection refused: the node is down */
 };
 
-/* One request; returns the status, 0 when there was no whole answer within two seconds, -1
- * when nobody listens. */
+/* Sends one request. Returns the status, 0 without a complete response in two seconds, or
+ * -1 if the connection is refused. */
 int traffic_once(int port, const char *host, const char *path);
 
 /* Sends twenty requests a second until traffic_stop. The strings are borrowed until then.

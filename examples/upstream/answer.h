@@ -1,4 +1,5 @@
-/* What the sample upstream answers: the request as JSON, so many bytes, or a file. */
+/* The sample upstream's responses: the request as JSON, a given number of bytes, or a file.
+ */
 #ifndef EXAMPLES_UPSTREAM_ANSWER_H
 #define EXAMPLES_UPSTREAM_ANSWER_H
 
@@ -6,10 +7,10 @@
 
 struct identity {
     const char *name;
-    struct text file; /* what every answer says; empty: what was asked */
+    struct text file; /* the body of every response; empty: describe the request */
 };
 
-/* Puts a whole answer into `out`. `kept`: the request's body, for echo. */
+/* Writes a complete response to `out`. `kept` is the request body, for echo. */
 void write_answer(struct text *out, const struct identity *identity,
                   const struct request *request, const struct text *head,
                   const struct text *kept);

@@ -1,4 +1,4 @@
-/* What a client asked: the head and the body as they come, and the knobs of its query. */
+/* Incremental request parser: the headers, the body and the options in the query. */
 #ifndef EXAMPLES_UPSTREAM_REQUEST_H
 #define EXAMPLES_UPSTREAM_REQUEST_H
 
@@ -8,7 +8,7 @@
 
 #define ECHO_LIMIT ((size_t)64 << 20)
 
-/* What a request without knobs of its own gets. */
+/* Defaults for a request whose query sets no options. */
 struct knobs {
     uint64_t latency_ms, size;
     double error_rate, hang_rate;
@@ -30,23 +30,25 @@ struct request {
     uint64_t left;      /* of the body, or of the chunk */
     uint64_t body_size; /* so far */
     bool keep_alive, is_head, is_http10;
-    /* knobs */
+    /* options from the query */
     uint64_t latency_ms, size;
     unsigned status;
     bool has_size, hang, chunked, close, reset, echo, health;
 };
 
-bool span_is(struct span a, const char *b); /* in any case */
+bool span_is(struct span a, const char *b); /* case-insensitive */
 /* The next header line of a head from *position; false at the end. */
 bool next_header(const struct text *head, size_t *position, struct span *ret_name,
                  struct span *ret_value);
 size_t head_first_header(const struct text *head);
 
-/* From a whole head, which the request borrows. False: not for us. */
+/* Parses complete headers, which the request borrows. Returns false if they are invalid or
+ * unsupported. */
 bool read_head(struct request *request, const struct text *head, const struct knobs *knobs,
                bool *ret_continue);
-/* Takes body bytes, kept in `kept` for echo; returns how many, or SIZE_MAX for nonsense.
- * Afterwards request->body is BODY_NONE if all is there. */
+/* Consumes body bytes, and appends them to `kept` for echo. Returns their number, or
+ * SIZE_MAX if they are malformed. request->body becomes BODY_NONE at the end of the body.
+ */
 size_t read_body(struct request *request, struct text *kept, const char *data, size_t size);
 
 #endif

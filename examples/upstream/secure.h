@@ -1,4 +1,4 @@
-/* TLS for the sample upstream, between memory and memory: OpenSSL never sees a socket. */
+/* TLS for the sample upstream, over memory BIOs: OpenSSL never uses a socket. */
 #ifndef EXAMPLES_UPSTREAM_SECURE_H
 #define EXAMPLES_UPSTREAM_SECURE_H
 
@@ -8,16 +8,17 @@
 
 struct secure; /* of one connection */
 
-/* PEM files, for all connections. False, with a line on stderr. */
+/* Loads the PEM files for all connections. On failure, prints an error and returns false.
+ */
 bool secure_open(const char *certificate, const char *key);
 struct secure *secure_new(void);
-/* Adds what the bytes from the client say to `plain`, and what he is to be sent for that to
- * `reply`. False: that was no TLS, or he has ended it. */
+/* Decrypts bytes from the client into `plain`, and appends TLS records for the client to
+ * `reply`. Returns false on a TLS error or if the client closed the session. */
 bool secure_take(struct secure *secure, const char *data, size_t size, struct text *plain,
                  struct text *reply);
-/* Adds the bytes, sealed, to `out`. */
+/* Encrypts the bytes and appends them to `out`. */
 bool secure_seal(struct secure *secure, const char *data, size_t size, struct text *out);
-/* NULL is fine. */
+/* Accepts NULL. */
 void secure_free(struct secure *secure);
 
 #endif

@@ -1,4 +1,4 @@
-/* Growing text. Running out of memory ends the program: this is a sample. */
+/* A growable string. The program exits if it runs out of memory. */
 #ifndef EXAMPLES_UPSTREAM_TEXT_H
 #define EXAMPLES_UPSTREAM_TEXT_H
 
@@ -18,9 +18,9 @@ struct span {
 void text_add(struct text *text, const void *data, size_t size);
 void text_string(struct text *text, const char *string);
 void text_number(struct text *text, uint64_t number);
-/* A JSON string; bytes that are no printable ASCII as \u00XX. */
+/* Appends a JSON string. Bytes other than printable ASCII become \u00XX. */
 void text_json(struct text *text, struct span value);
-/* Takes so many bytes off the front. */
+/* Removes `size` bytes from the front. */
 void text_drop(struct text *text, size_t size);
 
 #endif

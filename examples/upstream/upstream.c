@@ -1,22 +1,22 @@
-/* A sample upstream: echoes what it was asked, with knobs for trouble.
+/* A sample upstream: echoes requests, with options to inject faults.
  *
  *   upstream --listen HOST:PORT [--name N] [--latency MS] [--error-rate 0..1]
  *            [--hang-rate 0..1] [--size BYTES] [--capacity REQUESTS]
  *            [--tls-cert FILE --tls-key FILE] [--file FILE]
  *
- * Each request may turn the same knobs by its query: latency=MS status=N size=N
- * hang=1 chunked=1 close=1 reset=1 echo=1. /healthz answers 200 "ok" at once and
- * knows no trouble. By default the answer tells the request as JSON; with a size
- * it is that many bytes, with echo=1 it is the request's body. The head carries
+ * Each request can set options in its query: latency=MS status=N size=N
+ * hang=1 chunked=1 close=1 reset=1 echo=1. /healthz returns 200 "ok" at once and
+ * ignores them. By default the response describes the request as JSON; with a size
+ * it is that many bytes, with echo=1 it is the request's body. The response has the header
  * `x-upstream: NAME`.
  *
- * With a capacity it serves so many requests a second, one after another, however many
- * come; SIGUSR1 halves that, SIGUSR2 doubles it.
+ * With --capacity it serves that many requests per second and queues the
+ * rest; SIGUSR1 halves that, SIGUSR2 doubles it.
  *
  * One thread, one libuv loop, one request at a time per connection. It is
- * for demos, tests and benchmarks: it takes what a sane client sends and closes
- * the connection on anything else. With --file that file is every answer's body: the keys
- * of an issuer, say. */
+ * for demos, tests and benchmarks: it accepts well-formed requests and closes
+ * the connection on anything else. With --file that file is the body of every response,
+ * such as a token issuer's keys. */
 #include "examples/upstream/answer.h"
 #include "examples/upstream/secure.h"
 
@@ -34,11 +34,11 @@ struct connection {
     uv_timer_t timer;
     uv_write_t write;
     unsigned handles_open;
-    struct text in;   /* not yet taken in */
+    struct text in;   /* received and not yet parsed */
     struct text head; /* of the request being answered */
     struct text body; /* kept for echo */
     struct text out;
-    struct text sealed; /* of `out`, where there is TLS */
+    struct text sealed; /* `out` encrypted, with TLS */
     struct secure *secure;
     struct request request;
     bool in_body, answering, closing, at_end;
@@ -48,8 +48,8 @@ static struct {
     struct identity identity;
     struct knobs knobs;
     bool is_secure;
-    double capacity;  /* requests a second; 0: without end */
-    uint64_t free_ns; /* when those that have come will all be served */
+    double capacity;  /* requests per second; 0: unlimited */
+    uint64_t free_ns; /* when all queued requests will have been served */
     char read_buffer[64 << 10];
 } server = {.identity.name = "upstream"};
 
@@ -125,7 +125,7 @@ static void on_written(uv_write_t *write, int status)
         connection_run(connection);
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static void answer(struct connection *connection)
 {
@@ -201,8 +201,7 @@ static void request_ready(struct connection *connection)
     answer(connection);
 }
 
-/* A few bytes, as they go over the wire, which a socket with nothing else to send always
- * takes. */
+/* Writes a few raw bytes, which an otherwise idle socket always accepts. */
 static void send_few(struct connection *connection, const struct text *bytes)
 {
     uv_buf_t buf = uv_buf_init(bytes->data, (unsigned)bytes->size);
@@ -225,7 +224,7 @@ static void send_continue(struct connection *connection)
     free(out.data);
 }
 
-/* Serves what stands in connection->in, as far as it goes. */
+/* Serves the requests that are buffered in connection->in. */
 static void connection_run(struct connection *connection)
 {
     while (!connection->closing && !connection->answering) {
@@ -279,7 +278,7 @@ static bool take_sealed(struct connection *connection, const char *data, size_t 
     struct text reply = {0};
     bool goes_on = secure_take(connection->secure, data, size, &connection->in, &reply);
 
-    send_few(connection, &reply); /* of the handshake, or of its end */
+    send_few(connection, &reply); /* handshake or close records */
     free(reply.data);
     if (!goes_on)
         connection_close(connection);
@@ -292,7 +291,7 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buf)
     if (size == 0 || connection->closing)
         return;
     if (size < 0) {
-        /* A client that is done sending still gets the answer under way. */
+        /* A client that has finished sending still gets the pending response. */
         connection->at_end = true;
         if (size != UV_EOF || !connection->answering || connection->request.hang)
             connection_close(connection);
@@ -460,7 +459,9 @@ int main(int argc, char **argv)
         return 2;
     server.is_secure = certificate != NULL;
     if (!parse_listen(listen_on, &address)) {
-        fprintf(stderr, "upstream: '%s' is no address: numbers only, as 127.0.0.1:9001\n",
+        fprintf(stderr,
+                "upstream: '%s' is invalid: expected a numeric address such as "
+                "127.0.0.1:9001\n",
                 listen_on);
         return 2;
     }
@@ -482,7 +483,7 @@ int main(int argc, char **argv)
     struct sockaddr_storage bound;
     int size = sizeof bound;
     if (uv_tcp_getsockname(&listener, (struct sockaddr *)&bound, &size) == 0) {
-        /* The port may have been 0. In both families it stands in the same place. */
+        /* The port may have been 0. Its offset is the same for IPv4 and IPv6. */
         const struct sockaddr_in *ip4 = (const struct sockaddr_in *)&bound;
         printf("upstream %s listens on port %u\n", server.identity.name,
                (unsigned)(ip4->sin_port >> 8 | (ip4->sin_port & 0xff) << 8));

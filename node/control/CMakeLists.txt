@@ -1,6 +1,6 @@
 gw_library(control gw_raft gw_runtime_config gw_steer gw_observe)
 if(TARGET gw_control)
-  # The dashboard is part of the program: nothing to install beside it, nothing that could be of another version.
+  # The dashboard is embedded in gwd, so it needs no installed files and always matches the version.
   file(GLOB page CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/ui/*.*")
   add_custom_command(OUTPUT dashboard_files.c
     COMMAND ${CMAKE_COMMAND} -DFOLDER=${CMAKE_CURRENT_SOURCE_DIR}/ui -DOUT=${CMAKE_CURRENT_BINARY_DIR}/dashboard_files.c

@@ -46,7 +46,7 @@ if(TARGET fuzz_h2_frames)
 endif()
 gw_fuzzers(gw_health client_response)
 
-# What reads the store needs an env to link against, though no fuzzer opens one.
+# Code that reads the store needs an env to link against, though no fuzzer opens one.
 foreach(name raft_message raft_command dump_piece dump backup discover_record client_response otlp_response)
   if(TARGET fuzz_${name})
     target_link_libraries(fuzz_${name} PRIVATE gw_env_lmdb gw_store gw_env_lmdb)

@@ -1,4 +1,4 @@
-# Small programs that stories use: see cluster.sh.
+# Small programs that end-to-end tests use: see cluster.sh.
 foreach(program load freeport until raw poke diverge slow names ask roam hear count spend)
   add_executable(${program} ${program}.c)
   set_target_properties(${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests/lib)
@@ -10,7 +10,7 @@ target_link_libraries(poke PRIVATE PkgConfig::OPENSSL)
 target_link_libraries(slow PRIVATE PkgConfig::OPENSSL)
 target_link_libraries(diverge PRIVATE gw_env_lmdb)
 
-# The programs as the version before: the same objects, but for the one that says which format they speak.
+# The programs posing as the previous version: the same objects, except the one that defines the supported format.
 foreach(program gwd gwctl)
   add_executable(${program}-previous previous.c $<TARGET_OBJECTS:${program}>)
   target_link_libraries(${program}-previous PRIVATE $<TARGET_PROPERTY:${program},LINK_LIBRARIES>)

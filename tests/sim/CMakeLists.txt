@@ -4,7 +4,7 @@ add_executable(sim ${sim_sources})
 target_link_libraries(sim PRIVATE gw_raft_core_planted)
 set_target_properties(sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests/sim)
 
-# Shared rates: the parts that decide, in simulated time, with bugs that can be planted.
+# Shared rate limits: the decision logic in simulated time, with injectable bugs.
 file(GLOB quota_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/quota/*.c"
   ${PROJECT_SOURCE_DIR}/resilience/quota/quota*.c ${PROJECT_SOURCE_DIR}/node/policy/limits/quota_*.c
   ${PROJECT_SOURCE_DIR}/resilience/quota/usage_*.c ${PROJECT_SOURCE_DIR}/node/policy/limits/usage_*.c
