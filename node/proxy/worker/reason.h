@@ -1,5 +1,6 @@
-/* Why the gateway itself answered: the reason words of the contract, each with
- * its HTTP status and a sentence. The same in header, body, metrics and log. */
+/* Reason codes: why the gateway itself rejected or ended a request. Each has an HTTP status
+ * and a description. The gw-reason header, the body, the metrics and the access log use the
+ * same code. tests/reference/reason_codes.py generates the reference from this table. */
 #ifndef GW_NODE_PROXY_WORKER_REASON_H
 #define GW_NODE_PROXY_WORKER_REASON_H
 
@@ -73,9 +74,9 @@ struct reason_text {
     struct slice detail;
 };
 
-/* The entry of a reason. */
+/* Returns the status, code and description of a reason. */
 const struct reason_text *reason_text(enum reason reason);
-/* By word, as parsers give it; BAD_REQUEST for an unknown one. */
+/* Looks up a code that a parser returned. An unknown code gives BAD_REQUEST. */
 enum reason reason_from_word(const char *word);
 /* Whether the client itself is rejected, whatever it requests. */
 static inline bool reason_shuts_out(enum reason reason)
