@@ -23,7 +23,7 @@ spec: {bind: "127.0.0.1:${proxy[1]}"}
 apiVersion: gw/v1
 kind: Service
 metadata: {name: hello}
-spec: {endpoints: [{address: "127.0.0.1:${upstream_port[hello]}"}]}
+spec: {endpoints: [{name: hello, address: "127.0.0.1:${upstream_port[hello]}"}]}
 ---
 apiVersion: gw/v1
 kind: Route
