@@ -5,7 +5,7 @@
 #include "base/hash.h"
 #include "node/balance/relay_capacity.h"
 #include "node/proxy/attempt/bulkhead_queue.h"
-#include "node/proxy/exchange/client_cert.h"
+#include "node/proxy/client_info/client_cert.h"
 #include "node/proxy/upstream/connection_pool.h"
 #include "pki/identity.h"
 

@@ -9,6 +9,7 @@
 
 #include "model/kinds/kind_listener.h"
 #include "net/tls/tls_server.h"
+#include "node/proxy/client_info/proxy_protocol.h"
 #include "node/proxy/downstream/client_time.h"
 #include "node/proxy/downstream/h2_session.h"
 #include "node/proxy/downstream/revocation_scan.h"
@@ -18,7 +19,6 @@
 #include "node/proxy/exchange/local_reply.h"
 #include "node/proxy/exchange/tunnel.h"
 #include "node/proxy/exchange/upload.h"
-#include "node/proxy/io/proxy_protocol.h"
 #include "node/proxy/upstream/upstream_conn.h"
 
 #include <assert.h>

@@ -8,7 +8,7 @@
 #define GW_NODE_PROXY_EXCHANGE_DOWNSTREAM_H
 
 #include "base/list.h"
-#include "node/proxy/exchange/client_cert.h"
+#include "node/proxy/client_info/client_cert.h"
 #include "node/proxy/io/conn_tls.h"
 #include "node/proxy/io/send_vec.h"
 #include "node/proxy/worker/revocation.h"

@@ -4,8 +4,8 @@
 
 #include "http/fields.h"
 #include "http/uri.h"
+#include "node/proxy/client_info/proxy_protocol.h"
 #include "node/proxy/exchange/header_rewrite.h"
-#include "node/proxy/io/proxy_protocol.h"
 
 #include <arpa/inet.h>
 

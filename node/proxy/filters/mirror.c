@@ -8,9 +8,9 @@
 #include "http/connection_auth.h"
 #include "node/proxy/attempt/bulkhead_queue.h"
 #include "node/proxy/attempt/subrequest.h"
+#include "node/proxy/client_info/proxy_protocol.h"
 #include "node/proxy/exchange/filter.h"
 #include "node/proxy/exchange/request_buffer.h"
-#include "node/proxy/io/proxy_protocol.h"
 
 #include <stdlib.h>
 

@@ -3,7 +3,7 @@
 #include "node/proxy/upstream/upstream_conn.h"
 
 #include "model/kinds/kind_service.h"
-#include "node/proxy/io/proxy_protocol.h"
+#include "node/proxy/client_info/proxy_protocol.h"
 #include "node/proxy/upstream/connection_pool.h"
 #include "node/proxy/upstream/resolve.h"
 #include "node/proxy/upstream/tls_report.h"

@@ -4,7 +4,7 @@
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "node/proxy/attempt/peer_relay_in.h"
-#include "node/proxy/exchange/client_cert.h"
+#include "node/proxy/client_info/client_cert.h"
 #include "pki/identity.h"
 
 #include <fcntl.h>

@@ -3,7 +3,7 @@
 #include "net/tls/tls_server.h"
 #include "net/tls/tls_upstream.h"
 #include "node/observe/access_log.h"
-#include "node/proxy/exchange/client_cert.h"
+#include "node/proxy/client_info/client_cert.h"
 #include "pki/certificate.h"
 #include "pki/key.h"
 #include "tests/unit/node/proxy/fixture.h"

@@ -1,5 +1,5 @@
 /* The limit on a client certificate's subject and names. */
-#include "node/proxy/exchange/client_cert.h"
+#include "node/proxy/client_info/client_cert.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* Who a client is by its certificate: as texts, made once per connection that has
  * shown one. */
-#ifndef GW_NODE_PROXY_EXCHANGE_CLIENT_CERT_H
-#define GW_NODE_PROXY_EXCHANGE_CLIENT_CERT_H
+#ifndef GW_NODE_PROXY_CLIENT_INFO_CLIENT_CERT_H
+#define GW_NODE_PROXY_CLIENT_INFO_CLIENT_CERT_H
 
 #include "base/slice.h"
 

@@ -3,7 +3,7 @@
  * A certificate's texts are its owner's. What could end a quoted value or a line, or
  * is not ASCII, is escaped, so that nobody gets a second element or header by a name
  * that he chose [Envoy's header of the same name: Hash, Subject, URI, DNS]. */
-#include "node/proxy/exchange/client_cert.h"
+#include "node/proxy/client_info/client_cert.h"
 
 #include "base/buffer.h"
 #include "pki/certificate.h"

@@ -1,6 +1,6 @@
 /* Once a peer was told, trust goes by the address told: a proxy in front vouches for
  * who connected, not for what that one says of others. */
-#include "node/proxy/io/proxy_protocol.h"
+#include "node/proxy/client_info/proxy_protocol.h"
 
 #include "http/proxy_header.h"
 #include "net/socket/address.h"

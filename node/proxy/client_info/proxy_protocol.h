@@ -1,8 +1,8 @@
 /* What comes before the first byte of a Listener's own protocol, TLS included: the
  * PROXY protocol's header, from those who are trusted to say whose connection they
  * hand on; and the same towards those who are to be told. The worker's thread only. */
-#ifndef GW_NODE_PROXY_IO_PROXY_PROTOCOL_H
-#define GW_NODE_PROXY_IO_PROXY_PROTOCOL_H
+#ifndef GW_NODE_PROXY_CLIENT_INFO_PROXY_PROTOCOL_H
+#define GW_NODE_PROXY_CLIENT_INFO_PROXY_PROTOCOL_H
 
 #include "http/proxy_header.h"
 #include "node/proxy/exchange/downstream.h"
