@@ -9,8 +9,8 @@
 
 #include "base/hash.h"
 #include "http/cookie.h"
+#include "node/proxy/exchange/auth_pin.h"
 #include "node/proxy/exchange/exchange.h"
-#include "node/proxy/upstream/pin.h"
 
 #include <stdio.h>
 
@@ -112,8 +112,8 @@ const struct target_service *affinity_service(struct exchange *exchange,
     for (uint32_t i = 0;
          i < plan->split_count && !list_is_empty(&exchange->downstream->peer->kept); i++)
         if (splits[i].weight > 0 && splits[i].service != NULL &&
-            pin_endpoint(exchange,
-                         &exchange->serving->services[splits[i].service->number]) !=
+            auth_pin_endpoint(exchange,
+                              &exchange->serving->services[splits[i].service->number]) !=
                 BALANCE_NONE)
             return splits[i].service;
     uint64_t at = place_on(exchange, query, client_ip);

@@ -19,7 +19,6 @@
 #include "node/proxy/exchange/trailers.h"
 #include "node/proxy/exchange/tunnel.h"
 #include "node/proxy/upstream/connection_pool.h"
-#include "node/proxy/upstream/pin.h"
 #include "node/proxy/upstream/resolve.h"
 #include "node/proxy/upstream/upstream.h"
 
@@ -79,7 +78,7 @@ void attempt_end(struct exchange *exchange, enum outcome outcome, bool keep)
     exchange->endpoint = NULL;
     list_remove(&exchange->at_endpoint);
     exchange->upstream = NULL;
-    list_remove(&exchange->waiting);
+    list_remove(&exchange->resolver_waiter.link);
     /* Another gateway takes a FIN for a half-close and keeps waiting. That is wanted only
      * if the deadline that it was sent is about to expire, so that it counts the timeout.
      */
@@ -261,6 +260,16 @@ static void connect_to(struct exchange *exchange, const struct address *address)
         send_head(exchange);
 }
 
+static void on_resolved(struct resolver_waiter *waiter, const struct address *address)
+{
+    struct exchange *exchange = container_of(waiter, struct exchange, resolver_waiter);
+
+    if (address == NULL)
+        attempt_fail(exchange, OUTCOME_CONNECT_FAILURE);
+    else
+        connect_to(exchange, address);
+}
+
 static void connect_fresh(struct exchange *exchange)
 {
     struct endpoint *endpoint = exchange->endpoint;
@@ -270,7 +279,8 @@ static void connect_fresh(struct exchange *exchange)
         connect_to(exchange, &endpoint->address);
         return;
     }
-    switch (resolver_get(endpoint->resolver, exchange, &address)) {
+    exchange->resolver_waiter.on_resolved = on_resolved;
+    switch (resolver_get(endpoint->resolver, &exchange->resolver_waiter, &address)) {
     case RESOLVER_READY:
         connect_to(exchange, &address);
         break;
@@ -282,14 +292,6 @@ static void connect_fresh(struct exchange *exchange)
         attempt_fail(exchange, OUTCOME_CONNECT_FAILURE);
         break;
     }
-}
-
-void attempt_resolved(struct exchange *exchange, const struct address *address)
-{
-    if (address == NULL)
-        attempt_fail(exchange, OUTCOME_CONNECT_FAILURE);
-    else
-        connect_to(exchange, address);
 }
 
 void attempt_connected(struct exchange *exchange, struct upstream *upstream, bool is_there)

@@ -4,14 +4,11 @@
 #ifndef GW_NODE_PROXY_ATTEMPT_ATTEMPT_H
 #define GW_NODE_PROXY_ATTEMPT_ATTEMPT_H
 
-#include "node/proxy/attempt/bulkhead_queue.h"
 #include "node/proxy/exchange/exchange.h"
 #include "node/proxy/io/send_vec.h"
 #include "node/proxy/worker/worker_metrics.h"
 
 void attempt_start(struct exchange *exchange);
-/* NULL: the name has no address. */
-void attempt_resolved(struct exchange *exchange, const struct address *address);
 
 /* There is a connection, or there will be none. */
 void attempt_connected(struct exchange *exchange, struct upstream *upstream, bool is_there);

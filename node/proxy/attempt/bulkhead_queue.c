@@ -9,6 +9,7 @@
 #include "node/proxy/attempt/endpoint_wait.h"
 #include "node/proxy/attempt/peer_relay_in.h"
 #include "node/proxy/attempt/ramp.h"
+#include "node/proxy/attempt/service_headroom.h"
 #include "node/proxy/exchange/exchange.h"
 #include "node/proxy/exchange/filter.h"
 
@@ -38,7 +39,7 @@ static uint32_t sum_tiers(const _Atomic uint32_t *counts, unsigned first, unsign
 }
 
 /* Slots held by less important requests. Mirrored requests are the least important. */
-static uint32_t held_below(const struct bulkhead_queue_node *node, unsigned tier)
+static uint32_t held_below(const struct bulkhead_state_node *node, unsigned tier)
 {
     const uint32_t all = atomic_load(&node->bulkhead.in_flight);
     const uint32_t others = sum_tiers(node->held, tier, POLICY_TIERS);
@@ -49,7 +50,7 @@ static uint32_t held_below(const struct bulkhead_queue_node *node, unsigned tier
 static uint32_t concurrency_for(const struct worker_config_service *service, unsigned tier)
 {
     const struct concurrency_limits *limits = &service->target->concurrency;
-    const struct bulkhead_queue_node *node = service->live->gate.node;
+    const struct bulkhead_state_node *node = service->live->gate.node;
 
     if (!is_adaptive(service->target))
         return limits->most;
@@ -123,7 +124,7 @@ static uint64_t latest_ms(const struct exchange *exchange, uint32_t wait_ms)
 }
 
 /* The queue is ordered by rank, and then by arrival. */
-static void stand_in_line(struct exchange *exchange, struct bulkhead_queue *gate)
+static void stand_in_line(struct exchange *exchange, struct bulkhead_state *gate)
 {
     struct list_link *before = gate->waiting.prev;
 
@@ -133,10 +134,10 @@ static void stand_in_line(struct exchange *exchange, struct bulkhead_queue *gate
     list_insert_after(before, &exchange->in_queue);
 }
 
-static void advance(struct worker *worker, struct bulkhead_queue *gate);
+static void advance(struct worker *worker, struct bulkhead_state *gate);
 
 /* A request that goes first looks again and again whether it may preempt another. */
-static void keep_waiting(struct exchange *exchange, struct bulkhead_queue *gate)
+static void keep_waiting(struct exchange *exchange, struct bulkhead_state *gate)
 {
     struct fair_share *share = &gate->node->share;
     const uint64_t poll_ms = core_after(exchange->worker, FAIR_SHARE_POLL_MS);
@@ -157,7 +158,7 @@ static void keep_waiting(struct exchange *exchange, struct bulkhead_queue *gate)
     advance(exchange->worker, gate); /* an adaptive limit may now have room */
 }
 
-static void queue(struct exchange *exchange, struct bulkhead_queue *gate, uint32_t wait_ms)
+static void queue(struct exchange *exchange, struct bulkhead_state *gate, uint32_t wait_ms)
 {
     exchange->waits_at = gate;
     atomic_fetch_add(&gate->node->waiting[rank_of(exchange)], 1);
@@ -168,7 +169,7 @@ static void queue(struct exchange *exchange, struct bulkhead_queue *gate, uint32
     bulkhead_queue_due(exchange);
 }
 
-static void dequeue(struct exchange *exchange, struct bulkhead_queue *gate)
+static void dequeue(struct exchange *exchange, struct bulkhead_state *gate)
 {
     atomic_fetch_sub(&gate->node->waiting[rank_of(exchange)], 1);
     if (exchange->is_over_queue)
@@ -212,7 +213,7 @@ static void reject(struct exchange *exchange)
 }
 
 /* The least important request that waits on this worker, or NULL. */
-static struct exchange *last_waiting(const struct bulkhead_queue *gate)
+static struct exchange *last_waiting(const struct bulkhead_state *gate)
 {
     return list_is_empty(&gate->waiting)
                ? NULL
@@ -221,10 +222,10 @@ static struct exchange *last_waiting(const struct bulkhead_queue *gate)
 
 /* If the queue is full, a less important request is rejected to make room. If that request
  * waits on another worker, the queue is too long until that worker has run evict(). */
-static enum bulkhead_result ask_gate(struct exchange *exchange, struct bulkhead_queue *gate,
+static enum bulkhead_result ask_gate(struct exchange *exchange, struct bulkhead_state *gate,
                                      struct bulkhead_limits limits)
 {
-    struct bulkhead_queue_node *node = gate->node;
+    struct bulkhead_state_node *node = gate->node;
     enum bulkhead_result result = bulkhead_enter(&gate->bulkhead, &limits);
     struct exchange *last;
 
@@ -261,9 +262,9 @@ static enum bulkhead_result ask_gate(struct exchange *exchange, struct bulkhead_
 
 /* Takes this worker's least important requests out of a queue that is too long, and appends
  * them to `evicted`. */
-static void evict(struct bulkhead_queue *gate, struct list_link *evicted)
+static void evict(struct bulkhead_state *gate, struct list_link *evicted)
 {
-    struct bulkhead_queue_node *node = gate->node;
+    struct bulkhead_state_node *node = gate->node;
     struct exchange *last;
     enum limit_kind kind;
 
@@ -283,7 +284,7 @@ static void evict(struct bulkhead_queue *gate, struct list_link *evicted)
 }
 
 /* `gate` is NULL if there is no limit. */
-static void pass(struct exchange *exchange, struct bulkhead_queue *gate)
+static void pass(struct exchange *exchange, struct bulkhead_state *gate)
 {
     if (gate != NULL && exchange->gate_count == 1 &&
         is_adaptive(exchange->service->target)) {
@@ -307,7 +308,7 @@ void bulkhead_queue_enter(struct exchange *exchange)
         enum limit_kind kind;
         const struct bulkhead_limits limits = limits_of(exchange, &kind);
         if (exchange->worker->headroom.is_low && exchange->gate_count == 1 &&
-            limits.exempts_streams && headroom_refuses(exchange))
+            limits.exempts_streams && service_headroom_refuses(exchange))
             return;
         const bool is_exempt =
             (limits.exempts_streams || limits.in_flight == 0) && is_stream(exchange);
@@ -319,7 +320,7 @@ void bulkhead_queue_enter(struct exchange *exchange)
             pass(exchange, NULL);
             continue;
         }
-        struct bulkhead_queue *gate =
+        struct bulkhead_state *gate =
             exchange->gate_count == 0
                 ? worker_config_gate(exchange->serving, exchange->plan)
                 : &exchange->service->live->gate;
@@ -346,11 +347,11 @@ void bulkhead_queue_enter(struct exchange *exchange)
     attempt_start(exchange);
 }
 
-static void advance(struct worker *worker, struct bulkhead_queue *gate);
+static void advance(struct worker *worker, struct bulkhead_state *gate);
 
 void bulkhead_queue_due(struct exchange *exchange)
 {
-    struct bulkhead_queue *gate = exchange->waits_at;
+    struct bulkhead_state *gate = exchange->waits_at;
 
     if (gate == NULL && exchange->ramp_due_ms != 0 && exchange->gate_count == 1) {
         ramp_resume(exchange);
@@ -368,14 +369,14 @@ void bulkhead_queue_due(struct exchange *exchange)
 }
 
 /* Whether a request that goes first waits on another worker. */
-static bool yields(const struct exchange *exchange, const struct bulkhead_queue *gate)
+static bool yields(const struct exchange *exchange, const struct bulkhead_state *gate)
 {
     return !exchange->goes_first &&
            atomic_load(&gate->node->waiting[rank_of(exchange) + 1]) > 0;
 }
 
 /* Gives free slots to this worker's waiting requests. */
-static void advance(struct worker *worker, struct bulkhead_queue *gate)
+static void advance(struct worker *worker, struct bulkhead_state *gate)
 {
     while (!list_is_empty(&gate->waiting)) {
         struct exchange *next = container_of(gate->waiting.next, struct exchange, in_queue);
@@ -396,7 +397,7 @@ static void advance(struct worker *worker, struct bulkhead_queue *gate)
     bulkhead_state_settle(worker, gate);
 }
 
-void bulkhead_queue_give(struct worker *worker, struct bulkhead_queue *gate)
+void bulkhead_queue_give(struct worker *worker, struct bulkhead_state *gate)
 {
     if (gate == NULL)
         return;
@@ -405,11 +406,11 @@ void bulkhead_queue_give(struct worker *worker, struct bulkhead_queue *gate)
 }
 
 bool bulkhead_queue_try(struct worker *worker, const struct worker_config_service *service,
-                        struct bulkhead_queue **ret_gate)
+                        struct bulkhead_state **ret_gate)
 {
     enum limit_kind kind;
     struct bulkhead_limits limits = limits_of_service(service, 0, &kind);
-    struct bulkhead_queue *gate = &service->live->gate;
+    struct bulkhead_state *gate = &service->live->gate;
 
     (void)worker;
     *ret_gate = NULL;
@@ -438,7 +439,7 @@ void bulkhead_queue_took(struct exchange *exchange, uint64_t took_us, uint64_t n
     live->usual_us = live->usual_us == 0 ? took_us : (live->usual_us * 7 + took_us) / 8;
     if (target->concurrency.most == 0)
         return;
-    struct bulkhead_queue_node *node = live->gate.node;
+    struct bulkhead_state_node *node = live->gate.node;
     concurrency_node_sample(&node->concurrency, &target->concurrency, took_us,
                             atomic_load(&node->bulkhead.in_flight),
                             now_us + worker->wall_offset_ms * 1000);
@@ -449,7 +450,7 @@ void bulkhead_queue_took(struct exchange *exchange, uint64_t took_us, uint64_t n
 
 static void give_last(struct exchange *exchange)
 {
-    struct bulkhead_queue *gate = exchange->gates[--exchange->gate_count];
+    struct bulkhead_state *gate = exchange->gates[--exchange->gate_count];
 
     fair_share_give(exchange, exchange->gate_count);
     if (gate != NULL && gate->held[exchange->tier] > 0) {
@@ -480,7 +481,7 @@ void bulkhead_queue_leave_service(struct exchange *exchange)
 
 void bulkhead_queue_stand_down(struct exchange *exchange)
 {
-    struct bulkhead_queue *gate = exchange->waits_at;
+    struct bulkhead_state *gate = exchange->waits_at;
 
     endpoint_wait_end(exchange);
     fair_share_withdraw(exchange);
@@ -562,8 +563,8 @@ void bulkhead_queue_run(struct worker *worker)
         list_init(&evicted);
         fair_share_run(worker);
         list_each (&worker->lined_gates, lined) {
-            struct bulkhead_queue *gate =
-                container_of(lined, struct bulkhead_queue, in_lined);
+            struct bulkhead_state *gate =
+                container_of(lined, struct bulkhead_state, in_lined);
             bulkhead_called(&gate->bulkhead);
             advance(worker, gate);
             evict(gate, &evicted);

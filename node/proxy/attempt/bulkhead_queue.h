@@ -8,7 +8,7 @@
  *
  * A service has no bulkhead by default. One with a queue but no `inFlight` counts only
  * requests that wait for response headers, and does not count long-lived streams at all.
- * Near the node's own limits, headroom.h bounds a service that has no `inFlight`.
+ * Near the node's own limits, service_headroom.h bounds a service that has no `inFlight`.
  * Clients share all limits as fair_share.h describes.
  *
  * All limits hold for the node. The worker's thread only. */
@@ -40,8 +40,8 @@ void bulkhead_queue_response_streams(struct exchange *exchange);
 /* A place of the service's for what is no exchange and does not wait: false when there
  * is none; *ret_gate is to be given back, NULL where there is no limit. */
 bool bulkhead_queue_try(struct worker *worker, const struct worker_config_service *service,
-                        struct bulkhead_queue **ret_gate);
-void bulkhead_queue_give(struct worker *worker, struct bulkhead_queue *gate);
+                        struct bulkhead_state **ret_gate);
+void bulkhead_queue_give(struct worker *worker, struct bulkhead_state *gate);
 /* How many requests to the service may be in flight on the node; 0: unlimited. */
 uint32_t bulkhead_queue_limit(const struct worker_config_service *service);
 /* A call to the service took so long, or was given up after that. */

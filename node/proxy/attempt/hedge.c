@@ -9,12 +9,12 @@
 #include "node/proxy/attempt/evidence.h"
 #include "node/proxy/attempt/peer_relay_out.h"
 #include "node/proxy/attempt/pick_endpoint.h"
+#include "node/proxy/exchange/auth_pin.h"
 #include "node/proxy/exchange/interim.h"
 #include "node/proxy/exchange/response.h"
 #include "node/proxy/exchange/tracing.h"
 #include "node/proxy/exchange/trailers.h"
 #include "node/proxy/upstream/connection_pool.h"
-#include "node/proxy/upstream/pin.h"
 #include "node/proxy/upstream/resolve.h"
 #include "node/proxy/upstream/upstream.h"
 
@@ -255,7 +255,7 @@ static bool may_go_elsewhere(const struct exchange *exchange)
     /* Another endpoint does not have the client's login, and would answer 401 first. */
     return !peer_relay_out_is_taken(exchange) && exchange->upgrade.size == 0 &&
            !exchange->has_connection_auth &&
-           pin_endpoint(exchange, exchange->service) == BALANCE_NONE;
+           auth_pin_endpoint(exchange, exchange->service) == BALANCE_NONE;
 }
 
 /* One run of the body can be sent to both at a time, if it is one that is kept. */

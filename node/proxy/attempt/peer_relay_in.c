@@ -74,7 +74,7 @@ static bool has_room(const struct exchange *exchange,
     const struct relay_capacity all = {.in_flight = worker->exchange_count,
                                        .guests = worker->guest_count + 1,
                                        .share = relay->spare};
-    const struct bulkhead_queue_node *node = service->live->gate.node;
+    const struct bulkhead_state_node *node = service->live->gate.node;
     const uint32_t in_flight = atomic_load(&node->bulkhead.in_flight);
     const uint32_t guests = atomic_load(&node->guests); /* some may hold no slot */
     const struct relay_capacity here = {.in_flight =

@@ -10,10 +10,6 @@
 
 #include "node/proxy/exchange/exchange.h"
 
-static inline bool peer_relay_in_is(const struct downstream *downstream)
-{
-    return downstream->peer->acceptor->config->is_relay;
-}
 struct client_cert;
 struct runtime_config_relay;
 /* Whether the certificate is that of a node which belongs to the cluster still: one that

@@ -13,7 +13,7 @@
 #include "node/proxy/attempt/evidence.h"
 #include "node/proxy/attempt/fallback.h"
 #include "node/proxy/attempt/peer_relay_in.h"
-#include "node/proxy/upstream/pin.h"
+#include "node/proxy/exchange/auth_pin.h"
 
 static bool was_tried(const struct exchange *exchange, uint32_t index)
 {
@@ -60,7 +60,7 @@ static uint32_t pick(const struct exchange *exchange, const struct target_servic
     const struct worker_config_service *relay = &exchange->serving->relay;
     const struct runtime_config_relay *ways =
         runtime_config_relay(exchange->serving->runtime);
-    const uint32_t pinned = pin_endpoint(exchange, relay);
+    const uint32_t pinned = auth_pin_endpoint(exchange, relay);
     uint32_t best = BALANCE_NONE;
     double least = 0;
 
@@ -190,7 +190,7 @@ bool peer_relay_out_has_room(const struct exchange *exchange)
 
 static void shed(struct exchange *exchange)
 {
-    overload_shed(exchange);
+    exchange_count_shed(exchange);
     exchange_fail(exchange, REASON_SHED);
 }
 
@@ -256,7 +256,7 @@ enum reason peer_relay_out_reason(struct exchange *exchange, enum reason reason)
     case REASON_OVERLOADED:
         worker_metrics_relay(&exchange->worker->counts, RELAY_OUT_UNREACHABLE);
         if (exchange->is_surplus)
-            overload_shed(exchange);
+            exchange_count_shed(exchange);
         return exchange->is_surplus ? REASON_SHED : REASON_REGION_PATH;
     default:
         return reason;

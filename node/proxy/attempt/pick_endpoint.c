@@ -6,10 +6,10 @@
 #include "node/proxy/attempt/ejected.h"
 #include "node/proxy/attempt/hang.h"
 #include "node/proxy/attempt/peer_relay_out.h"
+#include "node/proxy/exchange/auth_pin.h"
 #include "node/proxy/exchange/trailers.h"
 #include "node/proxy/upstream/connection_pool.h"
 #include "node/proxy/upstream/endpoint_limit.h"
-#include "node/proxy/upstream/pin.h"
 #include "node/proxy/upstream/resolve.h"
 #include "node/proxy/upstream/upstream_h2.h"
 
@@ -331,7 +331,7 @@ uint32_t pick_endpoint_for_attempt(struct exchange *exchange, uint64_t now_us)
     call.is_safe_trial = is_safe_trial;
     if (exchange->affinity.sticky_id != 0)
         call.sticky = 1 + balance_set_find(call.set, exchange->affinity.sticky_id);
-    uint32_t index = pin_endpoint(exchange, service);
+    uint32_t index = auth_pin_endpoint(exchange, service);
     if (index != BALANCE_NONE)
         call.sticky = 1 + balance_set_find(call.set, target->endpoints[index].id);
     else if (!health_slot_is_calm(target->health_state) &&

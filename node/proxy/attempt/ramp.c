@@ -61,7 +61,7 @@ static uint64_t longest_wait_ms(const struct exchange *exchange, uint64_t now_ms
 
 bool ramp_delays(struct exchange *exchange)
 {
-    const struct bulkhead_queue_node *node = exchange->service->live->gate.node;
+    const struct bulkhead_state_node *node = exchange->service->live->gate.node;
     const uint64_t now_ms = core_now_ms(exchange->worker);
 
     if (breaker_check_is_trial(exchange) ||

@@ -4,7 +4,6 @@
 
 #include "http/proxy_header.h"
 #include "net/socket/address.h"
-#include "node/proxy/downstream/acceptor.h"
 
 #include <arpa/inet.h>
 
@@ -43,7 +42,7 @@ void proxy_protocol_peer(struct peer *peer, int fd)
 
 bool proxy_protocol_is_due(const struct peer *peer)
 {
-    const struct runtime_config_listener *config = peer->acceptor->config;
+    const struct runtime_config_listener *config = peer->listener->config;
     return config->proxy_versions != 0 &&
            cidr_set_has(config->trusted_proxies, peer->ip, peer->is_ip6);
 }
@@ -51,10 +50,10 @@ bool proxy_protocol_is_due(const struct peer *peer)
 enum proxy_protocol_result proxy_protocol_take(struct worker *worker, struct peer *peer,
                                                struct slice *data)
 {
-    struct acceptor *acceptor = peer->acceptor;
+    struct worker_listener *listener = peer->listener;
     struct proxy_header header;
 
-    switch (proxy_header_parse(*data, acceptor->config->proxy_versions, &header)) {
+    switch (proxy_header_parse(*data, listener->config->proxy_versions, &header)) {
     case PROXY_HEADER_MORE:
         return PROXY_PROTOCOL_MORE;
     case PROXY_HEADER_DONE:
@@ -70,7 +69,7 @@ enum proxy_protocol_result proxy_protocol_take(struct worker *worker, struct pee
     case PROXY_HEADER_BAD:
         break;
     }
-    worker_metrics_proxy_refused(&worker->counts, slice_from_string(acceptor->name));
+    worker_metrics_proxy_refused(&worker->counts, slice_from_string(listener->name));
     return PROXY_PROTOCOL_BAD;
 }
 

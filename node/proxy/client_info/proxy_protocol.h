@@ -5,7 +5,7 @@
 #define GW_NODE_PROXY_CLIENT_INFO_PROXY_PROTOCOL_H
 
 #include "http/proxy_header.h"
-#include "node/proxy/exchange/downstream.h"
+#include "node/proxy/client_info/peer.h"
 
 enum proxy_protocol_result { PROXY_PROTOCOL_MORE, PROXY_PROTOCOL_DONE, PROXY_PROTOCOL_BAD };
 

@@ -3,8 +3,8 @@
 
 #include "base/log.h"
 #include "node/proxy/downstream/client.h"
-#include "node/proxy/downstream/drain.h"
 #include "node/proxy/downstream/h2_session.h"
+#include "node/proxy/worker/drain_report.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,8 +28,8 @@ static void acceptor_free_if_done(struct acceptor *acceptor)
         return;
     deadline_stop(&acceptor->drained);
     list_remove(&acceptor->link);
-    worker_config_unpin(acceptor->serving);
-    shared_zone_unref(&acceptor->worker->shared_counters->shared_zone,
+    worker_config_unpin(acceptor->listener.serving);
+    shared_zone_unref(&acceptor->listener.worker->shared_counters->shared_zone,
                       acceptor->node_connections);
     free(acceptor);
 }
@@ -57,9 +57,9 @@ static void on_drained(struct deadline *deadline, uint64_t now_ms)
 {
     struct acceptor *acceptor = container_of(deadline, struct acceptor, drained);
     (void)now_ms;
-    list_each (&acceptor->worker->clients, link) {
+    list_each (&acceptor->listener.worker->clients, link) {
         struct client *client = container_of(link, struct client, link);
-        if (client->peer.acceptor != acceptor)
+        if (acceptor_of(&client->peer) != acceptor)
             continue;
         if (client->session == NULL && !conn_is_writing(&client->conn) &&
             (client->state == CLIENT_IDLE || client->state == CLIENT_LINGER)) {
@@ -85,16 +85,16 @@ static struct acceptor *acceptor_new(struct worker *worker, const char *name,
         free(acceptor);
         return NULL;
     }
-    acceptor->worker = worker;
-    snprintf(acceptor->name, sizeof acceptor->name, "%s", name);
+    acceptor->listener.worker = worker;
+    snprintf(acceptor->listener.name, sizeof acceptor->listener.name, "%s", name);
     list_init(&acceptor->sockets);
     deadline_init(&acceptor->drained, &worker->loop, on_drained);
     acceptor->active = worker_metrics_connections(&worker->counts, slice_from_string(name),
                                                   SLICE("http/1.1"));
     acceptor->active_h2 =
         worker_metrics_connections(&worker->counts, slice_from_string(name), SLICE("h2"));
-    acceptor->serving = worker_config_pin(worker->serving);
-    acceptor->config = config;
+    acceptor->listener.serving = worker_config_pin(worker->serving);
+    acceptor->listener.config = config;
     list_append(&worker->acceptors, &acceptor->link);
     return acceptor;
 }
@@ -112,11 +112,11 @@ static void socket_open(struct acceptor *acceptor, int fd, uint64_t id)
     socket->id = id;
     socket->is_wanted = true;
     if (address_of_socket(fd, &address))
-        acceptor->port = address_port(&address);
-    if (listener_open(&socket->listener, &acceptor->worker->uv, fd, on_accepted, socket,
-                      &err) != GW_OK) {
+        acceptor->listener.port = address_port(&address);
+    if (listener_open(&socket->listener, &acceptor->listener.worker->uv, fd, on_accepted,
+                      socket, &err) != GW_OK) {
         log_event(LOG_ERROR, "proxy", "listener not served",
-                  LOG_STR("listener", acceptor->name), LOG_STR("error", err.text));
+                  LOG_STR("listener", acceptor->listener.name), LOG_STR("error", err.text));
         free(socket);
         return;
     }
@@ -141,9 +141,9 @@ static void socket_close(struct acceptor_socket *socket, bool takes_rest)
 static void sockets_close(struct acceptor *acceptor, bool takes_rest)
 {
     struct list_link *link;
-    if (acceptor->is_closing)
+    if (acceptor->listener.is_closing)
         return;
-    acceptor->is_closing = true;
+    acceptor->listener.is_closing = true;
     /* Without a socket nothing comes back that would free it. */
     bool has_none = list_is_empty(&acceptor->sockets);
     while (!list_is_empty(&acceptor->sockets)) {
@@ -158,7 +158,7 @@ void acceptor_close(struct acceptor *acceptor)
 {
     /* Who stops would take connections only to close them; another process that has the
      * socket too may serve them. */
-    sockets_close(acceptor, !acceptor->worker->is_stopping);
+    sockets_close(acceptor, !acceptor->listener.worker->is_stopping);
 }
 
 void acceptor_hand_over(struct acceptor *acceptor)
@@ -169,12 +169,13 @@ void acceptor_hand_over(struct acceptor *acceptor)
 /* Its Listener is gone: clients may stay for `drain`, no longer. */
 static void retire(struct acceptor *acceptor)
 {
-    struct worker *worker = acceptor->worker;
-    deadline_set(&acceptor->drained, core_now_ms(worker) + acceptor->config->drain_ms);
+    struct worker *worker = acceptor->listener.worker;
+    deadline_set(&acceptor->drained,
+                 core_now_ms(worker) + acceptor->listener.config->drain_ms);
     acceptor_close(acceptor);
     list_each (&worker->clients, link) {
         struct client *client = container_of(link, struct client, link);
-        if (client->peer.acceptor == acceptor && client->session != NULL)
+        if (acceptor_of(&client->peer) == acceptor && client->session != NULL)
             h2_session_drain(client->session);
     }
 }
@@ -183,7 +184,7 @@ static struct acceptor *acceptor_named(struct worker *worker, const char *name)
 {
     list_each (&worker->acceptors, link) {
         struct acceptor *acceptor = container_of(link, struct acceptor, link);
-        if (!acceptor->is_closing && strcmp(acceptor->name, name) == 0)
+        if (!acceptor->listener.is_closing && strcmp(acceptor->listener.name, name) == 0)
             return acceptor;
     }
     return NULL;
@@ -239,17 +240,17 @@ void acceptor_update_all(struct worker *worker, const struct worker_socket *sock
     struct runtime_config *runtime = worker->serving->runtime;
     list_each (&worker->acceptors, link) {
         struct acceptor *acceptor = container_of(link, struct acceptor, link);
-        if (acceptor->is_closing)
+        if (acceptor->listener.is_closing)
             continue;
-        const struct runtime_config_listener *config =
-            runtime_config_listener_named(runtime, slice_from_string(acceptor->name));
+        const struct runtime_config_listener *config = runtime_config_listener_named(
+            runtime, slice_from_string(acceptor->listener.name));
         if (config == NULL) {
             retire(acceptor);
             continue;
         }
-        struct worker_config *before = acceptor->serving;
-        acceptor->serving = worker_config_pin(worker->serving);
-        acceptor->config = config;
+        struct worker_config *before = acceptor->listener.serving;
+        acceptor->listener.serving = worker_config_pin(worker->serving);
+        acceptor->listener.config = config;
         worker_config_unpin(before);
     }
     for (size_t i = 0; i < count;) {
@@ -290,10 +291,10 @@ void acceptor_count(const struct acceptor *acceptor)
 
 void acceptor_client_gone(struct acceptor *acceptor)
 {
-    struct worker *worker = acceptor->worker;
+    struct worker *worker = acceptor->listener.worker;
     acceptor->client_count--;
     worker->client_count--;
     acceptor_count(acceptor);
     acceptor_free_if_done(acceptor);
-    drain_check(worker);
+    drain_report_if_idle(worker);
 }

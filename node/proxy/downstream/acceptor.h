@@ -1,27 +1,24 @@
-/* The listening sockets that a worker has for a Listener, by its name.
+/* A worker's listening sockets for one Listener.
  *
- * Lives as long as it listens or has clients. It pins the serving that its
- * clients' calls go by: the newest that still has this Listener. When a Listener
- * goes away, what the kernel's queue holds is accepted, the socket closed, and
- * its clients finish by the last configuration that knew it, within its `drain`. */
+ * An acceptor lives as long as it listens or has clients. It pins the newest configuration
+ * that has its Listener. When the Listener is removed, the connections in the kernel's
+ * queue are accepted and the sockets are closed. The clients then finish under the pinned
+ * configuration, within its `drain`. */
 #ifndef GW_NODE_PROXY_DOWNSTREAM_ACCEPTOR_H
 #define GW_NODE_PROXY_DOWNSTREAM_ACCEPTOR_H
 
 #include "net/socket/listener.h"
+#include "node/proxy/client_info/peer.h"
 #include "node/proxy/downstream/conn_limit.h"
 #include "node/proxy/io/deadline.h"
 #include "node/proxy/upstream/worker_config.h"
 
 struct acceptor {
+    struct worker_listener listener; /* first */
     struct list_link sockets; /* struct acceptor_socket: those that are accepted from */
-    unsigned socket_count;    /* with those that are not closed to the end */
-    struct worker *worker;
+    unsigned socket_count;    /* including those that are still closing */
     struct list_link link;
-    char name[64];
-    uint16_t port;
-    struct worker_config *serving;                /* pinned */
-    const struct runtime_config_listener *config; /* in it */
-    unsigned client_count, h2_count;              /* those of HTTP/2 among them */
+    unsigned client_count, h2_count;    /* those of HTTP/2 among them */
     _Atomic uint32_t *node_connections; /* of the Listener on all workers; shares */
     struct metric_cell *active, *active_h2;
     struct metric_cell *handshakes[WORKER_METRICS_HANDSHAKES]; /* NULL before the first */
@@ -29,8 +26,12 @@ struct acceptor {
         *limited[CONN_LIMIT_LIMIT_COUNT]; /* NULL before the first (conn_limit.c) */
     struct metric_cell *hellos_refused[HELLO_REFUSAL_COUNT]; /* the same */
     struct deadline drained; /* set once its Listener is gone */
-    bool is_closing;         /* accepts no more; clients are told to go */
 };
+
+static inline struct acceptor *acceptor_of(const struct peer *peer)
+{
+    return container_of(peer->listener, struct acceptor, listener);
+}
 
 /* After worker->serving changed: moves the acceptors to it, opens and closes
  * sockets as worker_publish says. Takes the descriptors. */

@@ -30,7 +30,7 @@ static struct client *client_of_flow(struct conn *conn)
     return container_of(conn, struct client, conn);
 }
 
-struct client *client_of_downstream(struct downstream *downstream)
+static struct client *client_of_downstream(struct downstream *downstream)
 {
     return container_of(downstream, struct client, downstream);
 }
@@ -41,7 +41,7 @@ static void on_closed(struct conn *conn)
 {
     struct client *client = client_of_flow(conn);
     struct worker *worker = client->downstream.worker;
-    struct acceptor *acceptor = client->peer.acceptor;
+    struct acceptor *acceptor = acceptor_of(&client->peer);
     block_give(&worker->blocks, client->carry);
     block_give(&worker->blocks, client->hello);
     client->carry = client->hello = NULL;
@@ -98,8 +98,16 @@ enum conn_result client_send(struct client *client, uv_buf_t *bufs, unsigned cou
     return client_time_watch_stall(client, conn_send(&client->conn, bufs, count, NULL));
 }
 
-void client_shutdown(struct client *client)
+static enum conn_result send_raw(struct downstream *downstream, uv_buf_t *bufs,
+                                 unsigned count)
 {
+    return client_send(client_of_downstream(downstream), bufs, count);
+}
+
+static void shut_down(struct downstream *downstream)
+{
+    struct client *client = client_of_downstream(downstream);
+
     conn_shutdown(&client->conn);
     client_time_watch_stall(client,
                             conn_is_writing(&client->conn) ? CONN_QUEUED : CONN_SENT);
@@ -140,7 +148,7 @@ void client_end(struct client *client)
     client->state = CLIENT_LINGER;
     if (conn_is_writing(&client->conn))
         return; /* on_drained comes here again */
-    if (client->is_at_end) {
+    if (client->downstream.is_at_end) {
         client_close(client);
         return;
     }
@@ -202,7 +210,7 @@ static void keep(struct client *client, struct slice data)
 static bool parse(struct client *client, struct slice *data)
 {
     struct worker *worker = client->downstream.worker;
-    const struct runtime_config_listener *config = client->peer.acceptor->config;
+    const struct runtime_config_listener *config = client->peer.listener->config;
     const struct head_reader_rules rules = {
         .limits = {.head_bytes = config->header_bytes,
                    .target_bytes = config->target_bytes},
@@ -282,9 +290,10 @@ static void feed(struct client *client, struct slice data)
 /* Reads on if there is room for it. */
 static void set_reading(struct client *client)
 {
-    if (client->conn.has_fin || client->is_at_end)
+    if (client->conn.has_fin || client->downstream.is_at_end)
         client_time_watch_half_close(client);
-    if (!client->conn.is_open || client->is_at_end || client->state == CLIENT_LINGER)
+    if (!client->conn.is_open || client->downstream.is_at_end ||
+        client->state == CLIENT_LINGER)
         return;
     const struct exchange *exchange = client->downstream.exchange;
     bool body_waits = exchange != NULL && !exchange->body_done;
@@ -303,8 +312,8 @@ static void set_reading(struct client *client)
 /* The end of input has come and nothing is under way: no request can follow. */
 static void close_at_end(struct client *client)
 {
-    if (client->conn.is_open && client->is_at_end && client->downstream.exchange == NULL &&
-        client->state != CLIENT_LINGER)
+    if (client->conn.is_open && client->downstream.is_at_end &&
+        client->downstream.exchange == NULL && client->state != CLIENT_LINGER)
         client_close(client);
 }
 
@@ -313,7 +322,7 @@ static bool has_cut_upload(const struct client *client)
 {
     const struct exchange *exchange = client->downstream.exchange;
 
-    return client->is_at_end && client->carry == NULL && exchange != NULL &&
+    return client->downstream.is_at_end && client->carry == NULL && exchange != NULL &&
            exchange->phase == PHASE_UPLOAD && !exchange->body_done;
 }
 
@@ -325,7 +334,7 @@ static void resume(struct client *client)
     if (client->carry != NULL)
         feed(client, slice_from(block_slice(client->carry), client->carry_at));
     struct exchange *exchange = client->downstream.exchange;
-    if (client->is_at_end && client->carry == NULL && exchange != NULL &&
+    if (client->downstream.is_at_end && client->carry == NULL && exchange != NULL &&
         exchange->phase == PHASE_TUNNEL) /* the end may have come before there was one */
         tunnel_client_ended(exchange);
     else if (has_cut_upload(client))
@@ -367,6 +376,12 @@ static void close_downstream(struct downstream *downstream)
     client_close(client_of_downstream(downstream));
 }
 
+static uint64_t held_bytes(const struct downstream *downstream)
+{
+    (void)downstream;
+    return sizeof(struct client);
+}
+
 static const struct downstream_type downstream_type = {
     .send = send_answer,
     .is_writing = is_writing,
@@ -374,6 +389,9 @@ static const struct downstream_type downstream_type = {
     .done = exchange_done,
     .abort = abort_downstream,
     .close = close_downstream,
+    .send_raw = send_raw,
+    .shutdown = shut_down,
+    .held_bytes = held_bytes,
 };
 
 /* A client may close its sending side and still read the response (RFC 9112 §9.6). It may
@@ -386,7 +404,7 @@ static bool needs_no_more(const struct exchange *exchange)
 
 static void on_end(struct client *client, int error)
 {
-    client->is_at_end = true;
+    client->downstream.is_at_end = true;
     struct exchange *exchange = client->downstream.exchange;
     if (error == UV_EOF && exchange != NULL && exchange->phase == PHASE_TUNNEL) {
         tunnel_client_ended(exchange);
@@ -427,7 +445,7 @@ static bool is_preface(struct slice data)
 /* The first bytes: HTTP/2, or too few to tell; else false. */
 static bool begins_http2(struct client *client, struct slice data)
 {
-    const struct runtime_config_listener *config = client->peer.acceptor->config;
+    const struct runtime_config_listener *config = client->peer.listener->config;
     struct slice all = data;
     if (client->carry != NULL) {
         if (!block_append(&client->downstream.worker->blocks, &client->carry, data)) {
@@ -491,7 +509,7 @@ static void receive(struct client *client, struct slice data)
  * waits for that byte. */
 static bool begins_http(struct client *client)
 {
-    const struct runtime_config_listener *config = client->peer.acceptor->config;
+    const struct runtime_config_listener *config = client->peer.listener->config;
     if (config->mode == LISTENER_TLS_PASSTHROUGH)
         client->state = CLIENT_HELLO;
     if (config->tcp == NULL)
@@ -507,7 +525,7 @@ static bool begins_http(struct client *client)
 /* TLS begins here, where the Listener has it. */
 static bool begin_tls(struct client *client)
 {
-    const struct runtime_config_listener *config = client->peer.acceptor->config;
+    const struct runtime_config_listener *config = client->peer.listener->config;
     return config->tls == NULL ||
            conn_secure_server(&client->conn, &client->downstream.worker->tls,
                               tls_server_session(config->tls));
@@ -533,7 +551,7 @@ static void take(struct client *client, struct slice data)
 /* What came behind the preface, as if it was read just now. */
 static void begin_behind(struct client *client, struct slice data)
 {
-    bool is_tls = client->peer.acceptor->config->tls != NULL;
+    bool is_tls = client->peer.listener->config->tls != NULL;
     if (!begin_tls(client))
         client_close(client);
     else if (!is_tls)
@@ -596,7 +614,7 @@ static void on_secured(struct conn *conn, int error)
 {
     struct client *client = client_of_flow(conn);
     struct worker *worker = client->downstream.worker;
-    struct acceptor *acceptor = client->peer.acceptor;
+    struct acceptor *acceptor = acceptor_of(&client->peer);
     X509 *certificate = error == 0 ? conn_tls_peer(conn) : NULL;
 
     if (certificate != NULL) {
@@ -607,7 +625,7 @@ static void on_secured(struct conn *conn, int error)
     if (error == 0 && !revocation_admit_handshake(client))
         error = UV_EPROTO;
     worker_metrics_handshake(&worker->counts, acceptor->handshakes,
-                             slice_from_string(acceptor->name),
+                             slice_from_string(acceptor->listener.name),
                              error != 0                  ? HANDSHAKE_FAILED
                              : conn_tls_is_resumed(conn) ? HANDSHAKE_RESUMED
                                                          : HANDSHAKE_FULL);
@@ -616,7 +634,7 @@ static void on_secured(struct conn *conn, int error)
         return;
     }
     deadline_set(&client->deadline,
-                 core_after(worker, acceptor->config->header_timeout_ms));
+                 core_after(worker, acceptor->listener.config->header_timeout_ms));
     if (begins_http(client) && slice_equal(conn_tls_protocol(conn), SLICE("h2")) &&
         !h2_session_open(client))
         client_close(client);
@@ -633,8 +651,8 @@ static const struct conn_events events = {.read = on_read,
 
 void client_open(struct acceptor *acceptor, int fd)
 {
-    struct worker *worker = acceptor->worker;
-    const struct runtime_config_listener *config = acceptor->config;
+    struct worker *worker = acceptor->listener.worker;
+    const struct runtime_config_listener *config = acceptor->listener.config;
     if (worker->is_stopping || config->failure.size > 0) { /* never in plain text instead */
         close(fd);
         return;
@@ -654,8 +672,8 @@ void client_open(struct acceptor *acceptor, int fd)
         }
         worker->allocated++;
     }
-    *client = (struct client){.peer = {.acceptor = acceptor, .conn = &client->conn},
-                              .place = place};
+    *client = (struct client){
+        .peer = {.listener = &acceptor->listener, .conn = &client->conn}, .place = place};
     client->downstream = (struct downstream){
         .type = &downstream_type, .worker = worker, .peer = &client->peer};
     list_init(&client->peer.kept);

@@ -55,7 +55,6 @@ struct client {
     struct min_body_rate pace;      /* of the body under way */
     struct conn_limit_place *place; /* NULL: not counted */
     uint8_t state;                  /* enum client_state */
-    bool is_at_end;                 /* the client said it is done sending */
     uint8_t half_close;             /* enum client_half_close */
     bool is_feeding;                /* client_feed is on the stack */
     bool is_fresh;                  /* its first bytes may begin HTTP/2 */
@@ -68,12 +67,8 @@ struct client {
 
 /* Takes the descriptor. */
 void client_open(struct acceptor *acceptor, int fd);
-/* The connection of a caller that is one: a tunnel's is. */
-struct client *client_of_downstream(struct downstream *downstream);
 /* Bytes as they are. CONN_QUEUED: exchange_drained follows. */
 enum conn_result client_send(struct client *client, uv_buf_t *bufs, unsigned count);
-/* The end of a tunnel's bytes, once all have left. By TLS it may be queued as they are. */
-void client_shutdown(struct client *client);
 /* Ends with a reset, so that no answer cut short is taken for whole. */
 void client_abort(struct client *client);
 /* Ends quietly: after a whole answer, or while idle. */

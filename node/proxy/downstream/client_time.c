@@ -11,7 +11,7 @@ enum conn_result client_time_watch_stall(struct client *client, enum conn_result
     if (result == CONN_QUEUED)
         deadline_set(&client->deadline,
                      core_after(client->downstream.worker,
-                                client->peer.acceptor->config->write_stall_ms));
+                                client->peer.listener->config->write_stall_ms));
     return result;
 }
 
@@ -20,7 +20,7 @@ static bool awaits_body(const struct client *client)
     const struct exchange *exchange = client->downstream.exchange;
 
     return exchange != NULL && !exchange->body_done && !exchange->is_raw &&
-           exchange->phase != PHASE_TUNNEL && client->peer.acceptor->config->body_rate > 0;
+           exchange->phase != PHASE_TUNNEL && client->peer.listener->config->body_rate > 0;
 }
 
 static void begin_window(struct client *client)
@@ -28,7 +28,7 @@ static void begin_window(struct client *client)
     deadline_set(
         &client->deadline,
         core_after(client->downstream.worker,
-                   min_body_rate_window_ms(client->peer.acceptor->config->body_grace_ms)));
+                   min_body_rate_window_ms(client->peer.listener->config->body_grace_ms)));
 }
 
 void client_time_watch_body(struct client *client)
@@ -51,7 +51,7 @@ void client_time_watch_drained(struct client *client)
 void client_time_watch_half_close(struct client *client)
 {
     const struct exchange *exchange = client->downstream.exchange;
-    const uint32_t wait_ms = client->peer.acceptor->config->half_close_ms;
+    const uint32_t wait_ms = client->peer.listener->config->half_close_ms;
 
     if (exchange == NULL || exchange->is_raw || exchange->phase == PHASE_TUNNEL ||
         exchange->phase == PHASE_UPLOAD || wait_ms == 0 ||
@@ -74,7 +74,7 @@ void client_time_linger(struct client *client)
         return;
     }
     if (client->linger_until_ms == 0)
-        client->linger_until_ms = now_ms + client->peer.acceptor->config->linger_ms;
+        client->linger_until_ms = now_ms + client->peer.listener->config->linger_ms;
     const uint64_t due_ms = now_ms + CLIENT_LINGER_BODY_MS;
     deadline_set(&client->deadline,
                  due_ms < client->linger_until_ms ? due_ms : client->linger_until_ms);
@@ -85,14 +85,15 @@ void client_time_linger(struct client *client)
 static uint64_t idle_due_ms(const struct client *client)
 {
     const struct worker *worker = client->downstream.worker;
-    const struct acceptor *acceptor = client->peer.acceptor;
-    const uint64_t due_ms = core_after(worker, acceptor->config->idle_ms);
+    const struct acceptor *acceptor = acceptor_of(&client->peer);
+    const uint64_t due_ms = core_after(worker, acceptor->listener.config->idle_ms);
 
-    if (!acceptor->is_closing)
+    if (!acceptor->listener.is_closing)
         return due_ms;
     const uint64_t last_ms =
-        core_now_ms(worker) +
-        (worker->drain >= DRAIN_CLOSED ? CLIENT_LINGER_MS : acceptor->config->drain_ms);
+        core_now_ms(worker) + (worker->drain >= DRAIN_CLOSED
+                                   ? CLIENT_LINGER_MS
+                                   : acceptor->listener.config->drain_ms);
     return last_ms < due_ms ? last_ms : due_ms;
 }
 
@@ -117,7 +118,7 @@ void client_time_dismiss(struct client *client)
 static void judge_body(struct client *client, uint64_t now_ms)
 {
     struct exchange *exchange = client->downstream.exchange;
-    const struct runtime_config_listener *config = client->peer.acceptor->config;
+    const struct runtime_config_listener *config = client->peer.listener->config;
     if (!awaits_body(client))
         return;
     if (client->downstream.is_blocked || exchange_excuses_slow_body(exchange) ||
@@ -133,7 +134,7 @@ static void judge_body(struct client *client, uint64_t now_ms)
         begin_window(client);
         return;
     }
-    conn_limit_count(client->peer.acceptor, CONN_LIMIT_BODY_RATE);
+    conn_limit_count(acceptor_of(&client->peer), CONN_LIMIT_BODY_RATE);
     attempt_cancel(exchange);
     exchange_fail(exchange, REASON_BODY_TOO_SLOW);
 }
@@ -143,7 +144,7 @@ static void judge_half_close(struct client *client, uint64_t now_ms)
 {
     const struct exchange *exchange = client->downstream.exchange;
     const uint64_t due_ms =
-        exchange->active_ms + client->peer.acceptor->config->half_close_ms;
+        exchange->active_ms + client->peer.listener->config->half_close_ms;
 
     if (exchange->phase == PHASE_TUNNEL) /* the upgrade was accepted meanwhile */
         return;
@@ -157,7 +158,7 @@ static void judge_half_close(struct client *client, uint64_t now_ms)
 static bool waits_for_reader(struct client *client, uint64_t now_ms)
 {
     const uint64_t due_ms = conn_delivered_ms(&client->conn, now_ms) +
-                            client->peer.acceptor->config->write_stall_ms;
+                            client->peer.listener->config->write_stall_ms;
 
     if (due_ms <= now_ms)
         return false;
@@ -183,14 +184,14 @@ void client_time_due(struct deadline *deadline, uint64_t now_ms)
         (client->state == CLIENT_LINGER && conn_is_writing(&client->conn))) {
         if (waits_for_reader(client, now_ms))
             return;
-        conn_limit_count(client->peer.acceptor, CONN_LIMIT_WRITE_STALL);
+        conn_limit_count(acceptor_of(&client->peer), CONN_LIMIT_WRITE_STALL);
         client->peer.end_reason = REASON_WRITE_STALL;
         client_abort(client);
         return;
     }
     if (client->state == CLIENT_HEAD || client->state == CLIENT_HELLO ||
         (client->state == CLIENT_IDLE && client->served == 0)) {
-        conn_limit_count(client->peer.acceptor, CONN_LIMIT_HEADER_TIMEOUT);
+        conn_limit_count(acceptor_of(&client->peer), CONN_LIMIT_HEADER_TIMEOUT);
         conn_expire(&client->conn);
         return;
     }
@@ -198,6 +199,6 @@ void client_time_due(struct deadline *deadline, uint64_t now_ms)
         waits_for_reader(client, now_ms))
         return;
     if (client->state == CLIENT_IDLE)
-        conn_limit_count(client->peer.acceptor, CONN_LIMIT_IDLE);
+        conn_limit_count(acceptor_of(&client->peer), CONN_LIMIT_IDLE);
     client_close(client);
 }

@@ -40,19 +40,20 @@ static void report(struct acceptor *acceptor, enum conn_limit_limit limit)
         [CONN_LIMIT_DRAIN] = LIMIT_KIND_LISTENER_DRAIN};
 
     if (limit == CONN_LIMIT_MEMORY)
-        limit_report_node(acceptor->worker, LIMIT_KIND_MEMORY);
+        limit_report_node(acceptor->listener.worker, LIMIT_KIND_MEMORY);
     else if (limit == CONN_LIMIT_SOCKETS || limit == CONN_LIMIT_DISPLACED)
-        limit_report_node(acceptor->worker, LIMIT_KIND_SOCKETS);
+        limit_report_node(acceptor->listener.worker, LIMIT_KIND_SOCKETS);
     else if (limit != CONN_LIMIT_BANNED) /* bans have events of their own */
-        limit_report(acceptor->worker, kinds[limit], slice_from_string(acceptor->name));
+        limit_report(acceptor->listener.worker, kinds[limit],
+                     slice_from_string(acceptor->listener.name));
 }
 
 void conn_limit_count(struct acceptor *acceptor, enum conn_limit_limit limit)
 {
     struct metric_cell **cell = &acceptor->limited[limit];
     if (*cell == NULL)
-        *cell = worker_metrics_limited(&acceptor->worker->counts,
-                                       slice_from_string(acceptor->name),
+        *cell = worker_metrics_limited(&acceptor->listener.worker->counts,
+                                       slice_from_string(acceptor->listener.name),
                                        slice_from_string(words[limit]));
     metric_add(*cell, 1);
     report(acceptor, limit);
@@ -120,7 +121,7 @@ void conn_limit_leave(struct worker *worker, struct conn_limit_place *place)
 /* Counts without a limit too, so that a limit that is set later includes the connection. */
 static bool enter_listener(struct acceptor *acceptor, struct conn_limit_place *place)
 {
-    const uint64_t limit = acceptor->config->connections;
+    const uint64_t limit = acceptor->listener.config->connections;
     uint32_t count = atomic_load(acceptor->node_connections);
 
     do {
@@ -135,11 +136,12 @@ static bool enter_listener(struct acceptor *acceptor, struct conn_limit_place *p
 static bool enter_address(struct acceptor *acceptor, uint64_t client,
                           struct conn_limit_place *place)
 {
-    const uint32_t limit = (uint32_t)acceptor->config->address_connections;
-    const uint64_t both[2] = {client, hash_stable(slice_from_string(acceptor->name))};
+    const uint32_t limit = (uint32_t)acceptor->listener.config->address_connections;
+    const uint64_t both[2] = {client,
+                              hash_stable(slice_from_string(acceptor->listener.name))};
 
     return limit == 0 ||
-           in_flight_table_enter(&acceptor->worker->shared_counters->addresses,
+           in_flight_table_enter(&acceptor->listener.worker->shared_counters->addresses,
                                  hash_keyed(slice_of((const char *)both, sizeof both)),
                                  limit, &place->address);
 }
@@ -147,9 +149,9 @@ static bool enter_address(struct acceptor *acceptor, uint64_t client,
 /* Counted apart from rate limits of the same address, and for each Listener. */
 static bool has_handshake(struct acceptor *acceptor, uint64_t client)
 {
-    const struct worker *worker = acceptor->worker;
-    const struct rate *rate = &acceptor->config->address_handshakes;
-    const uint64_t both[2] = {client, acceptor->config->number};
+    const struct worker *worker = acceptor->listener.worker;
+    const struct rate *rate = &acceptor->listener.config->address_handshakes;
+    const uint64_t both[2] = {client, acceptor->listener.config->number};
     if (rate->count == 0)
         return true;
     const struct rate_rule rule = {.interval_ns = rate->per_ms * 1000000u / rate->count,
@@ -164,9 +166,9 @@ static bool refuse(struct acceptor *acceptor, int fd, enum conn_limit_limit limi
     conn_limit_count(acceptor, limit);
     if (limit == CONN_LIMIT_CONNECTIONS || limit == CONN_LIMIT_MEMORY ||
         limit == CONN_LIMIT_SOCKETS)
-        local_reply_overloaded(acceptor->worker, fd,
-                               acceptor->config->tls == NULL &&
-                                   acceptor->config->mode == LISTENER_HTTP);
+        local_reply_overloaded(acceptor->listener.worker, fd,
+                               acceptor->listener.config->tls == NULL &&
+                                   acceptor->listener.config->mode == LISTENER_HTTP);
     else
         close(fd);
     return false;
@@ -176,7 +178,7 @@ static bool refuse(struct acceptor *acceptor, int fd, enum conn_limit_limit limi
 static enum conn_limit_limit check_limits(struct acceptor *acceptor, int fd,
                                           struct conn_limit_place *place)
 {
-    const struct runtime_config_listener *config = acceptor->config;
+    const struct runtime_config_listener *config = acceptor->listener.config;
     /* A handshake that is passed through costs the upstream as much as it would cost us. */
     const bool has_handshakes =
         config->tls != NULL || config->mode == LISTENER_TLS_PASSTHROUGH;
@@ -184,9 +186,9 @@ static enum conn_limit_limit check_limits(struct acceptor *acceptor, int fd,
 
     if (!enter_listener(acceptor, place))
         return CONN_LIMIT_CONNECTIONS;
-    if (memory_limit_is_spent(acceptor->worker))
+    if (memory_limit_is_spent(acceptor->listener.worker))
         return CONN_LIMIT_MEMORY;
-    if (has_handshakes && ban_keeps_out(acceptor, fd))
+    if (has_handshakes && ban_keeps_out(&acceptor->listener, fd))
         return CONN_LIMIT_BANNED;
     if ((config->address_connections > 0 || has_handshakes) &&
         client_of(fd, config->trusted_proxies, &client)) {
@@ -196,13 +198,14 @@ static enum conn_limit_limit check_limits(struct acceptor *acceptor, int fd,
             return CONN_LIMIT_ADDRESS_HANDSHAKES;
     }
     /* Last, so that no connection is closed for one that is rejected anyway. */
-    return reclaim_socket(acceptor->worker) ? CONN_LIMIT_LIMIT_COUNT : CONN_LIMIT_SOCKETS;
+    return reclaim_socket(acceptor->listener.worker) ? CONN_LIMIT_LIMIT_COUNT
+                                                     : CONN_LIMIT_SOCKETS;
 }
 
 bool conn_limit_admits(struct acceptor *acceptor, int fd,
                        struct conn_limit_place **ret_place)
 {
-    struct conn_limit_place *place = place_new(acceptor->worker);
+    struct conn_limit_place *place = place_new(acceptor->listener.worker);
     const enum conn_limit_limit limit =
         place == NULL ? CONN_LIMIT_MEMORY : check_limits(acceptor, fd, place);
 
@@ -210,7 +213,7 @@ bool conn_limit_admits(struct acceptor *acceptor, int fd,
         *ret_place = place;
         return true;
     }
-    conn_limit_leave(acceptor->worker, place);
+    conn_limit_leave(acceptor->listener.worker, place);
     *ret_place = NULL;
     return refuse(acceptor, fd, limit);
 }

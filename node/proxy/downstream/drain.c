@@ -5,31 +5,7 @@
 
 #include "node/proxy/downstream/client_time.h"
 #include "node/proxy/downstream/h2_session.h"
-
-#include <stdlib.h>
-
-static void say_drained(struct worker *worker)
-{
-    if (worker->drain == DRAIN_DONE)
-        return;
-    worker->drain = DRAIN_DONE;
-    wheel_stop(&worker->loop.wheel, &worker->drain_timer);
-    struct worker_mail *mail = calloc(1, sizeof *mail);
-    if (mail == NULL)
-        return;
-    mail->type = WORKER_DRAINED;
-    mail->worker = worker->number;
-    if (worker->control == NULL || !mailbox_post(worker->control, &mail->mail))
-        free(mail);
-}
-
-void drain_check(struct worker *worker)
-{
-    if ((worker->drain == DRAIN_CLOSED ||
-         (worker->drain == DRAIN_ANNOUNCED && worker->is_handed_over)) &&
-        worker->client_count == 0 && list_is_empty(&worker->detached_uploads))
-        say_drained(worker);
-}
+#include "node/proxy/worker/drain_report.h"
 
 static void close_sockets(struct worker *worker)
 {
@@ -40,7 +16,7 @@ static void close_sockets(struct worker *worker)
     list_each (&worker->clients, link) {
         client_time_dismiss(container_of(link, struct client, link));
     }
-    drain_check(worker);
+    drain_report_if_idle(worker);
 }
 
 static void on_timer(struct wheel_timer *timer, uint64_t now_ms)
@@ -51,7 +27,7 @@ static void on_timer(struct wheel_timer *timer, uint64_t now_ms)
         if (worker->drain == DRAIN_CLOSED)
             wheel_start(&worker->loop.wheel, timer, now_ms + worker->drain_wait_ms);
     } else {
-        say_drained(worker);
+        drain_report_now(worker);
     }
 }
 
@@ -75,5 +51,5 @@ void drain_start(struct worker *worker, uint32_t delay_ms, uint32_t wait_ms,
     list_each (&worker->acceptors, link) {
         acceptor_hand_over(container_of(link, struct acceptor, link));
     }
-    drain_check(worker);
+    drain_report_if_idle(worker);
 }

@@ -9,7 +9,5 @@
 
 void drain_start(struct worker *worker, uint32_t delay_ms, uint32_t wait_ms,
                  bool is_handed_over);
-/* A client is gone. */
-void drain_check(struct worker *worker);
 
 #endif

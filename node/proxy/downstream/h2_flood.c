@@ -51,7 +51,7 @@ void h2_flood_end_session(struct h2_session *session, enum h2_excess excess)
         return;
     worker_metrics_h2_excess(&h2_session_worker(session)->counts, excess);
     limit_report(h2_session_worker(session), limits[excess].kind,
-                 slice_from_string(peer->acceptor->name));
+                 slice_from_string(peer->listener->name));
     peer->end_reason = (uint8_t)limits[excess].reason;
     nghttp2_session_terminate_session(session->nghttp2, NGHTTP2_ENHANCE_YOUR_CALM);
     session->going = H2_ENDING;
@@ -83,7 +83,7 @@ void h2_flood_count_refusal(struct h2_session *session, int32_t id)
 
     worker_metrics_reason(&worker->counts, worker->counts.unmatched, REASON_HTTP2_STREAMS);
     limit_report(worker, LIMIT_KIND_H2_STREAMS,
-                 slice_from_string(session->client->peer.acceptor->name));
+                 slice_from_string(session->client->peer.listener->name));
     h2_flood_tolerate_up_to(session, id);
     h2_flood_count_reset(session);
 }

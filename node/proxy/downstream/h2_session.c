@@ -449,7 +449,7 @@ static void look_for_stalls(struct h2_session *session, uint64_t now_ms)
     if (conn_is_writing(&client->conn))
         oldest_ms = delivered_ms > session->data_ms ? delivered_ms : session->data_ms;
     if (oldest_ms + stall_ms <= now_ms) {
-        conn_limit_count(client->peer.acceptor, CONN_LIMIT_WRITE_STALL);
+        conn_limit_count(acceptor_of(&client->peer), CONN_LIMIT_WRITE_STALL);
         client->peer.end_reason = REASON_WRITE_STALL;
         client_abort(client);
         return;
@@ -460,7 +460,7 @@ static void look_for_stalls(struct h2_session *session, uint64_t now_ms)
             continue;
         const uint64_t moved_ms = stream_progress_ms(stream, delivered_ms, is_socket_empty);
         if (moved_ms + stall_ms <= now_ms) {
-            conn_limit_count(client->peer.acceptor, CONN_LIMIT_WRITE_STALL);
+            conn_limit_count(acceptor_of(&client->peer), CONN_LIMIT_WRITE_STALL);
             stream->downstream.end_reason = REASON_WRITE_STALL;
             h2_stream_reset(stream, NGHTTP2_CANCEL);
         } else if (moved_ms < oldest_ms) {
@@ -482,9 +482,9 @@ void h2_session_due(struct h2_session *session, uint64_t now_ms)
         h2_session_rearm(session); /* it came in this turn, whose flush is still to come */
     } else {
         /* Idle too long, or a head that does not end, or does not come at all. */
-        conn_limit_count(session->client->peer.acceptor, awaits_head(session)
-                                                             ? CONN_LIMIT_HEADER_TIMEOUT
-                                                             : CONN_LIMIT_IDLE);
+        conn_limit_count(acceptor_of(&session->client->peer),
+                         awaits_head(session) ? CONN_LIMIT_HEADER_TIMEOUT
+                                              : CONN_LIMIT_IDLE);
         session->client->peer.end_reason = REASON_HEADER_TIMEOUT; /* idle: no requests */
         /* A slow reader may still be receiving its last response. */
         session->client->is_seen_out |= !awaits_head(session);
@@ -511,7 +511,7 @@ void h2_session_drain(struct h2_session *session)
 bool h2_session_open(struct client *client)
 {
     struct worker *worker = client->downstream.worker;
-    const struct runtime_config_listener *config = client->peer.acceptor->config;
+    const struct runtime_config_listener *config = client->peer.listener->config;
     struct h2_session *session = worker->free_h2_sessions;
     uint32_t window = (uint32_t)config->h2_stream_window;
     int32_t connection_window = (int32_t)config->h2_connection_window;
@@ -562,9 +562,9 @@ bool h2_session_open(struct client *client)
     nghttp2_session_set_local_window_size(session->nghttp2, NGHTTP2_FLAG_NONE, 0,
                                           connection_window);
     client->session = session;
-    client->peer.acceptor->h2_count++;
-    acceptor_count(client->peer.acceptor);
-    if (worker->drain != DRAIN_NONE || client->peer.acceptor->is_closing)
+    acceptor_of(&client->peer)->h2_count++;
+    acceptor_count(acceptor_of(&client->peer));
+    if (worker->drain != DRAIN_NONE || client->peer.listener->is_closing)
         h2_session_drain(session);
     h2_session_wants_flush(session);
     return true;
@@ -583,7 +583,7 @@ void h2_session_close(struct h2_session *session)
     nghttp2_session_del(session->nghttp2);
     session->nghttp2 = NULL;
     session->client->session = NULL;
-    session->client->peer.acceptor->h2_count--;
+    acceptor_of(&session->client->peer)->h2_count--;
     session->next_free = worker->free_h2_sessions;
     worker->free_h2_sessions = session;
 }

@@ -77,7 +77,7 @@ static inline struct worker *h2_session_worker(const struct h2_session *session)
 static inline const struct runtime_config_listener *
 h2_session_config(const struct h2_session *session)
 {
-    return session->client->peer.acceptor->config;
+    return session->client->peer.listener->config;
 }
 
 static inline struct h2_stream *h2_session_stream(nghttp2_session *nghttp2, int32_t id)

@@ -27,7 +27,7 @@ static nghttp2_session *nghttp2_of(const struct h2_stream *stream)
 
 static const struct runtime_config_listener *config_of(const struct h2_stream *stream)
 {
-    return stream->downstream.peer->acceptor->config;
+    return stream->downstream.peer->listener->config;
 }
 
 /* ---- the body ---- */
@@ -239,7 +239,7 @@ static void on_window(struct deadline *deadline, uint64_t now_ms)
         begin_window(stream, now_ms);
         return;
     }
-    conn_limit_count(stream->downstream.peer->acceptor, CONN_LIMIT_BODY_RATE);
+    conn_limit_count(acceptor_of(stream->downstream.peer), CONN_LIMIT_BODY_RATE);
     attempt_cancel(exchange);
     exchange_fail(exchange, REASON_BODY_TOO_SLOW);
 }
@@ -603,7 +603,7 @@ static void done(struct downstream *downstream)
     linger(stream);
     stream->session->client->served++;
     if (worker->drain != DRAIN_NONE || worker->is_on_leave ||
-        downstream->peer->acceptor->is_closing)
+        downstream->peer->listener->is_closing)
         h2_session_drain(stream->session);
 }
 
@@ -626,6 +626,13 @@ static void abort_answer(struct downstream *downstream)
     h2_stream_reset(stream_of(downstream), NGHTTP2_INTERNAL_ERROR);
 }
 
+static uint64_t held_bytes(const struct downstream *downstream)
+{
+    const struct h2_stream *stream = stream_of((struct downstream *)(uintptr_t)downstream);
+
+    return block_chain_capacity(stream->carry) + block_chain_capacity(stream->out);
+}
+
 static const struct downstream_type downstream_type = {
     .protocol = {"HTTP/2", 6},
     .send = send_answer,
@@ -634,6 +641,7 @@ static const struct downstream_type downstream_type = {
     .done = done,
     .abort = abort_answer,
     .close = abort_answer,
+    .held_bytes = held_bytes,
 };
 
 struct h2_stream *h2_stream_open(struct h2_session *session, int32_t id)

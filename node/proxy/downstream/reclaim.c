@@ -41,7 +41,7 @@ static bool has_request(const struct client *client)
  * as idle. On HTTP/2 any byte moves the deadline, so it cannot be used. */
 static bool has_rested(const struct client *client)
 {
-    const struct runtime_config_listener *config = client->peer.acceptor->config;
+    const struct runtime_config_listener *config = client->peer.listener->config;
     const uint64_t now_ms = core_now_ms(client->downstream.worker);
 
     if (client->conn.is_ready && !client->conn.is_suspect)
@@ -92,7 +92,7 @@ static void displace(struct worker *worker, bool (*may_go)(const struct client *
         /* A closed socket resets on input, and drops the rest of the response. */
         if (client->served > 0 && conn_unsent_bytes(&client->conn) > 0)
             continue;
-        conn_limit_count(client->peer.acceptor, CONN_LIMIT_DISPLACED);
+        conn_limit_count(acceptor_of(&client->peer), CONN_LIMIT_DISPLACED);
         client_close(client);
     }
 }
@@ -175,7 +175,7 @@ static void make_room(struct worker *worker)
         const size_t held = held_idle(client);
         if (held == 0)
             continue;
-        conn_limit_count(client->peer.acceptor, CONN_LIMIT_MEMORY);
+        conn_limit_count(acceptor_of(&client->peer), CONN_LIMIT_MEMORY);
         client_close(client);
         if (held >= wanted)
             return;

@@ -45,7 +45,7 @@ static void report_exchange(const struct exchange *exchange, enum revocation_tar
     count(exchange->worker, target, cause);
     log_event(LOG_INFO, "proxy", "access revoked", LOG_STR("kind", target_words[target]),
               LOG_SLICE("cause", revocation_word(cause)),
-              LOG_STR("listener", exchange->downstream->peer->acceptor->name),
+              LOG_STR("listener", exchange->downstream->peer->listener->name),
               LOG_SLICE("client", grant_client_ip(exchange)),
               LOG_SLICE("consumer", exchange->consumer),
               LOG_SLICE("route", grant_current_route(exchange)),
@@ -62,7 +62,7 @@ static void report_connection(const struct client *client)
     log_event(LOG_INFO, "proxy", "access revoked",
               LOG_STR("kind", target_words[REVOCATION_OF_CONNECTION]),
               LOG_SLICE("cause", revocation_word(cause)),
-              LOG_STR("listener", peer->acceptor->name), LOG_SLICE("client", peer_ip(peer)),
+              LOG_STR("listener", peer->listener->name), LOG_SLICE("client", peer_ip(peer)),
               LOG_SLICE("subject", peer_subject(peer)));
 }
 
@@ -71,7 +71,7 @@ static void report_connection(const struct client *client)
 /* A part of `drain` is kept for the change to arrive and for the scans. */
 static uint32_t grace_ms(const struct acceptor *acceptor)
 {
-    const uint32_t drain_ms = acceptor->config->drain_ms;
+    const uint32_t drain_ms = acceptor->listener.config->drain_ms;
 
     return drain_ms - (drain_ms < 4000 ? drain_ms / 4 : 1000);
 }
@@ -80,14 +80,14 @@ static uint32_t grace_ms(const struct acceptor *acceptor)
 static bool update_mark(const struct acceptor *acceptor, struct revocation_mark *mark,
                         enum revocation_cause cause)
 {
-    struct revocation *revocation = &acceptor->worker->revocation;
+    struct revocation *revocation = &acceptor->listener.worker->revocation;
 
     if (mark->cause == REVOCATION_NONE)
         mark->due_ms = revocation->since_ms + grace_ms(acceptor);
     mark->cause = (uint8_t)cause;
     if (cause == REVOCATION_NONE)
         return false;
-    if (mark->due_ms <= core_now_ms(acceptor->worker))
+    if (mark->due_ms <= core_now_ms(acceptor->listener.worker))
         return true;
     if (mark->due_ms < revocation->due_ms)
         revocation->due_ms = mark->due_ms;
@@ -134,7 +134,7 @@ static void check_exchange(struct exchange *exchange)
     else if (cause != REVOCATION_BANNED)
         cause = grant_check(exchange, scratch);
     arena_reset(scratch);
-    if (update_mark(peer->acceptor, &exchange->revocation, cause) ||
+    if (update_mark(acceptor_of(peer), &exchange->revocation, cause) ||
         (is_tunnel && cause != REVOCATION_NONE && cause != REVOCATION_PASSWORD_UNCHECKED))
         end_exchange(exchange, is_tunnel);
 }
@@ -147,7 +147,7 @@ static enum revocation_cause check_certificate(struct client *client)
     struct peer *peer = &client->peer;
     const struct runtime_config_listener *listener =
         runtime_config_listener_named(client->downstream.worker->serving->runtime,
-                                      slice_from_string(peer->acceptor->name));
+                                      slice_from_string(peer->listener->name));
 
     if (listener == NULL || listener->tls == NULL ||
         peer->trust_id == tls_server_trust_id(listener->tls))
@@ -170,7 +170,7 @@ static enum revocation_cause check_certificate(struct client *client)
 bool revocation_admit_handshake(struct client *client)
 {
     client->peer.trust_id = tls_server_session_trust_id(conn_tls_ssl(&client->conn));
-    return client->peer.acceptor->config->is_relay ||
+    return client->peer.listener->config->is_relay ||
            check_certificate(client) == REVOCATION_NONE;
 }
 
@@ -202,7 +202,7 @@ static bool is_exempt(const struct client *client)
     const bool is_in_handshake =
         peer_is_secure(&client->peer) && client->peer.trust_id == 0;
 
-    return client->peer.acceptor->config->is_relay || is_in_handshake ||
+    return client->peer.listener->config->is_relay || is_in_handshake ||
            client->state == CLIENT_PREFACE || client->state == CLIENT_LINGER;
 }
 
@@ -213,7 +213,8 @@ static void check_client(struct client *client)
     if (is_exempt(client))
         return;
     const bool was_closing = revocation_closes(mark);
-    const bool is_due = update_mark(client->peer.acceptor, mark, check_connection(client));
+    const bool is_due =
+        update_mark(acceptor_of(&client->peer), mark, check_connection(client));
     const bool closes = revocation_closes(mark);
     check_exchanges(client);
     if (!client->conn.is_open || (!closes && !is_due))

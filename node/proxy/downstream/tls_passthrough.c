@@ -12,7 +12,7 @@ _Static_assert(sizeof(struct client_hello) <= BLOCK_SMALL, "a block holds a pars
 
 static void load(struct client *client, struct client_hello *hello)
 {
-    size_t limit = client->peer.acceptor->config->header_bytes;
+    size_t limit = client->peer.listener->config->header_bytes;
 
     if (client->hello != NULL)
         memcpy(hello, client->hello->data, sizeof *hello);
@@ -36,12 +36,13 @@ static bool keep(struct client *client, const struct client_hello *hello)
 static void refuse(struct client *client, enum hello_refusal why, uint8_t alert,
                    struct slice name)
 {
-    struct acceptor *acceptor = client->peer.acceptor;
+    struct acceptor *acceptor = acceptor_of(&client->peer);
     char record[TLS_ALERT_BYTES];
     uv_buf_t buf = uv_buf_init(record, sizeof record);
 
-    worker_metrics_hello_refused(&acceptor->worker->counts, acceptor->hellos_refused,
-                                 slice_from_string(acceptor->name), why);
+    worker_metrics_hello_refused(&acceptor->listener.worker->counts,
+                                 acceptor->hellos_refused,
+                                 slice_from_string(acceptor->listener.name), why);
     exchange_refuse_raw(&client->downstream,
                         why == HELLO_UNKNOWN_NAME ? REASON_NO_ROUTE : REASON_BAD_REQUEST,
                         PROTOCOL, name);
@@ -54,9 +55,9 @@ static void refuse(struct client *client, enum hello_refusal why, uint8_t alert,
 
 static void route(struct client *client, struct slice name)
 {
-    const struct acceptor *acceptor = client->peer.acceptor;
-    const struct plan *plan =
-        runtime_config_plan_of_name(acceptor->serving->runtime, acceptor->config, name);
+    const struct acceptor *acceptor = acceptor_of(&client->peer);
+    const struct plan *plan = runtime_config_plan_of_name(
+        acceptor->listener.serving->runtime, acceptor->listener.config, name);
 
     if (plan == NULL) {
         refuse(client, HELLO_UNKNOWN_NAME, ALERT_UNRECOGNIZED_NAME, name);

@@ -374,7 +374,7 @@ void access_malformed(struct downstream *downstream, unsigned status, enum reaso
                       struct slice request_id)
 {
     struct worker *worker = downstream->worker;
-    const struct worker_config *serving = downstream->peer->acceptor->serving;
+    const struct worker_config *serving = downstream->peer->listener->serving;
     const struct runtime_config_settings *settings =
         runtime_config_settings(serving->runtime);
     char memory[ACCESS_LOG_LINE_MAX];

@@ -1,87 +1,53 @@
-/* Who asked: a connection of HTTP/1, or a stream of HTTP/2. An exchange knows no
- * more of it than this, so that one code serves both.
+/* The client's side of an exchange: an HTTP/1 connection or an HTTP/2 stream. The exchange
+ * uses only this interface, so the same code serves both.
  *
- * An answer goes to it piece by piece (send_vec.h), and a body comes from it by
- * exchange_body; what is around them on the wire is its own matter. The worker's
- * thread only. */
+ * The response is sent in pieces (send_vec.h), and the request body arrives through
+ * exchange_body(). The implementation does the framing. The worker's thread only. */
 #ifndef GW_NODE_PROXY_EXCHANGE_DOWNSTREAM_H
 #define GW_NODE_PROXY_EXCHANGE_DOWNSTREAM_H
 
-#include "base/list.h"
-#include "node/proxy/client_info/client_cert.h"
-#include "node/proxy/io/conn_tls.h"
+#include "node/proxy/client_info/peer.h"
 #include "node/proxy/io/send_vec.h"
-#include "node/proxy/worker/revocation.h"
 
-#define PEER_IP_SIZE 48
-
-struct acceptor;
 struct downstream;
 struct exchange;
 struct worker;
 
-/* The other end of a connection; that of all streams on it. */
-struct peer {
-    struct acceptor *acceptor;       /* moves with the configuration */
-    const struct conn *conn;         /* for what TLS knows of it */
-    struct client_cert *client_cert; /* of its certificate; NULL: has shown none */
-    uint8_t ip[16];                  /* network order */
-    bool is_ip6;
-    uint8_t end_reason; /* enum reason, if the gateway ends the connection */
-    uint16_t port;
-    uint8_t ip_text_size;
-    char ip_text[PEER_IP_SIZE];
-    /* What it connected to, as a proxy in front told; else its socket knows. */
-    bool has_target, target_is_ip6;
-    uint16_t target_port;
-    uint8_t target[16];
-    struct list_link
-        kept; /* struct upstream_conn, that are for nobody else (upstream_conn.h) */
-    struct revocation_mark revocation;
-    uint64_t trust_id; /* of the client CAs that it was last checked against; 0: none */
-    struct client_cert
-        *unused_client_cert; /* instead of `badge`, while the Listener asks for none */
-};
-
-static inline struct slice peer_ip(const struct peer *peer)
-{
-    return slice_of(peer->ip_text, peer->ip_text_size);
-}
-
-static inline bool peer_is_secure(const struct peer *peer)
-{
-    return conn_is_secure(peer->conn);
-}
-/* ${cert.subject}; empty without certificate. */
-static inline struct slice peer_subject(const struct peer *peer)
-{
-    return peer->client_cert == NULL ? (struct slice){NULL, 0} : peer->client_cert->subject;
-}
-
 struct downstream_type {
-    struct slice protocol; /* "HTTP/2"; empty: HTTP/1 and the request's minor */
-    /* Hands part of an answer on. CONN_QUEUED: exchange_drained follows. */
+    struct slice protocol; /* "HTTP/2"; empty for HTTP/1, whose version is the request's */
+    /* Sends part of the response. After CONN_QUEUED, exchange_drained() follows. */
     enum conn_result (*send)(struct downstream *downstream, struct send_vec *send_vec);
-    /* Part of an answer still waits to go. */
+    /* Whether part of the response is still queued. */
     bool (*is_writing)(const struct downstream *downstream);
-    /* The exchange takes bytes of its body again. */
+    /* The exchange accepts more of the request body. */
     void (*unblock)(struct downstream *downstream);
-    /* The exchange is over and its answer has gone. */
+    /* The exchange is over and its response has been sent. */
     void (*done)(struct downstream *downstream);
-    /* The answer cannot be finished: it ends so that nobody takes it for whole. */
+    /* Resets it, so that the client does not take a partial response for a whole one. */
     void (*abort)(struct downstream *downstream);
-    /* It is gone, and with it whatever was under way. */
+    /* Closes it, and cancels what is in flight. */
     void (*close)(struct downstream *downstream);
+
+    /* Only for a connection, since a stream is never a tunnel (RFC 9113 §8.6). */
+    /* As `send`, without framing. */
+    enum conn_result (*send_raw)(struct downstream *downstream, uv_buf_t *bufs,
+                                 unsigned count);
+    /* Closes the sending side, once all bytes have left. With TLS this may be queued. */
+    void (*shutdown)(struct downstream *downstream);
+
+    /* The memory that it holds, without the buffers of `peer->conn`. */
+    uint64_t (*held_bytes)(const struct downstream *downstream);
 };
 
 struct downstream {
     const struct downstream_type *type;
     struct worker *worker;
     struct peer *peer;         /* of its connection */
-    struct exchange *exchange; /* under way, or NULL */
-    bool is_blocked;           /* the exchange takes no more of its body now */
+    struct exchange *exchange; /* in flight, or NULL */
+    bool is_blocked;           /* the exchange accepts no more of the body now */
     bool has_unread_body;      /* the last response ended before its request did */
-    bool wants_close;          /* after the answer under way; no matter to a stream */
+    bool wants_close;          /* after the current response; ignored by a stream */
+    bool is_at_end;            /* of a connection: the client has closed its sending side */
     uint8_t end_reason;        /* enum reason, if the gateway resets the stream */
 };
 
@@ -109,6 +75,15 @@ static inline void downstream_abort(struct downstream *downstream)
 static inline void downstream_close(struct downstream *downstream)
 {
     downstream->type->close(downstream);
+}
+static inline enum conn_result downstream_send_raw(struct downstream *downstream,
+                                                   uv_buf_t *bufs, unsigned count)
+{
+    return downstream->type->send_raw(downstream, bufs, count);
+}
+static inline void downstream_shutdown(struct downstream *downstream)
+{
+    downstream->type->shutdown(downstream);
 }
 
 #endif

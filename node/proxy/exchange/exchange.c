@@ -14,6 +14,7 @@
 #include "node/proxy/exchange/body_stream.h"
 #include "node/proxy/exchange/exchange_time.h"
 #include "node/proxy/exchange/filter.h"
+#include "node/proxy/exchange/limit_cause.h"
 #include "node/proxy/exchange/local_reply.h"
 #include "node/proxy/exchange/request_buffer.h"
 #include "node/proxy/exchange/response.h"
@@ -45,7 +46,7 @@ struct exchange *exchange_take(struct downstream *downstream)
     memset((char *)exchange + kept, 0, sizeof *exchange - kept);
     exchange->worker = worker;
     exchange->downstream = downstream;
-    exchange->serving = worker_config_pin(downstream->peer->acceptor->serving);
+    exchange->serving = worker_config_pin(downstream->peer->listener->serving);
     exchange->plan = NULL;
     exchange->route = worker->counts.unmatched;
     exchange->next_free = NULL;
@@ -158,7 +159,7 @@ void exchange_account(struct exchange *exchange)
         reason_text((enum reason)exchange->reason)->status < 500)
         exchange->worker->exchanges_turned_away++;
     if (exchange->reason != REASON_NONE)
-        limit_report_exchange(exchange);
+        limit_cause_report(exchange);
     if (exchange->is_raw) {
         worker_metrics_raw(counts, exchange->route, (enum reason)exchange->reason);
         access_end(exchange);
@@ -195,7 +196,7 @@ bool exchange_decide_close(const struct exchange *exchange)
     struct downstream *downstream = exchange->downstream;
     downstream->wants_close |=
         !exchange->client_keep_alive || exchange->worker->drain != DRAIN_NONE ||
-        exchange->worker->is_on_leave || downstream->peer->acceptor->is_closing ||
+        exchange->worker->is_on_leave || downstream->peer->listener->is_closing ||
         exchange->worker->overload.keeps_no_connection || abandons_body(exchange);
     return downstream->wants_close;
 }

@@ -14,9 +14,10 @@
 #include "node/proxy/attempt/affinity.h"
 #include "node/proxy/attempt/fair_share.h"
 #include "node/proxy/attempt/hang.h"
-#include "node/proxy/downstream/acceptor.h"
 #include "node/proxy/exchange/downstream.h"
 #include "node/proxy/io/body_buffer.h"
+#include "node/proxy/upstream/resolve.h"
+#include "node/proxy/upstream/worker_config.h"
 
 #define EXCHANGE_FAILURES 5u /* logged; as many as there may be retries */
 #define EXCHANGE_GATES    2u /* the route's bulkhead, then the service's */
@@ -140,9 +141,9 @@ struct exchange {
     struct affinity affinity;
     uint64_t forwarded_client; /* see pool_call.client */
     bool has_connection_auth;  /* NTLM or Negotiate credentials go upstream (pin.h) */
-    struct bulkhead_queue *gates[EXCHANGE_GATES]; /* passed */
+    struct bulkhead_state *gates[EXCHANGE_GATES]; /* passed */
     uint8_t gate_count;                           /* passed, or none there */
-    struct bulkhead_queue *waits_at;
+    struct bulkhead_state *waits_at;
     struct fair_share_claim claim;
     bool goes_first;    /* in that queue, before the client that holds most slots */
     bool is_over_queue; /* the queue was full: it waits only for a preemption */
@@ -199,7 +200,7 @@ struct exchange {
     uint32_t endpoint_index;
     struct endpoint *endpoint; /* of the attempt under way */
     struct upstream *upstream;
-    struct list_link waiting;     /* at a resolver */
+    struct resolver_waiter resolver_waiter;
     struct list_link at_endpoint; /* while `endpoint` is set */
     uint8_t retries;
     struct retry_state retry;
@@ -294,6 +295,13 @@ static inline void exchange_add_change(struct exchange *exchange, struct slice n
             exchange->changes[i].value.data = NULL; /* there is one word on it */
     exchange->changes[exchange->change_count++] =
         (struct exchange_change){.name = name, .value = value, .add = add};
+}
+
+/* Counts a request that is shed, and sets its Retry-After. */
+static inline void exchange_count_shed(struct exchange *exchange)
+{
+    metric_add(exchange->worker->overload.shed[exchange->tier], 1);
+    exchange->retry_after_s = 1;
 }
 
 /* Records progress, which restarts the idle timeout. */

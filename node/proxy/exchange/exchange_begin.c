@@ -19,6 +19,7 @@
 #include "node/proxy/attempt/peer_relay_out.h"
 #include "node/proxy/attempt/retry.h"
 #include "node/proxy/exchange/access_format.h"
+#include "node/proxy/exchange/auth_pin.h"
 #include "node/proxy/exchange/body_limit.h"
 #include "node/proxy/exchange/body_stream.h"
 #include "node/proxy/exchange/filter.h"
@@ -33,7 +34,6 @@
 #include "node/proxy/exchange/response.h"
 #include "node/proxy/exchange/tracing.h"
 #include "node/proxy/exchange/tunnel.h"
-#include "node/proxy/upstream/pin.h"
 #include "node/proxy/worker/request_id.h"
 #include "node/runtime_config/request_method.h"
 #include "node/runtime_config/request_path.h"
@@ -76,7 +76,7 @@ static bool expand_changes(struct filter_ctx *ctx)
 static bool begin_body(struct exchange *exchange, const struct http_message *message)
 {
     const struct runtime_config_listener *config =
-        exchange->downstream->peer->acceptor->config;
+        exchange->downstream->peer->listener->config;
     exchange->framing = message->framing;
     exchange->upstream_framing = message->framing;
     if (message->framing == HTTP_FRAMING_STREAM)
@@ -252,7 +252,7 @@ static void proxy(struct filter_ctx *ctx, struct slice *rest)
         refuse(exchange, reason, 0, rest);
         return;
     }
-    pin_read_request(exchange, message);
+    auth_pin_read_request(exchange, message);
     if (!grant_begin(exchange, vars->query)) {
         refuse(exchange, REASON_OVERLOADED, 0, rest);
         return;
@@ -521,7 +521,7 @@ void exchange_begin(struct downstream *downstream, const struct http_message *me
                     struct slice *rest)
 {
     struct worker *worker = downstream->worker;
-    runtime_config_expect(downstream->peer->acceptor->serving->runtime, message->host_name);
+    runtime_config_expect(downstream->peer->listener->serving->runtime, message->host_name);
     struct exchange *exchange = exchange_take(downstream);
     if (exchange == NULL) {
         local_reply_malformed(downstream, 503, REASON_OVERLOADED);
@@ -530,7 +530,7 @@ void exchange_begin(struct downstream *downstream, const struct http_message *me
     exchange->method = message->method;
     exchange->minor = message->minor;
     exchange->client_keep_alive = message->keep_alive;
-    exchange->is_guest = peer_relay_in_is(downstream);
+    exchange->is_guest = peer_is_relay(downstream->peer);
     exchange->is_grpc = (downstream->type->protocol.size > 0 || exchange->is_guest) &&
                         grpc_is_call(message_value(message, HTTP_HEADER_CONTENT_TYPE));
     exchange->request_id =
@@ -563,7 +563,7 @@ void exchange_begin(struct downstream *downstream, const struct http_message *me
         return;
     }
     struct route_query query = {
-        .listener = downstream->peer->acceptor->config,
+        .listener = downstream->peer->listener->config,
         .host = uri_host_normalise(message->host_name, lower),
         .query = message->query,
         .message = message,

@@ -5,7 +5,6 @@
 #include "node/proxy/attempt/attempt.h"
 #include "node/proxy/attempt/hedge.h"
 #include "node/proxy/attempt/peer_relay_out.h"
-#include "node/proxy/downstream/client.h"
 #include "node/proxy/exchange/tunnel.h"
 #include "node/proxy/exchange/upload.h"
 #include "node/proxy/upstream/upstream.h"
@@ -91,8 +90,7 @@ static bool is_stalled(struct exchange *exchange, uint64_t now_ms)
     if (exchange->upstream != NULL && exchange->upstream->is_connected)
         note_progress(exchange, upstream_progress_ms(exchange->upstream, now_ms));
     if (exchange->phase == PHASE_TUNNEL)
-        note_progress(exchange,
-                      conn_delivered_ms(&client_of_downstream(downstream)->conn, now_ms));
+        note_progress(exchange, conn_delivered_ms(downstream->peer->conn, now_ms));
     return progress_due_ms(exchange) <= now_ms;
 }
 

@@ -9,7 +9,6 @@
 
 #include "http/fields.h"
 #include "http/uri.h"
-#include "node/proxy/attempt/peer_relay_in.h"
 #include "node/proxy/exchange/filter.h"
 #include "node/proxy/exchange/header_alias.h"
 #include "node/proxy/exchange/location.h"
@@ -22,8 +21,8 @@
 
 bool header_rewrite_is_trusted(const struct downstream *downstream)
 {
-    const struct cidr_set *trusted = downstream->peer->acceptor->config->trusted_proxies;
-    if (peer_relay_in_is(downstream))
+    const struct cidr_set *trusted = downstream->peer->listener->config->trusted_proxies;
+    if (peer_is_relay(downstream->peer))
         return true;
     if (trusted == NULL || trusted->count == 0)
         return false;
@@ -76,7 +75,7 @@ static struct slice read_told(const struct downstream *downstream,
                               const struct http_message *message, enum http_header_id id,
                               struct slice *ret_item)
 {
-    const struct cidr_set *trusted = downstream->peer->acceptor->config->trusted_proxies;
+    const struct cidr_set *trusted = downstream->peer->listener->config->trusted_proxies;
     struct slice ip = {NULL, 0};
     *ret_item = ip;
     for (size_t i = message->first[id] == 0 ? 0 : message->header_count; i-- > 0;) {
@@ -185,7 +184,7 @@ static bool is_forwarding(uint8_t id)
 static bool writes_prefix(const struct exchange *exchange)
 {
     return exchange->plan->stripped_prefix.size > 0 &&
-           exchange->downstream->peer->acceptor->config->forwarded_x;
+           exchange->downstream->peer->listener->config->forwarded_x;
 }
 
 static bool goes_upstream(const struct http_header *header, bool is_trusted,
@@ -358,7 +357,7 @@ void header_rewrite_request(struct h1_write *out, const struct exchange *exchang
 {
     const struct plan *plan = exchange->plan;
     const struct downstream *downstream = exchange->downstream;
-    const struct runtime_config_listener *config = downstream->peer->acceptor->config;
+    const struct runtime_config_listener *config = downstream->peer->listener->config;
     struct arena *arena = (struct arena *)(uintptr_t)&exchange->arena;
     bool is_trusted = header_rewrite_is_trusted(downstream);
     struct slice via = downstream->type->protocol.size > 0 ? SLICE("2 quorumgate")

@@ -293,7 +293,7 @@ void local_reply_malformed(struct downstream *downstream, unsigned status,
     h1_write_init(&out, worker->head, CORE_HEAD_BYTES);
     h1_write_status_line(&out, status, (struct slice){NULL, 0});
     h1_write_literal(&out, "content-type: application/problem+json\r\n");
-    if (runtime_config_settings(downstream->peer->acceptor->serving->runtime)
+    if (runtime_config_settings(downstream->peer->listener->serving->runtime)
             ->reason_header)
         h1_write_header(&out, SLICE("gw-reason"), reason_text(reason)->word);
     if (status == 405)
@@ -314,7 +314,7 @@ void local_reply_malformed(struct downstream *downstream, unsigned status,
         limit_report(worker,
                      reason == REASON_HEADER_TOO_LARGE ? LIMIT_KIND_HEADER_SIZE
                                                        : LIMIT_KIND_TARGET_SIZE,
-                     slice_from_string(downstream->peer->acceptor->name));
+                     slice_from_string(downstream->peer->listener->name));
     access_malformed(downstream, status, reason, request_id);
     downstream->wants_close = true;
     if (downstream_send(downstream, &send_vec) == CONN_FAILED)

@@ -4,10 +4,12 @@
 #include "base/prefetch.h"
 #include "node/proxy/attempt/attempt.h"
 #include "node/proxy/attempt/breaker_check.h"
+#include "node/proxy/attempt/bulkhead_queue.h"
 #include "node/proxy/attempt/evidence.h"
 #include "node/proxy/attempt/hedge.h"
 #include "node/proxy/attempt/peer_relay_out.h"
 #include "node/proxy/attempt/retry.h"
+#include "node/proxy/exchange/auth_pin.h"
 #include "node/proxy/exchange/body_stream.h"
 #include "node/proxy/exchange/filter.h"
 #include "node/proxy/exchange/header_rewrite.h"
@@ -16,7 +18,6 @@
 #include "node/proxy/exchange/tunnel.h"
 #include "node/proxy/exchange/upload.h"
 #include "node/proxy/upstream/connection_pool.h"
-#include "node/proxy/upstream/pin.h"
 #include "node/proxy/upstream/upstream.h"
 
 static void relay_on(struct exchange *exchange, struct slice head, struct slice data)
@@ -93,7 +94,7 @@ static void begin(struct exchange *exchange, const struct http_message *message,
     struct h1_write out;
 
     exchange->status = message->status;
-    pin_read_response(exchange, message);
+    auth_pin_read_response(exchange, message);
     if (peer_relay_out_is_taken(exchange) && peer_relay_out_answered(exchange, message))
         return;
     exchange->is_unavailable = is_unavailable(exchange, message);

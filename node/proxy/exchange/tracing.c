@@ -172,7 +172,7 @@ static void put_server(struct emit *emit, const struct exchange *exchange,
                     slice_parse_u64(slice_from(host, end), &port);
     put(emit, "server.address", has_port ? slice_sub(host, 0, end - 1) : host);
     put_number(emit, "server.port",
-               has_port ? port : exchange->downstream->peer->acceptor->port);
+               has_port ? port : exchange->downstream->peer->listener->port);
 }
 
 /* Of the request, into the arena. */

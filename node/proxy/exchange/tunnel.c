@@ -8,7 +8,6 @@
 #include "node/proxy/attempt/attempt.h"
 #include "node/proxy/attempt/bulkhead_queue.h"
 #include "node/proxy/attempt/peer_relay_in.h"
-#include "node/proxy/downstream/client.h"
 #include "node/proxy/exchange/header_rewrite.h"
 #include "node/proxy/upstream/upstream.h"
 #include "node/proxy/upstream/upstream_conn.h"
@@ -80,45 +79,39 @@ bool tunnel_accepts(const struct exchange *exchange, const struct http_message *
 
 /* ---- its end ---- */
 
-/* Streams are not upgraded (RFC 9113 §8.6), so it is a connection. */
-static struct client *client_of(const struct exchange *exchange)
-{
-    return client_of_downstream(exchange->downstream);
-}
-
 static void gone(struct exchange *exchange)
 {
-    struct client *client = client_of(exchange);
+    struct downstream *downstream = exchange->downstream;
     exchange_client_gone(exchange);
-    client_close(client);
+    downstream_close(downstream);
 }
 
 static void finish(struct exchange *exchange)
 {
     exchange->downstream->wants_close = true;
     attempt_done(exchange);
-    exchange_finish(exchange, conn_is_writing(&client_of(exchange)->conn));
+    exchange_finish(exchange, conn_is_writing(exchange->downstream->peer->conn));
 }
 
 /* Passes ends on, and is over when both have been. */
 static void settle(struct exchange *exchange)
 {
-    struct conn *client = &client_of(exchange)->conn;
+    struct conn *client = exchange->downstream->peer->conn;
     struct upstream *upstream = exchange->upstream;
     bool is_client_flushed = !conn_is_writing(client);
     bool is_upstream_flushed = !upstream_is_writing(upstream);
 
     /* The long default is for connections that both sides keep open. */
-    if ((exchange->upstream_ended || client_of(exchange)->is_at_end) &&
+    if ((exchange->upstream_ended || exchange->downstream->is_at_end) &&
         !exchange->is_guest) {
         exchange->idle_ms = exchange->plan->idle_ms;
         exchange_rearm(exchange);
     }
     if (exchange->upstream_ended && is_client_flushed)
-        client_shutdown(client_of(exchange));
-    if (client_of(exchange)->is_at_end && is_upstream_flushed)
+        downstream_shutdown(exchange->downstream);
+    if (exchange->downstream->is_at_end && is_upstream_flushed)
         upstream_shutdown(upstream);
-    if (exchange->upstream_ended && client_of(exchange)->is_at_end && is_client_flushed &&
+    if (exchange->upstream_ended && exchange->downstream->is_at_end && is_client_flushed &&
         is_upstream_flushed)
         finish(exchange);
 }
@@ -151,7 +144,8 @@ static void allow_silence(struct exchange *exchange)
 
     if (!exchange->is_guest)
         exchange->idle_ms = progress->tunnel_idle_ms;
-    tcp_socket_keep_alive(client_of(exchange)->conn.fd, progress->tcp_keep_alive_ms);
+    tcp_socket_keep_alive(exchange->downstream->peer->conn->fd,
+                          progress->tcp_keep_alive_ms);
     upstream_conn_keep_alive(exchange->upstream, progress->tcp_keep_alive_ms);
 }
 
@@ -159,7 +153,7 @@ void tunnel_begin(struct exchange *exchange, const struct http_message *message,
                   struct slice rest)
 {
     struct worker *worker = exchange->worker;
-    struct client *client = client_of(exchange);
+    struct downstream *downstream = exchange->downstream;
     struct h1_write out;
 
     h1_write_init(&out, worker->head, CORE_HEAD_BYTES);
@@ -185,7 +179,7 @@ void tunnel_begin(struct exchange *exchange, const struct http_message *message,
 
     uv_buf_t bufs[2] = {uv_buf_init(out.data, (unsigned)out.size), conn_buf(rest)};
     exchange->answer_size += rest.size;
-    switch (client_send(client, bufs, rest.size > 0 ? 2 : 1)) {
+    switch (downstream_send_raw(downstream, bufs, rest.size > 0 ? 2 : 1)) {
     case CONN_FAILED:
         gone(exchange);
         return;
@@ -196,7 +190,7 @@ void tunnel_begin(struct exchange *exchange, const struct http_message *message,
         break;
     }
     exchange_rearm(exchange);
-    downstream_unblock(&client->downstream);
+    downstream_unblock(downstream);
 }
 
 void tunnel_begin_raw(struct exchange *exchange)
@@ -244,7 +238,7 @@ void tunnel_from_upstream(struct exchange *exchange, struct slice data)
 
     exchange_touch(exchange);
     exchange->answer_size += data.size;
-    switch (client_send(client_of(exchange), &buf, 1)) {
+    switch (downstream_send_raw(exchange->downstream, &buf, 1)) {
     case CONN_FAILED:
         gone(exchange);
         break;

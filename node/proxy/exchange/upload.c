@@ -3,11 +3,10 @@
 #include "node/proxy/exchange/upload.h"
 
 #include "node/proxy/attempt/attempt.h"
-#include "node/proxy/downstream/client.h"
-#include "node/proxy/downstream/drain.h"
 #include "node/proxy/exchange/body_stream.h"
 #include "node/proxy/exchange/exchange_internal.h"
 #include "node/proxy/upstream/upstream_conn.h"
+#include "node/proxy/worker/drain_report.h"
 
 static bool is_stream(const struct exchange *exchange)
 {
@@ -60,7 +59,7 @@ static void end(struct exchange *exchange)
 static void discard(struct exchange *exchange)
 {
     const struct runtime_config_listener *config =
-        exchange->downstream->peer->acceptor->config;
+        exchange->downstream->peer->listener->config;
 
     attempt_done(exchange);
     exchange_account(exchange);
@@ -81,7 +80,7 @@ static void forward(struct exchange *exchange)
 
     exchange->upstream_unclean |= upstream_conn != NULL && !upstream_conn->pin.is_set;
     if (exchange->idle_ms == 0)
-        exchange->idle_ms = exchange->downstream->peer->acceptor->config->idle_ms;
+        exchange->idle_ms = exchange->downstream->peer->listener->config->idle_ms;
     exchange_report_done(exchange); /* a slow body must not delay a ban */
     exchange_touch(exchange);
     exchange_rearm(exchange);
@@ -183,7 +182,7 @@ void upload_upstream_ended(struct exchange *exchange)
 void upload_client_drained(struct exchange *exchange)
 {
     if (exchange->minor == 0 && !is_stream(exchange) && exchange->downstream->wants_close)
-        client_shutdown(client_of_downstream(exchange->downstream));
+        downstream_shutdown(exchange->downstream);
 }
 
 static bool waits_for_upstream(const struct exchange *exchange)
@@ -221,7 +220,7 @@ static bool detached_is_writing(const struct downstream *downstream)
 static void detached_done(struct downstream *downstream)
 {
     list_remove(&container_of(downstream, struct exchange, detached)->in_detached);
-    drain_check(downstream->worker);
+    drain_report_if_idle(downstream->worker);
 }
 
 /* The response and the body are complete, so nothing else is called, and `peer` is NULL. */

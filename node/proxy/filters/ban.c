@@ -3,7 +3,6 @@
 #include "node/proxy/filters/ban.h"
 
 #include "node/proxy/attempt/breaker_check.h"
-#include "node/proxy/downstream/acceptor.h"
 #include "node/proxy/exchange/filter.h"
 #include "node/proxy/exchange/header_rewrite.h"
 
@@ -53,14 +52,14 @@ static enum filter_result throttle(struct filter_ctx *ctx)
     return filter_reject(ctx, REASON_RATE_LIMITED);
 }
 
-static bool is_banned_on_all_routes(const struct acceptor *acceptor, const uint8_t *ip,
-                                    bool is_ip6)
+static bool is_banned_on_all_routes(const struct worker_listener *listener,
+                                    const uint8_t *ip, bool is_ip6)
 {
-    const struct runtime_config *runtime = acceptor->worker->serving->runtime;
+    const struct runtime_config *runtime = listener->worker->serving->runtime;
     const struct runtime_config_settings *settings = runtime_config_settings(runtime);
 
-    if (!is_among(acceptor->worker->banned, runtime, ip, is_ip6) ||
-        cidr_set_has(acceptor->config->trusted_proxies, ip, is_ip6))
+    if (!is_among(listener->worker->banned, runtime, ip, is_ip6) ||
+        cidr_set_has(listener->config->trusted_proxies, ip, is_ip6))
         return false;
     for (uint32_t i = 0; i < settings->allowed_count; i++)
         if (cidr_set_has(settings->allowed[i], ip, is_ip6))
@@ -68,21 +67,21 @@ static bool is_banned_on_all_routes(const struct acceptor *acceptor, const uint8
     return true;
 }
 
-bool ban_keeps_out(const struct acceptor *acceptor, int fd)
+bool ban_keeps_out(const struct worker_listener *listener, int fd)
 {
     struct address address;
 
-    if (acceptor->worker->banned == NULL || !address_of_peer(fd, &address))
+    if (listener->worker->banned == NULL || !address_of_peer(fd, &address))
         return false;
     if (address.any.sa_family == AF_INET6)
-        return is_banned_on_all_routes(acceptor, address.ip6.sin6_addr.s6_addr, true);
+        return is_banned_on_all_routes(listener, address.ip6.sin6_addr.s6_addr, true);
     return address.any.sa_family == AF_INET &&
-           is_banned_on_all_routes(acceptor, (const uint8_t *)&address.ip4.sin_addr, false);
+           is_banned_on_all_routes(listener, (const uint8_t *)&address.ip4.sin_addr, false);
 }
 
 bool ban_covers_connection(const struct peer *peer)
 {
-    return is_banned_on_all_routes(peer->acceptor, peer->ip, peer->is_ip6);
+    return is_banned_on_all_routes(peer->listener, peer->ip, peer->is_ip6);
 }
 
 bool ban_covers_request(const struct exchange *exchange, const struct plan *plan,

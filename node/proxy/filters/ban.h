@@ -8,7 +8,7 @@
 
 /* Whether a new connection is closed before its handshake: its client is banned, and no
  * route exempts it. */
-bool ban_keeps_out(const struct acceptor *acceptor, int fd);
+bool ban_keeps_out(const struct worker_listener *listener, int fd);
 /* Whether the newest bans apply to an open request that has this plan. */
 bool ban_covers_request(const struct exchange *exchange, const struct plan *plan,
                         struct slice client_ip);

@@ -4,8 +4,8 @@
 
 #include "http/connection_auth.h"
 #include "node/proxy/attempt/subrequest.h"
+#include "node/proxy/exchange/auth_pin.h"
 #include "node/proxy/filters/auth.h"
-#include "node/proxy/upstream/pin.h"
 #include "node/runtime_config/endpoint_name.h"
 
 #define FRAME_BYTES 512u /* of the subrequest's head, beside its path and `fields` */
@@ -128,7 +128,7 @@ static bool on_head(struct subrequest *subrequest, const struct http_message *me
     struct forward_auth *forward_auth = forward_auth_of(subrequest);
 
     /* Another stream of the client may have logged in while this subrequest waited. */
-    if (pin_endpoint(forward_auth->exchange, subrequest->service) != BALANCE_NONE)
+    if (auth_pin_endpoint(forward_auth->exchange, subrequest->service) != BALANCE_NONE)
         forward_auth->is_cacheable = false;
     if (message->status < 300)
         return read_approval(forward_auth, message);
@@ -340,7 +340,7 @@ static bool prepare(struct forward_auth *forward_auth, const struct target_servi
         .method = HTTP_METHOD_GET,
         .is_repeatable = true};
     affinity_read_for(target, query, vars->client_ip, &subrequest->affinity);
-    const uint32_t pinned = pin_endpoint(exchange, subrequest->service);
+    const uint32_t pinned = auth_pin_endpoint(exchange, subrequest->service);
     if (pinned != BALANCE_NONE)
         subrequest->affinity.sticky_id = target->endpoints[pinned].id;
     /* With NTLM and Negotiate the decision depends on the connection, which is no part of

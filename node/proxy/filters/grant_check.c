@@ -51,7 +51,7 @@ static const struct plan *route_again(const struct exchange *exchange,
 static const struct plan *current_plan(const struct exchange *exchange,
                                        const struct runtime_config *runtime)
 {
-    const struct slice name = slice_from_string(exchange->downstream->peer->acceptor->name);
+    const struct slice name = slice_from_string(exchange->downstream->peer->listener->name);
     const struct runtime_config *old = exchange->serving->runtime;
     const struct runtime_config_listener *listener =
         runtime_config_listener_named(runtime, name);

@@ -1,5 +1,6 @@
 /* Load shedding: rejects requests of low importance while the node is overloaded or the
  * region is over its capacity. worker/overload.h measures the load. */
+#include "node/proxy/attempt/peer_relay_out.h"
 #include "node/proxy/exchange/filter.h"
 
 /* If Consumers have an importance of their own, authentication runs first, even under load.
@@ -12,17 +13,32 @@ static bool depends_on_consumer(const struct plan *plan)
            guard->auth->consumers->has_tiers;
 }
 
+/* A request that this node would shed may go to another node that has less to do. */
 static enum filter_result check_node(struct filter_ctx *ctx)
 {
-    return overload_admits(&ctx->exchange->worker->overload, ctx->exchange)
-               ? FILTER_CONTINUE
-               : filter_reject(ctx, REASON_SHED);
+    struct exchange *exchange = ctx->exchange;
+    struct worker *worker = exchange->worker;
+    struct shedding *shedding = &worker->overload.shedding;
+
+    if (shedding->level == 0 || shedding_admits(shedding, exchange->tier, &worker->rng))
+        return FILTER_CONTINUE;
+    exchange->is_surplus = peer_relay_out_has_room(exchange);
+    if (exchange->is_surplus)
+        return FILTER_CONTINUE;
+    exchange_count_shed(exchange);
+    return filter_reject(ctx, REASON_SHED);
 }
 
 static enum filter_result check_region(struct filter_ctx *ctx)
 {
-    return overload_has_ration(ctx->exchange) ? FILTER_CONTINUE
-                                              : filter_reject(ctx, REASON_SHED);
+    struct exchange *exchange = ctx->exchange;
+    struct worker *worker = exchange->worker;
+    struct shedding_ration *ration = &worker->overload.ration;
+
+    if (ration->excess == 0 || shedding_ration_admits(ration, exchange->tier, &worker->rng))
+        return FILTER_CONTINUE;
+    exchange_count_shed(exchange);
+    return filter_reject(ctx, REASON_SHED);
 }
 
 /* A TCP connection has no Consumer and no limits, so it gets both checks here. */

@@ -52,4 +52,14 @@ static inline size_t block_room(const struct block *block)
     return block->capacity - block->size;
 }
 
+/* The memory that a chain of blocks holds. Accepts NULL. */
+static inline uint64_t block_chain_capacity(const struct block *block)
+{
+    uint64_t bytes = 0;
+
+    for (; block != NULL; block = block->next)
+        bytes += block->capacity;
+    return bytes;
+}
+
 #endif

@@ -3,20 +3,20 @@
 
 #include "node/proxy/worker/worker_internal.h"
 
-bool bulkhead_state_init(struct worker *worker, struct bulkhead_queue *gate, char kind,
+bool bulkhead_state_init(struct worker *worker, struct bulkhead_state *gate, char kind,
                          struct slice name)
 {
-    struct bulkhead_queue_node *node =
+    struct bulkhead_state_node *node =
         shared_zone_ref(&worker->shared_counters->shared_zone, kind, name, sizeof *node);
 
     if (node == NULL)
         return false;
-    *gate = (struct bulkhead_queue){.node = node, .bulkhead = {.node = &node->bulkhead}};
+    *gate = (struct bulkhead_state){.node = node, .bulkhead = {.node = &node->bulkhead}};
     list_init(&gate->waiting);
     return true;
 }
 
-void bulkhead_state_settle(struct worker *worker, struct bulkhead_queue *gate)
+void bulkhead_state_settle(struct worker *worker, struct bulkhead_state *gate)
 {
     struct bulkhead *bulkhead = &gate->bulkhead;
 
@@ -30,7 +30,7 @@ void bulkhead_state_settle(struct worker *worker, struct bulkhead_queue *gate)
     shared_zone_call(&worker->shared_counters->shared_zone, &worker->ear);
 }
 
-void bulkhead_state_deinit(struct worker *worker, struct bulkhead_queue *gate)
+void bulkhead_state_deinit(struct worker *worker, struct bulkhead_state *gate)
 {
     bulkhead_deinit(&gate->bulkhead);
     bulkhead_state_settle(worker, gate);

@@ -28,7 +28,7 @@ struct fair_share {
 };
 
 /* What all workers share of one route or service. */
-struct bulkhead_queue_node {
+struct bulkhead_state_node {
     struct bulkhead_node bulkhead;
     _Atomic uint32_t waiting[BULKHEAD_QUEUE_RANKS]; /* queued requests, by rank */
     _Atomic uint32_t over_queue; /* of these, the ones that are `is_over_queue` */
@@ -41,9 +41,9 @@ struct bulkhead_queue_node {
     struct retry_budget_node retries;
 };
 
-struct bulkhead_queue {
+struct bulkhead_state {
     struct bulkhead bulkhead;
-    struct bulkhead_queue_node *node; /* shares */
+    struct bulkhead_state_node *node; /* shares */
     struct list_link waiting;         /* struct exchange, by rank and then by arrival */
     struct list_link in_lined;        /* linked while requests wait */
     uint32_t held[POLICY_TIERS];      /* this worker's part of node->held */
@@ -51,10 +51,10 @@ struct bulkhead_queue {
 
 /* Bulkheads of the same kind and name share their counters. Returns false if out of memory.
  */
-bool bulkhead_state_init(struct worker *worker, struct bulkhead_queue *gate, char kind,
+bool bulkhead_state_init(struct worker *worker, struct bulkhead_state *gate, char kind,
                          struct slice name);
-void bulkhead_state_deinit(struct worker *worker, struct bulkhead_queue *gate);
+void bulkhead_state_deinit(struct worker *worker, struct bulkhead_state *gate);
 /* Must follow every change to `bulkhead`: wakes the other workers if they may go on. */
-void bulkhead_state_settle(struct worker *worker, struct bulkhead_queue *gate);
+void bulkhead_state_settle(struct worker *worker, struct bulkhead_state *gate);
 
 #endif

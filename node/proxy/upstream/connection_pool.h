@@ -64,7 +64,7 @@ struct service_live {
     unsigned refs;
     struct retry_budget_state budget;
     uint32_t hedge_budget; /* see hedge_budget.h */
-    struct bulkhead_queue gate;
+    struct bulkhead_state gate;
     struct spill spill;
     struct latency_table *latencies;          /* shares the one of the node */
     struct partial_hang_table *partial_hangs; /* the same */

@@ -3,38 +3,10 @@
  * overlap: queueing them on one connection would let a slow response block the others. */
 #include "node/proxy/upstream/pin.h"
 
-#include "http/connection_auth.h"
-#include "node/proxy/exchange/exchange.h"
+#include "node/proxy/client_info/peer.h"
 #include "node/proxy/upstream/connection_pool.h"
 #include "node/proxy/upstream/upstream_h2.h"
-
-static bool sets_credentials(const struct plan *plan)
-{
-    for (uint32_t i = 0; i < plan->request_header_count; i++)
-        if (connection_auth_is_credentials_header(plan->request_headers[i].name))
-            return true;
-    return false;
-}
-
-void pin_read_request(struct exchange *exchange, const struct http_message *message)
-{
-    exchange->has_connection_auth =
-        (connection_auth_in_message(message, HTTP_HEADER_AUTHORIZATION) ||
-         sets_credentials(exchange->plan)) &&
-        connection_auth_in_lines(exchange->head);
-}
-
-void pin_read_response(struct exchange *exchange, const struct http_message *message)
-{
-    struct upstream_conn *upstream_conn = upstream_conn_of_http1(exchange->upstream);
-
-    if (upstream_conn == NULL)
-        return;
-    upstream_conn->pin.is_challenged = message->status == 401;
-    if (connection_auth_in_message(message, HTTP_HEADER_WWW_AUTHENTICATE))
-        pin_set(upstream_conn, &(struct pool_call){.peer = exchange->downstream->peer,
-                                                   .client = exchange->forwarded_client});
-}
+#include "node/proxy/upstream/worker_config.h"
 
 void pin_set(struct upstream_conn *upstream_conn, const struct pool_call *call)
 {
@@ -57,15 +29,15 @@ static bool is_idle(const struct upstream_conn *upstream_conn)
 
 void pin_keep(struct upstream_conn *upstream_conn)
 {
-    const struct acceptor *acceptor = upstream_conn->peer->acceptor;
+    const struct worker_listener *listener = upstream_conn->peer->listener;
     unsigned count = 0;
 
     list_each (&upstream_conn->peer->kept, link) {
         struct upstream_conn *other = container_of(link, struct upstream_conn, in_peer);
         if (!other->pin.is_set || !is_idle(other) || ++count <= PIN_IDLE_MAX)
             continue;
-        limit_report(acceptor->worker, LIMIT_KIND_PINNED,
-                     slice_from_string(acceptor->name));
+        limit_report(listener->worker, LIMIT_KIND_PINNED,
+                     slice_from_string(listener->name));
         if (other->h2 == NULL)
             upstream_conn_close(other);
         else
@@ -115,20 +87,18 @@ static uint32_t index_of(const struct worker_config_service *service,
     return BALANCE_NONE;
 }
 
-uint32_t pin_endpoint(const struct exchange *exchange,
-                      const struct worker_config_service *service)
+uint32_t pin_find_endpoint(const struct worker_config_service *service,
+                           const struct pool_call *call)
 {
     uint32_t found = BALANCE_NONE;
 
-    list_each (&exchange->downstream->peer->kept, link) {
+    list_each (&call->peer->kept, link) {
         const struct upstream_conn *upstream_conn =
             container_of(link, struct upstream_conn, in_peer);
-        if (!upstream_conn->pin.is_set ||
-            upstream_conn->pin.client != exchange->forwarded_client)
+        if (!upstream_conn->pin.is_set || upstream_conn->pin.client != call->client)
             continue;
         uint32_t index = index_of(service, upstream_conn->upstream.endpoint);
-        if (index != BALANCE_NONE &&
-            is_preferred(upstream_conn, exchange->has_connection_auth))
+        if (index != BALANCE_NONE && is_preferred(upstream_conn, call->has_connection_auth))
             return index;
         if (found == BALANCE_NONE)
             found = index;

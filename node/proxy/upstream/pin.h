@@ -7,13 +7,13 @@
 #ifndef GW_NODE_PROXY_UPSTREAM_PIN_H
 #define GW_NODE_PROXY_UPSTREAM_PIN_H
 
-#include "http/message.h"
+#include <stdbool.h>
+#include <stdint.h>
 
 /* Idle pinned connections of one client connection; the least recently used is closed. */
 #define PIN_IDLE_MAX 32u
 
 struct endpoint;
-struct exchange;
 struct upstream_conn;
 struct pool_call;
 struct worker_config_service;
@@ -25,11 +25,6 @@ struct pin {
     bool is_challenged; /* the last response was 401, so the login is not complete */
 };
 
-/* Notes whether the request, as written for the upstream, has such credentials. */
-void pin_read_request(struct exchange *exchange, const struct http_message *message);
-/* Pins the connection of the current attempt if the response has such a challenge. */
-void pin_read_response(struct exchange *exchange, const struct http_message *message);
-
 /* Pins the connection to the client of the call. A mirrored request has no client, so its
  * connection closes after the response. */
 void pin_set(struct upstream_conn *upstream_conn, const struct pool_call *call);
@@ -40,7 +35,7 @@ struct upstream_conn *pin_find(const struct endpoint *endpoint,
                                const struct pool_call *call, bool allows_http2);
 /* The index of the service's endpoint at which the request's client has a pinned
  * connection, idle or busy; BALANCE_NONE: there is none. */
-uint32_t pin_endpoint(const struct exchange *exchange,
-                      const struct worker_config_service *service);
+uint32_t pin_find_endpoint(const struct worker_config_service *service,
+                           const struct pool_call *call);
 
 #endif

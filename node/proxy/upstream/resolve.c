@@ -3,8 +3,6 @@
 #include "node/proxy/upstream/resolve.h"
 
 #include "net/stream/connector.h"
-#include "node/proxy/attempt/attempt.h"
-#include "node/proxy/exchange/exchange.h"
 #include "node/proxy/upstream/connection_pool.h"
 
 #include <stdlib.h>
@@ -41,7 +39,7 @@ struct resolver {
     unsigned count, capacity, next;
     unsigned race_count; /* under way */
     struct resolver_race *free_races;
-    struct list_link waiters; /* struct exchange, by `waiting` */
+    struct list_link waiters; /* struct resolver_waiter */
     char text[ADDRESS_HOST_SIZE + 8];
 };
 
@@ -144,9 +142,10 @@ static void on_resolved(struct address_lookup *lookup, const struct address *add
     end_lookup(resolver, lookup->valid_ms);
     list_init(&waiters);
     list_move_all(&waiters, &resolver->waiters);
-    while ((link = list_take_first(&waiters)) != NULL)
-        attempt_resolved(container_of(link, struct exchange, waiting),
-                         has_addresses(resolver) ? pick(resolver) : NULL);
+    while ((link = list_take_first(&waiters)) != NULL) {
+        struct resolver_waiter *waiter = container_of(link, struct resolver_waiter, link);
+        waiter->on_resolved(waiter, has_addresses(resolver) ? pick(resolver) : NULL);
+    }
 }
 
 static void start_lookup(struct resolver *resolver)
@@ -168,7 +167,7 @@ static void on_refresh(struct wheel_timer *timer, uint64_t now_ms)
     start_lookup(container_of(timer, struct resolver, refresh));
 }
 
-enum resolver_result resolver_get(struct resolver *resolver, struct exchange *exchange,
+enum resolver_result resolver_get(struct resolver *resolver, struct resolver_waiter *waiter,
                                   struct address *ret_address)
 {
     if (resolver->fresh_until_ms <= core_now_ms(resolver->worker))
@@ -179,8 +178,8 @@ enum resolver_result resolver_get(struct resolver *resolver, struct exchange *ex
     }
     if (!resolver->is_running)
         return RESOLVER_UNKNOWN;
-    if (exchange != NULL)
-        list_append(&resolver->waiters, &exchange->waiting);
+    if (waiter != NULL)
+        list_append(&resolver->waiters, &waiter->link);
     return RESOLVER_WAITS;
 }
 

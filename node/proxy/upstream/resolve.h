@@ -13,6 +13,13 @@ struct conn;
 struct resolver;
 struct resolver_race;
 
+/* Embedded in what waits for a lookup. list_remove() of `link` cancels the wait. */
+struct resolver_waiter {
+    struct list_link link;
+    /* `address` is NULL if the name has none. */
+    void (*on_resolved)(struct resolver_waiter *waiter, const struct address *address);
+};
+
 /* Schedules the first lookup. Returns NULL when out of memory. */
 struct resolver *resolver_new(struct endpoint *endpoint, struct slice host, uint16_t port);
 /* Only while quiet. Accepts NULL. */
@@ -26,10 +33,10 @@ unsigned resolver_count(const struct resolver *resolver);
 
 enum resolver_result {
     RESOLVER_READY,  /* *ret_address is the address to try first */
-    RESOLVER_WAITS,  /* the exchange, if any, is queued until attempt_resolved() */
+    RESOLVER_WAITS,  /* the waiter, if any, is queued until the lookup ends */
     RESOLVER_UNKNOWN /* the name has no address */
 };
-enum resolver_result resolver_get(struct resolver *resolver, struct exchange *exchange,
+enum resolver_result resolver_get(struct resolver *resolver, struct resolver_waiter *waiter,
                                   struct address *ret_address);
 
 /* As conn_connect(). If the name has more addresses than `first`, they are all tried

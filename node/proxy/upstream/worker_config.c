@@ -9,7 +9,7 @@
 
 /* Of a route, while a serving that used it is there. */
 struct route_gate {
-    struct bulkhead_queue gate; /* first */
+    struct bulkhead_state gate; /* first */
     struct slice route;         /* owned */
     unsigned refs;
 };
@@ -164,7 +164,7 @@ void worker_config_unpin(struct worker_config *serving)
     worker_config_free(serving);
 }
 
-struct bulkhead_queue *worker_config_gate(struct worker_config *serving,
+struct bulkhead_state *worker_config_gate(struct worker_config *serving,
                                           const struct plan *plan)
 {
     if (serving->gates == NULL)

@@ -58,7 +58,7 @@ worker_config_other(struct worker_config *serving, const struct target_service *
 void worker_config_unpin(struct worker_config *serving);
 /* The bulkhead of the plan's route; the same over changes of the configuration. NULL: out
  * of memory. */
-struct bulkhead_queue *worker_config_gate(struct worker_config *serving,
+struct bulkhead_state *worker_config_gate(struct worker_config *serving,
                                           const struct plan *plan);
 struct route_counts *worker_config_route(struct worker_config *serving,
                                          const struct plan *plan);

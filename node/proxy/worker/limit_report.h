@@ -10,7 +10,6 @@
 
 #define LIMIT_REPORT_BATCHES 16u
 
-struct exchange;
 struct worker;
 
 struct limit_report {
@@ -26,9 +25,6 @@ struct limit_report {
 void limit_report(struct worker *worker, enum limit_kind kind, struct slice name);
 /* The same for a limit of the node. */
 void limit_report_node(struct worker *worker, enum limit_kind kind);
-/* Reports the limit behind the reason of a finished exchange. Bulkheads and connection
- * limits are reported where they are enforced. */
-void limit_report_exchange(struct exchange *exchange);
 /* Called once a second. */
 void limit_report_flush(struct worker *worker);
 

@@ -3,8 +3,7 @@
  * before its turn, makes the next one longer. */
 #include "node/proxy/worker/overload.h"
 
-#include "node/proxy/attempt/peer_relay_out.h"
-#include "node/proxy/exchange/exchange.h"
+#include "node/proxy/worker/worker_internal.h"
 
 #include <assert.h>
 
@@ -91,33 +90,4 @@ void overload_sweep(struct worker *worker)
     overload->takes_nothing = share >= overload->reject_share;
     if (overload->memory != NULL)
         metric_set(overload->memory, used_bytes);
-}
-
-bool overload_has_ration(struct exchange *exchange)
-{
-    struct worker *worker = exchange->worker;
-    struct shedding_ration *ration = &worker->overload.ration;
-
-    if (ration->excess == 0 || shedding_ration_admits(ration, exchange->tier, &worker->rng))
-        return true;
-    overload_shed(exchange);
-    return false;
-}
-
-bool overload_decide(struct exchange *exchange)
-{
-    struct worker *worker = exchange->worker;
-
-    if (shedding_admits(&worker->overload.shedding, exchange->tier, &worker->rng))
-        return true;
-    exchange->is_surplus = peer_relay_out_has_room(exchange);
-    if (!exchange->is_surplus)
-        overload_shed(exchange);
-    return exchange->is_surplus;
-}
-
-void overload_shed(struct exchange *exchange)
-{
-    metric_add(exchange->worker->overload.shed[exchange->tier], 1);
-    exchange->retry_after_s = 1;
 }

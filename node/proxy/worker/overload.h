@@ -16,7 +16,6 @@
 /* Load shedding begins at this percentage of the memory for buffers. */
 #define OVERLOAD_BUFFERS_FINE 80u
 
-struct exchange;
 struct runtime_config;
 struct worker;
 
@@ -57,20 +56,6 @@ static inline void overload_note(struct overload *overload, uint64_t at_us,
 {
     if (at_us > turn_ms * 1000 + overload->late_us)
         overload->late_us = at_us - turn_ms * 1000;
-}
-
-/* Whether the region's capacity has room for it. To be asked last: what is shed counts as
- * load, which a call that is refused anyway must not. */
-bool overload_has_ration(struct exchange *exchange);
-bool overload_decide(struct exchange *exchange);
-/* It is refused after all: counted, and told to come back. */
-void overload_shed(struct exchange *exchange);
-/* Whether the exchange, whose plan is known, is served; perhaps by another node, which has
- * less to do: then `is_surplus` says so. */
-static inline bool overload_admits(const struct overload *overload,
-                                   struct exchange *exchange)
-{
-    return overload->shedding.level == 0 || overload_decide(exchange);
 }
 
 #endif

@@ -402,7 +402,7 @@ static void the_default_body_rate_is_16_bytes_per_second(void **state)
     start("");
     const struct acceptor *acceptor =
         container_of(gateway.worker->acceptors.next, struct acceptor, link);
-    assert_int_equal(acceptor->config->body_rate, 16);
+    assert_int_equal(acceptor->listener.config->body_rate, 16);
 }
 
 static void a_rejected_path_is_named_as_the_cause(void **state)

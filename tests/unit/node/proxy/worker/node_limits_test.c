@@ -220,7 +220,7 @@ static unsigned retries_beside_three(const char *service)
     snprintf(more_endpoints, sizeof more_endpoints,
              ", {name: b, address: \"127.0.0.1:%u\"}", (unsigned)other.port);
     start(origin.port, "", service, "");
-    struct bulkhead_queue_node *node = shared_zone_ref(
+    struct bulkhead_state_node *node = shared_zone_ref(
         &gateway_shared_counters->shared_zone, 's', SLICE("one"), sizeof *node);
     struct retry_budget_state busy;
     const unsigned before = origin.requests;
