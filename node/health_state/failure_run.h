@@ -1,5 +1,5 @@
 /* An endpoint's failures in a row, counted by all workers of a node. They tell when the
- * endpoints in use are no better than the ejected ones (node/proxy/attempt/ejected.h).
+ * endpoints in use are no better than the ejected ones (node/proxy/balancer/ejected.h).
  *
  * Any worker may call these functions. Updates are not atomic as a whole: a race misroutes
  * a request, and the next success resets everything. Times are monotonic. */

@@ -40,7 +40,7 @@ struct retry_plan {
     uint32_t per_try_ms; /* 0: the rest of timeout */
     bool connect_failure, reset, timeout;
     bool tries_all_endpoints; /* `max` is not set, and does not limit failed connects */
-    bool resends_hung;        /* see node/proxy/attempt/hang.h */
+    bool resends_hung;        /* see node/proxy/balancer/hang.h */
     bool is_backoff_set;
     bool grpc_unavailable;    /* not bound by methods: all calls of gRPC are POST */
     uint64_t status_bits[10]; /* every status to retry, by bit: retry_plan_has_status */

@@ -83,7 +83,7 @@ struct target_service {
     uint8_t panic;          /* enum panic_mode */
     bool is_panic_set;      /* the user has configured `panic` */
     bool is_strictly_local; /* `locality: strict` */
-    bool detects_hangs;     /* see node/proxy/attempt/hang.h */
+    bool detects_hangs;     /* see node/proxy/balancer/hang.h */
     uint32_t home_count;    /* endpoints with `is_home` */
     uint32_t connect_timeout_ms, idle_ms;
     uint32_t h2_stream_window;    /* the largest; 0: the initial one */
@@ -286,7 +286,7 @@ struct runtime_config_listener {
     uint32_t number;           /* of this snapshot: its place */
 };
 
-/* How gateways relay calls to each other (node/proxy/attempt/peer_relay_out.h,
+/* How gateways relay calls to each other (node/proxy/forward/peer_relay_out.h,
  * peer_relay_in.h). */
 #define RUNTIME_CONFIG_RELAY "_relay" /* no name of a resource */
 

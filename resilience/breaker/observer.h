@@ -57,7 +57,7 @@ struct observer_word {
     bool is_drained; /* an endpoint: see breaker_is_drained */
     /* Only requests have failed, and the breaker has its default settings. Workers may then
      * send some requests beyond the share: node/health_state/extra_trial.h,
-     * node/proxy/attempt/ejected.h.
+     * node/proxy/balancer/ejected.h.
      */
     bool allows_extra_trials;
     enum observer_by by;

@@ -91,8 +91,8 @@ self_test() {
     shown=$logs/planted stories=1
     mkdir -p "$shown"
     cat >"$shown/Route.txt" <<'PLANTED'
-Route.gone               unit/node/proxy/attempt/bulkhead_queue_test.c  any
-Route.redirect.host      unit/node/proxy/attempt/bulkhead_queue_test.c  is_not_there
+Route.gone               unit/node/proxy/forward/bulkhead_queue_test.c  any
+Route.redirect.host      unit/node/proxy/forward/bulkhead_queue_test.c  is_not_there
 Route.redirect.port      unit/node/balance/concurrency_test.c  it_stays_within_its_bounds
 Route.redirect.path      unit/model/schema_test.c  any
 Route.redirect.scheme    e2e/brownout_test.sh  the configuration is applied

@@ -7,7 +7,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 
 CLIENT_CLOSED = "499"
-# grpc_status_for() in node/proxy/exchange/local_reply.c overrides grpc_status_of() for this status.
+# grpc_status_for() in node/proxy/forward/local_reply.c overrides grpc_status_of() for this status.
 GRPC_OVERRIDES = {"413": "8 `RESOURCE_EXHAUSTED`"}
 
 PROXY = """# Reason codes and error codes

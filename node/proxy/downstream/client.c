@@ -16,9 +16,9 @@
 #include "node/proxy/downstream/tls_passthrough.h"
 #include "node/proxy/exchange/exchange.h"
 #include "node/proxy/exchange/header_rewrite.h"
-#include "node/proxy/exchange/local_reply.h"
-#include "node/proxy/exchange/tunnel.h"
-#include "node/proxy/exchange/upload.h"
+#include "node/proxy/forward/local_reply.h"
+#include "node/proxy/forward/tunnel.h"
+#include "node/proxy/forward/upload.h"
 #include "node/proxy/upstream/upstream_conn.h"
 
 #include <assert.h>

@@ -2,9 +2,9 @@
  * about why it was set. */
 #include "node/proxy/downstream/client_time.h"
 
-#include "node/proxy/attempt/attempt.h"
 #include "node/proxy/downstream/h2_session.h"
 #include "node/proxy/exchange/exchange.h"
+#include "node/proxy/forward/attempt.h"
 
 enum conn_result client_time_watch_stall(struct client *client, enum conn_result result)
 {

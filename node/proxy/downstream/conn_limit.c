@@ -7,8 +7,8 @@
 #include "model/kinds/kind_listener.h"
 #include "node/proxy/downstream/acceptor.h"
 #include "node/proxy/downstream/reclaim.h"
-#include "node/proxy/exchange/local_reply.h"
 #include "node/proxy/filters/ban.h"
+#include "node/proxy/forward/local_reply.h"
 
 #include <stdlib.h>
 #include <sys/socket.h>

@@ -2,11 +2,11 @@
  * than the limit; the stream goes on by itself until the client has it all. */
 #include "node/proxy/downstream/h2_stream.h"
 
-#include "node/proxy/attempt/attempt.h"
-#include "node/proxy/exchange/body_stream.h"
 #include "node/proxy/exchange/exchange.h"
-#include "node/proxy/exchange/local_reply.h"
 #include "node/proxy/exchange/trailers.h"
+#include "node/proxy/forward/attempt.h"
+#include "node/proxy/forward/body_stream.h"
+#include "node/proxy/forward/local_reply.h"
 
 #include <stdlib.h>
 

@@ -7,10 +7,10 @@
 #include "base/log.h"
 #include "base/time.h"
 #include "net/tls/tls_server.h"
-#include "node/proxy/attempt/attempt.h"
 #include "node/proxy/downstream/h2_stream.h"
 #include "node/proxy/filters/ban.h"
 #include "node/proxy/filters/grant_check.h"
+#include "node/proxy/forward/attempt.h"
 
 #define SLICE_US 1000u /* of scanning, before the loop serves traffic again */
 #define REST_MS  100u  /* between scans, so that frequent changes share one */

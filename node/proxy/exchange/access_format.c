@@ -8,9 +8,9 @@
 #include "base/time.h"
 #include "node/observe/access_log.h"
 #include "node/observe/recent_errors.h"
-#include "node/proxy/attempt/peer_relay_out.h"
 #include "node/proxy/exchange/header_rewrite.h"
 #include "node/proxy/exchange/tracing.h"
+#include "node/proxy/forward/peer_relay_out.h"
 #include "node/proxy/worker/redact.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #include "node/proxy/exchange/body_limit.h"
 
 #include "model/kinds/kind_service.h"
-#include "node/proxy/attempt/peer_relay_out.h"
+#include "node/proxy/forward/peer_relay_out.h"
 #include "node/proxy/upstream/upstream.h"
 
 static bool may_reach_http2(const struct exchange *exchange)

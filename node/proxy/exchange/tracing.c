@@ -8,8 +8,8 @@
 #include "http/uri.h"
 #include "net/socket/address.h"
 #include "node/observe/spans.h"
-#include "node/proxy/attempt/peer_relay_out.h"
 #include "node/proxy/exchange/header_rewrite.h"
+#include "node/proxy/forward/peer_relay_out.h"
 #include "node/proxy/worker/redact.h"
 #include "node/runtime_config/endpoint_name.h"
 

@@ -2,9 +2,9 @@
  * What is refused for a ban is not booked either, or no ban would ever end. */
 #include "node/proxy/filters/ban.h"
 
-#include "node/proxy/attempt/breaker_check.h"
 #include "node/proxy/exchange/filter.h"
 #include "node/proxy/exchange/header_rewrite.h"
+#include "node/proxy/forward/breaker_check.h"
 
 static bool is_among(const struct banned *banned, const struct runtime_config *runtime,
                      const uint8_t *ip, bool is_ip6)

@@ -4,7 +4,7 @@
 #include "node/proxy/filters/dry_run.h"
 
 #include "model/kinds/kind_listener.h"
-#include "node/proxy/attempt/affinity.h"
+#include "node/proxy/exchange/affinity.h"
 #include "node/proxy/exchange/filter.h"
 #include "node/runtime_config/request_method.h"
 

@@ -3,9 +3,9 @@
 #include "node/proxy/filters/forward_auth.h"
 
 #include "http/connection_auth.h"
-#include "node/proxy/attempt/subrequest.h"
 #include "node/proxy/exchange/auth_pin.h"
 #include "node/proxy/filters/auth.h"
+#include "node/proxy/forward/subrequest.h"
 #include "node/runtime_config/endpoint_name.h"
 
 #define FRAME_BYTES 512u /* of the subrequest's head, beside its path and `fields` */

@@ -6,11 +6,11 @@
  * the bulkhead of its Service. A copy that exceeds a limit is dropped and counted. Upgrade
  * requests are not mirrored. */
 #include "http/connection_auth.h"
-#include "node/proxy/attempt/bulkhead_queue.h"
-#include "node/proxy/attempt/subrequest.h"
 #include "node/proxy/client_info/proxy_protocol.h"
 #include "node/proxy/exchange/filter.h"
-#include "node/proxy/exchange/request_buffer.h"
+#include "node/proxy/forward/bulkhead_queue.h"
+#include "node/proxy/forward/request_buffer.h"
+#include "node/proxy/forward/subrequest.h"
 
 #include <stdlib.h>
 

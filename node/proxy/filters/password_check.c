@@ -8,8 +8,8 @@
 #include "node/proxy/filters/password_check.h"
 
 #include "base/hash.h"
-#include "node/proxy/attempt/breaker_check.h"
 #include "node/proxy/filters/auth.h"
+#include "node/proxy/forward/breaker_check.h"
 #include "pki/password.h"
 #include "pki/random.h"
 

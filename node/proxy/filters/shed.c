@@ -1,7 +1,7 @@
 /* Load shedding: rejects requests of low importance while the node is overloaded or the
  * region is over its capacity. worker/overload.h measures the load. */
-#include "node/proxy/attempt/peer_relay_out.h"
 #include "node/proxy/exchange/filter.h"
+#include "node/proxy/forward/peer_relay_out.h"
 
 /* If Consumers have an importance of their own, authentication runs first, even under load.
  */

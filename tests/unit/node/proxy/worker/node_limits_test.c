@@ -3,8 +3,8 @@
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "node/policy/limits/shared_counters.h"
-#include "node/proxy/attempt/bulkhead_queue.h"
 #include "node/proxy/filters/compress.h"
+#include "node/proxy/forward/bulkhead_queue.h"
 #include "node/proxy/worker/worker_internal.h"
 
 #include <zlib.h>

@@ -1,0 +1,30 @@
+/* What exchange.c, exchange_begin.c and upload.c share. */
+#ifndef GW_NODE_PROXY_FORWARD_EXCHANGE_INTERNAL_H
+#define GW_NODE_PROXY_FORWARD_EXCHANGE_INTERNAL_H
+
+#include "node/proxy/exchange/exchange.h"
+
+/* With the configuration as it is now; the caller's. NULL: out of memory. */
+struct exchange *exchange_take(struct downstream *downstream);
+/* Gives back all that it holds; the caller is free for another. */
+void exchange_release(struct exchange *exchange);
+/* The part of that which a request does not need in order to discard its body. */
+void exchange_release_slots(struct exchange *exchange);
+/* Writes metrics and the access log. Only the first call counts. */
+void exchange_account(struct exchange *exchange);
+/* Reports the response's status to the filters. Only the first call counts. */
+void exchange_report_done(struct exchange *exchange);
+/* Ends the exchange: at once, or if `is_queued`, when the client's queue is empty. */
+void exchange_close(struct exchange *exchange, bool is_queued);
+/* Sends a request, whose upstream head is written, to its service. The exchange may be over
+ * on return. */
+void exchange_dispatch(struct exchange *exchange);
+/* An HTTP/2 request with "content-length: 0" whose HEADERS did not end the stream. Its head
+ * is a complete request for the upstream, so it is withheld until the stream ends. */
+static inline bool exchange_is_empty_stream(const struct exchange *exchange)
+{
+    return exchange->framing == HTTP_FRAMING_STREAM &&
+           exchange->upstream_framing == HTTP_FRAMING_NONE;
+}
+
+#endif

@@ -1,0 +1,87 @@
+/* The other service is called as if the route had named it, with its own budget,
+ * bulkhead and endpoints. Its key for hash is not: the request's head is gone. */
+#include "node/proxy/forward/fallback.h"
+
+#include "node/proxy/forward/breaker_check.h"
+#include "node/proxy/forward/bulkhead_queue.h"
+#include "node/proxy/forward/local_reply.h"
+#include "node/proxy/forward/peer_relay_out.h"
+
+bool fallback_prepare(struct exchange *exchange, const struct template_vars *vars)
+{
+    const struct plan_fallback *fallback = exchange->plan->fallback;
+
+    if (fallback == NULL || fallback->respond == NULL)
+        return true;
+    const struct plan *respond = fallback->respond;
+    const uint32_t count = respond->respond_header_count;
+    if (count == 0 && respond->body_template == NULL)
+        return true;
+    struct slice *values = arena_alloc(&exchange->arena, (count + 1) * sizeof *values);
+    if (values == NULL)
+        return false;
+    if (respond->body_template != NULL &&
+        (values[count] = plan_body(respond, vars, &exchange->arena)).data == NULL)
+        return false;
+    for (uint32_t i = 0; i < count; i++) {
+        struct slice value =
+            template_expand(respond->respond_headers[i].value, vars, &exchange->arena);
+        if (value.data == NULL)
+            return false;
+        /* The template may have given back a piece of the read buffer. */
+        values[i] = arena_copy(&exchange->arena, value);
+        if (values[i].data == NULL)
+            values[i] = SLICE("");
+    }
+    exchange->reply_values = values;
+    return true;
+}
+
+void fallback_change(struct exchange *exchange, struct worker_config_service *service)
+{
+    struct service_live *before = exchange->service->live;
+
+    if (exchange->is_retrying) {
+        exchange->is_retrying = false;
+        retry_budget_give(&before->budget);
+    }
+    retry_budget_leave(&before->budget);
+    breaker_check_leave(exchange);
+    bulkhead_queue_leave_service(exchange);
+    exchange->service = service;
+    retry_budget_enter(&exchange->service->live->budget);
+    exchange->affinity.has_key = false;
+    exchange->affinity.sticky_id = 0;
+    exchange->tried_count = 0;
+}
+
+bool fallback_take(struct exchange *exchange, enum reason reason)
+{
+    const struct plan_fallback *fallback = exchange->plan->fallback;
+
+    if (fallback == NULL || exchange->is_fallback ||
+        (exchange->is_raw && fallback->service == NULL)) /* nobody there to read it */
+        return false;
+    const struct worker_config_service *first =
+        peer_relay_out_is_taken(exchange) ? exchange->relay_out_for : exchange->service;
+    struct worker_config_service *service =
+        fallback->service == NULL
+            ? NULL
+            : worker_config_other(exchange->serving, first->target, fallback->service);
+    /* With no endpoint in the region, the first failure tells the client more. */
+    if (service != NULL && first->target->is_strictly_local &&
+        service->target->balance_set.member_count == 0)
+        return false;
+    exchange->is_fallback = true;
+    peer_relay_out_leave(exchange);
+    if (service != NULL) {
+        fallback_change(exchange, service);
+        bulkhead_queue_enter(exchange);
+        return true;
+    }
+    exchange->reason = (uint8_t)reason;
+    exchange->reply = fallback->respond;
+    exchange->body_discard = true;
+    local_reply_plan(exchange, NULL);
+    return true;
+}

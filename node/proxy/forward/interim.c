@@ -1,0 +1,37 @@
+/* 100 goes on only to a client that waits for it: others were told nothing by
+ * asking nothing, and some take it for an answer. Hints (102, 103) are dropped
+ * where the client is slow or speaks HTTP/1.0 (RFC 9110 §15.2). None of it counts
+ * as the answer's beginning: the attempt may still be tried again, and a second
+ * 100 is not sent. */
+#include "node/proxy/forward/interim.h"
+
+#include "node/proxy/exchange/header_rewrite.h"
+
+enum interim_result interim_relay(struct exchange *exchange,
+                                  const struct http_message *message)
+{
+    struct downstream *downstream = exchange->downstream;
+    struct h1_write out;
+
+    if (++exchange->interim_count > INTERIM_MAX)
+        return INTERIM_TOO_MANY;
+    if (exchange->minor == 0 || downstream_is_writing(downstream))
+        return INTERIM_OK;
+    if (message->status == 100) {
+        if (!exchange->expects)
+            return INTERIM_OK;
+        exchange->expects = false;
+    }
+    exchange_touch(exchange);
+    h1_write_init(&out, exchange->worker->head, CORE_HEAD_BYTES);
+    header_rewrite_interim(&out, exchange, message);
+    if (out.failed)
+        return INTERIM_OK;
+    struct send_vec send_vec;
+    send_vec_init(&send_vec, h1_write_slice(&out), false);
+    if (downstream_send(downstream, &send_vec) != CONN_FAILED)
+        return INTERIM_OK;
+    exchange_client_gone(exchange);
+    downstream_close(downstream);
+    return INTERIM_GONE;
+}

@@ -1,0 +1,274 @@
+/* What came back, on its way to the client. */
+#include "node/proxy/forward/response.h"
+
+#include "base/prefetch.h"
+#include "node/proxy/balancer/evidence.h"
+#include "node/proxy/exchange/auth_pin.h"
+#include "node/proxy/exchange/filter.h"
+#include "node/proxy/exchange/header_rewrite.h"
+#include "node/proxy/exchange/trailers.h"
+#include "node/proxy/forward/attempt.h"
+#include "node/proxy/forward/body_stream.h"
+#include "node/proxy/forward/breaker_check.h"
+#include "node/proxy/forward/bulkhead_queue.h"
+#include "node/proxy/forward/hedge.h"
+#include "node/proxy/forward/interim.h"
+#include "node/proxy/forward/peer_relay_out.h"
+#include "node/proxy/forward/retry.h"
+#include "node/proxy/forward/tunnel.h"
+#include "node/proxy/forward/upload.h"
+#include "node/proxy/upstream/connection_pool.h"
+#include "node/proxy/upstream/upstream.h"
+
+static void relay_on(struct exchange *exchange, struct slice head, struct slice data)
+{
+    struct downstream *downstream = exchange->downstream;
+    enum body_stream_result result = body_stream_answer(exchange, head, &data);
+    switch (result) {
+    case BODY_STREAM_OK:
+    case BODY_STREAM_BLOCKED:
+        if (exchange->answer_done) {
+            /* Bytes nobody asked for are not to be read as an answer. */
+            exchange->upstream_unclean = data.size > 0;
+            exchange_finish(exchange, result == BODY_STREAM_BLOCKED);
+        } else if (result == BODY_STREAM_BLOCKED) {
+            exchange->was_read_slowly = true;
+            upstream_pause(exchange->upstream);
+        }
+        break;
+    case BODY_STREAM_FAILED:
+        exchange_client_gone(exchange);
+        downstream_close(downstream);
+        break;
+    default:
+        attempt_end(exchange, OUTCOME_INVALID, false);
+        exchange_fail(exchange, REASON_UPSTREAM_INVALID);
+        break;
+    }
+}
+
+static uint8_t read_grpc_status(const struct http_message *message)
+{
+    const struct http_header *header = message_find(message, SLICE("grpc-status"), NULL);
+    uint64_t status;
+
+    return header != NULL && slice_parse_u64(header->value, &status) && status <= UINT8_MAX
+               ? (uint8_t)status
+               : 0;
+}
+
+static void took(struct exchange *exchange, const struct http_message *message)
+{
+    struct service_live *live = exchange->service->live;
+    uint64_t now_us = io_batch_now_us(&exchange->worker->flows);
+    exchange->took_us = now_us > exchange->attempt_us ? now_us - exchange->attempt_us : 1;
+    pause_check(exchange->worker, &exchange->worker->pause, now_us / 1000);
+    evidence_read_response(exchange, message);
+    exchange->grpc_status = exchange->is_grpc ? read_grpc_status(message) : 0;
+    hang_read_response(exchange, message->status);
+    if (exchange->is_latency_sample)
+        bulkhead_queue_took(exchange, exchange->took_us, now_us);
+    worker_metrics_upstream_duration(&exchange->worker->counts, &live->counts, live->name,
+                                     exchange->took_us);
+    if (exchange->is_response_evidence)
+        breaker_check_answered(exchange, message->status);
+}
+
+/* A call of gRPC that fails before it says anything has its status in the head. */
+static bool is_unavailable(const struct exchange *exchange,
+                           const struct http_message *message)
+{
+    const struct http_header *status;
+    if (!exchange->is_grpc || !exchange->plan->retry.grpc_unavailable)
+        return false;
+    status = message_find(message, SLICE("grpc-status"), NULL);
+    return status != NULL && slice_equal(status->value, SLICE("14"));
+}
+
+/* The head of the answer has come. */
+static void begin(struct exchange *exchange, const struct http_message *message,
+                  struct slice rest)
+{
+    struct worker *worker = exchange->worker;
+    struct service_live *live = exchange->service->live;
+    struct h1_write out;
+
+    exchange->status = message->status;
+    auth_pin_read_response(exchange, message);
+    if (peer_relay_out_is_taken(exchange) && peer_relay_out_answered(exchange, message))
+        return;
+    exchange->is_unavailable = is_unavailable(exchange, message);
+    retry_read_response(exchange);
+    if (retry_covers_response(exchange) && exchange->held_is_all &&
+        retry_is_planned(exchange, OUTCOME_ERROR_STATUS)) {
+        /* Only given up if the retry goes out: else this answer is the best there is. */
+        if (exchange->is_retrying) { /* the token of this attempt serves the next */
+            exchange->is_retrying = false;
+            retry_budget_give(&live->budget);
+        }
+        if (retry_later(exchange, OUTCOME_ERROR_STATUS,
+                        retry_after_ms(exchange, message))) {
+            exchange->is_retrying = false; /* not attempt_end's to give back */
+            attempt_end(exchange, OUTCOME_ERROR_STATUS, false);
+            exchange->is_retrying = true;
+            return;
+        }
+    }
+    exchange->reason = exchange->told_reason;
+    exchange->client_chunked = false;
+    if (message->framing == HTTP_FRAMING_CHUNKED ||
+        message->framing == HTTP_FRAMING_STREAM ||
+        message->framing == HTTP_FRAMING_UNTIL_CLOSE) {
+        if (exchange->minor >= 1)
+            exchange->client_chunked = true;
+        else
+            exchange->downstream->wants_close = true; /* the end of the body is the close */
+    }
+    if (filter_chain_has(exchange, FILTER_HOOKS_RESPONSE))
+        filter_chain_response(exchange, message);
+
+    h1_write_init(&out, worker->head, CORE_HEAD_BYTES);
+    header_rewrite_answer(&out, exchange, message);
+    if (out.failed) {
+        attempt_end(exchange, OUTCOME_INVALID, false);
+        exchange_fail(exchange, REASON_UPSTREAM_INVALID);
+        return;
+    }
+    exchange->phase = PHASE_RELAY;
+    if (exchange
+            ->is_grpc) /* a stream lasts as long as it says anything, or its caller waits */
+        exchange->total_due_ms = exchange->grpc_due_ms;
+    /* It cannot be tried again now; what is still on its way goes on. */
+    exchange->held_is_all = exchange->keep_held = false;
+    if (exchange->held.next == NULL)
+        body_buffer_drop(&exchange->held, &worker->blocks);
+    worker_metrics_expect(exchange->route);
+    relay_on(exchange, h1_write_slice(&out), rest);
+    if (exchange->phase == PHASE_RELAY) {
+        bulkhead_queue_response_streams(exchange);
+        exchange_rearm(exchange);
+    }
+}
+
+static void on_answered(struct upstream *upstream, const struct http_message *message,
+                        struct slice rest)
+{
+    struct exchange *exchange = upstream->user;
+    bool is_switch = message->status == 101;
+
+    prefetch(exchange->plan, sizeof *exchange->plan);
+    prefetch(exchange->route, offsetof(struct route_counts, route));
+    if (is_switch && !tunnel_accepts(exchange, message)) {
+        attempt_fail(exchange, OUTCOME_INVALID);
+        return;
+    }
+    if (message->status < 200 && !is_switch) {
+        exchange_touch(exchange);
+        if (interim_relay(exchange, message) == INTERIM_TOO_MANY)
+            attempt_fail(exchange, OUTCOME_INVALID);
+        return;
+    }
+    hedge_cancel(exchange);
+    took(exchange, message);
+    if (is_switch)
+        tunnel_begin(exchange, message, rest);
+    else
+        begin(exchange, message, rest);
+}
+
+static void on_received(struct upstream *upstream, struct slice data)
+{
+    struct exchange *exchange = upstream->user;
+
+    if (exchange->phase == PHASE_TUNNEL)
+        tunnel_from_upstream(exchange, data);
+    else if (exchange->phase == PHASE_UPLOAD) /* bytes after the response are dropped */
+        exchange->upstream_unclean = true;
+    else
+        relay_on(exchange, (struct slice){NULL, 0}, data);
+}
+
+void response_ended(struct exchange *exchange, enum upstream_end end)
+{
+    struct downstream *downstream = exchange->downstream;
+    if (exchange->phase == PHASE_TUNNEL && end == UPSTREAM_EOF) {
+        tunnel_upstream_ended(exchange);
+        return;
+    }
+    if (exchange->phase == PHASE_UPLOAD) {
+        upload_upstream_ended(exchange);
+        return;
+    }
+    exchange->is_unprocessed = end == UPSTREAM_UNPROCESSED;
+    if (exchange->phase != PHASE_RELAY) {
+        attempt_fail(exchange, end == UPSTREAM_INVALID          ? OUTCOME_INVALID
+                               : exchange->upstream->tls_failed ? OUTCOME_TLS_FAILURE
+                                                                : OUTCOME_RESET);
+        return;
+    }
+    if (end != UPSTREAM_EOF) {
+        attempt_end(exchange, OUTCOME_RESET, false);
+        exchange_fail(exchange, REASON_UPSTREAM_RESET);
+        return;
+    }
+    enum body_stream_result result = body_stream_answer_end(exchange);
+    if (result == BODY_STREAM_FAILED) {
+        exchange_client_gone(exchange);
+        downstream_close(downstream);
+        return;
+    }
+    exchange->upstream_broken |= upload_is_unfinished(exchange);
+    exchange_finish(exchange, result == BODY_STREAM_BLOCKED);
+}
+
+static void on_trailers(struct upstream *upstream, struct slice lines)
+{
+    struct exchange *exchange = upstream->user;
+    trailers_add(exchange, &exchange->answer_trailers, lines); /* or they are lost */
+}
+
+static void on_ended(struct upstream *upstream, enum upstream_end end)
+{
+    response_ended(upstream->user, end);
+}
+
+static void on_drained(struct upstream *upstream, bool is_broken)
+{
+    struct exchange *exchange = upstream->user;
+    if (exchange->phase == PHASE_UPLOAD) {
+        upload_upstream_drained(exchange, is_broken);
+        return;
+    }
+    if (is_broken && exchange->phase == PHASE_TUNNEL) { /* it may not be read any more */
+        attempt_fail(exchange, OUTCOME_RESET);
+        return;
+    }
+    if (is_broken) {
+        /* Its answer, or the end of the connection, is still to be read. */
+        exchange->upstream_broken = true;
+        return;
+    }
+    if (exchange->phase == PHASE_TUNNEL) {
+        tunnel_upstream_drained(exchange);
+        return;
+    }
+    exchange_touch(exchange);
+    body_stream_sent(exchange);
+    enum body_stream_result held = body_stream_held(exchange);
+    if (held == BODY_STREAM_FAILED)
+        exchange->upstream_broken = true;
+    if (held == BODY_STREAM_OK && !exchange->body_done)
+        downstream_unblock(exchange->downstream);
+}
+
+static void on_connected(struct upstream *upstream, bool is_there)
+{
+    attempt_connected(upstream->user, upstream, is_there);
+}
+
+const struct upstream_events response_events = {.connected = on_connected,
+                                                .answered = on_answered,
+                                                .received = on_received,
+                                                .trailers = on_trailers,
+                                                .ended = on_ended,
+                                                .drained = on_drained};
