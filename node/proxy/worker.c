@@ -21,6 +21,7 @@
 #include "node/proxy/filters/filter_list.h"
 #include "node/proxy/forward/bulkhead_queue.h"
 #include "node/proxy/forward/endpoint_drain.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/forward/upload.h"
 #include "node/proxy/upstream/connection_pool.h"
 #include "node/proxy/upstream/upstream_h2.h"

@@ -4,10 +4,10 @@
 
 #include "base/hash.h"
 #include "base/log.h"
+#include "node/proxy/balancer/breaker_track.h"
 #include "node/proxy/balancer/evidence.h"
 #include "node/proxy/balancer/pick_endpoint.h"
-#include "node/proxy/forward/breaker_check.h"
-#include "node/proxy/forward/hedge.h"
+#include "node/proxy/balancer/resend.h"
 #include "node/proxy/upstream/connection_pool.h"
 #include "node/proxy/upstream/upstream.h"
 
@@ -54,7 +54,7 @@ void hang_read_request(struct exchange *exchange, const struct http_message *mes
 {
     if (!exchange->service->target->detects_hangs || exchange->accepts_events)
         return;
-    const uint64_t class = breaker_check_class_of(exchange, message);
+    const uint64_t class = breaker_track_class_of(exchange, message);
     exchange->hang.class = hash_stable_seeded(exchange->plan->route, class) | 1;
 }
 
@@ -236,7 +236,7 @@ static bool may_resend(const struct exchange *exchange)
 {
     return exchange->plan->retry.resends_hung && exchange->is_repeatable &&
            http_method_is_idempotent((enum http_method)exchange->method) &&
-           hedge_is_possible(exchange);
+           resend_has_whole_body(exchange) && resend_may_go_elsewhere(exchange);
 }
 
 bool hang_is_safe_trial(const struct exchange *exchange)
@@ -247,7 +247,7 @@ bool hang_is_safe_trial(const struct exchange *exchange)
            limit_ms_of(exchange, &is_class_known) > 0;
 }
 
-static void resend(struct exchange *exchange, uint32_t limit_ms, uint64_t now_ms)
+static uint32_t plan_resend(struct exchange *exchange, uint32_t limit_ms, uint64_t now_ms)
 {
     struct hang_watch *watch = &exchange->hang;
     struct suspicion *suspicion =
@@ -257,14 +257,14 @@ static void resend(struct exchange *exchange, uint32_t limit_ms, uint64_t now_ms
         (exchange->affinity.sticky_id != 0 && suspicion_may_be_pause(suspicion, now_ms)) ||
         watch->resends == RESENDS_MAX || !may_resend(exchange) ||
         (exchange->hedges != NULL && now_ms < watch->resent_ms + limit_ms))
-        return;
+        return BALANCE_NONE;
     const uint32_t index = pick_endpoint_for_resend(exchange, now_ms * 1000);
     if (index == BALANCE_NONE ||
         (!watch->is_trial && !suspicion_take_resend(suspicion, now_ms)))
-        return;
+        return BALANCE_NONE;
     watch->resends++;
     watch->resent_ms = now_ms;
-    hedge_resend(exchange, index);
+    return index;
 }
 
 bool hang_resend_won(struct exchange *exchange, uint64_t took_ms)
@@ -315,7 +315,7 @@ static uint64_t overdue_ms_of(struct exchange *exchange, const struct suspicion 
     return since_ms + (responded_ms == 0 ? later_of(limit_ms, COLD_MS) : limit_ms);
 }
 
-void hang_check(struct exchange *exchange, uint64_t now_ms)
+uint32_t hang_check(struct exchange *exchange, uint64_t now_ms)
 {
     struct hang_watch *watch = &exchange->hang;
     bool is_class_known;
@@ -325,7 +325,7 @@ void hang_check(struct exchange *exchange, uint64_t now_ms)
     const uint64_t earliest_ms = now_ms + (now_ms - exchange->attempt_ms) / 8;
     watch->due_ms = later_of(now_ms + CHECK_MS, earliest_ms);
     if (limit_ms == 0 || !exchange->body_done || evidence_waited_ms(exchange) == 0)
-        return;
+        return BALANCE_NONE;
     struct service_live *live = exchange->service->live;
     struct suspicion *endpoint = exchange->endpoint->live.suspicion;
     const enum scope last = latency_table_is_quick(live->latencies, class_key(exchange))
@@ -346,8 +346,8 @@ void hang_check(struct exchange *exchange, uint64_t now_ms)
         if (overdue_ms <= now_ms && (watch->counted & 1u << scope) == 0)
             count_overdue(exchange, scope, suspicion, is_class_known, now_ms);
     }
-    if (now_ms < first_ms)
-        watch->due_ms = later_of(first_ms, earliest_ms);
-    else
-        resend(exchange, limit_ms, now_ms);
+    if (now_ms >= first_ms)
+        return plan_resend(exchange, limit_ms, now_ms);
+    watch->due_ms = later_of(first_ms, earliest_ms);
+    return BALANCE_NONE;
 }

@@ -16,16 +16,6 @@ struct exchange;
 struct worker_config_service;
 struct suspicion;
 
-/* Part of struct exchange. */
-struct hang_watch {
-    uint64_t class;     /* 0: the request is not watched */
-    uint64_t due_ms;    /* of the next check; 0: none */
-    uint64_t resent_ms; /* of the last resend */
-    uint8_t resends;
-    uint8_t counted; /* a bit for each scope in which the attempt is evidence already */
-    bool is_trial;   /* it tests an endpoint that is suspected */
-};
-
 /* Classifies the request, once its Service is known. */
 void hang_read_request(struct exchange *exchange, const struct http_message *message);
 /* The strongest suspicion that applies to the request at an endpoint: `endpoint` itself, or
@@ -36,8 +26,9 @@ struct suspicion *hang_suspicion(const struct exchange *exchange,
 bool hang_is_safe_trial(const struct exchange *exchange);
 /* An attempt has become the exchange's current one. */
 void hang_watch_attempt(struct exchange *exchange);
-/* Call when `due_ms` has passed. The exchange goes on in any case. */
-void hang_check(struct exchange *exchange, uint64_t now_ms);
+/* Call when `due_ms` has passed. Returns the index of the endpoint to which the request
+ * must be resent, or BALANCE_NONE. */
+uint32_t hang_check(struct exchange *exchange, uint64_t now_ms);
 /* A resent request got its response first. Returns true if that confirms the hang of the
  * current attempt's endpoint. */
 bool hang_resend_won(struct exchange *exchange, uint64_t took_ms);

@@ -2,12 +2,12 @@
 #include "node/proxy/balancer/pick_endpoint.h"
 
 #include "base/time.h"
+#include "node/proxy/balancer/breaker_track.h"
 #include "node/proxy/balancer/ejected.h"
 #include "node/proxy/balancer/hang.h"
+#include "node/proxy/balancer/pick_gateway.h"
 #include "node/proxy/exchange/auth_pin.h"
 #include "node/proxy/exchange/trailers.h"
-#include "node/proxy/forward/breaker_check.h"
-#include "node/proxy/forward/peer_relay_out.h"
 #include "node/proxy/upstream/connection_pool.h"
 #include "node/proxy/upstream/endpoint_limit.h"
 #include "node/proxy/upstream/resolve.h"
@@ -106,7 +106,7 @@ static void record(const struct worker_config_service *service, uint32_t index,
  * passes on the status of its upstream, except for 502 to 504. */
 static bool is_error_excused(const struct exchange *exchange)
 {
-    if (peer_relay_out_is_taken(exchange))
+    if (exchange_is_relayed_out(exchange))
         return exchange->status < 502 || exchange->status > 504;
     return exchange->affinity.sticky_id ==
            exchange->service->target->endpoints[exchange->endpoint_index].id;
@@ -191,8 +191,9 @@ static void forget_names(struct exchange *exchange)
 
 bool pick_endpoint_is_left(const struct exchange *exchange)
 {
-    if (peer_relay_out_is_taken(exchange))
-        return peer_relay_out_pick(exchange, exchange->attempt_us) != BALANCE_NONE;
+    if (exchange_is_relayed_out(exchange))
+        return pick_gateway(exchange, exchange->relay_out_for->target,
+                            exchange->attempt_us) != BALANCE_NONE;
     struct balance_call call = call_for(exchange, core_now_ms(exchange->worker) * 1000);
     call.avoid = BALANCE_AVOID_REFUSING;
     return balance_has_candidate(&call);
@@ -200,7 +201,7 @@ bool pick_endpoint_is_left(const struct exchange *exchange)
 
 bool pick_endpoint_has_address_left(const struct exchange *exchange)
 {
-    for (uint32_t i = 0; i < exchange->tried_count && !peer_relay_out_is_taken(exchange);
+    for (uint32_t i = 0; i < exchange->tried_count && !exchange_is_relayed_out(exchange);
          i++)
         if (has_another_address(exchange, exchange->tried[i], exchange->retries + 1u))
             return true;
@@ -215,7 +216,7 @@ static bool may_try_down(const struct target_service *target)
 
 bool pick_endpoint_has_last_resort(const struct exchange *exchange)
 {
-    if (peer_relay_out_is_taken(exchange) || exchange->tried_count == BALANCE_TRIED_MAX)
+    if (exchange_is_relayed_out(exchange) || exchange->tried_count == BALANCE_TRIED_MAX)
         return false;
     struct balance_call call = call_for(exchange, core_now_ms(exchange->worker) * 1000);
     call.avoid = BALANCE_AVOID_NOTHING;
@@ -226,7 +227,7 @@ bool pick_endpoint_has_last_resort(const struct exchange *exchange)
 
 bool pick_endpoint_has_ejected(const struct exchange *exchange)
 {
-    if (peer_relay_out_is_taken(exchange) || exchange->tried_count == BALANCE_TRIED_MAX ||
+    if (exchange_is_relayed_out(exchange) || exchange->tried_count == BALANCE_TRIED_MAX ||
         !may_try_down(exchange->service->target))
         return false;
     const struct balance_call call =
@@ -325,8 +326,8 @@ uint32_t pick_endpoint_for_attempt(struct exchange *exchange, uint64_t now_us)
     const struct target_service *target = service->target;
     const bool has_failed = exchange->retry.takes_last_resort;
 
-    if (peer_relay_out_is_taken(exchange))
-        return peer_relay_out_pick(exchange, now_us);
+    if (exchange_is_relayed_out(exchange))
+        return pick_gateway(exchange, exchange->relay_out_for->target, now_us);
     struct balance_call call = call_for(exchange, now_us);
     call.is_safe_trial = is_safe_trial;
     if (exchange->affinity.sticky_id != 0)
@@ -335,7 +336,7 @@ uint32_t pick_endpoint_for_attempt(struct exchange *exchange, uint64_t now_us)
     if (index != BALANCE_NONE)
         call.sticky = 1 + balance_set_find(call.set, target->endpoints[index].id);
     else if (!health_slot_is_calm(target->health_state) &&
-             (index = breaker_check_trial(exchange)) != BALANCE_NONE)
+             (index = breaker_track_trial(exchange)) != BALANCE_NONE)
         return index;
     index = pick_healthy(&call, target);
     const bool was_healthy = index != BALANCE_NONE;

@@ -16,6 +16,7 @@
 #include "node/proxy/downstream/tls_passthrough.h"
 #include "node/proxy/exchange/exchange.h"
 #include "node/proxy/exchange/header_rewrite.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/forward/local_reply.h"
 #include "node/proxy/forward/tunnel.h"
 #include "node/proxy/forward/upload.h"

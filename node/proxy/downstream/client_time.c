@@ -5,6 +5,7 @@
 #include "node/proxy/downstream/h2_session.h"
 #include "node/proxy/exchange/exchange.h"
 #include "node/proxy/forward/attempt.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 
 enum conn_result client_time_watch_stall(struct client *client, enum conn_result result)
 {

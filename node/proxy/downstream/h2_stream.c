@@ -6,6 +6,7 @@
 #include "node/proxy/exchange/trailers.h"
 #include "node/proxy/forward/attempt.h"
 #include "node/proxy/forward/body_stream.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/forward/local_reply.h"
 
 #include <stdlib.h>

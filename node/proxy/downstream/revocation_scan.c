@@ -11,6 +11,7 @@
 #include "node/proxy/filters/ban.h"
 #include "node/proxy/filters/grant_check.h"
 #include "node/proxy/forward/attempt.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 
 #define SLICE_US 1000u /* of scanning, before the loop serves traffic again */
 #define REST_MS  100u  /* between scans, so that frequent changes share one */

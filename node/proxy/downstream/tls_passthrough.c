@@ -5,6 +5,7 @@
 
 #include "net/tls/client_hello.h"
 #include "node/proxy/exchange/exchange.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 
 #define PROTOCOL SLICE("tls")
 

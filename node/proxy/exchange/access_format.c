@@ -10,7 +10,6 @@
 #include "node/observe/recent_errors.h"
 #include "node/proxy/exchange/header_rewrite.h"
 #include "node/proxy/exchange/tracing.h"
-#include "node/proxy/forward/peer_relay_out.h"
 #include "node/proxy/worker/redact.h"
 
 #include <stdio.h>
@@ -273,7 +272,7 @@ static void put_target(struct line *line, const struct exchange *exchange)
 {
     const struct target_service *service = exchange->service->target;
     put_some(line, SLICE("service"),
-             peer_relay_out_is_taken(exchange) ? exchange->relay_out_for->target->name
+             exchange_is_relayed_out(exchange) ? exchange->relay_out_for->target->name
                                                : service->name);
     if (exchange->attempt_us == 0)
         return;

@@ -3,14 +3,13 @@
 #include "node/proxy/exchange/body_limit.h"
 
 #include "model/kinds/kind_service.h"
-#include "node/proxy/forward/peer_relay_out.h"
 #include "node/proxy/upstream/upstream.h"
 
 static bool may_reach_http2(const struct exchange *exchange)
 {
     const struct upstream *upstream = exchange->upstream;
 
-    if (peer_relay_out_is_taken(exchange))
+    if (exchange_is_relayed_out(exchange))
         return exchange->relay_out_for->target->protocol != SERVICE_HTTP_1_1;
     if (upstream != NULL && upstream->is_connected)
         return upstream->type->is_http2;

@@ -1,20 +1,18 @@
-/* An exchange: one request and its response, from the parsed head to the last byte written.
- * It pins a configuration, owns an arena and has one timer.
+/* One request and its response, from the parsed headers until the last byte is written.
  *
- * exchange_begin.c routes it and runs its filters, attempt/ tries upstreams, response.c
- * handles their responses, body_stream.c moves bodies, header_rewrite.c writes heads,
- * local_reply.c writes the gateway's own responses, and exchange.c ends it. Exchanges are
- * reused with their arena, so a warm worker allocates nothing. The worker's thread only. */
+ * An exchange pins a configuration, owns an arena and has one timer. It is reused with its
+ * arena, so a warm worker allocates nothing for it. The modules of this folder read and
+ * write an exchange, but never advance or end it: forward/exchange_lifecycle.h does that.
+ * The worker's thread only. */
 #ifndef GW_NODE_PROXY_EXCHANGE_EXCHANGE_H
 #define GW_NODE_PROXY_EXCHANGE_EXCHANGE_H
 
 #include "http/chunked.h"
 #include "http/grpc.h"
 #include "node/health_state/extra_trial.h"
-#include "node/proxy/balancer/hang.h"
+#include "node/policy/limits/in_flight_table.h"
 #include "node/proxy/exchange/affinity.h"
 #include "node/proxy/exchange/downstream.h"
-#include "node/proxy/forward/fair_share.h"
 #include "node/proxy/io/body_buffer.h"
 #include "node/proxy/upstream/resolve.h"
 #include "node/proxy/upstream/worker_config.h"
@@ -66,6 +64,39 @@ struct retry_state {
     bool has_suspected_crash;
     bool has_retried_status;
     uint64_t throttle_class; /* of its route and request class; 0: it is never throttled */
+};
+
+/* See balancer/hang.h. */
+struct hang_watch {
+    uint64_t class;     /* 0: the request is not watched */
+    uint64_t due_ms;    /* of the next check; 0: none */
+    uint64_t resent_ms; /* of the last resend */
+    uint8_t resends;
+    uint8_t counted; /* a bit for each scope in which the attempt is evidence already */
+    bool is_trial;   /* it tests an endpoint that is suspected */
+};
+
+/* See forward/fair_share.h. Starts as zeros. */
+struct fair_share_claim {
+    struct {
+        struct fair_share *share;     /* NULL: no slot is counted */
+        in_flight_table_place *place; /* NULL: the client is not known */
+    } slots[2];                       /* the route's, the service's */
+    struct list_link in_holders;
+    struct fair_share *asks_at; /* NULL: it does not wait for a preemption */
+    uint64_t client;            /* 0: not computed yet */
+    uint64_t wait_due_ms;       /* when it stops waiting; 0: it has not waited */
+    uint64_t grace_due_ms;      /* nothing is preempted for it before this */
+};
+
+/* Of moving a piece of a body: see forward/body_stream.h and filter.h. */
+enum body_stream_result {
+    BODY_STREAM_OK,      /* all input is taken, or the body is done */
+    BODY_STREAM_BLOCKED, /* no more can be taken now */
+    BODY_STREAM_BAD,     /* the framing is wrong */
+    BODY_STREAM_TOO_LARGE,
+    BODY_STREAM_NO_MEMORY, /* part of the request body could not be kept */
+    BODY_STREAM_FAILED     /* the receiving side is broken */
 };
 
 struct exchange {
@@ -185,7 +216,7 @@ struct exchange {
     uint8_t tier;                    /* its importance; if relayed here, the sender's */
     struct service_live *hosts;      /* the Service that counts it as relayed */
     struct health_slot *guest_route; /* of the route that it matched there; may be NULL */
-    /* See breaker_check.h. */
+    /* See balancer/breaker_track.h. */
     uint64_t client;
     uint64_t request_class; /* 0: not classified */
     struct extra_trial extra_trial;
@@ -246,19 +277,6 @@ struct exchange {
     struct list_link in_detached;
 };
 
-/* Relays a TCP connection to the plan's service. `protocol` and `server_name` are for the
- * access log. The exchange and the connection may be over on return. */
-void exchange_begin_raw(struct downstream *downstream, const struct plan *plan,
-                        struct slice protocol, struct slice server_name);
-/* Counts and logs a rejected TCP connection. The caller closes it. */
-void exchange_refuse_raw(struct downstream *downstream, enum reason reason,
-                         struct slice protocol, struct slice server_name);
-/* Starts a request. `*rest` holds the bytes after its head, and is advanced past those
- * consumed. The message is borrowed for the call. The exchange may be over on return. */
-void exchange_begin(struct downstream *downstream, const struct http_message *message,
-                    struct slice *rest);
-/* More of the body. Takes what it can from *data; the exchange may be over on return. */
-void exchange_body(struct exchange *exchange, struct slice *data);
 /* Called before a stream passes the last part of its body, which may be empty. */
 static inline void exchange_body_ends(struct exchange *exchange)
 {
@@ -270,22 +288,6 @@ static inline bool exchange_excuses_slow_body(const struct exchange *exchange)
     return exchange->phase != PHASE_UPLOAD &&
            (exchange->expects || exchange->answer_started);
 }
-/* The client went away, and no longer has an exchange on return. Does not touch the client.
- */
-void exchange_client_gone(struct exchange *exchange);
-/* Continues a request that a filter paused. The exchange may be over on return. */
-void exchange_resume(struct exchange *exchange);
-/* The client's queue is empty again. */
-void exchange_drained(struct exchange *exchange);
-/* Gives up: sends an error response, or aborts if a response has already begun. */
-void exchange_fail(struct exchange *exchange, enum reason reason);
-/* Its endpoint was removed, and the time to finish is over. */
-void exchange_cut(struct exchange *exchange);
-/* The whole response has been passed to the client. Ends the attempt, if there is one, and
- * the exchange, once the rest of the request has been forwarded or discarded. */
-void exchange_finish(struct exchange *exchange, bool is_queued);
-/* Sets the timer for the current phase (exchange_time.c). */
-void exchange_rearm(struct exchange *exchange);
 /* Changes a header of the response. A filter reserves the room in `count_headers`. */
 static inline void exchange_add_change(struct exchange *exchange, struct slice name,
                                        struct slice value, bool add)
@@ -309,9 +311,15 @@ static inline void exchange_touch(struct exchange *exchange)
 {
     exchange->active_ms = core_now_ms(exchange->worker);
 }
-/* Decides for a response head whether the connection closes after it. A later drain changes
- * nothing, because the client may already send its next request. */
+
+/* Whether the request is sent through another gateway (forward/peer_relay_out.h). */
+static inline bool exchange_is_relayed_out(const struct exchange *exchange)
+{
+    return exchange->relay_out_for != NULL;
+}
+
+/* Decides whether the connection closes after the response whose headers are being written.
+ * A drain that begins later changes nothing: the client will send its next request. */
 bool exchange_decide_close(const struct exchange *exchange);
-void exchange_free_all(struct worker *worker);
 
 #endif

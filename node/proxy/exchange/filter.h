@@ -10,7 +10,7 @@
 #ifndef GW_NODE_PROXY_EXCHANGE_FILTER_H
 #define GW_NODE_PROXY_EXCHANGE_FILTER_H
 
-#include "node/proxy/forward/body_stream.h"
+#include "node/proxy/exchange/exchange.h"
 #include "node/runtime_config/dry_run_result.h"
 
 /* When `on_request` runs. A chain is sorted by stage. */

@@ -9,7 +9,6 @@
 #include "net/socket/address.h"
 #include "node/observe/spans.h"
 #include "node/proxy/exchange/header_rewrite.h"
-#include "node/proxy/forward/peer_relay_out.h"
 #include "node/proxy/worker/redact.h"
 #include "node/runtime_config/endpoint_name.h"
 
@@ -421,7 +420,7 @@ void tracing_attempt_end(struct exchange *exchange, const struct attempt_span *s
     put(&emit, "gw.endpoint", endpoint->name);
     put(&emit, "gw.region", endpoint->region);
     const uint32_t share = health_slot_share(service->health_state);
-    if (!peer_relay_out_is_taken(exchange))
+    if (!exchange_is_relayed_out(exchange))
         put(&emit, "gw.breaker",
             share == HEALTH_STATE_ALL ? SLICE("closed")
             : share == 0              ? SLICE("open")

@@ -2,9 +2,9 @@
  * What is refused for a ban is not booked either, or no ban would ever end. */
 #include "node/proxy/filters/ban.h"
 
+#include "node/proxy/balancer/breaker_track.h"
 #include "node/proxy/exchange/filter.h"
 #include "node/proxy/exchange/header_rewrite.h"
-#include "node/proxy/forward/breaker_check.h"
 
 static bool is_among(const struct banned *banned, const struct runtime_config *runtime,
                      const uint8_t *ip, bool is_ip6)
@@ -23,7 +23,7 @@ static bool is_banned(struct exchange *exchange, struct slice client_ip)
     if (worker->banned == NULL && !counts)
         return false;
     const bool is_peer = client_ip.data == exchange->downstream->peer->ip_text;
-    breaker_check_address(exchange, client_ip, exchange->client_ip,
+    breaker_track_address(exchange, client_ip, exchange->client_ip,
                           &exchange->is_client_ip6);
     const bool is_out = is_among(worker->banned, exchange->serving->runtime,
                                  exchange->client_ip, exchange->is_client_ip6);
@@ -95,7 +95,7 @@ bool ban_covers_request(const struct exchange *exchange, const struct plan *plan
     if (worker->banned == NULL ||
         (is_peer && header_rewrite_is_trusted(exchange->downstream)))
         return false;
-    breaker_check_address(exchange, client_ip, ip, &is_ip6);
+    breaker_track_address(exchange, client_ip, ip, &is_ip6);
     return is_among(worker->banned, worker->serving->runtime, ip, is_ip6) &&
            !addresses_allow(plan->ban_exemptions, plan->ban_exemption_count, client_ip);
 }

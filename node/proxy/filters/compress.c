@@ -8,6 +8,7 @@
 #include "http/fields.h"
 #include "http/gzip.h"
 #include "node/proxy/exchange/trailers.h"
+#include "node/proxy/forward/body_stream.h"
 
 #include <stdlib.h>
 

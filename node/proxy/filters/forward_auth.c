@@ -5,6 +5,7 @@
 #include "http/connection_auth.h"
 #include "node/proxy/exchange/auth_pin.h"
 #include "node/proxy/filters/auth.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/forward/subrequest.h"
 #include "node/runtime_config/endpoint_name.h"
 

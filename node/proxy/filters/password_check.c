@@ -8,8 +8,9 @@
 #include "node/proxy/filters/password_check.h"
 
 #include "base/hash.h"
+#include "node/proxy/balancer/breaker_track.h"
 #include "node/proxy/filters/auth.h"
-#include "node/proxy/forward/breaker_check.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 #include "pki/password.h"
 #include "pki/random.h"
 
@@ -255,7 +256,7 @@ static struct job *add_job(struct password_checker *checker,
     if (job == NULL)
         return NULL;
     decay_counters(checker);
-    breaker_check_address(exchange, query->client_ip, ip, &is_ip6);
+    breaker_track_address(exchange, query->client_ip, ip, &is_ip6);
     *job = (struct job){.checker = checker,
                         .by_address = count_check(checker, checker->by_address,
                                                   slice_of(ip, is_ip6 ? 8 : 4)),

@@ -3,6 +3,7 @@
 #include "node/proxy/filters/rate_wait.h"
 
 #include "node/policy/limits/shared_counters.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/worker/worker_internal.h"
 
 #define WAIT_MAX 8192u /* of a worker */

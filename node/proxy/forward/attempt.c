@@ -3,7 +3,9 @@
  * again, retry.c's. */
 #include "node/proxy/forward/attempt.h"
 
+#include "node/proxy/balancer/breaker_track.h"
 #include "node/proxy/balancer/evidence.h"
+#include "node/proxy/balancer/hang.h"
 #include "node/proxy/balancer/pick_endpoint.h"
 #include "node/proxy/exchange/deadline_header.h"
 #include "node/proxy/exchange/tracing.h"
@@ -12,6 +14,7 @@
 #include "node/proxy/forward/breaker_check.h"
 #include "node/proxy/forward/bulkhead_queue.h"
 #include "node/proxy/forward/endpoint_wait.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/forward/fallback.h"
 #include "node/proxy/forward/hedge.h"
 #include "node/proxy/forward/peer_relay_out.h"
@@ -71,7 +74,7 @@ void attempt_end(struct exchange *exchange, enum outcome outcome, bool keep)
     count_outcome(exchange, outcome);
     tell_span(exchange, outcome);
     /* An injected black hole stands for a broken network: no connection was made. */
-    breaker_check_ended(exchange,
+    breaker_track_ended(exchange,
                         exchange->phase == PHASE_HOLE && evidence == OUTCOME_TIMEOUT
                             ? OUTCOME_CONNECT_FAILURE
                             : evidence);
@@ -82,7 +85,7 @@ void attempt_end(struct exchange *exchange, enum outcome outcome, bool keep)
     /* Another gateway takes a FIN for a half-close and keeps waiting. That is wanted only
      * if the deadline that it was sent is about to expire, so that it counts the timeout.
      */
-    if (upstream != NULL && peer_relay_out_is_taken(exchange))
+    if (upstream != NULL && exchange_is_relayed_out(exchange))
         upstream->closes_with_reset =
             outcome == OUTCOME_CANCELLED ||
             (outcome == OUTCOME_TIMEOUT && exchange->head_end == NULL);
@@ -302,7 +305,7 @@ void attempt_connected(struct exchange *exchange, struct upstream *upstream, boo
     if (!is_there)
         fail_connect(exchange, upstream->tls_failed);
     else if (exchange->is_raw) {
-        breaker_check_answered(exchange, 0);
+        breaker_track_answered(exchange, 0);
         tunnel_begin_raw(exchange);
     } else
         send_head(exchange);
@@ -422,7 +425,7 @@ void attempt_fail(struct exchange *exchange, enum outcome outcome)
         return;
     if (retry_later(exchange, outcome, 0))
         return;
-    if (peer_relay_out_is_taken(exchange) && exchange->held_is_all &&
+    if (exchange_is_relayed_out(exchange) && exchange->held_is_all &&
         fallback_take(exchange, REASON_REGION_PATH))
         return;
     exchange_fail(exchange, retry_reason(outcome));

@@ -7,6 +7,7 @@
 #include "node/proxy/exchange/filter.h"
 #include "node/proxy/exchange/trailers.h"
 #include "node/proxy/forward/attempt.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/forward/request_buffer.h"
 #include "node/proxy/upstream/upstream.h"
 

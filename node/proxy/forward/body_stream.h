@@ -8,15 +8,6 @@
 
 #include "node/proxy/exchange/exchange.h"
 
-enum body_stream_result {
-    BODY_STREAM_OK,      /* all input is taken, or the body is done */
-    BODY_STREAM_BLOCKED, /* no more can be taken now */
-    BODY_STREAM_BAD,     /* the framing is wrong */
-    BODY_STREAM_TOO_LARGE,
-    BODY_STREAM_NO_MEMORY, /* part of the request body could not be kept */
-    BODY_STREAM_FAILED     /* the receiving side is broken */
-};
-
 /* Bytes of the request's body from *data, into `held` or to the upstream. */
 enum body_stream_result body_stream_request(struct exchange *exchange, struct slice *data);
 /* Holds all of `data`, from an HTTP/2 stream that closes in PHASE_UPLOAD, for

@@ -4,11 +4,14 @@
 #include "node/proxy/forward/bulkhead_queue.h"
 
 #include "base/time.h"
+#include "node/proxy/balancer/breaker_track.h"
 #include "node/proxy/exchange/exchange.h"
 #include "node/proxy/exchange/filter.h"
 #include "node/proxy/forward/attempt.h"
 #include "node/proxy/forward/breaker_check.h"
 #include "node/proxy/forward/endpoint_wait.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
+#include "node/proxy/forward/fair_share.h"
 #include "node/proxy/forward/peer_relay_in.h"
 #include "node/proxy/forward/ramp.h"
 #include "node/proxy/forward/service_headroom.h"
@@ -391,7 +394,7 @@ static void advance(struct worker *worker, struct bulkhead_state *gate)
         pass(next, gate);
         next->try_due_ms = UINT64_MAX;
         /* The breaker may have changed since. A trial would be lost by asking again. */
-        next->is_admitted = breaker_check_is_trial(next);
+        next->is_admitted = breaker_track_is_trial(next);
         list_append(&worker->through_gates, &next->in_queue);
     }
     bulkhead_state_settle(worker, gate);

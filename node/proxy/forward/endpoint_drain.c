@@ -4,6 +4,7 @@
 #include "node/proxy/forward/endpoint_drain.h"
 
 #include "node/proxy/exchange/exchange.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/upstream/worker_config.h"
 
 static void look_again(struct worker *worker, uint64_t at_ms)

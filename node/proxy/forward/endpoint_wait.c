@@ -4,6 +4,7 @@
 
 #include "node/proxy/balancer/pick_endpoint.h"
 #include "node/proxy/exchange/exchange.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/upstream/endpoint_limit.h"
 
 #define WAITS_MAX 8u

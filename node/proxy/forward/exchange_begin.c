@@ -11,6 +11,8 @@
 #include "http/grpc.h"
 #include "http/uri.h"
 #include "model/kinds/kind_service.h"
+#include "node/proxy/balancer/breaker_track.h"
+#include "node/proxy/balancer/hang.h"
 #include "node/proxy/exchange/access_format.h"
 #include "node/proxy/exchange/auth_pin.h"
 #include "node/proxy/exchange/body_limit.h"
@@ -24,8 +26,8 @@
 #include "node/proxy/exchange/public_url.h"
 #include "node/proxy/exchange/tracing.h"
 #include "node/proxy/forward/body_stream.h"
-#include "node/proxy/forward/breaker_check.h"
 #include "node/proxy/forward/bulkhead_queue.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/forward/fallback.h"
 #include "node/proxy/forward/local_reply.h"
 #include "node/proxy/forward/peer_relay_in.h"
@@ -193,7 +195,7 @@ static enum reason choose_service(struct exchange *exchange,
     if (target == NULL)
         return REASON_NO_ENDPOINT;
     exchange->service = &exchange->serving->services[target->number];
-    breaker_check_begin(exchange, vars->client_ip);
+    breaker_track_begin(exchange, vars->client_ip);
     return REASON_NONE;
 }
 
@@ -258,7 +260,7 @@ static void proxy(struct filter_ctx *ctx, struct slice *rest)
         return;
     }
     hang_read_request(exchange, message);
-    breaker_check_read_request(exchange, message);
+    breaker_track_read_request(exchange, message);
     retry_read_request(exchange, message);
     exchange->is_repeatable = retry_plan_has_method(
         &plan->retry, (enum http_method)exchange->method, message->method_name);
@@ -378,7 +380,7 @@ static void filter_raw(struct filter_ctx *ctx, uint32_t from)
         return;
     }
     exchange->service = &exchange->serving->services[target->number];
-    breaker_check_begin(exchange, client_ip);
+    breaker_track_begin(exchange, client_ip);
     affinity_read(exchange, NULL, client_ip);
     retry_budget_enter(&exchange->service->live->budget);
     exchange->is_in_budget = true;

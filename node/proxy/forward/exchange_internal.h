@@ -1,4 +1,4 @@
-/* What exchange.c, exchange_begin.c and upload.c share. */
+/* What exchange_lifecycle.c, exchange_begin.c and upload.c share. */
 #ifndef GW_NODE_PROXY_FORWARD_EXCHANGE_INTERNAL_H
 #define GW_NODE_PROXY_FORWARD_EXCHANGE_INTERNAL_H
 

@@ -4,14 +4,15 @@
 
 #include "base/hash.h"
 #include "base/time.h"
+#include "node/proxy/balancer/breaker_track.h"
 #include "node/proxy/exchange/access_format.h"
 #include "node/proxy/exchange/filter.h"
 #include "node/proxy/exchange/limit_cause.h"
 #include "node/proxy/exchange/tracing.h"
 #include "node/proxy/forward/attempt.h"
 #include "node/proxy/forward/body_stream.h"
-#include "node/proxy/forward/breaker_check.h"
 #include "node/proxy/forward/bulkhead_queue.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/forward/exchange_time.h"
 #include "node/proxy/forward/hedge.h"
 #include "node/proxy/forward/local_reply.h"
@@ -68,7 +69,7 @@ void exchange_release_slots(struct exchange *exchange)
     if (filter_chain_has(exchange, FILTER_HOOKS_RELEASE))
         filter_chain_release(exchange);
     hedge_cancel(exchange);
-    breaker_check_leave(exchange);
+    breaker_track_leave(exchange);
     bulkhead_queue_leave(exchange);
     peer_relay_in_leave(exchange);
     peer_relay_out_end(exchange);
@@ -181,26 +182,6 @@ void exchange_account(struct exchange *exchange)
     access_end(exchange);
 }
 
-/* Whether the next request cannot be reached by reading this one's body to its end. Without
- * 100 Continue, a client may or may not send the body (RFC 9110 §10.1.1). */
-static bool abandons_body(const struct exchange *exchange)
-{
-    return !exchange->body_done && (exchange->expects || exchange->is_body_unwanted ||
-                                    exchange->reason == REASON_BODY_TOO_LARGE ||
-                                    exchange->reason == REASON_BODY_TOO_SLOW ||
-                                    exchange->reason == REASON_REQUEST_TIMEOUT);
-}
-
-bool exchange_decide_close(const struct exchange *exchange)
-{
-    struct downstream *downstream = exchange->downstream;
-    downstream->wants_close |=
-        !exchange->client_keep_alive || exchange->worker->drain != DRAIN_NONE ||
-        exchange->worker->is_on_leave || downstream->peer->listener->is_closing ||
-        exchange->worker->overload.keeps_no_connection || abandons_body(exchange);
-    return downstream->wants_close;
-}
-
 static void exchange_over(struct exchange *exchange)
 {
     struct downstream *downstream = exchange->downstream;
@@ -296,7 +277,7 @@ void exchange_fail(struct exchange *exchange, enum reason reason)
     bulkhead_queue_stand_down(exchange);
     if (reason == REASON_UPSTREAM_RESET && memory_limit_take_denial(exchange->worker))
         reason = blame_memory(exchange);
-    if (peer_relay_out_is_taken(exchange) && !exchange->answer_started)
+    if (exchange_is_relayed_out(exchange) && !exchange->answer_started)
         reason = peer_relay_out_reason(exchange, reason);
     if (!exchange->answer_started && !exchange->is_raw) {
         exchange->body_discard = true;

@@ -2,9 +2,10 @@
  * it is set again. The kernel is asked only when a limit appears to have passed. */
 #include "node/proxy/forward/exchange_time.h"
 
+#include "node/proxy/balancer/hang.h"
 #include "node/proxy/forward/attempt.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/forward/hedge.h"
-#include "node/proxy/forward/peer_relay_out.h"
 #include "node/proxy/forward/tunnel.h"
 #include "node/proxy/forward/upload.h"
 #include "node/proxy/upstream/upstream.h"
@@ -38,7 +39,7 @@ static uint64_t progress_due_ms(const struct exchange *exchange)
         return UINT64_MAX;
     if (awaits_headers(exchange)) {
         limit_ms = exchange->header_timeout_ms;
-        if (limit_ms > 0 && peer_relay_out_is_taken(exchange))
+        if (limit_ms > 0 && exchange_is_relayed_out(exchange))
             limit_ms += RELAY_MARGIN_MS;
     } else if (exchange->phase == PHASE_UPLOAD) {
         limit_ms = upload_idle_ms(exchange);
@@ -161,8 +162,10 @@ void exchange_time_due(struct deadline *deadline, uint64_t now_ms)
     } else if (is_stalled(exchange, now_ms)) {
         end_stalled(exchange);
     } else {
-        if (hang_due_ms(exchange) <= now_ms)
-            hang_check(exchange, now_ms);
+        const uint32_t index =
+            hang_due_ms(exchange) <= now_ms ? hang_check(exchange, now_ms) : BALANCE_NONE;
+        if (index != BALANCE_NONE)
+            hedge_resend(exchange, index);
         exchange_rearm(exchange);
     }
 }

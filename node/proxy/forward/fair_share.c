@@ -8,6 +8,7 @@
 #include "node/proxy/exchange/header_rewrite.h"
 #include "node/proxy/forward/attempt.h"
 #include "node/proxy/forward/bulkhead_queue.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 
 /* How long a request holds a slot before it may be preempted, by what is lost. */
 #define UPLOAD_AGE_MS     100u  /* the upstream does not have the whole request */

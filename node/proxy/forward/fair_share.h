@@ -9,8 +9,6 @@
 #ifndef GW_NODE_PROXY_FORWARD_FAIR_SHARE_H
 #define GW_NODE_PROXY_FORWARD_FAIR_SHARE_H
 
-#include "base/list.h"
-#include "node/policy/limits/in_flight_table.h"
 #include "node/proxy/upstream/bulkhead_state.h"
 
 /* How often a waiting request asks for a preemption. */
@@ -22,19 +20,6 @@
 
 struct exchange;
 struct worker;
-
-/* An exchange's part. Starts as zeros. */
-struct fair_share_claim {
-    struct {
-        struct fair_share *share;     /* NULL: no slot is counted */
-        in_flight_table_place *place; /* NULL: the client is not known */
-    } slots[2];                       /* the route's, the service's */
-    struct list_link in_holders;
-    struct fair_share *asks_at; /* NULL: it does not wait for a preemption */
-    uint64_t client;            /* 0: not computed yet */
-    uint64_t wait_due_ms;       /* when it stops waiting; 0: it has not waited */
-    uint64_t grace_due_ms;      /* nothing is preempted for it before this */
-};
 
 enum fair_share_standing {
     FAIR_SHARE_EQUAL,

@@ -2,7 +2,7 @@
  * bulkhead and endpoints. Its key for hash is not: the request's head is gone. */
 #include "node/proxy/forward/fallback.h"
 
-#include "node/proxy/forward/breaker_check.h"
+#include "node/proxy/balancer/breaker_track.h"
 #include "node/proxy/forward/bulkhead_queue.h"
 #include "node/proxy/forward/local_reply.h"
 #include "node/proxy/forward/peer_relay_out.h"
@@ -46,7 +46,7 @@ void fallback_change(struct exchange *exchange, struct worker_config_service *se
         retry_budget_give(&before->budget);
     }
     retry_budget_leave(&before->budget);
-    breaker_check_leave(exchange);
+    breaker_track_leave(exchange);
     bulkhead_queue_leave_service(exchange);
     exchange->service = service;
     retry_budget_enter(&exchange->service->live->budget);
@@ -63,7 +63,7 @@ bool fallback_take(struct exchange *exchange, enum reason reason)
         (exchange->is_raw && fallback->service == NULL)) /* nobody there to read it */
         return false;
     const struct worker_config_service *first =
-        peer_relay_out_is_taken(exchange) ? exchange->relay_out_for : exchange->service;
+        exchange_is_relayed_out(exchange) ? exchange->relay_out_for : exchange->service;
     struct worker_config_service *service =
         fallback->service == NULL
             ? NULL

@@ -4,15 +4,16 @@
 #include "node/proxy/forward/hedge.h"
 
 #include "base/time.h"
+#include "node/proxy/balancer/breaker_track.h"
 #include "node/proxy/balancer/evidence.h"
+#include "node/proxy/balancer/hang.h"
 #include "node/proxy/balancer/pick_endpoint.h"
-#include "node/proxy/exchange/auth_pin.h"
+#include "node/proxy/balancer/resend.h"
 #include "node/proxy/exchange/tracing.h"
 #include "node/proxy/exchange/trailers.h"
 #include "node/proxy/forward/attempt.h"
-#include "node/proxy/forward/breaker_check.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/forward/interim.h"
-#include "node/proxy/forward/peer_relay_out.h"
 #include "node/proxy/forward/response.h"
 #include "node/proxy/upstream/connection_pool.h"
 #include "node/proxy/upstream/resolve.h"
@@ -63,7 +64,7 @@ static void end(struct hedge *hedge, enum outcome outcome)
                             &(struct attempt_end){.endpoint_index = hedge->index,
                                                   .begun_us = hedge->attempt_us,
                                                   .outcome = outcome});
-    breaker_check_hedge_ended(exchange, hedge->index, evidence);
+    breaker_track_hedge_ended(exchange, hedge->index, evidence);
     upstream_close(hedge->upstream);
     release(hedge);
 }
@@ -250,33 +251,12 @@ static const struct upstream_events hedge_events = {.connected = on_connected,
 
 /* ---- its beginning ---- */
 
-static bool may_go_elsewhere(const struct exchange *exchange)
-{
-    /* Another endpoint does not have the client's login, and would answer 401 first. */
-    return !peer_relay_out_is_taken(exchange) && exchange->upgrade.size == 0 &&
-           !exchange->has_connection_auth &&
-           auth_pin_endpoint(exchange, exchange->service) == BALANCE_NONE;
-}
-
-/* One run of the body can be sent to both at a time, if it is one that is kept. */
-static bool has_whole_body(const struct exchange *exchange)
-{
-    return exchange->body_done && exchange->held_is_all &&
-           exchange->held.size <= exchange->plan->retry.buffer_bytes &&
-           exchange->held.first == exchange->held.last;
-}
-
-bool hedge_is_possible(const struct exchange *exchange)
-{
-    return has_whole_body(exchange) && may_go_elsewhere(exchange);
-}
-
 void hedge_arm(struct exchange *exchange)
 {
     const struct hedge_plan *plan = exchange->plan->hedge;
 
     if (plan == NULL || exchange->hedge_count > 0 || !exchange->is_repeatable ||
-        !may_go_elsewhere(exchange))
+        !resend_may_go_elsewhere(exchange))
         return;
     if (exchange->retries == 0)
         hedge_budget_earn(&exchange->service->live->hedge_budget, plan->budget);
@@ -364,7 +344,7 @@ void hedge_start(struct exchange *exchange)
     uint64_t at_us = time_monotonic_us();
 
     exchange->hedge_due_ms = UINT64_MAX;
-    if (!has_whole_body(exchange))
+    if (!resend_has_whole_body(exchange))
         return;
     uint32_t index = pick_endpoint_for_hedge(exchange, at_us);
     if (index == BALANCE_NONE)

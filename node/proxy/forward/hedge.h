@@ -16,8 +16,6 @@ void hedge_arm(struct exchange *exchange);
 bool hedge_is_due(const struct exchange *exchange, uint64_t now_ms);
 /* The exchange goes on in any case. */
 void hedge_start(struct exchange *exchange);
-/* Whether the request can be in flight at two endpoints, as far as it has been received. */
-bool hedge_is_possible(const struct exchange *exchange);
 /* Sends a request that is stuck at a hung endpoint to another one, without policy or
  * budget (hang.h). The exchange goes on in any case. */
 void hedge_resend(struct exchange *exchange, uint32_t index);

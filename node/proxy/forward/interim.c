@@ -6,6 +6,7 @@
 #include "node/proxy/forward/interim.h"
 
 #include "node/proxy/exchange/header_rewrite.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 
 enum interim_result interim_relay(struct exchange *exchange,
                                   const struct http_message *message)

@@ -6,6 +6,7 @@
 #include "http/grpc.h"
 #include "node/proxy/exchange/access_format.h"
 #include "node/proxy/exchange/header_rewrite.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -8,108 +8,22 @@
 
 #include "base/time.h"
 #include "node/proxy/balancer/evidence.h"
-#include "node/proxy/exchange/auth_pin.h"
+#include "node/proxy/balancer/pick_gateway.h"
 #include "node/proxy/exchange/deadline_header.h"
 #include "node/proxy/forward/attempt.h"
 #include "node/proxy/forward/bulkhead_queue.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/forward/fallback.h"
 #include "node/proxy/forward/peer_relay_in.h"
 
-static bool was_tried(const struct exchange *exchange, uint32_t index)
-{
-    for (uint32_t i = 0; i < exchange->tried_count; i++)
-        if (exchange->tried[i] == index)
-            return true;
-    return false;
-}
-
-/* Whoever is half busy has enough to do. */
-#define SURPLUS_ROOM     (HEALTH_STATE_ALL / 2)
-#define SURPLUS_PART     10u   /* of calls under way, one may be another node's to serve */
-#define SURPLUS_PAUSE_MS 1000u /* after a refusal */
-
-#define FAILURE_US 4000000.0 /* the cost of a gateway that always fails */
-
-/* Expected time until an answer, and more for who is busy: all gateways are looked at, as
- * they are few. */
-static double cost_of(const struct worker_config_service *relay, uint32_t index,
-                      uint64_t now_us)
-{
-    const struct target_service *target = relay->target;
-    uint32_t room = health_slot_share(target->endpoints[index].health_state);
-    const struct endpoint_live *live = relay->lives[index];
-
-    return (1 + endpoint_live_cost(live, now_us, target->ewma_decay_ms) +
-            endpoint_live_failures(live, now_us, target->ewma_decay_ms) * FAILURE_US) *
-           HEALTH_STATE_ALL / room;
-}
-
-/* Whether the breakers of the Service and of the request's route are closed in `region`. */
-static bool is_well_in(const struct exchange *exchange,
-                       const struct target_service *service, unsigned region)
-{
-    const struct health_slot *route = plan_route_health_state(exchange->plan, service);
-
-    return health_slot_is_well_in(service->health_state, region) &&
-           (route == NULL || health_slot_is_well_in(route, region));
-}
-
-static uint32_t pick(const struct exchange *exchange, const struct target_service *service,
-                     uint64_t now_us)
-{
-    const struct worker_config_service *relay = &exchange->serving->relay;
-    const struct runtime_config_relay *ways =
-        runtime_config_relay(exchange->serving->runtime);
-    const uint32_t pinned = auth_pin_endpoint(exchange, relay);
-    uint32_t best = BALANCE_NONE;
-    double least = 0;
-
-    for (uint32_t i = 0; i < relay->target->endpoint_count; i++) {
-        unsigned region = ways->regions[i];
-        uint32_t room = health_slot_share(relay->target->endpoints[i].health_state);
-        if (was_tried(exchange, i) || room == 0 ||
-            (exchange->is_surplus && room < SURPLUS_ROOM) ||
-            (region != RELAY_HERE && service->is_strictly_local) ||
-            (region == RELAY_HERE ? !exchange->is_surplus
-                                  : !is_well_in(exchange, service, region)))
-            continue;
-        if (i == pinned)
-            return i;
-        /* The least busy one takes what is too much here. */
-        double cost =
-            exchange->is_surplus ? HEALTH_STATE_ALL - room : cost_of(relay, i, now_us);
-        if (best == BALANCE_NONE || cost < least) {
-            best = i;
-            least = cost;
-        }
-    }
-    return best;
-}
-
-uint32_t peer_relay_out_pick(const struct exchange *exchange, uint64_t now_us)
-{
-    return pick(exchange, exchange->relay_out_for->target, now_us);
-}
-
-static bool is_well_elsewhere(const struct exchange *exchange)
-{
-    const struct runtime_config_relay *ways =
-        runtime_config_relay(exchange->serving->runtime);
-
-    if (exchange->service->target->is_strictly_local)
-        return false;
-    for (uint32_t i = 0; i < ways->service.endpoint_count; i++)
-        if (ways->regions[i] != RELAY_HERE &&
-            is_well_in(exchange, exchange->service->target, ways->regions[i]))
-            return true;
-    return false;
-}
+#define SURPLUS_PART     10u   /* of requests in flight, one may go to another node */
+#define SURPLUS_PAUSE_MS 1000u /* after a rejection */
 
 /* What is under way as bytes cannot say where it wants to go. */
 static bool may_be_relayed(const struct exchange *exchange)
 {
     return exchange->serving->relay.target != NULL && !exchange->is_raw &&
-           !exchange->is_guest && !peer_relay_out_is_taken(exchange) &&
+           !exchange->is_guest && !exchange_is_relayed_out(exchange) &&
            exchange->held_is_all;
 }
 
@@ -153,7 +67,7 @@ static enum peer_relay_out take(struct exchange *exchange)
 
     /* Endpoints that were tried are none of the gateways. */
     exchange->tried_count = 0;
-    if (pick(exchange, service->target, time_monotonic_us()) == BALANCE_NONE ||
+    if (pick_gateway(exchange, service->target, time_monotonic_us()) == BALANCE_NONE ||
         !address_it(exchange)) {
         worker_metrics_relay(counts, RELAY_OUT_NO_GATEWAY);
         return PEER_RELAY_OUT_CLOSED;
@@ -169,8 +83,9 @@ static enum peer_relay_out take(struct exchange *exchange)
 
 enum peer_relay_out peer_relay_out_take(struct exchange *exchange)
 {
-    return may_be_relayed(exchange) && is_well_elsewhere(exchange) ? take(exchange)
-                                                                   : PEER_RELAY_OUT_NONE;
+    return may_be_relayed(exchange) && pick_gateway_is_well_elsewhere(exchange)
+               ? take(exchange)
+               : PEER_RELAY_OUT_NONE;
 }
 
 bool peer_relay_out_has_room(const struct exchange *exchange)
@@ -183,7 +98,8 @@ bool peer_relay_out_has_room(const struct exchange *exchange)
         worker->surplus_count > worker->exchange_count / SURPLUS_PART)
         return false;
     for (uint32_t i = 0; i < relay->target->endpoint_count; i++)
-        if (health_slot_share(relay->target->endpoints[i].health_state) >= SURPLUS_ROOM)
+        if (health_slot_share(relay->target->endpoints[i].health_state) >=
+            PICK_GATEWAY_SURPLUS_ROOM)
             return true;
     return false;
 }
@@ -208,7 +124,7 @@ void peer_relay_out_end(struct exchange *exchange)
 
 void peer_relay_out_leave(struct exchange *exchange)
 {
-    if (!peer_relay_out_is_taken(exchange))
+    if (!exchange_is_relayed_out(exchange))
         return;
     peer_relay_out_end(exchange);
     exchange->is_surplus = false;

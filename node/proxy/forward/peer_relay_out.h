@@ -29,12 +29,6 @@ void peer_relay_out_take_surplus(struct exchange *exchange);
 /* The exchange is over. */
 void peer_relay_out_end(struct exchange *exchange);
 
-static inline bool peer_relay_out_is_taken(const struct exchange *exchange)
-{
-    return exchange->relay_out_for != NULL;
-}
-/* The gateway for the next attempt, none that was tried; BALANCE_NONE: there is none. */
-uint32_t peer_relay_out_pick(const struct exchange *exchange, uint64_t now_us);
 /* The other gateway's answer has come. True: it was a refusal, and the exchange has gone on
  * otherwise; it may be over. */
 bool peer_relay_out_answered(struct exchange *exchange, const struct http_message *message);

@@ -4,8 +4,9 @@
 #include "node/proxy/forward/ramp.h"
 
 #include "base/time.h"
-#include "node/proxy/forward/breaker_check.h"
+#include "node/proxy/balancer/breaker_track.h"
 #include "node/proxy/forward/bulkhead_queue.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 
 #define IN_FLIGHT_BASE 1024 /* stands in for a bulkhead that is not configured */
 #define IN_FLIGHT_MIN  100
@@ -17,7 +18,7 @@ static uint32_t share_of(const struct exchange *exchange)
 {
     const struct target_service *target = exchange->service->target;
     const struct health_slot *route =
-        target->bulkhead.in_flight == 0 ? breaker_check_route(exchange) : NULL;
+        target->bulkhead.in_flight == 0 ? breaker_track_route(exchange) : NULL;
     const uint32_t share = health_slot_share(target->health_state);
 
     return route != NULL && health_slot_share(route) < share ? health_slot_share(route)
@@ -64,7 +65,7 @@ bool ramp_delays(struct exchange *exchange)
     const struct bulkhead_state_node *node = exchange->service->live->gate.node;
     const uint64_t now_ms = core_now_ms(exchange->worker);
 
-    if (breaker_check_is_trial(exchange) ||
+    if (breaker_track_is_trial(exchange) ||
         atomic_load(&node->bulkhead.in_flight) < bound_of(exchange))
         return false;
     if (exchange->ramp_due_ms == 0)

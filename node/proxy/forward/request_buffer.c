@@ -2,6 +2,8 @@
  * use all of it, and every other request of the node would be rejected. */
 #include "node/proxy/forward/request_buffer.h"
 
+#include "node/proxy/forward/exchange_lifecycle.h"
+
 #include <assert.h>
 #include <stdio.h>
 

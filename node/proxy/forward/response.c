@@ -2,15 +2,17 @@
 #include "node/proxy/forward/response.h"
 
 #include "base/prefetch.h"
+#include "node/proxy/balancer/breaker_track.h"
 #include "node/proxy/balancer/evidence.h"
+#include "node/proxy/balancer/hang.h"
 #include "node/proxy/exchange/auth_pin.h"
 #include "node/proxy/exchange/filter.h"
 #include "node/proxy/exchange/header_rewrite.h"
 #include "node/proxy/exchange/trailers.h"
 #include "node/proxy/forward/attempt.h"
 #include "node/proxy/forward/body_stream.h"
-#include "node/proxy/forward/breaker_check.h"
 #include "node/proxy/forward/bulkhead_queue.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/forward/hedge.h"
 #include "node/proxy/forward/interim.h"
 #include "node/proxy/forward/peer_relay_out.h"
@@ -71,7 +73,7 @@ static void took(struct exchange *exchange, const struct http_message *message)
     worker_metrics_upstream_duration(&exchange->worker->counts, &live->counts, live->name,
                                      exchange->took_us);
     if (exchange->is_response_evidence)
-        breaker_check_answered(exchange, message->status);
+        breaker_track_answered(exchange, message->status);
 }
 
 /* A call of gRPC that fails before it says anything has its status in the head. */
@@ -95,7 +97,7 @@ static void begin(struct exchange *exchange, const struct http_message *message,
 
     exchange->status = message->status;
     auth_pin_read_response(exchange, message);
-    if (peer_relay_out_is_taken(exchange) && peer_relay_out_answered(exchange, message))
+    if (exchange_is_relayed_out(exchange) && peer_relay_out_answered(exchange, message))
         return;
     exchange->is_unavailable = is_unavailable(exchange, message);
     retry_read_response(exchange);

@@ -13,9 +13,9 @@
 #include "node/proxy/forward/retry.h"
 
 #include "base/hash.h"
+#include "node/proxy/balancer/breaker_track.h"
 #include "node/proxy/balancer/pick_endpoint.h"
-#include "node/proxy/forward/breaker_check.h"
-#include "node/proxy/forward/peer_relay_out.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/upstream/connection_pool.h"
 #include "node/proxy/upstream/upstream.h"
 
@@ -92,7 +92,7 @@ void retry_read_request(struct exchange *exchange, const struct http_message *me
         return;
     exchange->retry.throttle_class =
         hash_stable_seeded(exchange->plan->route,
-                           breaker_check_class_of(exchange, message)) |
+                           breaker_track_class_of(exchange, message)) |
         1;
 }
 
@@ -235,7 +235,7 @@ static bool take_budget(struct exchange *exchange)
 static bool suspects_crash(struct exchange *exchange, enum outcome outcome)
 {
     if (outcome != OUTCOME_RESET || exchange->retry.has_suspected_crash ||
-        peer_relay_out_is_taken(exchange))
+        exchange_is_relayed_out(exchange))
         return false;
     exchange->retry.has_suspected_crash = exchange->retry.awaits_crash = true;
     reconnect_check(exchange->service->endpoints[exchange->endpoint_index]);

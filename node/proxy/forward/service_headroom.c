@@ -4,6 +4,7 @@
 
 #include "model/kinds/kind_service.h"
 #include "node/proxy/exchange/exchange.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/upstream/upstream_conn.h"
 #include "node/proxy/upstream/upstream_h2_stream.h"
 

@@ -8,6 +8,7 @@
 #include "node/proxy/exchange/header_rewrite.h"
 #include "node/proxy/forward/attempt.h"
 #include "node/proxy/forward/bulkhead_queue.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/forward/peer_relay_in.h"
 #include "node/proxy/upstream/upstream.h"
 #include "node/proxy/upstream/upstream_conn.h"

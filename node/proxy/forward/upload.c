@@ -5,6 +5,7 @@
 #include "node/proxy/forward/attempt.h"
 #include "node/proxy/forward/body_stream.h"
 #include "node/proxy/forward/exchange_internal.h"
+#include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/upstream/upstream_conn.h"
 #include "node/proxy/worker/drain_report.h"
 
