@@ -144,9 +144,9 @@ static void stop(struct worker *worker)
     worker_config_unpin(worker->serving);
     worker->serving = NULL;
     uv_close((uv_handle_t *)&worker->prepare, on_prepare_closed);
-    io_batch_close(&worker->flows);
+    io_batch_close(&worker->io);
     loop_close(&worker->loop, NULL, NULL);
-    shared_zone_ignore(&worker->shared_counters->shared_zone, &worker->ear);
+    shared_zone_ignore(&worker->shared_counters->shared_zone, &worker->waker);
     mailbox_close(&worker->inbox, NULL);
 }
 
@@ -190,9 +190,10 @@ static void settle(struct worker *worker)
         h2_session_flush_all(worker);
         upstream_h2_flush_all(worker);
         conn_tls_state_run(&worker->tls);
-    } while (
-        !list_is_empty(&worker->through_gates) || !list_is_empty(&worker->h2_flushes) ||
-        !list_is_empty(&worker->upstream_h2_flushes) || !list_is_empty(&worker->h2_news));
+    } while (!list_is_empty(&worker->queues.ready) ||
+             !list_is_empty(&worker->h2_server.flushes) ||
+             !list_is_empty(&worker->h2_client.flushes) ||
+             !list_is_empty(&worker->h2_client.news));
     memory_limit_publish(worker);
     headroom_update(worker, fd_limit_publish(worker));
 }
@@ -207,7 +208,7 @@ static void on_prepare(uv_prepare_t *prepare)
     const uint64_t settled_ms = uv_hrtime() / 1000000;
     uint64_t done_ms = settled_ms;
     while (done_ms == settled_ms && done_ms <= now_ms + STALE_MS &&
-           io_batch_go_on(&worker->flows)) {
+           io_batch_go_on(&worker->io)) {
         settle(worker);
         done_ms = uv_hrtime() / 1000000;
     }
@@ -215,16 +216,16 @@ static void on_prepare(uv_prepare_t *prepare)
     /* What came to the loop since it last looked has waited for all of this turn. */
     if (done_ms > now_ms + worker->worst_lag_ms)
         worker->worst_lag_ms = done_ms - now_ms;
-    atomic_store_explicit(&worker->turned_ms, now_ms, memory_order_relaxed);
-    atomic_store_explicit(&worker->load_in_flight, worker->exchange_count,
+    atomic_store_explicit(&worker->published.turned_ms, now_ms, memory_order_relaxed);
+    atomic_store_explicit(&worker->published.in_flight, worker->exchange_count,
                           memory_order_relaxed);
-    atomic_store_explicit(&worker->load_turned_away, worker->exchanges_turned_away,
+    atomic_store_explicit(&worker->published.turned_away, worker->exchanges_turned_away,
                           memory_order_relaxed);
-    atomic_store_explicit(&worker->load_begun, worker->exchanges_begun,
+    atomic_store_explicit(&worker->published.begun, worker->exchanges_begun,
                           memory_order_relaxed);
-    atomic_store_explicit(&worker->load_answered, worker->counts.answered,
+    atomic_store_explicit(&worker->published.answered, worker->counts.answered,
                           memory_order_relaxed);
-    atomic_store_explicit(&worker->load_failed, worker->counts.failed,
+    atomic_store_explicit(&worker->published.failed, worker->counts.failed,
                           memory_order_relaxed);
 }
 
@@ -235,7 +236,8 @@ static void tell_lag(struct worker *worker, uint64_t now_ms)
 
     if (worker->swept_ms != 0 && now_ms > due_ms + worker->worst_lag_ms)
         worker->worst_lag_ms = now_ms - due_ms;
-    atomic_store_explicit(&worker->load_lag_ms, worker->worst_lag_ms, memory_order_relaxed);
+    atomic_store_explicit(&worker->published.lag_ms, worker->worst_lag_ms,
+                          memory_order_relaxed);
     worker->worst_lag_ms = 0;
     worker->swept_ms = now_ms;
 }
@@ -255,10 +257,10 @@ static void on_sweep(struct wheel_timer *timer, uint64_t now_ms)
     reclaim_memory(worker);
     memory_limit_sweep(worker);
     fd_limit_sweep(worker);
-    metric_add(worker->slow_lane, worker->flows.lane_total);
-    worker->flows.lane_total = 0;
+    metric_add(worker->slow_lane, worker->io.lane_total);
+    worker->io.lane_total = 0;
     overload_sweep(worker);
-    atomic_store_explicit(&worker->load_buffers, overload_buffers(worker),
+    atomic_store_explicit(&worker->published.buffers, overload_buffers(worker),
                           memory_order_relaxed);
     pool_sweep(worker);
     endpoint_drain_sweep(worker);
@@ -276,7 +278,7 @@ static void run(void *argument)
     sigemptyset(&pipe);
     sigaddset(&pipe, SIGPIPE);
     pthread_sigmask(SIG_BLOCK, &pipe, NULL);
-    shared_zone_listen(&worker->shared_counters->shared_zone, &worker->ear);
+    shared_zone_listen(&worker->shared_counters->shared_zone, &worker->waker);
     tls_alloc_cache_use(true);
     uv_run(&worker->uv, UV_RUN_DEFAULT);
     tls_alloc_cache_end();
@@ -285,9 +287,9 @@ static void run(void *argument)
 /* ---- any thread ---- */
 
 /* The loop turns, and looks before it sleeps again (bulkhead_queue_run). */
-static void on_called(struct zone_waiter *ear)
+static void on_called(struct zone_waiter *waker)
 {
-    struct worker *worker = container_of(ear, struct worker, ear);
+    struct worker *worker = container_of(waker, struct worker, waker);
 
     atomic_store(&worker->is_called, true);
     wakeup_ring(&worker->inbox.wakeup);
@@ -299,7 +301,7 @@ static void worker_free(struct worker *worker)
     fd_limit_deinit(worker);
     headroom_deinit(worker);
     pool_deinit(worker);
-    table_deinit(&worker->route_gates);
+    table_deinit(&worker->queues.route_bulkheads);
     exchange_free_all(worker);
     filter_list_deinit_worker(worker);
     client_free_all(worker);
@@ -312,7 +314,7 @@ static void worker_free(struct worker *worker)
     buffer_pool_deinit(&worker->blocks);
     conn_tls_state_deinit(&worker->tls);
     conn_limit_free_all(worker);
-    io_batch_deinit(&worker->flows);
+    io_batch_deinit(&worker->io);
     free(worker->request);
     free(worker->response);
     free(worker->head);
@@ -330,8 +332,8 @@ enum result worker_start(const struct worker_options *options, struct worker **r
     atomic_init(&worker->next_count, worker->count);
     worker->control = options->control;
     worker->access_log = options->access_log;
-    worker->recall = options->recall;
-    worker->spans = options->spans;
+    worker->recent_errors = options->recall;
+    worker->tracing.spans = options->spans;
     worker->own_shared_counters =
         options->shared_counters == NULL ? shared_counters_new() : NULL;
     worker->shared_counters = options->shared_counters == NULL ? worker->own_shared_counters
@@ -341,17 +343,17 @@ enum result worker_start(const struct worker_options *options, struct worker **r
         memcpy(worker->node_name, name.data, name.size);
     rng_init_random(&worker->rng);
     buffer_pool_init(&worker->blocks);
-    table_init(&worker->endpoints);
-    table_init(&worker->services);
-    table_init(&worker->route_gates);
-    list_init(&worker->with_idle);
-    list_init(&worker->unused);
-    list_init(&worker->unused_services);
-    list_init(&worker->through_gates);
-    list_init(&worker->lined_gates);
-    list_init(&worker->placeless);
-    list_init(&worker->slot_holders);
-    worker->ear.called = on_called;
+    table_init(&worker->pool.endpoints);
+    table_init(&worker->pool.services);
+    table_init(&worker->queues.route_bulkheads);
+    list_init(&worker->pool.with_idle);
+    list_init(&worker->pool.unused);
+    list_init(&worker->pool.unused_services);
+    list_init(&worker->queues.ready);
+    list_init(&worker->queues.bulkheads);
+    list_init(&worker->queues.for_connection);
+    list_init(&worker->queues.slot_holders);
+    worker->waker.called = on_called;
     revocation_init(&worker->revocation);
     list_init(&worker->acceptors);
     list_init(&worker->clients);
@@ -363,7 +365,7 @@ enum result worker_start(const struct worker_options *options, struct worker **r
     bool has_log =
         options->access_log == NULL || access_log_add(options->access_log, options->number);
     if (!has_log || !filter_list_init_worker(worker) ||
-        !io_batch_init(&worker->flows, &worker->blocks, &worker->backpressure) ||
+        !io_batch_init(&worker->io, &worker->blocks, &worker->backpressure) ||
         worker->request == NULL || worker->response == NULL || worker->head == NULL ||
         worker->shared_counters == NULL || !h2_session_start_worker(worker) ||
         !upstream_h2_start_worker(worker) || !conn_tls_state_init(&worker->tls) ||
@@ -390,7 +392,7 @@ enum result worker_start(const struct worker_options *options, struct worker **r
         "Times that a connection was deferred until all others had been served.",
         (struct slice){NULL, 0}, (int)options->number);
     int rc = uv_loop_init(&worker->uv);
-    if (rc == 0 && (rc = io_batch_open(&worker->flows, &worker->uv)) != 0)
+    if (rc == 0 && (rc = io_batch_open(&worker->io, &worker->uv)) != 0)
         uv_loop_close(&worker->uv);
     if (rc != 0) {
         worker_free(worker);
@@ -406,7 +408,7 @@ enum result worker_start(const struct worker_options *options, struct worker **r
         goto fail;
     pause_init(worker);
     set_wall_clock(worker);
-    atomic_store(&worker->turned_ms, uv_now(&worker->uv));
+    atomic_store(&worker->published.turned_ms, uv_now(&worker->uv));
     worker->sweep.fire = on_sweep;
     loop_start_timer(&worker->loop, &worker->sweep, CORE_SWEEP_MS);
     rc = uv_thread_create(&worker->thread, run, worker);
@@ -532,7 +534,8 @@ void worker_count_set(struct worker *worker, unsigned count)
 
 uint64_t worker_turned_ms(const struct worker *worker)
 {
-    uint64_t turned_ms = atomic_load_explicit(&worker->turned_ms, memory_order_relaxed);
+    uint64_t turned_ms =
+        atomic_load_explicit(&worker->published.turned_ms, memory_order_relaxed);
     uint64_t now_ms = time_monotonic_ms();
     return now_ms > turned_ms ? now_ms - turned_ms : 0;
 }
@@ -546,16 +549,17 @@ void worker_load(const struct worker *worker, struct worker_load *ret_load)
     if (pthread_getcpuclockid(worker->thread, &clock) == 0)
         clock_gettime(clock, &taken);
     *ret_load = (struct worker_load){
-        .in_flight = atomic_load_explicit(&worker->load_in_flight, memory_order_relaxed),
+        .in_flight =
+            atomic_load_explicit(&worker->published.in_flight, memory_order_relaxed),
         .turned_away =
-            atomic_load_explicit(&worker->load_turned_away, memory_order_relaxed),
-        .begun = atomic_load_explicit(&worker->load_begun, memory_order_relaxed),
-        .answered = atomic_load_explicit(&worker->load_answered, memory_order_relaxed),
-        .failed = atomic_load_explicit(&worker->load_failed, memory_order_relaxed),
-        .lag_ms = atomic_load_explicit(&worker->load_lag_ms, memory_order_relaxed),
+            atomic_load_explicit(&worker->published.turned_away, memory_order_relaxed),
+        .begun = atomic_load_explicit(&worker->published.begun, memory_order_relaxed),
+        .answered = atomic_load_explicit(&worker->published.answered, memory_order_relaxed),
+        .failed = atomic_load_explicit(&worker->published.failed, memory_order_relaxed),
+        .lag_ms = atomic_load_explicit(&worker->published.lag_ms, memory_order_relaxed),
         .processor_us = (uint64_t)taken.tv_sec * 1000000 + (uint64_t)taken.tv_nsec / 1000,
-        .buffers =
-            (unsigned)atomic_load_explicit(&worker->load_buffers, memory_order_relaxed)};
+        .buffers = (unsigned)atomic_load_explicit(&worker->published.buffers,
+                                                  memory_order_relaxed)};
     /* An idle loop turns once a second. One that does not is still at its turn. */
     if (late_ms > CORE_SWEEP_MS + ret_load->lag_ms)
         ret_load->lag_ms = late_ms - CORE_SWEEP_MS;

@@ -197,8 +197,8 @@ static void update(struct worker *worker, const struct worker_socket *sockets, s
         worker->serving->runtime, slice_from_string(sockets[0].listener));
     struct acceptor *acceptor = acceptor_named(worker, sockets[0].listener);
     bool is_refused = config == NULL || worker->is_stopping ||
-                      worker->drain >= DRAIN_CLOSED ||
-                      (worker->drain != DRAIN_NONE && worker->is_handed_over);
+                      worker->drain.phase >= DRAIN_CLOSED ||
+                      (worker->drain.phase != DRAIN_NONE && worker->drain.is_handed_over);
     if (acceptor == NULL && !is_refused && sockets[0].fd >= 0)
         acceptor = acceptor_new(worker, sockets[0].listener, config);
     if (acceptor == NULL)
@@ -269,11 +269,11 @@ void acceptor_relay(struct worker *worker, int fd)
     const struct runtime_config_relay *relay =
         worker->serving == NULL ? NULL : runtime_config_relay(worker->serving->runtime);
     struct acceptor *acceptor =
-        relay == NULL || worker->is_stopping || worker->drain >= DRAIN_CLOSED
+        relay == NULL || worker->is_stopping || worker->drain.phase >= DRAIN_CLOSED
             ? NULL
             : acceptor_named(worker, RUNTIME_CONFIG_RELAY);
     if (acceptor == NULL && relay != NULL && !worker->is_stopping &&
-        worker->drain < DRAIN_CLOSED)
+        worker->drain.phase < DRAIN_CLOSED)
         acceptor = acceptor_new(worker, RUNTIME_CONFIG_RELAY, &relay->listener);
     if (acceptor == NULL) {
         close(fd);

@@ -679,7 +679,7 @@ void client_open(struct acceptor *acceptor, int fd)
         .type = &downstream_type, .worker = worker, .peer = &client->peer};
     list_init(&client->peer.kept);
     deadline_init(&client->deadline, &worker->loop, client_time_due);
-    conn_init(&client->conn, &worker->flows, &events);
+    conn_init(&client->conn, &worker->io, &events);
     acceptor->client_count++;
     worker->client_count++;
     acceptor_count(acceptor);

@@ -92,7 +92,7 @@ static uint64_t idle_due_ms(const struct client *client)
     if (!acceptor->listener.is_closing)
         return due_ms;
     const uint64_t last_ms =
-        core_now_ms(worker) + (worker->drain >= DRAIN_CLOSED
+        core_now_ms(worker) + (worker->drain.phase >= DRAIN_CLOSED
                                    ? CLIENT_LINGER_MS
                                    : acceptor->listener.config->drain_ms);
     return last_ms < due_ms ? last_ms : due_ms;
@@ -100,7 +100,7 @@ static uint64_t idle_due_ms(const struct client *client)
 
 void client_time_watch_idle(struct client *client)
 {
-    client->is_untold = client->downstream.worker->drain != DRAIN_NONE;
+    client->is_untold = client->downstream.worker->drain.phase != DRAIN_NONE;
     deadline_set(&client->deadline, idle_due_ms(client));
 }
 

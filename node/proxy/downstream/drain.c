@@ -9,7 +9,7 @@
 
 static void close_sockets(struct worker *worker)
 {
-    worker->drain = DRAIN_CLOSED;
+    worker->drain.phase = DRAIN_CLOSED;
     list_each (&worker->acceptors, link) {
         acceptor_close(container_of(link, struct acceptor, link));
     }
@@ -21,11 +21,11 @@ static void close_sockets(struct worker *worker)
 
 static void on_timer(struct wheel_timer *timer, uint64_t now_ms)
 {
-    struct worker *worker = container_of(timer, struct worker, drain_timer);
-    if (worker->drain == DRAIN_ANNOUNCED) {
+    struct worker *worker = container_of(timer, struct worker, drain.timer);
+    if (worker->drain.phase == DRAIN_ANNOUNCED) {
         close_sockets(worker);
-        if (worker->drain == DRAIN_CLOSED)
-            wheel_start(&worker->loop.wheel, timer, now_ms + worker->drain_wait_ms);
+        if (worker->drain.phase == DRAIN_CLOSED)
+            wheel_start(&worker->loop.wheel, timer, now_ms + worker->drain.wait_ms);
     } else {
         drain_report_now(worker);
     }
@@ -34,18 +34,18 @@ static void on_timer(struct wheel_timer *timer, uint64_t now_ms)
 void drain_start(struct worker *worker, uint32_t delay_ms, uint32_t wait_ms,
                  bool is_handed_over)
 {
-    if (worker->drain != DRAIN_NONE)
+    if (worker->drain.phase != DRAIN_NONE)
         return;
-    worker->is_handed_over = is_handed_over;
-    worker->drain = DRAIN_ANNOUNCED;
-    worker->drain_wait_ms = wait_ms;
-    worker->drain_timer.fire = on_timer;
+    worker->drain.is_handed_over = is_handed_over;
+    worker->drain.phase = DRAIN_ANNOUNCED;
+    worker->drain.wait_ms = wait_ms;
+    worker->drain.timer.fire = on_timer;
     list_each (&worker->clients, link) {
         struct client *client = container_of(link, struct client, link);
         if (client->session != NULL)
             h2_session_drain(client->session);
     }
-    loop_start_timer(&worker->loop, &worker->drain_timer, delay_ms);
+    loop_start_timer(&worker->loop, &worker->drain.timer, delay_ms);
     if (!is_handed_over)
         return;
     list_each (&worker->acceptors, link) {

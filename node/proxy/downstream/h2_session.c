@@ -219,11 +219,11 @@ static int on_send_data(nghttp2_session *nghttp2, nghttp2_frame *frame,
     struct worker *worker = h2_session_worker(session);
     struct h2_stream *stream = source->ptr;
     (void)nghttp2, (void)frame;
-    if (H2_OUT_BYTES - worker->h2_out_size < 9 + size)
+    if (H2_OUT_BYTES - worker->h2_server.out_size < 9 + size)
         return NGHTTP2_ERR_WOULDBLOCK; /* once there is room */
-    char *to = worker->h2_out + worker->h2_out_size;
+    char *to = worker->h2_server.out + worker->h2_server.out_size;
     memcpy(to, header, 9);
-    worker->h2_out_size += 9 + h2_stream_take(stream, to + 9, size);
+    worker->h2_server.out_size += 9 + h2_stream_take(stream, to + 9, size);
     return 0;
 }
 
@@ -231,8 +231,8 @@ static int on_send_data(nghttp2_session *nghttp2, nghttp2_frame *frame,
 static bool write_out(struct h2_session *session)
 {
     struct worker *worker = h2_session_worker(session);
-    uv_buf_t buf = uv_buf_init(worker->h2_out, (unsigned)worker->h2_out_size);
-    worker->h2_out_size = 0;
+    uv_buf_t buf = uv_buf_init(worker->h2_server.out, (unsigned)worker->h2_server.out_size);
+    worker->h2_server.out_size = 0;
     return conn_send(&session->client->conn, &buf, 1, NULL) != CONN_FAILED;
 }
 
@@ -257,16 +257,18 @@ static bool gather_frames(struct h2_session *session)
         if (size < 0)
             return false;
         if (size > 0) {
-            if ((size_t)size > H2_OUT_BYTES - worker->h2_out_size && !write_out(session))
+            if ((size_t)size > H2_OUT_BYTES - worker->h2_server.out_size &&
+                !write_out(session))
                 return false;
-            memcpy(worker->h2_out + worker->h2_out_size, data, (size_t)size);
+            memcpy(worker->h2_server.out + worker->h2_server.out_size, data, (size_t)size);
             if (!session->has_sent_settings)
-                announce_max_streams(session, worker->h2_out + worker->h2_out_size);
-            worker->h2_out_size += (size_t)size;
+                announce_max_streams(session,
+                                     worker->h2_server.out + worker->h2_server.out_size);
+            worker->h2_server.out_size += (size_t)size;
             continue;
         }
         /* Nothing more, or no room for the next frame of data. */
-        if (worker->h2_out_size == 0)
+        if (worker->h2_server.out_size == 0)
             return true;
         if (!write_out(session))
             return false;
@@ -291,7 +293,7 @@ static void flush(struct h2_session *session)
     if (!conn_is_writing(&client->conn)) {
         bool is_fine = gather_frames(session);
         if (!is_fine) {
-            h2_session_worker(session)->h2_out_size = 0;
+            h2_session_worker(session)->h2_server.out_size = 0;
             client_close(client);
             return;
         }
@@ -311,13 +313,13 @@ static void flush(struct h2_session *session)
 void h2_session_wants_flush(struct h2_session *session)
 {
     if (!list_is_linked(&session->in_flush))
-        list_append(&h2_session_worker(session)->h2_flushes, &session->in_flush);
+        list_append(&h2_session_worker(session)->h2_server.flushes, &session->in_flush);
 }
 
 void h2_session_flush_all(struct worker *worker)
 {
     struct list_link *link;
-    while ((link = list_take_first(&worker->h2_flushes)) != NULL)
+    while ((link = list_take_first(&worker->h2_server.flushes)) != NULL)
         flush(container_of(link, struct h2_session, in_flush));
 }
 
@@ -512,7 +514,7 @@ bool h2_session_open(struct client *client)
 {
     struct worker *worker = client->downstream.worker;
     const struct runtime_config_listener *config = client->peer.listener->config;
-    struct h2_session *session = worker->free_h2_sessions;
+    struct h2_session *session = worker->h2_server.free_sessions;
     uint32_t window = (uint32_t)config->h2_stream_window;
     int32_t connection_window = (int32_t)config->h2_connection_window;
     const nghttp2_settings_entry settings[] = {
@@ -522,12 +524,12 @@ bool h2_session_open(struct client *client)
         {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, (uint32_t)config->header_bytes},
     };
 
-    if (worker->h2_out == NULL)
-        worker->h2_out = malloc(H2_OUT_BYTES);
-    if (worker->h2_out == NULL)
+    if (worker->h2_server.out == NULL)
+        worker->h2_server.out = malloc(H2_OUT_BYTES);
+    if (worker->h2_server.out == NULL)
         return false;
     if (session != NULL) {
-        worker->free_h2_sessions = session->next_free;
+        worker->h2_server.free_sessions = session->next_free;
     } else {
         session = malloc(sizeof *session);
         if (session == NULL)
@@ -546,17 +548,18 @@ bool h2_session_open(struct client *client)
      * stalled streams must hold less than half. */
     if (config->h2_windows_grow)
         session->spare_window_bytes = (uint32_t)connection_window / 8 * 3;
-    h2_options_set_limits(worker->h2_option, config->header_bytes,
+    h2_options_set_limits(worker->h2_server.option, config->header_bytes,
                           config->h2_control_frames.count);
     list_init(&session->streams);
     list_init(&session->waiting);
-    if (nghttp2_session_server_new3(&session->nghttp2, worker->h2_callbacks, session,
-                                    worker->h2_option, &worker->h2_memory.calls) != 0 ||
+    if (nghttp2_session_server_new3(&session->nghttp2, worker->h2_server.callbacks, session,
+                                    worker->h2_server.option,
+                                    &worker->h2_memory.calls) != 0 ||
         nghttp2_submit_settings(session->nghttp2, NGHTTP2_FLAG_NONE, settings,
                                 sizeof settings / sizeof settings[0]) != 0) {
         nghttp2_session_del(session->nghttp2);
-        session->next_free = worker->free_h2_sessions;
-        worker->free_h2_sessions = session;
+        session->next_free = worker->h2_server.free_sessions;
+        worker->h2_server.free_sessions = session;
         return false;
     }
     nghttp2_session_set_local_window_size(session->nghttp2, NGHTTP2_FLAG_NONE, 0,
@@ -564,7 +567,7 @@ bool h2_session_open(struct client *client)
     client->session = session;
     acceptor_of(&client->peer)->h2_count++;
     acceptor_count(acceptor_of(&client->peer));
-    if (worker->drain != DRAIN_NONE || client->peer.listener->is_closing)
+    if (worker->drain.phase != DRAIN_NONE || client->peer.listener->is_closing)
         h2_session_drain(session);
     h2_session_wants_flush(session);
     return true;
@@ -584,19 +587,19 @@ void h2_session_close(struct h2_session *session)
     session->nghttp2 = NULL;
     session->client->session = NULL;
     acceptor_of(&session->client->peer)->h2_count--;
-    session->next_free = worker->free_h2_sessions;
-    worker->free_h2_sessions = session;
+    session->next_free = worker->h2_server.free_sessions;
+    worker->h2_server.free_sessions = session;
 }
 
 bool h2_session_start_worker(struct worker *worker)
 {
     nghttp2_session_callbacks *calls;
-    list_init(&worker->h2_flushes);
+    list_init(&worker->h2_server.flushes);
     h2_memory_init(&worker->h2_memory);
-    if (nghttp2_session_callbacks_new(&worker->h2_callbacks) != 0 ||
-        nghttp2_option_new(&worker->h2_option) != 0)
+    if (nghttp2_session_callbacks_new(&worker->h2_server.callbacks) != 0 ||
+        nghttp2_option_new(&worker->h2_server.option) != 0)
         return false;
-    calls = worker->h2_callbacks;
+    calls = worker->h2_server.callbacks;
     nghttp2_session_callbacks_set_on_begin_headers_callback(calls, on_begin_headers);
     nghttp2_session_callbacks_set_on_header_callback(calls, on_header);
     /* Else it would be left out, and the request go on. */
@@ -607,22 +610,23 @@ bool h2_session_start_worker(struct worker *worker)
     nghttp2_session_callbacks_set_on_stream_close_callback(calls, on_stream_close);
     nghttp2_session_callbacks_set_on_frame_send_callback(calls, on_sent);
     nghttp2_session_callbacks_set_send_data_callback(calls, on_send_data);
-    nghttp2_option_set_no_auto_window_update(worker->h2_option, 1);
-    nghttp2_option_set_no_closed_streams(worker->h2_option, 1);
-    nghttp2_option_set_max_send_header_block_length(worker->h2_option, CORE_HEAD_BYTES);
+    nghttp2_option_set_no_auto_window_update(worker->h2_server.option, 1);
+    nghttp2_option_set_no_closed_streams(worker->h2_server.option, 1);
+    nghttp2_option_set_max_send_header_block_length(worker->h2_server.option,
+                                                    CORE_HEAD_BYTES);
     return true;
 }
 
 void h2_session_stop_worker(struct worker *worker)
 {
     struct h2_session *session;
-    while ((session = worker->free_h2_sessions) != NULL) {
-        worker->free_h2_sessions = session->next_free;
+    while ((session = worker->h2_server.free_sessions) != NULL) {
+        worker->h2_server.free_sessions = session->next_free;
         free(session);
     }
     h2_stream_free_all(worker);
-    nghttp2_session_callbacks_del(worker->h2_callbacks);
-    nghttp2_option_del(worker->h2_option);
+    nghttp2_session_callbacks_del(worker->h2_server.callbacks);
+    nghttp2_option_del(worker->h2_server.option);
     h2_memory_deinit(&worker->h2_memory);
-    free(worker->h2_out);
+    free(worker->h2_server.out);
 }

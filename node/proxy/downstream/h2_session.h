@@ -40,7 +40,7 @@ struct h2_session {
     nghttp2_session *nghttp2;
     struct list_link streams;  /* struct h2_stream */
     struct list_link waiting;  /* of these, with an exchange that waits for room */
-    struct list_link in_flush; /* of worker->h2_flushes: has something to send */
+    struct list_link in_flush; /* of worker->h2_server.flushes: has something to send */
     struct h2_session *next_free;
     struct h2_stream *in_head; /* its fields are coming; or NULL */
     unsigned stream_count;

@@ -402,7 +402,7 @@ static void done(struct downstream *downstream)
     drop_carry(stream);
     linger(stream);
     stream->session->client->served++;
-    if (worker->drain != DRAIN_NONE || worker->is_on_leave ||
+    if (worker->drain.phase != DRAIN_NONE || worker->is_on_leave ||
         downstream->peer->listener->is_closing)
         h2_session_drain(stream->session);
 }
@@ -447,9 +447,9 @@ static const struct downstream_type downstream_type = {
 struct h2_stream *h2_stream_open(struct h2_session *session, int32_t id)
 {
     struct worker *worker = session->client->downstream.worker;
-    struct h2_stream *stream = worker->free_h2_streams;
+    struct h2_stream *stream = worker->h2_server.free_streams;
     if (stream != NULL) {
-        worker->free_h2_streams = stream->next_free;
+        worker->h2_server.free_streams = stream->next_free;
     } else {
         stream = malloc(sizeof *stream);
         if (stream == NULL)
@@ -525,15 +525,15 @@ void h2_stream_close(struct h2_stream *stream)
     session->ended_ms = core_now_ms(worker);
     if (session->in_head == stream)
         session->in_head = NULL;
-    stream->next_free = worker->free_h2_streams;
-    worker->free_h2_streams = stream;
+    stream->next_free = worker->h2_server.free_streams;
+    worker->h2_server.free_streams = stream;
 }
 
 void h2_stream_free_all(struct worker *worker)
 {
     struct h2_stream *stream;
-    while ((stream = worker->free_h2_streams) != NULL) {
-        worker->free_h2_streams = stream->next_free;
+    while ((stream = worker->h2_server.free_streams) != NULL) {
+        worker->h2_server.free_streams = stream->next_free;
         free(stream);
     }
 }

@@ -72,7 +72,7 @@ static bool is_suspect(const struct client *client)
 /* `steps`: how many clients were scanned so far. */
 static bool is_enough(struct worker *worker, uint64_t steps)
 {
-    return fd_limit_publish(worker) + steps / STEPS_EACH < worker->sockets.full;
+    return fd_limit_publish(worker) + steps / STEPS_EACH < worker->fd_limit.full;
 }
 
 /* Scans from the oldest client. The boundary of the spared ones moves from the newest. */
@@ -100,27 +100,27 @@ static void displace(struct worker *worker, bool (*may_go)(const struct client *
 /* A worker can close only its own connections. Those with at least an even share do. */
 static bool has_even_share(const struct worker *worker)
 {
-    return worker->flows.socket_count >= worker->sockets.full / worker->count;
+    return worker->io.socket_count >= worker->fd_limit.full / worker->count;
 }
 
 /* Wakes the other workers to make room. Meanwhile, new clients may use half of the reserve
  * for upstream connections. */
 static bool borrow_room(struct worker *worker)
 {
-    struct fd_limit *sockets = &worker->sockets;
+    struct fd_limit *sockets = &worker->fd_limit;
     const bool has_room = fd_limit_publish(worker) <
                           sockets->full + (sockets->node_limit - sockets->full) / 2;
 
     if (core_now_ms(worker) >= sockets->next_call_ms) {
         sockets->next_call_ms = core_now_ms(worker) + CALL_MS;
-        shared_zone_call(&worker->shared_counters->shared_zone, &worker->ear);
+        shared_zone_call(&worker->shared_counters->shared_zone, &worker->waker);
     }
     return has_room;
 }
 
 void reclaim_excess_sockets(struct worker *worker)
 {
-    if (fd_limit_publish(worker) > worker->sockets.full && has_even_share(worker))
+    if (fd_limit_publish(worker) > worker->fd_limit.full && has_even_share(worker))
         reclaim_socket(worker);
 }
 
@@ -132,7 +132,7 @@ bool reclaim_socket(struct worker *worker)
         return true;
     if (!has_even_share(worker))
         return borrow_room(worker);
-    if (core_now_ms(worker) < worker->sockets.next_look_ms)
+    if (core_now_ms(worker) < worker->fd_limit.next_look_ms)
         return false;
     displace(worker, is_suspect, &steps);
     if (!is_enough(worker, steps))
@@ -140,7 +140,7 @@ bool reclaim_socket(struct worker *worker)
     displace(worker, has_rested, &steps);
     displace(worker, is_new, &steps);
     if (!is_enough(worker, steps))
-        worker->sockets.next_look_ms = core_now_ms(worker) + LOOK_MS;
+        worker->fd_limit.next_look_ms = core_now_ms(worker) + LOOK_MS;
     return is_enough(worker, 0);
 }
 
@@ -157,7 +157,7 @@ static size_t held_idle(const struct client *client)
  * of them would serve no request until their idle timeout. */
 static void make_room(struct worker *worker)
 {
-    const uint64_t low = BACKPRESSURE_LOW(worker->budget.limit_bytes);
+    const uint64_t low = BACKPRESSURE_LOW(worker->memory_limit.limit_bytes);
     const uint64_t used = memory_limit_used(worker);
     if (used <= low)
         return;
@@ -186,7 +186,8 @@ static void make_room(struct worker *worker)
 /* Just below the limit every request is rejected too, since it would exceed the limit. */
 static bool has_room_for_request(const struct worker *worker)
 {
-    const uint64_t limit = worker->budget.limit_bytes, used = memory_limit_used(worker);
+    const uint64_t limit = worker->memory_limit.limit_bytes,
+                   used = memory_limit_used(worker);
     const size_t request =
         sizeof(struct client) + sizeof(struct exchange) + CONN_TLS_HANDSHAKE_BYTES;
 

@@ -333,7 +333,7 @@ static void remember(struct worker *worker, struct slice request_id, struct line
         line->capacity += 2;
         put(line, SLICE("}"));
     }
-    recent_errors_put(worker->recall, request_id, slice_of(line->data, line->size));
+    recent_errors_put(worker->recent_errors, request_id, slice_of(line->data, line->size));
 }
 
 static bool is_to_log(struct exchange *exchange)
@@ -360,7 +360,7 @@ void access_end(struct exchange *exchange)
         put_exchange(&line, exchange);
         end_line(&line, worker);
     }
-    if (worker->recall == NULL || exchange->is_raw || exchange->status < 400)
+    if (worker->recent_errors == NULL || exchange->is_raw || exchange->status < 400)
         return;
     if (!is_logged || !is_json) {
         line = (struct line){memory, 0, sizeof memory - 2, true};
@@ -382,7 +382,7 @@ void access_malformed(struct downstream *downstream, unsigned status, enum reaso
                      rng_below(&worker->rng, GW_SHARE_ALL) < settings->access_log_errors;
     struct line line = {memory, 0, sizeof memory - 2,
                         settings->access_log_json || !is_logged};
-    if (!is_logged && worker->recall == NULL)
+    if (!is_logged && worker->recent_errors == NULL)
         return;
     begin_line(&line, worker, serving->runtime, request_id);
     put_some(&line, SLICE("client_ip"), peer_ip(downstream->peer));
@@ -391,7 +391,7 @@ void access_malformed(struct downstream *downstream, unsigned status, enum reaso
     put_number(&line, SLICE("config_revision"), serving->revision);
     if (is_logged)
         end_line(&line, worker);
-    if (worker->recall != NULL && line.is_json)
+    if (worker->recent_errors != NULL && line.is_json)
         remember(worker, request_id, &line);
 }
 

@@ -15,7 +15,7 @@ bool exchange_decide_close(const struct exchange *exchange)
 {
     struct downstream *downstream = exchange->downstream;
     downstream->wants_close |=
-        !exchange->client_keep_alive || exchange->worker->drain != DRAIN_NONE ||
+        !exchange->client_keep_alive || exchange->worker->drain.phase != DRAIN_NONE ||
         exchange->worker->is_on_leave || downstream->peer->listener->is_closing ||
         exchange->worker->overload.keeps_no_connection || abandons_body(exchange);
     return downstream->wants_close;

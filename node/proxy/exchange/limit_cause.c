@@ -24,7 +24,7 @@ static enum limit_kind overload_cause(const struct exchange *exchange)
     if (service == NULL || memory_limit_is_spent(worker) ||
         slice_equal(exchange->reason_detail, SLICE("memory")))
         return LIMIT_KIND_MEMORY;
-    if (worker->flows.socket_count >= worker->flows.socket_limit)
+    if (worker->io.socket_count >= worker->io.socket_limit)
         return LIMIT_KIND_SOCKETS;
     if (service->target->pool_connections > 0 && !has_full_endpoint(service))
         return LIMIT_KIND_POOL_CONNECTIONS;

@@ -25,10 +25,10 @@ void tracing_start(struct worker *worker, struct metrics *metrics)
 {
     struct buffer labels;
 
-    buffer_init(&worker->span, SPAN_BYTES);
+    buffer_init(&worker->tracing.span, SPAN_BYTES);
     buffer_init(&labels, 0);
     metric_label(&labels, "result", SLICE("dropped"));
-    worker->spans_dropped =
+    worker->tracing.dropped =
         metrics_counter(metrics, "gw_trace_spans_total",
                         "Trace spans, by result: sent, refused by the collector, or "
                         "dropped because a buffer was full.",
@@ -39,12 +39,12 @@ void tracing_start(struct worker *worker, struct metrics *metrics)
 
 void tracing_stop(struct worker *worker)
 {
-    buffer_deinit(&worker->span);
+    buffer_deinit(&worker->tracing.span);
 }
 
 void tracing_sweep(struct worker *worker)
 {
-    worker->trace_wishes = (uint32_t)worker_share(worker, TRACING_WISHES);
+    worker->tracing.untrusted_left = (uint32_t)worker_share(worker, TRACING_WISHES);
 }
 
 /* ---- whose trace it is ---- */
@@ -86,9 +86,9 @@ static bool is_granted(struct exchange *exchange)
 {
     if (header_rewrite_is_trusted(exchange->downstream))
         return true;
-    if (exchange->worker->trace_wishes == 0)
+    if (exchange->worker->tracing.untrusted_left == 0)
         return false;
-    exchange->worker->trace_wishes--;
+    exchange->worker->tracing.untrusted_left--;
     return true;
 }
 
@@ -178,7 +178,7 @@ static void put_server(struct emit *emit, const struct exchange *exchange,
 static void tell_request(struct exchange *exchange, const struct http_message *message)
 {
     const struct downstream *downstream = exchange->downstream;
-    struct buffer *text = &exchange->worker->span;
+    struct buffer *text = &exchange->worker->tracing.span;
     char query[VALUE_BYTES];
     struct emit emit;
 
@@ -219,8 +219,8 @@ static void begin_span(struct emit *emit, struct exchange *exchange, const char 
         exchange->method == HTTP_METHOD_OTHER ? SLICE("HTTP") : method_of(exchange);
     char name[256];
 
-    buffer_reset(&exchange->worker->span);
-    emit_init(emit, &exchange->worker->span, false);
+    buffer_reset(&exchange->worker->tracing.span);
+    emit_init(emit, &exchange->worker->tracing.span, false);
     emit_object(emit);
     put_id(emit, "traceId", trace->context.trace, TRACE_ID_SIZE);
     put_id(emit, "spanId", id, TRACE_SPAN_SIZE);
@@ -255,10 +255,10 @@ static void end_span(struct emit *emit, struct worker *worker, bool has_failed)
         emit_object_end(emit);
     }
     emit_object_end(emit);
-    buffer_append(&worker->span, ",\n", 2);
-    if (worker->span.failed ||
-        !spans_put(worker->spans, worker->number, buffer_slice(&worker->span)))
-        metric_add(worker->spans_dropped, 1);
+    buffer_append(&worker->tracing.span, ",\n", 2);
+    if (worker->tracing.span.failed || !spans_put(worker->tracing.spans, worker->number,
+                                                  buffer_slice(&worker->tracing.span)))
+        metric_add(worker->tracing.dropped, 1);
 }
 
 static void put_failure(struct emit *emit, unsigned status, struct slice word)
@@ -289,7 +289,7 @@ void tracing_begin(struct exchange *exchange, const struct http_message *message
     const struct runtime_config_settings *settings = settings_of(exchange);
     struct worker *worker = exchange->worker;
 
-    if (!settings->traces || worker->spans == NULL)
+    if (!settings->traces || worker->tracing.spans == NULL)
         return;
     struct trace *trace = arena_zalloc(&exchange->arena, sizeof *trace);
     if (trace == NULL)

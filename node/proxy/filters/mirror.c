@@ -111,9 +111,9 @@ static void count_dropped(struct worker *worker,
 /* Copies for a slow mirror pile up, so they stop well before a limit that clients share. */
 static bool has_spare_capacity(struct worker *worker)
 {
-    return fd_limit_publish(worker) < worker->sockets.full / 4 * 3 &&
-           (worker->budget.limit_bytes == 0 ||
-            memory_limit_used(worker) < worker->budget.limit_bytes / 2);
+    return fd_limit_publish(worker) < worker->fd_limit.full / 4 * 3 &&
+           (worker->memory_limit.limit_bytes == 0 ||
+            memory_limit_used(worker) < worker->memory_limit.limit_bytes / 2);
 }
 
 static void drop_unsent(struct filter_ctx *ctx)

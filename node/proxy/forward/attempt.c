@@ -63,7 +63,7 @@ void attempt_end(struct exchange *exchange, enum outcome outcome, bool keep)
         return;
     if (exchange->phase == PHASE_UPLOAD) /* the response is complete */
         outcome = outcome_of_response(exchange);
-    uint64_t at_us = io_batch_now_us(&exchange->worker->flows);
+    uint64_t at_us = io_batch_now_us(&exchange->worker->io);
     uint64_t took_us =
         exchange->took_us > 0 ? exchange->took_us : at_us - exchange->attempt_us;
     pause_check(exchange->worker, &exchange->worker->pause, at_us / 1000);
@@ -234,11 +234,11 @@ static void connect_to(struct exchange *exchange, const struct address *address)
 {
     await_connection(exchange);
     const struct pool_call call = call_of(exchange);
-    const uint64_t denied_total = exchange->worker->flows.denied_total;
-    const uint64_t failed_total = exchange->worker->flows.failed_total;
+    const uint64_t denied_total = exchange->worker->io.denied_total;
+    const uint64_t failed_total = exchange->worker->io.failed_total;
     struct upstream *upstream = pool_connect(exchange->endpoint, address, &call);
     /* This node's own want. As a failure it would let a flood of clients open breakers. */
-    if (upstream == NULL && exchange->worker->flows.denied_total != denied_total) {
+    if (upstream == NULL && exchange->worker->io.denied_total != denied_total) {
         attempt_cancel(exchange);
         if (!hedge_take_over(exchange))
             exchange_fail(exchange, REASON_OVERLOADED);
@@ -253,7 +253,7 @@ static void connect_to(struct exchange *exchange, const struct address *address)
         const bool is_tls_failure = tls != NULL && tls_upstream_failure(tls) != NULL;
         /* Ports run out for each destination, so another endpoint is worth a retry. */
         exchange->has_local_error =
-            !is_tls_failure && exchange->worker->flows.failed_total == failed_total;
+            !is_tls_failure && exchange->worker->io.failed_total == failed_total;
         fail_connect(exchange, is_tls_failure);
         return;
     }
@@ -330,7 +330,7 @@ static uint32_t enter_endpoint(struct exchange *exchange, uint64_t at_us)
 void attempt_start(struct exchange *exchange)
 {
     const struct target_service *target = exchange->service->target;
-    uint64_t at_us = io_batch_now_us(&exchange->worker->flows);
+    uint64_t at_us = io_batch_now_us(&exchange->worker->io);
     endpoint_wait_end(exchange);
     if (!breaker_check_ask(exchange))
         return;

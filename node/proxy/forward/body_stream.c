@@ -90,7 +90,7 @@ static bool borrow(struct exchange *exchange, struct slice piece)
     struct body_buffer *held = &exchange->held;
 
     if (!exchange->body_done || held->size > 0 ||
-        !io_batch_lend(&exchange->worker->flows, piece, &held->loan))
+        !io_batch_lend(&exchange->worker->io, piece, &held->loan))
         return false;
     held->loan.due = on_loan_due;
     held->lent = piece.data;

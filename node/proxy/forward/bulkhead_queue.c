@@ -395,7 +395,7 @@ static void advance(struct worker *worker, struct bulkhead_state *gate)
         next->try_due_ms = UINT64_MAX;
         /* The breaker may have changed since. A trial would be lost by asking again. */
         next->is_admitted = breaker_track_is_trial(next);
-        list_append(&worker->through_gates, &next->in_queue);
+        list_append(&worker->queues.ready, &next->in_queue);
     }
     bulkhead_state_settle(worker, gate);
 }
@@ -565,7 +565,7 @@ void bulkhead_queue_run(struct worker *worker)
         struct list_link evicted;
         list_init(&evicted);
         fair_share_run(worker);
-        list_each (&worker->lined_gates, lined) {
+        list_each (&worker->queues.bulkheads, lined) {
             struct bulkhead_state *gate =
                 container_of(lined, struct bulkhead_state, in_lined);
             bulkhead_called(&gate->bulkhead);
@@ -578,6 +578,6 @@ void bulkhead_queue_run(struct worker *worker)
         filter_wake_all(worker);
         endpoint_wait_run(worker);
     }
-    while ((link = list_take_first(&worker->through_gates)) != NULL)
+    while ((link = list_take_first(&worker->queues.ready)) != NULL)
         bulkhead_queue_enter(container_of(link, struct exchange, in_queue));
 }

@@ -9,8 +9,8 @@
 
 static void look_again(struct worker *worker, uint64_t at_ms)
 {
-    if (worker->retire_ms == 0 || at_ms < worker->retire_ms)
-        worker->retire_ms = at_ms;
+    if (worker->pool.retire_ms == 0 || at_ms < worker->pool.retire_ms)
+        worker->pool.retire_ms = at_ms;
 }
 
 void endpoint_drain_others(struct worker *worker)
@@ -19,9 +19,9 @@ void endpoint_drain_others(struct worker *worker)
     struct table_slot *slot;
     size_t position = 0;
 
-    while ((slot = table_next(&worker->endpoints, &position)) != NULL) {
+    while ((slot = table_next(&worker->pool.endpoints, &position)) != NULL) {
         struct endpoint *endpoint = slot->value;
-        if (endpoint->joined == worker->joined || endpoint->retire_ms != 0 ||
+        if (endpoint->joined == worker->pool.joined || endpoint->retire_ms != 0 ||
             list_is_empty(&endpoint->exchanges))
             continue;
         endpoint->retire_ms = now_ms + endpoint->drain_ms;
@@ -63,10 +63,10 @@ void endpoint_drain_sweep(struct worker *worker)
 
     for (uint32_t i = 0; worker->serving != NULL && i < worker->serving->service_count; i++)
         cut_drained(&worker->serving->services[i], now_ms);
-    if (worker->retire_ms == 0 || now_ms < worker->retire_ms)
+    if (worker->pool.retire_ms == 0 || now_ms < worker->pool.retire_ms)
         return;
-    worker->retire_ms = 0;
-    while ((slot = table_next(&worker->endpoints, &position)) != NULL) {
+    worker->pool.retire_ms = 0;
+    while ((slot = table_next(&worker->pool.endpoints, &position)) != NULL) {
         struct endpoint *endpoint = slot->value;
         if (endpoint->retire_ms == 0)
             continue;

@@ -50,7 +50,7 @@ bool endpoint_wait_begin(struct exchange *exchange, uint32_t tried_count)
     exchange->phase = PHASE_WAIT;
     exchange->try_due_ms =
         core_after(worker, has_idle ? service->target->connect_timeout_ms : GRACE_MS);
-    list_append(&worker->placeless, &exchange->in_queue);
+    list_append(&worker->queues.for_connection, &exchange->in_queue);
     exchange_rearm(exchange);
     atomic_fetch_add(&worker->shared_counters->placeless, 1);
     shared_zone_call(&worker->shared_counters->shared_zone, NULL);
@@ -69,10 +69,10 @@ void endpoint_wait_end(struct exchange *exchange)
 void endpoint_wait_run(struct worker *worker)
 {
     endpoint_limit_close_wanted(worker);
-    list_each (&worker->placeless, waiting) {
+    list_each (&worker->queues.for_connection, waiting) {
         if (!may_go_on(container_of(waiting, struct exchange, in_queue)))
             continue;
         list_remove(waiting);
-        list_append(&worker->through_gates, waiting);
+        list_append(&worker->queues.ready, waiting);
     }
 }

@@ -55,7 +55,7 @@ struct exchange *exchange_take(struct downstream *downstream)
     exchange->grpc_due_ms = UINT64_MAX;
     exchange->phase = PHASE_WAIT;
     exchange->consumer = peer_subject(downstream->peer);
-    exchange->started_us = io_batch_read_clock(&worker->flows);
+    exchange->started_us = io_batch_read_clock(&worker->io);
     pause_check(worker, &worker->pause, exchange->started_us / 1000);
     overload_note(&worker->overload, exchange->started_us, core_now_ms(worker));
     downstream->exchange = exchange;

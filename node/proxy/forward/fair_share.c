@@ -63,7 +63,7 @@ void fair_share_take(struct exchange *exchange, unsigned index, struct fair_shar
     claim->slots[index].share = share;
     atomic_fetch_add(&share->total, 1);
     if (!list_is_linked(&claim->in_holders))
-        list_append(&worker->slot_holders, &claim->in_holders);
+        list_append(&worker->queues.slot_holders, &claim->in_holders);
     if (key == 0)
         return;
     in_flight_table_enter(&worker->shared_counters->crowd, key, IN_FLIGHT_TABLE_MOST,
@@ -225,10 +225,10 @@ static void preempt_class(struct worker *worker, uint32_t age_ms)
     struct list_link pending, *link;
 
     list_init(&pending);
-    list_move_all(&pending, &worker->slot_holders);
+    list_move_all(&pending, &worker->queues.slot_holders);
     while ((link = list_take_first(&pending)) != NULL) {
         struct exchange *exchange = container_of(link, struct exchange, claim.in_holders);
-        list_append(&worker->slot_holders, link);
+        list_append(&worker->queues.slot_holders, link);
         if (least_age_ms(exchange) != age_ms ||
             exchange->attempt_ms + age_ms > core_now_ms(worker))
             continue;
@@ -244,9 +244,9 @@ void fair_share_run(struct worker *worker)
 
     /* Wake-ups are frequent at a full bulkhead, and each walk visits all slot holders. */
     if (atomic_load(&worker->shared_counters->shared_zone.slot_askers) == 0 ||
-        core_now_ms(worker) < worker->preempt_from_ms)
+        core_now_ms(worker) < worker->queues.preempt_from_ms)
         return;
-    worker->preempt_from_ms = core_now_ms(worker) + FAIR_SHARE_POLL_MS / 5;
+    worker->queues.preempt_from_ms = core_now_ms(worker) + FAIR_SHARE_POLL_MS / 5;
     for (size_t i = 0; i < sizeof ages_ms / sizeof ages_ms[0]; i++)
         preempt_class(worker, ages_ms[i]);
 }

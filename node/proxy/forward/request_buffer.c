@@ -39,7 +39,7 @@ bool request_buffer_continue(struct exchange *exchange)
 bool request_buffer_has_room(const struct exchange *exchange, size_t size)
 {
     const uint64_t body_size = (uint64_t)exchange->held.size + size;
-    const uint64_t limit = exchange->worker->budget.limit_bytes;
+    const uint64_t limit = exchange->worker->memory_limit.limit_bytes;
 
     return body_size <= BODY_BUFFER_RUN_BYTES ||
            (body_size <= UINT32_MAX &&

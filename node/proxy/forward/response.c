@@ -62,7 +62,7 @@ static uint8_t read_grpc_status(const struct http_message *message)
 static void took(struct exchange *exchange, const struct http_message *message)
 {
     struct service_live *live = exchange->service->live;
-    uint64_t now_us = io_batch_now_us(&exchange->worker->flows);
+    uint64_t now_us = io_batch_now_us(&exchange->worker->io);
     exchange->took_us = now_us > exchange->attempt_us ? now_us - exchange->attempt_us : 1;
     pause_check(exchange->worker, &exchange->worker->pause, now_us / 1000);
     evidence_read_response(exchange, message);

@@ -252,10 +252,10 @@ static void connect_fresh(struct subrequest *subrequest)
         fail_connect(subrequest, false);
         return;
     }
-    const uint64_t denied_total = worker->flows.denied_total;
-    const uint64_t failed_total = worker->flows.failed_total;
+    const uint64_t denied_total = worker->io.denied_total;
+    const uint64_t failed_total = worker->io.failed_total;
     struct upstream *upstream = pool_connect(endpoint, &address, &subrequest->call);
-    subrequest->lacks_socket = worker->flows.denied_total != denied_total;
+    subrequest->lacks_socket = worker->io.denied_total != denied_total;
     if (upstream != NULL) {
         use(subrequest, upstream);
     } else if (subrequest->lacks_socket || !endpoint_limit_is_free(endpoint)) {
@@ -264,7 +264,7 @@ static void connect_fresh(struct subrequest *subrequest)
         const bool is_tls_failure =
             endpoint->tls != NULL && tls_upstream_failure(endpoint->tls) != NULL;
         subrequest->has_local_error =
-            !is_tls_failure && worker->flows.failed_total == failed_total;
+            !is_tls_failure && worker->io.failed_total == failed_total;
         fail_connect(subrequest, is_tls_failure);
     }
 }

@@ -23,11 +23,11 @@ void bulkhead_state_settle(struct worker *worker, struct bulkhead_state *gate)
     if (bulkhead->queued == 0)
         list_remove(&gate->in_lined);
     else if (!list_is_linked(&gate->in_lined))
-        list_append(&worker->lined_gates, &gate->in_lined);
+        list_append(&worker->queues.bulkheads, &gate->in_lined);
     if (!bulkhead->has_news)
         return;
     bulkhead->has_news = false;
-    shared_zone_call(&worker->shared_counters->shared_zone, &worker->ear);
+    shared_zone_call(&worker->shared_counters->shared_zone, &worker->waker);
 }
 
 void bulkhead_state_deinit(struct worker *worker, struct bulkhead_state *gate)

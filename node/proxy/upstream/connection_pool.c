@@ -29,7 +29,7 @@ static bool address_of(struct slice host, uint16_t port, struct address *ret)
 struct endpoint *pool_endpoint_ref(struct worker *worker, struct slice key,
                                    struct slice host, uint16_t port)
 {
-    struct endpoint *endpoint = table_get(&worker->endpoints, key);
+    struct endpoint *endpoint = table_get(&worker->pool.endpoints, key);
     if (endpoint != NULL) {
         list_remove(&endpoint->in_unused);
         endpoint->refs++;
@@ -55,7 +55,7 @@ struct endpoint *pool_endpoint_ref(struct worker *worker, struct slice key,
         if (endpoint->resolver == NULL)
             goto fail;
     }
-    if (!table_put(&worker->endpoints, endpoint->key, endpoint))
+    if (!table_put(&worker->pool.endpoints, endpoint->key, endpoint))
         goto fail;
     endpoint->refs = 1;
     return endpoint;
@@ -118,12 +118,12 @@ void pool_endpoint_unref(struct endpoint *endpoint)
     upstream_conn_close_idle(endpoint, UINT64_MAX);
     upstream_h2_leave_all(endpoint);
     endpoint->unused_since_ms = core_now_ms(endpoint->worker);
-    list_append(&endpoint->worker->unused, &endpoint->in_unused);
+    list_append(&endpoint->worker->pool.unused, &endpoint->in_unused);
 }
 
 struct service_live *pool_service_ref(struct worker *worker, struct slice name)
 {
-    struct service_live *service = table_get(&worker->services, name);
+    struct service_live *service = table_get(&worker->pool.services, name);
     if (service != NULL) {
         list_remove(&service->in_unused);
         service->refs++;
@@ -145,7 +145,7 @@ struct service_live *pool_service_ref(struct worker *worker, struct slice name)
                         sizeof *service->partial_hangs);
     const bool has_gate = service->latencies != NULL && service->partial_hangs != NULL &&
                           bulkhead_state_init(worker, &service->gate, 's', service->name);
-    if (!has_gate || !table_put(&worker->services, service->name, service)) {
+    if (!has_gate || !table_put(&worker->pool.services, service->name, service)) {
         if (has_gate)
             bulkhead_state_deinit(worker, &service->gate);
         shared_zone_unref(&worker->shared_counters->shared_zone, service->latencies);
@@ -163,7 +163,7 @@ void pool_service_unref(struct worker *worker, struct service_live *service)
     if (service == NULL || --service->refs > 0)
         return;
     service->unused_since_ms = core_now_ms(worker);
-    list_append(&worker->unused_services, &service->in_unused);
+    list_append(&worker->pool.unused_services, &service->in_unused);
 }
 
 /* ---- connections ---- */
@@ -247,7 +247,7 @@ struct upstream *pool_connect(struct endpoint *endpoint, const struct address *a
 static void endpoint_free(struct endpoint *endpoint)
 {
     list_remove(&endpoint->in_unused);
-    table_remove(&endpoint->worker->endpoints, endpoint->key);
+    table_remove(&endpoint->worker->pool.endpoints, endpoint->key);
     resolver_free(endpoint->resolver);
     endpoint_limit_deinit(endpoint);
     shared_zone_unref(&endpoint->worker->shared_counters->shared_zone,
@@ -262,7 +262,7 @@ static void endpoint_free(struct endpoint *endpoint)
 static void service_free(struct worker *worker, struct service_live *service)
 {
     list_remove(&service->in_unused);
-    table_remove(&worker->services, service->name);
+    table_remove(&worker->pool.services, service->name);
     retry_budget_deinit(&service->budget);
     bulkhead_state_deinit(worker, &service->gate);
     shared_zone_unref(&worker->shared_counters->shared_zone, service->latencies);
@@ -281,7 +281,7 @@ uint32_t pool_idle_ms(const struct endpoint *endpoint, uint32_t most_ms)
 void pool_close_rested(struct worker *worker, uint32_t most_ms)
 {
     uint64_t now_ms = core_now_ms(worker);
-    list_each (&worker->with_idle, link) {
+    list_each (&worker->pool.with_idle, link) {
         struct endpoint *endpoint = container_of(link, struct endpoint, in_idle);
         const uint32_t idle_ms = pool_idle_ms(endpoint, most_ms);
         if (idle_ms > 0 && now_ms >= idle_ms)
@@ -294,14 +294,14 @@ void pool_sweep(struct worker *worker)
 {
     uint64_t now_ms = core_now_ms(worker);
     pool_close_rested(worker, 0);
-    list_each (&worker->unused, link) {
+    list_each (&worker->pool.unused, link) {
         struct endpoint *endpoint = container_of(link, struct endpoint, in_unused);
         if (now_ms - endpoint->unused_since_ms < UNUSED_MS)
             break; /* in order of time */
         if (endpoint->open_count == 0 && resolver_is_quiet(endpoint->resolver))
             endpoint_free(endpoint);
     }
-    list_each (&worker->unused_services, link) {
+    list_each (&worker->pool.unused_services, link) {
         struct service_live *service = container_of(link, struct service_live, in_unused);
         if (now_ms - service->unused_since_ms < UNUSED_MS)
             break;
@@ -313,11 +313,11 @@ void pool_close_idle(struct worker *worker)
 {
     size_t position = 0;
     struct table_slot *slot;
-    while ((slot = table_next(&worker->endpoints, &position)) != NULL)
+    while ((slot = table_next(&worker->pool.endpoints, &position)) != NULL)
         reconnect_stop(slot->value);
     upstream_h2_stop(worker);
     position = 0;
-    while ((slot = table_next(&worker->endpoints, &position)) != NULL) {
+    while ((slot = table_next(&worker->pool.endpoints, &position)) != NULL) {
         struct endpoint *endpoint = slot->value;
         upstream_conn_close_idle(endpoint, UINT64_MAX);
         resolver_cancel(endpoint->resolver);
@@ -328,13 +328,13 @@ void pool_deinit(struct worker *worker)
 {
     size_t position = 0;
     struct table_slot *slot;
-    while ((slot = table_next(&worker->endpoints, &position)) != NULL)
+    while ((slot = table_next(&worker->pool.endpoints, &position)) != NULL)
         endpoint_free(slot->value);
     position = 0;
-    while ((slot = table_next(&worker->services, &position)) != NULL)
+    while ((slot = table_next(&worker->pool.services, &position)) != NULL)
         service_free(worker, slot->value);
-    table_deinit(&worker->endpoints);
-    table_deinit(&worker->services);
+    table_deinit(&worker->pool.endpoints);
+    table_deinit(&worker->pool.services);
     upstream_conn_free_all(worker);
     upstream_h2_free_all(worker);
 }

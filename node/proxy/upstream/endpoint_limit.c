@@ -136,7 +136,7 @@ bool endpoint_limit_is_wanted(const struct endpoint *endpoint)
 
 void endpoint_limit_close_wanted(struct worker *worker)
 {
-    list_each (&worker->with_idle, at) {
+    list_each (&worker->pool.with_idle, at) {
         struct endpoint *endpoint = container_of(at, struct endpoint, in_idle);
         if (endpoint_limit_is_wanted(endpoint))
             upstream_conn_close_oldest(endpoint);

@@ -98,7 +98,7 @@ static void connect_once(struct endpoint *endpoint)
     struct reconnect *reconnect = &endpoint->reconnect;
     struct worker *worker = endpoint->worker;
     struct address address = endpoint->address;
-    const uint64_t denied_total = worker->flows.denied_total;
+    const uint64_t denied_total = worker->io.denied_total;
 
     reconnect->started_ms = core_now_ms(worker);
     schedule(endpoint);
@@ -110,7 +110,7 @@ static void connect_once(struct endpoint *endpoint)
     struct upstream *upstream =
         resolved == RESOLVER_READY ? pool_connect(endpoint, &address, &call) : NULL;
     if (upstream == NULL) {
-        if (worker->flows.denied_total == denied_total) /* else the node's own limit */
+        if (worker->io.denied_total == denied_total) /* else the node's own limit */
             fail(endpoint);
         return;
     }
@@ -129,7 +129,7 @@ static void on_due(struct deadline *deadline, uint64_t now_ms)
     if (!suspicion_is_refusing(endpoint->live.suspicion, now_ms))
         finish(&endpoint->reconnect);
     else if (!endpoint->reconnect.is_enabled ||
-             endpoint->joined != endpoint->worker->joined)
+             endpoint->joined != endpoint->worker->pool.joined)
         reconnect_stop(endpoint);
     else if (endpoint->reconnect.upstream != NULL)
         fail(endpoint);

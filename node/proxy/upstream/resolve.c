@@ -206,7 +206,7 @@ static void on_raced(struct connector *connector, int fd, int error)
         note_winner(resolver, connector);
     if (conn != NULL)
         *race->slot = NULL;
-    resolver->worker->flows.socket_count--;
+    resolver->worker->io.socket_count--;
     resolver->race_count--;
     race->next_free = resolver->free_races;
     resolver->free_races = race;

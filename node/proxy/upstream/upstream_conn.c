@@ -242,8 +242,8 @@ static void on_closed(struct conn *conn)
     struct upstream_conn *upstream_conn = upstream_conn_of(conn);
     if (upstream_conn->h2 != NULL)
         upstream_h2_closed(upstream_conn->h2);
-    upstream_conn->next_free = upstream_conn->upstream.worker->free_outlets;
-    upstream_conn->upstream.worker->free_outlets = upstream_conn;
+    upstream_conn->next_free = upstream_conn->upstream.worker->pool.free_conns;
+    upstream_conn->upstream.worker->pool.free_conns = upstream_conn;
 }
 
 static const struct conn_events events = {
@@ -329,7 +329,7 @@ static void give(struct upstream *upstream, bool is_clean)
         list_prepend(&upstream_conn->peer->kept, &upstream_conn->in_peer);
     endpoint_limit_idle(endpoint, 1);
     if (endpoint->idle_count++ == 0)
-        list_append(&worker->with_idle, &endpoint->in_idle);
+        list_append(&worker->pool.with_idle, &endpoint->in_idle);
     if (upstream_conn->pin.is_set)
         pin_keep(upstream_conn);
 }
@@ -368,9 +368,9 @@ struct upstream_conn *upstream_conn_of_http1(struct upstream *upstream)
 
 static struct upstream_conn *upstream_conn_new(struct worker *worker)
 {
-    struct upstream_conn *upstream_conn = worker->free_outlets;
+    struct upstream_conn *upstream_conn = worker->pool.free_conns;
     if (upstream_conn != NULL) {
-        worker->free_outlets = upstream_conn->next_free;
+        worker->pool.free_conns = upstream_conn->next_free;
     } else {
         upstream_conn = malloc(sizeof *upstream_conn);
         if (upstream_conn == NULL)
@@ -378,7 +378,7 @@ static struct upstream_conn *upstream_conn_new(struct worker *worker)
         worker->allocated++;
     }
     *upstream_conn = (struct upstream_conn){.upstream = {.type = &http1, .worker = worker}};
-    conn_init(&upstream_conn->conn, &worker->flows, &events);
+    conn_init(&upstream_conn->conn, &worker->io, &events);
     return upstream_conn;
 }
 
@@ -548,8 +548,8 @@ void upstream_conn_close(struct upstream_conn *upstream_conn)
 void upstream_conn_free_all(struct worker *worker)
 {
     struct upstream_conn *upstream_conn;
-    while ((upstream_conn = worker->free_outlets) != NULL) {
-        worker->free_outlets = upstream_conn->next_free;
+    while ((upstream_conn = worker->pool.free_conns) != NULL) {
+        worker->pool.free_conns = upstream_conn->next_free;
         free(upstream_conn);
     }
 }

@@ -127,12 +127,12 @@ bool upstream_h2_start_worker(struct worker *worker)
     nghttp2_session_callbacks *callbacks;
     nghttp2_option *option;
 
-    list_init(&worker->h2_outlets);
-    list_init(&worker->upstream_h2_flushes);
-    list_init(&worker->h2_news);
+    list_init(&worker->h2_client.conns);
+    list_init(&worker->h2_client.flushes);
+    list_init(&worker->h2_client.news);
     if (nghttp2_session_callbacks_new(&callbacks) != 0)
         return false;
-    worker->h2_up_callbacks = callbacks;
+    worker->h2_client.callbacks = callbacks;
     nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
     nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
@@ -141,7 +141,7 @@ bool upstream_h2_start_worker(struct worker *worker)
     nghttp2_session_callbacks_set_on_frame_not_send_callback(callbacks, on_not_sent);
     if (nghttp2_option_new(&option) != 0)
         return false;
-    worker->h2_up_option = option;
+    worker->h2_client.option = option;
     nghttp2_option_set_no_auto_window_update(option, 1);
     nghttp2_option_set_no_closed_streams(option, 1);
     /* nghttp2 would reset a stream for whitespace around a value. h2_head.c checks the
@@ -163,13 +163,13 @@ struct upstream_h2 *upstream_h2_open(struct upstream_conn *upstream_conn)
         {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, UPSTREAM_H2_STREAM_WINDOW},
         {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, 64u << 10},
     };
-    struct upstream_h2 *h2 = worker->free_h2_outlets;
-    if (worker->h2_up_out == NULL)
-        worker->h2_up_out = malloc(OUT_BYTES);
-    if (worker->h2_up_out == NULL)
+    struct upstream_h2 *h2 = worker->h2_client.free_conns;
+    if (worker->h2_client.out == NULL)
+        worker->h2_client.out = malloc(OUT_BYTES);
+    if (worker->h2_client.out == NULL)
         return NULL;
     if (h2 != NULL) {
-        worker->free_h2_outlets = h2->next_free;
+        worker->h2_client.free_conns = h2->next_free;
     } else {
         h2 = malloc(sizeof *h2);
         if (h2 == NULL)
@@ -179,8 +179,9 @@ struct upstream_h2 *upstream_h2_open(struct upstream_conn *upstream_conn)
     *h2 = (struct upstream_h2){.upstream_conn = upstream_conn,
                                .idle_since_ms = core_now_ms(worker)};
     list_init(&h2->calls);
-    if (nghttp2_session_client_new3(&h2->session, worker->h2_up_callbacks, h2,
-                                    worker->h2_up_option, &worker->h2_memory.calls) != 0)
+    if (nghttp2_session_client_new3(&h2->session, worker->h2_client.callbacks, h2,
+                                    worker->h2_client.option,
+                                    &worker->h2_memory.calls) != 0)
         goto fail;
     if (nghttp2_submit_settings(h2->session, NGHTTP2_FLAG_NONE, settings,
                                 sizeof settings / sizeof settings[0]) != 0 ||
@@ -194,14 +195,14 @@ struct upstream_h2 *upstream_h2_open(struct upstream_conn *upstream_conn)
         list_append(&upstream_conn->upstream.endpoint->h2, &h2->in_endpoint);
     else
         list_prepend(&upstream_conn->upstream.endpoint->h2, &h2->in_endpoint);
-    list_append(&worker->h2_outlets, &h2->in_worker);
+    list_append(&worker->h2_client.conns, &h2->in_worker);
     if (upstream_conn->peer != NULL && !upstream_conn->pin.is_set)
         list_prepend(&upstream_conn->peer->kept, &upstream_conn->in_peer);
     return h2;
 
 fail:
-    h2->next_free = worker->free_h2_outlets;
-    worker->free_h2_outlets = h2;
+    h2->next_free = worker->h2_client.free_conns;
+    worker->h2_client.free_conns = h2;
     return NULL;
 }
 
@@ -209,8 +210,8 @@ void upstream_h2_closed(struct upstream_h2 *h2)
 {
     struct worker *worker = worker_of(h2);
     nghttp2_session_del(h2->session);
-    h2->next_free = worker->free_h2_outlets;
-    worker->free_h2_outlets = h2;
+    h2->next_free = worker->h2_client.free_conns;
+    worker->h2_client.free_conns = h2;
 }
 
 void upstream_h2_unlink(struct upstream_h2 *h2)
@@ -422,7 +423,7 @@ void upstream_h2_drained(struct upstream_h2 *h2, int error)
 void upstream_h2_wants_flush(struct upstream_h2 *h2)
 {
     if (list_is_linked(&h2->in_worker) && !list_is_linked(&h2->in_flush))
-        list_append(&worker_of(h2)->upstream_h2_flushes, &h2->in_flush);
+        list_append(&worker_of(h2)->h2_client.flushes, &h2->in_flush);
 }
 
 /* As much as the kernel takes. */
@@ -438,10 +439,10 @@ static void write_out(struct upstream_h2 *h2)
             more = nghttp2_session_mem_send(h2->session, &frames);
             if (more <= 0 || (size_t)more > FRAME_MAX)
                 break;
-            memcpy(worker->h2_up_out + size, frames, (size_t)more);
+            memcpy(worker->h2_client.out + size, frames, (size_t)more);
             size += (size_t)more;
         }
-        uv_buf_t buf = uv_buf_init(worker->h2_up_out, (unsigned)size);
+        uv_buf_t buf = uv_buf_init(worker->h2_client.out, (unsigned)size);
         if (size > 0 && conn_send(&h2->upstream_conn->conn, &buf, 1, NULL) == CONN_FAILED)
             return; /* it shows when it is read */
         if (more > (ssize_t)FRAME_MAX)
@@ -452,13 +453,13 @@ static void write_out(struct upstream_h2 *h2)
 bool upstream_h2_flush_all(struct worker *worker)
 {
     bool has_done = false;
-    while (!list_is_empty(&worker->h2_news) ||
-           !list_is_empty(&worker->upstream_h2_flushes)) {
+    while (!list_is_empty(&worker->h2_client.news) ||
+           !list_is_empty(&worker->h2_client.flushes)) {
         has_done = true;
         upstream_h2_stream_tell_all(worker);
-        while (!list_is_empty(&worker->upstream_h2_flushes)) {
-            struct upstream_h2 *h2 = container_of(worker->upstream_h2_flushes.next,
-                                                  struct upstream_h2, in_flush);
+        while (!list_is_empty(&worker->h2_client.flushes)) {
+            struct upstream_h2 *h2 =
+                container_of(worker->h2_client.flushes.next, struct upstream_h2, in_flush);
             list_remove(&h2->in_flush);
             if (h2->call_count == 0 &&
                 (h2->is_leaving || !h2->upstream_conn->upstream.is_connected))
@@ -486,7 +487,7 @@ void upstream_h2_leave_all(struct endpoint *endpoint)
 void upstream_h2_sweep(struct worker *worker, uint32_t most_ms)
 {
     uint64_t now_ms = core_now_ms(worker);
-    list_each (&worker->h2_outlets, link) {
+    list_each (&worker->h2_client.conns, link) {
         struct upstream_h2 *h2 = container_of(link, struct upstream_h2, in_worker);
         uint32_t idle_ms = pool_idle_ms(h2->upstream_conn->upstream.endpoint, most_ms);
         if (h2->call_count == 0 && idle_ms > 0 && now_ms - h2->idle_since_ms >= idle_ms)
@@ -496,19 +497,19 @@ void upstream_h2_sweep(struct worker *worker, uint32_t most_ms)
 
 void upstream_h2_stop(struct worker *worker)
 {
-    while (!list_is_empty(&worker->h2_outlets))
-        lose(container_of(worker->h2_outlets.next, struct upstream_h2, in_worker));
+    while (!list_is_empty(&worker->h2_client.conns))
+        lose(container_of(worker->h2_client.conns.next, struct upstream_h2, in_worker));
 }
 
 void upstream_h2_free_all(struct worker *worker)
 {
     struct upstream_h2 *h2;
-    while ((h2 = worker->free_h2_outlets) != NULL) {
-        worker->free_h2_outlets = h2->next_free;
+    while ((h2 = worker->h2_client.free_conns) != NULL) {
+        worker->h2_client.free_conns = h2->next_free;
         free(h2);
     }
     upstream_h2_stream_free_all(worker);
-    nghttp2_session_callbacks_del(worker->h2_up_callbacks);
-    nghttp2_option_del(worker->h2_up_option);
-    free(worker->h2_up_out);
+    nghttp2_session_callbacks_del(worker->h2_client.callbacks);
+    nghttp2_option_del(worker->h2_client.option);
+    free(worker->h2_client.out);
 }

@@ -33,7 +33,7 @@ static struct buffer_pool *blocks_of(struct upstream_h2_stream *call)
 static void has_news(struct upstream_h2_stream *call)
 {
     if (!list_is_linked(&call->in_news))
-        list_append(&call->upstream.worker->h2_news, &call->in_news);
+        list_append(&call->upstream.worker->h2_client.news, &call->in_news);
 }
 
 /* ---- memory ---- */
@@ -73,9 +73,9 @@ static void open_window(struct backpressure_wait *wait)
 struct upstream_h2_stream *upstream_h2_stream_new(struct upstream_h2 *h2)
 {
     struct worker *worker = h2->upstream_conn->upstream.worker;
-    struct upstream_h2_stream *call = worker->free_h2_calls;
+    struct upstream_h2_stream *call = worker->h2_client.free_streams;
     if (call != NULL) {
-        worker->free_h2_calls = call->next_free;
+        worker->h2_client.free_streams = call->next_free;
     } else {
         call = malloc(sizeof *call);
         if (call == NULL)
@@ -116,8 +116,8 @@ static void release(struct upstream_h2_stream *call)
     call->upstream.user = NULL;
     call->upstream.endpoint = NULL;
     call->h2 = NULL;
-    call->next_free = worker->over_h2_calls;
-    worker->over_h2_calls = call;
+    call->next_free = worker->h2_client.ended_streams;
+    worker->h2_client.ended_streams = call;
     if (h2 != NULL) {
         h2->call_count--;
         upstream_h2_settle(h2);
@@ -127,10 +127,10 @@ static void release(struct upstream_h2_stream *call)
 void upstream_h2_stream_recycle(struct worker *worker)
 {
     struct upstream_h2_stream *call;
-    while ((call = worker->over_h2_calls) != NULL) {
-        worker->over_h2_calls = call->next_free;
-        call->next_free = worker->free_h2_calls;
-        worker->free_h2_calls = call;
+    while ((call = worker->h2_client.ended_streams) != NULL) {
+        worker->h2_client.ended_streams = call->next_free;
+        call->next_free = worker->h2_client.free_streams;
+        worker->h2_client.free_streams = call;
     }
 }
 
@@ -138,8 +138,8 @@ void upstream_h2_stream_free_all(struct worker *worker)
 {
     struct upstream_h2_stream *call;
     upstream_h2_stream_recycle(worker);
-    while ((call = worker->free_h2_calls) != NULL) {
-        worker->free_h2_calls = call->next_free;
+    while ((call = worker->h2_client.free_streams) != NULL) {
+        worker->h2_client.free_streams = call->next_free;
         free(call);
     }
 }
@@ -536,9 +536,9 @@ static void tell(struct upstream_h2_stream *call)
 
 void upstream_h2_stream_tell_all(struct worker *worker)
 {
-    while (!list_is_empty(&worker->h2_news)) {
+    while (!list_is_empty(&worker->h2_client.news)) {
         struct upstream_h2_stream *call =
-            container_of(worker->h2_news.next, struct upstream_h2_stream, in_news);
+            container_of(worker->h2_client.news.next, struct upstream_h2_stream, in_news);
         list_remove(&call->in_news);
         tell(call);
     }

@@ -16,7 +16,7 @@ struct route_gate {
 
 static struct route_gate *route_gate_ref(struct worker *worker, struct slice route)
 {
-    struct route_gate *gate = table_get(&worker->route_gates, route);
+    struct route_gate *gate = table_get(&worker->queues.route_bulkheads, route);
     if (gate != NULL) {
         gate->refs++;
         return gate;
@@ -27,7 +27,7 @@ static struct route_gate *route_gate_ref(struct worker *worker, struct slice rou
         bulkhead_state_init(worker, &gate->gate, 'r', route)) {
         gate->route = slice_of(copy, route.size);
         gate->refs = 1;
-        if (table_put(&worker->route_gates, gate->route, gate))
+        if (table_put(&worker->queues.route_bulkheads, gate->route, gate))
             return gate;
         bulkhead_state_deinit(worker, &gate->gate);
     }
@@ -40,7 +40,7 @@ static void route_gate_unref(struct worker *worker, struct route_gate *gate)
 {
     if (gate == NULL || --gate->refs > 0)
         return;
-    table_remove(&worker->route_gates, gate->route);
+    table_remove(&worker->queues.route_bulkheads, gate->route);
     bulkhead_state_deinit(worker, &gate->gate);
     free((void *)(uintptr_t)gate->route.data);
     free(gate);
@@ -101,7 +101,7 @@ static bool join_service(struct worker_config *serving,
         pool_endpoint_speak(endpoint, target->protocol, target->introduces);
         endpoint->reconnect.is_enabled = target->balance_set.member_count > 1;
         endpoint->idle_ms = target->idle_ms;
-        endpoint->joined = serving->worker->joined;
+        endpoint->joined = serving->worker->pool.joined;
         endpoint->drain_ms = target->drain_ms;
         endpoint->retire_ms = 0;
         endpoint->h2_stream_window = target->h2_stream_window;
@@ -128,7 +128,7 @@ struct worker_config *worker_config_new(struct worker *worker,
         return NULL;
     }
     serving->worker = worker;
-    worker->joined++;
+    worker->pool.joined++;
     serving->runtime = runtime;
     serving->revision = runtime_config_revision(runtime);
     serving->pins = 1;

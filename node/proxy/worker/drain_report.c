@@ -7,10 +7,10 @@
 
 void drain_report_now(struct worker *worker)
 {
-    if (worker->drain == DRAIN_DONE)
+    if (worker->drain.phase == DRAIN_DONE)
         return;
-    worker->drain = DRAIN_DONE;
-    wheel_stop(&worker->loop.wheel, &worker->drain_timer);
+    worker->drain.phase = DRAIN_DONE;
+    wheel_stop(&worker->loop.wheel, &worker->drain.timer);
     struct worker_mail *mail = calloc(1, sizeof *mail);
     if (mail == NULL)
         return;
@@ -22,8 +22,8 @@ void drain_report_now(struct worker *worker)
 
 void drain_report_if_idle(struct worker *worker)
 {
-    if ((worker->drain == DRAIN_CLOSED ||
-         (worker->drain == DRAIN_ANNOUNCED && worker->is_handed_over)) &&
+    if ((worker->drain.phase == DRAIN_CLOSED ||
+         (worker->drain.phase == DRAIN_ANNOUNCED && worker->drain.is_handed_over)) &&
         worker->client_count == 0 && list_is_empty(&worker->detached_uploads))
         drain_report_now(worker);
 }

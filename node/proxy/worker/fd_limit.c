@@ -8,7 +8,7 @@ void fd_limit_init(struct worker *worker, struct metrics *metrics, uint64_t desc
     const struct slice none = {NULL, 0};
     const int shard = (int)worker->number;
 
-    worker->sockets = (struct fd_limit){
+    worker->fd_limit = (struct fd_limit){
         .descriptors = descriptors,
         .full = UINT64_MAX,
         .open = metrics_gauge(metrics, "gw_sockets_open",
@@ -31,15 +31,15 @@ static uint64_t reserve_of(uint64_t count)
 
 uint64_t fd_limit_publish(struct worker *worker)
 {
-    struct fd_limit *sockets = &worker->sockets;
-    const uint64_t own = worker->flows.socket_count;
+    struct fd_limit *sockets = &worker->fd_limit;
+    const uint64_t own = worker->io.socket_count;
 
     if (own != sockets->published)
         atomic_fetch_add(&worker->shared_counters->sockets, own - sockets->published);
     sockets->published = own;
     const uint64_t all = atomic_load(&worker->shared_counters->sockets), others = all - own;
     if (sockets->node_limit > 0)
-        worker->flows.socket_limit =
+        worker->io.socket_limit =
             others < sockets->node_limit ? sockets->node_limit - others : 0;
     return all;
 }
@@ -50,7 +50,7 @@ uint64_t fd_limit_publish(struct worker *worker)
 static uint64_t listening_excess(const struct worker *worker,
                                  const struct runtime_config *runtime)
 {
-    const uint64_t descriptors = worker->sockets.descriptors;
+    const uint64_t descriptors = worker->fd_limit.descriptors;
     uint64_t held = 2 * (uint64_t)worker->count * runtime_config_listener_count(runtime);
 
     if (held > descriptors / 2)
@@ -60,7 +60,7 @@ static uint64_t listening_excess(const struct worker *worker,
 
 void fd_limit_update(struct worker *worker, const struct runtime_config *runtime)
 {
-    struct fd_limit *sockets = &worker->sockets;
+    struct fd_limit *sockets = &worker->fd_limit;
     const uint64_t limit = sockets->descriptors - reserve_of(sockets->descriptors) -
                            listening_excess(worker, runtime);
 
@@ -74,12 +74,12 @@ void fd_limit_update(struct worker *worker, const struct runtime_config *runtime
 
 void fd_limit_deinit(struct worker *worker)
 {
-    if (worker->sockets.published > 0)
-        atomic_fetch_sub(&worker->shared_counters->sockets, worker->sockets.published);
+    if (worker->fd_limit.published > 0)
+        atomic_fetch_sub(&worker->shared_counters->sockets, worker->fd_limit.published);
 }
 
 void fd_limit_sweep(struct worker *worker)
 {
-    metric_set(worker->sockets.open, worker->flows.socket_count);
-    metric_set(worker->sockets.denied, worker->flows.denied_total);
+    metric_set(worker->fd_limit.open, worker->io.socket_count);
+    metric_set(worker->fd_limit.denied, worker->io.denied_total);
 }

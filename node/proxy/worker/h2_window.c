@@ -22,9 +22,9 @@ static uint64_t lesser(uint64_t a, uint64_t b)
 /* Returns how many of the wanted bytes were reserved: 0, or at least `least`. */
 static uint64_t reserve(struct worker *worker, uint64_t wanted, uint64_t least)
 {
-    const uint64_t limit = worker->budget.limit_bytes == 0
+    const uint64_t limit = worker->memory_limit.limit_bytes == 0
                                ? UINT64_MAX
-                               : worker->budget.limit_bytes / MEMORY_PART;
+                               : worker->memory_limit.limit_bytes / MEMORY_PART;
     uint64_t reserved = atomic_load(&worker->shared_counters->window_bytes), granted;
 
     do {

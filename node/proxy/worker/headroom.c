@@ -12,23 +12,23 @@ static uint64_t lesser_of(uint64_t a, uint64_t b)
 struct headroom_usage headroom_node_limits(const struct worker *worker)
 {
     return (struct headroom_usage){
-        worker->sockets.node_limit == 0 ? 0 : worker->sockets.full,
-        worker->budget.limit_bytes / 100 * OVERLOAD_BUFFERS_FINE};
+        worker->fd_limit.node_limit == 0 ? 0 : worker->fd_limit.full,
+        worker->memory_limit.limit_bytes / 100 * OVERLOAD_BUFFERS_FINE};
 }
 
 /* Assumes that each request has a connection of its own on both sides, if there is one. */
 static struct headroom_usage busy_on(const struct worker *worker)
 {
-    const uint64_t requests = worker->exchange_count, open = worker->flows.socket_count;
+    const uint64_t requests = worker->exchange_count, open = worker->io.socket_count;
     const uint64_t clients = lesser_of(worker->client_count, open);
     const uint64_t busy =
         lesser_of(clients, requests) + lesser_of(open - clients, requests);
     const uint64_t connection_bytes =
-        clients * worker->budget.sizes.client_bytes + worker->tls.used_bytes;
+        clients * worker->memory_limit.sizes.client_bytes + worker->tls.used_bytes;
 
     return (struct headroom_usage){
         busy, worker->blocks.used_bytes + worker->h2_memory.used_bytes +
-                  requests * worker->budget.sizes.exchange_bytes +
+                  requests * worker->memory_limit.sizes.exchange_bytes +
                   (open == 0 ? 0 : connection_bytes / open * busy)};
 }
 

@@ -15,8 +15,8 @@ uint64_t memory_limit_own_bytes(const struct worker *worker)
 {
     return worker->blocks.used_bytes + worker->tls.used_bytes +
            worker->h2_memory.used_bytes +
-           worker->client_count * worker->budget.sizes.client_bytes +
-           worker->exchange_count * worker->budget.sizes.exchange_bytes;
+           worker->client_count * worker->memory_limit.sizes.client_bytes +
+           worker->exchange_count * worker->memory_limit.sizes.exchange_bytes;
 }
 
 static uint64_t others_bytes(const struct memory_limit *budget)
@@ -29,7 +29,7 @@ static uint64_t others_bytes(const struct memory_limit *budget)
 
 uint64_t memory_limit_used(const struct worker *worker)
 {
-    return memory_limit_own_bytes(worker) + others_bytes(&worker->budget);
+    return memory_limit_own_bytes(worker) + others_bytes(&worker->memory_limit);
 }
 
 static void publish(struct memory_limit *budget, uint64_t bytes)
@@ -41,7 +41,7 @@ static void publish(struct memory_limit *budget, uint64_t bytes)
 
 void memory_limit_publish(struct worker *worker)
 {
-    struct memory_limit *budget = &worker->budget;
+    struct memory_limit *budget = &worker->memory_limit;
 
     budget->denials_seen = worker->blocks.denied;
     if (budget->limit_bytes == 0)
@@ -56,23 +56,23 @@ void memory_limit_publish(struct worker *worker)
 
 void memory_limit_deinit(struct worker *worker)
 {
-    if (worker->budget.node_bytes != NULL)
-        publish(&worker->budget, 0);
+    if (worker->memory_limit.node_bytes != NULL)
+        publish(&worker->memory_limit, 0);
 }
 
 bool memory_limit_take_denial(struct worker *worker)
 {
-    const bool was_denied = worker->budget.denials_seen != worker->blocks.denied;
+    const bool was_denied = worker->memory_limit.denials_seen != worker->blocks.denied;
 
-    worker->budget.denials_seen = worker->blocks.denied;
+    worker->memory_limit.denials_seen = worker->blocks.denied;
     return was_denied;
 }
 
 bool memory_limit_is_spent(const struct worker *worker)
 {
     return worker->overload.takes_nothing ||
-           (worker->budget.limit_bytes > 0 &&
-            memory_limit_used(worker) > worker->budget.limit_bytes);
+           (worker->memory_limit.limit_bytes > 0 &&
+            memory_limit_used(worker) > worker->memory_limit.limit_bytes);
 }
 
 static uint64_t used_for_backpressure(struct backpressure *backpressure)
@@ -85,7 +85,7 @@ void memory_limit_init(struct worker *worker, struct metrics *metrics,
 {
     const struct slice none = {NULL, 0};
     const int shard = (int)worker->number;
-    worker->budget = (struct memory_limit){
+    worker->memory_limit = (struct memory_limit){
         .sizes = sizes,
         .memory_bytes = memory_bytes,
         .node_bytes = &worker->shared_counters->buffer_bytes,
@@ -105,7 +105,7 @@ void memory_limit_init(struct worker *worker, struct metrics *metrics,
 
 void memory_limit_update(struct worker *worker, const struct runtime_config *runtime)
 {
-    struct memory_limit *budget = &worker->budget;
+    struct memory_limit *budget = &worker->memory_limit;
     const uint32_t share = runtime_config_settings(runtime)->buffer_memory;
     budget->limit_bytes = budget->memory_bytes / GW_SHARE_ALL * share;
     worker->backpressure.limit_bytes = budget->limit_bytes;
@@ -115,6 +115,6 @@ void memory_limit_update(struct worker *worker, const struct runtime_config *run
 
 void memory_limit_sweep(struct worker *worker)
 {
-    metric_set(worker->budget.used, memory_limit_own_bytes(worker));
-    metric_set(worker->budget.denied, worker->blocks.denied);
+    metric_set(worker->memory_limit.used, memory_limit_own_bytes(worker));
+    metric_set(worker->memory_limit.denied, worker->blocks.denied);
 }

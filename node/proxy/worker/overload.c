@@ -52,7 +52,7 @@ void overload_set(struct worker *worker, const struct runtime_config *runtime)
 
 unsigned overload_buffers(const struct worker *worker)
 {
-    const uint64_t limit = worker->budget.limit_bytes;
+    const uint64_t limit = worker->memory_limit.limit_bytes;
 
     return limit == 0 ? 0
                       : (unsigned)(memory_limit_used(worker) * 100 / limit * 100 /
@@ -80,7 +80,7 @@ void overload_update(struct worker *worker, uint64_t now_ms)
 void overload_sweep(struct worker *worker)
 {
     struct overload *overload = &worker->overload;
-    const uint64_t memory_bytes = worker->budget.memory_bytes;
+    const uint64_t memory_bytes = worker->memory_limit.memory_bytes;
 
     if (overload->memory_used_bytes == NULL || memory_bytes == 0 || worker->serving == NULL)
         return;

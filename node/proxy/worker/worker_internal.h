@@ -1,5 +1,6 @@
-/* What the rooms of one worker share. All of it belongs to the worker's thread,
- * but the inbox and what is atomic. */
+/* The state of a worker, grouped by feature. The groups are embedded, so that reaching one
+ * costs no pointer load. Everything belongs to the worker's thread, except the inbox and
+ * the atomic fields. */
 #ifndef GW_NODE_PROXY_WORKER_WORKER_INTERNAL_H
 #define GW_NODE_PROXY_WORKER_WORKER_INTERNAL_H
 
@@ -40,23 +41,95 @@ struct upstream_conn;
 struct worker_config;
 struct spans;
 
-/* Room for a head written anew: the largest limit of a listener and what we add. */
+/* The buffer for rewritten headers: a Listener's largest limit, plus what the gateway adds.
+ */
 #define CORE_HEAD_BYTES ((size_t)128 << 10)
 #define CORE_SWEEP_MS   1000u
 
+/* Figures for worker_load(). The worker writes them, and any thread may read them. */
+struct worker_published {
+    _Atomic uint64_t turned_ms; /* when the loop last turned */
+    _Atomic uint64_t in_flight, begun, turned_away, lag_ms, buffers, answered, failed;
+};
+
+/* See upstream/connection_pool.h. */
+struct worker_pool_state {
+    struct table endpoints;           /* key -> struct endpoint */
+    struct table services;            /* name -> struct service_live */
+    struct list_link with_idle;       /* endpoints that hold idle connections */
+    struct list_link unused;          /* endpoints that no configuration names */
+    struct list_link unused_services; /* likewise */
+    struct upstream_conn *free_conns;
+    /* See forward/endpoint_drain.h. */
+    uint64_t joined;    /* how many configurations were adopted so far */
+    uint64_t retire_ms; /* when the next endpoint's drain time ends; 0: none does */
+};
+
+/* Requests that wait for a slot or a connection. See forward/bulkhead_queue.h. */
+struct worker_queues {
+    struct table route_bulkheads;    /* route -> struct route_gate (worker_config.c) */
+    struct list_link ready;          /* exchanges that have waited and may go on */
+    struct list_link bulkheads;      /* those at which requests of this worker wait */
+    struct list_link for_connection; /* exchanges, see forward/endpoint_wait.h */
+    struct list_link slot_holders;   /* exchanges that fair_share.c counts, oldest first */
+    uint64_t preempt_from_ms;        /* they are not scanned again before this */
+};
+
+/* HTTP/2 towards clients. See downstream/h2_session.h. */
+struct worker_h2_server {
+    struct list_link flushes; /* sessions with something to send */
+    nghttp2_session_callbacks *callbacks;
+    nghttp2_option *option;
+    struct h2_session *free_sessions;
+    struct h2_stream *free_streams;
+    char *out; /* frames being gathered; NULL before the first session */
+    size_t out_size;
+};
+
+/* HTTP/2 towards endpoints. See upstream/upstream_h2.h. */
+struct worker_h2_client {
+    struct list_link conns;
+    struct list_link flushes; /* connections with something to send */
+    struct list_link news;    /* streams with an event to deliver */
+    nghttp2_session_callbacks *callbacks;
+    nghttp2_option *option;
+    struct upstream_h2 *free_conns;
+    struct upstream_h2_stream *free_streams;
+    struct upstream_h2_stream *ended_streams; /* not reusable yet */
+    char *out; /* frames being gathered; NULL before the first connection */
+};
+
+/* See exchange/tracing.h. */
+struct worker_tracing {
+    struct spans *spans; /* borrowed; NULL: none are exported */
+    struct buffer span;  /* the one that is being written */
+    struct metric_cell *dropped;
+    uint32_t
+        untrusted_left; /* traces that untrusted clients may still ask for this second */
+};
+
 enum drain_phase { DRAIN_NONE, DRAIN_ANNOUNCED, DRAIN_CLOSED, DRAIN_DONE };
 
-struct worker {
-    /* Any thread. */
-    struct mailbox inbox;
-    _Atomic uint64_t turned_ms;
-    _Atomic uint64_t load_in_flight, load_begun, load_turned_away, load_lag_ms,
-        load_buffers;                            /* struct worker_load */
-    _Atomic uint64_t load_answered, load_failed; /* the same */
+/* See downstream/drain.h. */
+struct worker_drain {
+    enum drain_phase phase;
+    bool is_handed_over; /* others accept from its sockets */
+    uint32_t wait_ms;
+    struct wheel_timer timer;
+};
 
+struct worker {
+    /* Used by other threads. */
+    struct mailbox inbox;
+    struct worker_published published;
+    _Atomic unsigned next_count; /* `count` from the next publish on */
+    _Atomic bool is_on_leave;    /* see worker_leave() */
+    struct zone_waiter waker;    /* other workers wake this one through it */
+    atomic_bool is_called;       /* one has done so */
+
+    /* The thread and its loop. */
     unsigned number;
-    unsigned count; /* of workers on the node, as of the last publish */
-    _Atomic unsigned next_count;
+    unsigned count;          /* of workers on the node, as of the last publish */
     struct mailbox *control; /* borrowed */
     char node_name[64];
     uv_thread_t thread;
@@ -64,102 +137,77 @@ struct worker {
     uv_prepare_t prepare;
     struct loop loop;
     struct rng rng;
+    struct pause pause;
+    struct wheel_timer sweep;
+    uint64_t swept_ms;       /* when the last sweep ran */
+    uint64_t worst_lag_ms;   /* of the loop, since then */
+    uint64_t wall_offset_ms; /* wall time minus the loop's time; set by every sweep */
+    struct worker_drain drain;
+    bool is_stopping;
+
+    /* The configuration, and state of the whole node. */
+    struct worker_config *serving;               /* the newest; NULL before the first */
+    struct health_state *health_state;           /* borrowed; NULL before the first, too */
+    struct health_state_shard *outcomes;         /* of attempts; NULL: out of memory */
+    struct banned *banned;                       /* shared; NULL: no client is banned */
+    struct shared_counters *shared_counters;     /* of all workers; borrowed */
+    struct shared_counters *own_shared_counters; /* owned, if worker_start() got none */
+
+    /* I/O and buffers. */
     struct buffer_pool blocks;
-    struct memory_limit budget;
-    struct fd_limit sockets;
+    struct io_batch io;
+    struct conn_tls_state tls;
+    struct h2_memory h2_memory;
+    struct head_reader_head *request, *response; /* scratch space of the parsers */
+    char *head; /* scratch space of CORE_HEAD_BYTES for writing headers */
+    struct http_date date;
+
+    /* Limits and overload. */
+    struct memory_limit memory_limit;
+    struct fd_limit fd_limit;
     struct backpressure backpressure;
     struct overload overload;
-    struct pause pause;
     struct headroom headroom;
+
+    /* Clients. */
+    struct list_link acceptors;
+    struct list_link clients;
+    unsigned client_count;
+    struct client *free_clients;
     struct conn_limit_place *free_conn_limit_places;
-    struct io_batch flows;
-    struct metric_cell *slow_lane;
-    struct conn_tls_state tls;        /* what flows in TLS share */
-    struct head_reader_head *request; /* scratch of parsers */
-    struct head_reader_head *response;
-    char *head; /* CORE_HEAD_BYTES: heads are written here */
-    struct worker_metrics counts;
-    struct health_state *health_state; /* borrowed; NULL before the first configuration */
-    struct health_state_shard
-        *outcomes;                 /* what came of calls, for health; NULL: no memory */
-    struct access_log *access_log; /* borrowed; NULL: none */
-    struct recent_errors *recall;  /* the same */
-    struct metric_cell *log_written, *log_lost;
-    struct spans *spans; /* borrowed; NULL: none */
-    struct buffer span;  /* one that is being written */
-    struct metric_cell *spans_dropped;
-    uint32_t trace_wishes; /* of strangers, left for this second (tracing.c) */
-    struct http_date date;
-    uint64_t wall_offset_ms; /* wall time less the loop's; set again by every sweep */
-    char id_prefix[80];
+    struct worker_h2_server h2_server;
+
+    /* Requests. */
+    unsigned exchange_count;
+    unsigned guest_count;      /* of those, the ones that other gateways relay here */
+    unsigned surplus_count;    /* and the ones that are relayed instead of being shed */
+    unsigned background_count; /* subrequests that no exchange waits for */
+    uint64_t surplus_from_ms;  /* other gateways were full: none is relayed before this */
+    uint64_t exchanges_begun, exchanges_turned_away;
+    struct exchange *free_exchanges;
+    struct hedge *free_hedges;
+    struct list_link detached_uploads; /* struct exchange, see forward/upload.h */
+    struct filter_worker *filters;     /* the filters' state (exchange/filter.h); owned */
+    unsigned filter_count;
+    struct worker_queues queues;
+    char id_prefix[80]; /* see request_id.h */
     size_t id_prefix_size;
     uint64_t id_counter;
 
-    struct table endpoints;     /* key -> struct endpoint */
-    struct table services;      /* name -> struct service_live */
-    struct table route_gates;   /* route -> struct route_gate (worker_config.c) */
-    struct list_link with_idle; /* endpoints that hold idle connections */
-    struct list_link unused;    /* endpoints no snapshot names */
-    struct list_link unused_services;
-    struct worker_config *serving; /* the newest; NULL before the first */
-    struct list_link
-        through_gates; /* exchanges that waited and may go on (bulkhead_queue.c) */
-    struct list_link lined_gates;  /* where some wait for places of the node */
-    struct list_link slot_holders; /* exchanges that fair_share.c counts, oldest first */
-    uint64_t preempt_from_ms;      /* it does not look at them again before this */
-    struct list_link
-        placeless;          /* exchanges that wait for a connection (endpoint_limit.c) */
-    struct zone_waiter ear; /* others gave such places back */
-    atomic_bool is_called;  /* written by them */
-    struct list_link acceptors;
-    struct list_link clients;
-    struct list_link detached_uploads; /* struct exchange, see upload.h */
-    unsigned client_count, exchange_count;
-    unsigned guest_count;     /* of those, relayed here by other gateways */
-    unsigned surplus_count;   /* likewise, given to others for want of time */
-    uint64_t surplus_from_ms; /* they had no room: not before */
-    uint64_t exchanges_begun, exchanges_turned_away;
-    uint64_t worst_lag_ms,
-        swept_ms; /* of the loop, since the last sweep; and when that was */
-    struct client *free_clients;
-    struct exchange *free_exchanges;
-    struct hedge *free_hedges;
-    uint64_t joined;               /* snapshots so far (endpoint_drain.c) */
-    uint64_t retire_ms;            /* when an endpoint's time is over; 0: none's */
-    struct filter_worker *filters; /* the filters' own state (exchange/filter.h); owned */
-    unsigned filter_count;
-    unsigned background_count; /* subrequests that no exchange waits for */
-    struct upstream_conn *free_outlets;
-    struct banned *banned;                   /* shares; NULL: nobody is */
-    struct shared_counters *shared_counters; /* what all workers count together; borrowed */
-    struct shared_counters
-        *own_shared_counters; /* where there is nobody to share with; owned */
-    struct h2_memory h2_memory;
-    struct list_link h2_flushes; /* sessions with something to send */
-    nghttp2_session_callbacks *h2_callbacks;
-    nghttp2_option *h2_option;
-    struct h2_session *free_h2_sessions;
-    struct h2_stream *free_h2_streams;
-    char *h2_out; /* frames being gathered; NULL before the first session */
-    size_t h2_out_size;
-    struct list_link h2_outlets;          /* all connections of HTTP/2 to endpoints */
-    struct list_link upstream_h2_flushes; /* of these, with something to write */
-    struct list_link h2_news;             /* calls whose users are to be told something */
-    struct upstream_h2 *free_h2_outlets;
-    struct upstream_h2_stream *free_h2_calls, *over_h2_calls;
-    nghttp2_session_callbacks *h2_up_callbacks;
-    nghttp2_option *h2_up_option;
-    char *h2_up_out;    /* frames being gathered; NULL before the first connection */
-    uint64_t allocated; /* objects made by malloc so far: stands still once warm */
-    struct wheel_timer sweep;
+    /* Upstreams. */
+    struct worker_pool_state pool;
+    struct worker_h2_client h2_client;
 
-    enum drain_phase drain;
-    _Atomic bool is_on_leave; /* control writes it */
-    bool is_handed_over;      /* of drain: others accept from its sockets */
-    uint32_t drain_wait_ms;
-    struct wheel_timer drain_timer;
-    uint64_t drain_until_ms;
-    bool is_stopping;
+    /* Metrics, logs and traces. */
+    struct worker_metrics counts;
+    struct metric_cell *slow_lane;
+    uint64_t allocated; /* objects allocated so far; constant once the worker is warm */
+    struct access_log *access_log;       /* borrowed; NULL: none */
+    struct recent_errors *recent_errors; /* borrowed; NULL: none */
+    struct metric_cell *log_written, *log_lost;
+    struct worker_tracing tracing;
+
+    /* Large or rarely used, and so kept last. */
     struct limit_report limit_report;
     struct retry_throttle retry_throttle;
     struct revocation revocation;
