@@ -35,7 +35,7 @@ enum exchange_phase {
     PHASE_FLUSH   /* the response is complete; its write queue drains */
 };
 
-/* A response header to change, expanded while the request's bytes were there. */
+/* A response header to change. Its template was expanded while the request was parsed. */
 struct exchange_change {
     struct slice name;
     struct slice value; /* data NULL: remove */
@@ -45,7 +45,7 @@ struct exchange_change {
 /* The span of an attempt (tracing.h). */
 struct attempt_span {
     uint64_t id;     /* 0: not traced */
-    unsigned number; /* of the exchange's, from 0 */
+    unsigned number; /* among the exchange's attempts, from 0 */
 };
 
 /* A response that replaces the gateway's problem document, such as an auth service's login
@@ -122,15 +122,15 @@ struct exchange {
     const struct consumer_rate *own_rate; /* the Consumer's; borrowed; NULL: none */
     struct slice log_part; /* of the access log's line, see access_format.h; in the arena */
     bool is_sampled;       /* it is logged whatever its outcome */
-    struct trace *trace;   /* in the arena; NULL: there are none (tracing.h) */
+    struct trace *trace;   /* in the arena; NULL: none (tracing.h) */
     uint64_t started_us;   /* time_monotonic_us */
     uint64_t total_due_ms, try_due_ms, active_ms;
     uint64_t connect_due_ms;             /* `try_due_ms` may be earlier, for a failover */
     uint32_t idle_ms, header_timeout_ms; /* 0: none */
-    uint8_t framing;                     /* enum http_framing of the body as it comes */
+    uint8_t framing;                     /* enum http_framing of the client's body */
     uint8_t upstream_framing;            /* if sent by HTTP/1: NONE, LENGTH or CHUNKED */
-    bool body_ended; /* FRAMING_STREAM: nothing follows what is given now */
-    bool body_done;  /* all of it is taken from the client */
+    bool body_ended;                     /* FRAMING_STREAM: the current piece is the last */
+    bool body_done;                      /* the whole body has been read from the client */
     bool body_discard;
     /* Before it is proxied: the body is over the limit, or waits for 100 Continue. */
     bool is_body_unwanted;
@@ -141,7 +141,7 @@ struct exchange {
     struct grpc_messages grpc_messages; /* see body_limit.h */
     struct body_buffer held;            /* of the body: not sent yet, or kept */
     bool held_is_all;                   /* it has the whole body so far, for a retry */
-    bool keep_held;                     /* worth keeping once sent */
+    bool keep_held;                     /* it is kept after it has been sent */
     bool is_repeatable;                 /* its method is one of `retry` */
     bool expects;             /* the client waits for 100 before it sends its body */
     bool is_grpc;             /* a gRPC call: errors are sent as grpc-status */
@@ -172,16 +172,16 @@ struct exchange {
     struct affinity affinity;
     uint64_t forwarded_client; /* see pool_call.client */
     bool has_connection_auth;  /* NTLM or Negotiate credentials go upstream (pin.h) */
-    struct bulkhead_state *gates[EXCHANGE_GATES]; /* passed */
-    uint8_t gate_count;                           /* passed, or none there */
+    struct bulkhead_state *gates[EXCHANGE_GATES]; /* bulkheads in which it has a slot */
+    uint8_t gate_count; /* passed, including those without a limit */
     struct bulkhead_state *waits_at;
     struct fair_share_claim claim;
     bool goes_first;    /* in that queue, before the client that holds most slots */
     bool is_over_queue; /* the queue was full: it waits only for a preemption */
     uint64_t
         ramp_due_ms; /* the end of its wait for a ramp (ramp.h); 0: it has not waited */
-    uint64_t waits_since_us, waited_us;  /* waited_us: at gates passed */
-    struct list_link in_queue;           /* of that gate, or of those that may go on */
+    uint64_t waits_since_us, waited_us;  /* waited_us: in earlier queues */
+    struct list_link in_queue;           /* in `waits_at`, or in worker->queues */
     const struct location_map *location; /* in the arena; NULL: none (location.h) */
     struct exchange_change *changes;
     uint32_t change_count;
@@ -194,7 +194,7 @@ struct exchange {
     struct slice bad_request_cause; /* for the client; static, safe in JSON; or empty */
     uint64_t verdict;               /* index of the health verdict; 0: none */
     bool is_rate_undecided;         /* it got 429 without being known to be over a limit */
-    uint8_t client_ip[16];          /* network order; only where bans are asked (ban.c) */
+    uint8_t client_ip[16];          /* network order; set only where bans are checked */
     bool is_client_ip6;
     bool is_watched;          /* it counts towards a ban, or its client's anomalies */
     bool is_auth_unavailable; /* rejected because credentials could not be checked */
@@ -229,21 +229,21 @@ struct exchange {
     uint8_t place_waits; /* how often it waited for a connection to be free */
     bool is_placeless;   /* it waits for one now */
     uint32_t endpoint_index;
-    struct endpoint *endpoint; /* of the attempt under way */
+    struct endpoint *endpoint; /* of the current attempt */
     struct upstream *upstream;
     struct resolver_waiter resolver_waiter;
     struct list_link at_endpoint; /* while `endpoint` is set */
     uint8_t retries;
     struct retry_state retry;
     struct hang_watch hang;
-    /* Why each was made: a status, or an enum reason; for the log. */
+    /* The cause of each retry, for the log: a status, or an enum reason. */
     uint16_t failures[EXCHANGE_FAILURES];
     bool is_retrying; /* holds a retry of the budget */
     bool is_in_budget;
     uint8_t hedge_count; /* further attempts that were made, or over budget */
     uint64_t hedge_due_ms;
-    struct hedge *hedges; /* further attempts under way; owned (hedge.c) */
-    bool stale_used;      /* the one retry for a kept connection that had died */
+    struct hedge *hedges; /* further attempts in flight; owned (hedge.c) */
+    bool stale_used;      /* the one retry after a dead keep-alive connection */
     bool was_reused;
     bool is_unprocessed;  /* the upstream did not process the last attempt */
     bool is_unavailable;  /* gRPC UNAVAILABLE, which the plan retries */
@@ -251,7 +251,7 @@ struct exchange {
     bool upstream_broken; /* it accepts no more of the body, but may still respond */
     struct attempt_span span;
     uint64_t attempt_ms; /* when it began, by the loop's clock */
-    uint64_t attempt_us; /* the same, finer */
+    uint64_t attempt_us; /* the same in microseconds */
     uint64_t took_us;    /* until the response head; 0: not received yet */
     /* See evidence.h. */
     uint64_t body_ms;     /* when bytes of the request body last arrived */
@@ -294,7 +294,7 @@ static inline void exchange_add_change(struct exchange *exchange, struct slice n
 {
     for (uint32_t i = 0; i < exchange->change_count && !add; i++)
         if (slice_equal_nocase(exchange->changes[i].name, name))
-            exchange->changes[i].value.data = NULL; /* there is one word on it */
+            exchange->changes[i].value.data = NULL; /* the last change wins */
     exchange->changes[exchange->change_count++] =
         (struct exchange_change){.name = name, .value = value, .add = add};
 }

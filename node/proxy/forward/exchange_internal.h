@@ -4,9 +4,10 @@
 
 #include "node/proxy/exchange/exchange.h"
 
-/* With the configuration as it is now; the caller's. NULL: out of memory. */
+/* Begins an exchange for the client, with the current configuration. NULL: out of memory.
+ */
 struct exchange *exchange_take(struct downstream *downstream);
-/* Gives back all that it holds; the caller is free for another. */
+/* Releases all that it holds. The client may then begin another exchange. */
 void exchange_release(struct exchange *exchange);
 /* The part of that which a request does not need in order to discard its body. */
 void exchange_release_slots(struct exchange *exchange);

@@ -1,11 +1,10 @@
-/* What a worker does when it has too much to do: requests that matter less are refused
- * first, and before the node's memory is gone connections are not kept, then nothing new is
- * taken.
+/* Measures a worker's load for load shedding (filters/shed.c), which rejects the least
+ * important requests first. As the node's memory runs out, keep-alive is turned off, and
+ * then all new work is rejected.
  *
- * Too much is a loop that comes late to its requests (`overload.loopLag`), or buffers that
- * fill up (`overload.bufferMemory`); each request under way counts there with what it
- * holds. The admin API and its health checks are served by another thread and never
- * refused. The worker's thread only. */
+ * The load is the lag of the loop (`overload.loopLag`) or the use of buffers
+ * (`overload.bufferMemory`), whichever is higher. The admin API and its health checks run
+ * on another thread and are never rejected. The worker's thread only. */
 #ifndef GW_NODE_PROXY_WORKER_OVERLOAD_H
 #define GW_NODE_PROXY_WORKER_OVERLOAD_H
 
@@ -21,10 +20,10 @@ struct worker;
 
 struct overload {
     struct shedding shedding;
-    struct shedding_ration ration; /* while the region bears more than its capacity */
-    uint64_t update_ms;            /* when to look again */
-    uint64_t late_us;              /* the most since then */
-    uint64_t fine_us;              /* how late is fine; 0: before the first configuration */
+    struct shedding_ration ration; /* while the region is over its capacity */
+    uint64_t update_ms;            /* when to measure again */
+    uint64_t late_us;              /* the highest lag since the last update */
+    uint64_t fine_us; /* the acceptable lag; 0: before the first configuration */
     uint64_t (*memory_used_bytes)(void);         /* of the process; NULL: not known */
     uint32_t keep_alive_off_share, reject_share; /* thresholds for the next two */
     bool keeps_no_connection;                    /* memory is scarce */
@@ -34,10 +33,10 @@ struct overload {
 
 void overload_init(struct worker *worker, struct metrics *metrics,
                    uint64_t (*memory_used_bytes)(void));
-/* To the newest configuration. */
+/* Applies the newest configuration. */
 void overload_set(struct worker *worker, const struct runtime_config *runtime);
 void overload_update(struct worker *worker, uint64_t now_ms);
-/* How full the buffers are, in percent of what is fine. */
+/* The use of buffers, in percent of the level at which shedding begins. */
 unsigned overload_buffers(const struct worker *worker);
 /* Once a second. */
 void overload_sweep(struct worker *worker);
