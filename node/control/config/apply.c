@@ -109,7 +109,7 @@ static void reply_applied(struct request *request)
     diagnostics_emit(&write->diagnostics, &emit, true);
     emit_object_end(&emit);
     if (request->out.failed) {
-        request_fail(request, GW_NO_MEMORY, "write the answer");
+        request_fail(request, GW_NO_MEMORY, "write the response");
         return;
     }
     request->revision = write->revision;
@@ -132,12 +132,14 @@ static void applied_tell(struct control *control)
     if (applied->writes == 1)
         log_event(LOG_INFO, "control", "configuration applied",
                   LOG_U64("revision", applied->revision), LOG_STR("actor", applied->actor),
-                  LOG_U64("objects", applied->objects));
+                  LOG_U64("objects", applied->objects),
+                  LOG_MESSAGE("a configuration change was applied"));
     else if (applied->writes > 1)
         log_event(LOG_INFO, "control", "configuration applied",
                   LOG_U64("revision", applied->revision), LOG_STR("actor", applied->actor),
                   LOG_U64("objects", applied->objects), LOG_U64("since", applied->since),
-                  LOG_U64("writes", applied->writes));
+                  LOG_U64("writes", applied->writes),
+                  LOG_MESSAGE("several configuration changes were applied"));
     applied->writes = applied->objects = 0;
 }
 
@@ -251,7 +253,7 @@ static void write_done(struct write *write)
     case GW_UNKNOWN_OUTCOME:
     case GW_TIMEOUT:
         request_fail(request, GW_UNKNOWN_OUTCOME,
-                     "the change was proposed and not confirmed in time; it may have been "
+                     "the change was proposed but not confirmed in time; it may have been "
                      "made: repeat it with the same Idempotency-Key");
         return;
     default:
@@ -278,27 +280,29 @@ static bool read_conditions(struct request *request, struct write *write)
         write->has_if_match = true;
         if (!parse_etag(request->if_match, &write->if_match)) {
             request_fail(request, GW_MALFORMED,
-                         "If-Match takes one ETag as GET gave it, as \"4182\" in quotes");
+                         "invalid If-Match: expected one quoted ETag from a GET response, "
+                         "such as \"4182\"");
             return false;
         }
     }
     if (request->if_none_match.size != 0) {
         if (!slice_equal(slice_trim(request->if_none_match), SLICE("*"))) {
-            request_fail(request, GW_MALFORMED, "If-None-Match takes * in a write");
+            request_fail(request, GW_MALFORMED,
+                         "invalid If-None-Match: expected * in a write");
             return false;
         }
         write->if_none_match = true;
     }
     write->has_if_revision = request_query(request, "ifRevision", &text);
     if (write->has_if_revision && !slice_parse_u64(text, &write->if_revision)) {
-        request_fail(request, GW_MALFORMED, "ifRevision is '%.*s': a revision is needed",
-                     SLICE_ARG(text));
+        request_fail(request, GW_MALFORMED,
+                     "invalid ifRevision '%.*s': expected a revision", SLICE_ARG(text));
         return false;
     }
     if (request_query(request, "message", &text)) {
         write->message = text;
         if (text.size > HISTORY_MESSAGE) {
-            request_fail(request, GW_INVALID, "message has %zu bytes; %d at most",
+            request_fail(request, GW_INVALID, "message has %zu bytes: the limit is %d",
                          text.size, HISTORY_MESSAGE);
             return false;
         }
@@ -337,7 +341,7 @@ static void submit(struct request *request, enum write_type type, struct slice b
     struct write *write = calloc(1, sizeof *write);
 
     if (write == NULL) {
-        request_fail(request, GW_NO_MEMORY, "take the write");
+        request_fail(request, GW_NO_MEMORY, "accept the write");
         return;
     }
     write_init(write);

@@ -17,7 +17,7 @@ PARAMETER(param_wait_ms, "wait", QUERY_NUMBER,
 PARAMETER(param_wait_for, "waitFor", QUERY_TEXT, "The nodes to wait for (default: all).",
           "all region");
 PARAMETER(param_wait_region, "region", QUERY_TEXT,
-          "The region for waitFor=region (default: that of the called node).");
+          "The region for waitFor=region (default: that of the node that receives the request).");
 PARAMETER(param_prune, "prune", QUERY_TEXT,
           "Delete the objects that match this label selector and are not in the change.");
 PARAMETER(param_kind, "kind", QUERY_TEXT, "Only changes of this kind (default: all).");

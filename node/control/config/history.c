@@ -98,7 +98,7 @@ static bool read_number(struct request *request, const char *key, uint64_t *numb
 
     if (!request_query(request, key, &text) || slice_parse_u64(text, number))
         return true;
-    request_fail(request, GW_MALFORMED, "%s is '%.*s': a number is needed", key,
+    request_fail(request, GW_MALFORMED, "invalid %s '%.*s': expected a number", key,
                  SLICE_ARG(text));
     return false;
 }

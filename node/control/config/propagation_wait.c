@@ -27,7 +27,8 @@ bool propagation_wait_read(struct request *request)
         return true;
     if (!slice_parse_u64(text, &request->wait_ms)) {
         request_fail(request, GW_MALFORMED,
-                     "wait is '%.*s': a number of milliseconds is needed", SLICE_ARG(text));
+                     "invalid wait '%.*s': expected a number of milliseconds",
+                     SLICE_ARG(text));
         return false;
     }
     if (request->wait_ms > WAIT_MAX_MS)
@@ -35,8 +36,8 @@ bool propagation_wait_read(struct request *request)
     if (!request_query(request, "waitFor", &text) || slice_equal(text, SLICE("all")))
         return true;
     if (!slice_equal(text, SLICE("region"))) {
-        request_fail(request, GW_MALFORMED, "waitFor is '%.*s': region or all is needed",
-                     SLICE_ARG(text));
+        request_fail(request, GW_MALFORMED,
+                     "invalid waitFor '%.*s': expected region or all", SLICE_ARG(text));
         return false;
     }
     if (request_query(request, "region", &request->wait_region))

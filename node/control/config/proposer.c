@@ -321,7 +321,7 @@ void proposer_turn(struct proposer *proposer)
 void proposer_submit(struct proposer *proposer, struct write *write)
 {
     if (proposer->queued >= PROPOSER_QUEUE) {
-        error_set(&write->err, GW_LIMIT, "%d writes wait already: try again later",
+        error_set(&write->err, GW_LIMIT, "%d writes are already queued: try again later",
                   PROPOSER_QUEUE);
         finish(proposer, write, GW_LIMIT);
         return;

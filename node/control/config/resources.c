@@ -232,7 +232,8 @@ static void list(struct request *request)
         !resource_key_parse(text, &listing->after_kind, &listing->after)) {
         free(listing);
         request_fail(request, GW_MALFORMED,
-                     "continue is '%.*s': take it from the list before", SLICE_ARG(text));
+                     "invalid continue '%.*s': expected the value from the previous page",
+                     SLICE_ARG(text));
         return;
     }
     if (!listing->is_one && request_query(request, "limit", &text))
@@ -248,7 +249,7 @@ static void list(struct request *request)
     listing->has_revision = request_query(request, "revision", &text);
     if (listing->has_revision && !slice_parse_u64(text, &listing->revision)) {
         free(listing);
-        request_fail(request, GW_MALFORMED, "revision is '%.*s': a number is needed",
+        request_fail(request, GW_MALFORMED, "invalid revision '%.*s': expected a number",
                      SLICE_ARG(text));
         return;
     }

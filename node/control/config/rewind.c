@@ -40,8 +40,8 @@ static bool take_item(void *owner, const struct history_item *item)
         resource_unpack(item->key, item->old_value, item->old_create_revision,
                         item->old_mod_revision, rewinding->err);
     if (resource == NULL)
-        rewinding->result =
-            error_wrap(rewinding->err, "read '%.*s' of the history", SLICE_ARG(item->key));
+        rewinding->result = error_wrap(rewinding->err, "read '%.*s' from the history",
+                                       SLICE_ARG(item->key));
     else if (!change_put(rewinding->change, resource, 0))
         rewinding->result = error_set(rewinding->err, GW_NO_MEMORY, "rewind");
     return rewinding->result == GW_OK && rewinding->only.size == 0;
@@ -115,7 +115,7 @@ enum result rewind_last(struct env *env, const struct catalog_version *catalog_v
     else if (last == 0 && oldest == 0)
         result =
             error_set(err, GW_NOT_FOUND, "%.*s%s", SLICE_ARG(only),
-                      only.size == 0 ? "nothing has been changed yet" : " was never there");
+                      only.size == 0 ? "nothing has been changed yet" : " never existed");
     else if (last > catalog_version->catalog.revision)
         result = error_set(err, GW_AGAIN, "the configuration is changing");
     else if (!reaches || last == 0)

@@ -156,7 +156,8 @@ static bool read_key(struct rollback *rollback, struct slice kind_text, struct s
     if (kind_text.size == 0 && name.size == 0)
         return true;
     if (kind == KIND_NONE || name.size == 0 || !resource_key(kind, name, key)) {
-        error_set(err, GW_MALFORMED, "kind '%.*s' and name '%.*s': both are needed",
+        error_set(err, GW_MALFORMED,
+                  "invalid kind '%.*s' and name '%.*s': expected both, or neither",
                   SLICE_ARG(kind_text), SLICE_ARG(name));
         return false;
     }
@@ -175,7 +176,7 @@ static bool read_request(struct rollback *rollback, struct error *err)
     const struct value *to = value_get(body, "to");
     rollback->has_to = to != NULL && to->type != VALUE_NULL;
     if (rollback->has_to && !slice_parse_u64(to->text, &rollback->to)) {
-        error_set(err, GW_MALFORMED, "to is '%.*s': a revision is needed",
+        error_set(err, GW_MALFORMED, "invalid to '%.*s': expected a revision",
                   SLICE_ARG(to->text));
         return false;
     }

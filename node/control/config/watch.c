@@ -159,7 +159,8 @@ static void fail(struct watch *watch, const struct error *err)
     if (err->code == GW_COMPACTED)
         watches->compacted++;
     else
-        log_event(LOG_ERROR, "watch", "changes unreadable", LOG_STR("why", err->text));
+        log_event(LOG_ERROR, "watch", "changes unreadable", LOG_STR("why", err->text),
+                  LOG_MESSAGE("cannot read changes from the history; closing the watch"));
     end(watch);
 }
 
@@ -259,7 +260,8 @@ static void tick_one(struct watch *watch, uint64_t now_ms)
     if (now_ms - watch->moved_ms > WATCH_STALL_MS) {
         watch_state(watch->control)->cut++;
         log_event(LOG_WARN, "watch", "watch cut",
-                  LOG_STR("why", "its client takes nothing"), LOG_U64("told", watch->told));
+                  LOG_STR("why", "its client takes nothing"), LOG_U64("told", watch->told),
+                  LOG_MESSAGE("closed a watch because its client stopped reading"));
         end(watch);
     } else if (is_blind(watch) ||
                !watch->control->is_still_authorized(watch->control, watch->call)) {
@@ -303,7 +305,7 @@ static bool check_reach(struct request *request, uint64_t since)
     else if (!reaches)
         request_fail(request, GW_COMPACTED,
                      "revision %llu is older than the history, which begins at %llu: list "
-                     "what there is, then watch from the revision of that list",
+                     "the resources, then watch from the revision of that list",
                      (unsigned long long)since, (unsigned long long)oldest);
     return result == GW_OK && reaches;
 }
@@ -322,7 +324,7 @@ static bool read_since(struct request *request, uint64_t *since)
             return true;
     }
     if (!slice_parse_u64(text, since)) {
-        request_fail(request, GW_MALFORMED, "%s is '%.*s': a revision is needed", what,
+        request_fail(request, GW_MALFORMED, "invalid %s '%.*s': expected a revision", what,
                      SLICE_ARG(text));
         return false;
     }
@@ -340,16 +342,17 @@ static bool has_room(struct request *request)
     struct watches *watches = watch_state(request->control);
 
     if (request->control->is_draining) {
-        request_fail(request, GW_CLOSED, "this node is leaving: watch at another one");
+        request_fail(request, GW_CLOSED,
+                     "this node is shutting down: watch on another node");
         return false;
     }
     if (watches->count < WATCH_MAX)
         return true;
     watches->refused++;
-    request_fail(request, GW_LIMIT,
-                 "%u watches are open at this node, as many as it takes: watch at another "
-                 "one",
-                 WATCH_MAX);
+    request_fail(
+        request, GW_LIMIT,
+        "this node has reached its limit of %u open watches: watch on another node",
+        WATCH_MAX);
     return false;
 }
 
@@ -394,7 +397,7 @@ static void begin(struct request *request)
 static void watch_get(struct request *request)
 {
     if (request->call == NULL) {
-        request_fail(request, GW_MALFORMED, "a watch is not forwarded");
+        request_fail(request, GW_MALFORMED, "a watch cannot be forwarded");
         return;
     }
     request_linearize(request, begin);

@@ -28,7 +28,7 @@ static enum result emit_resource(struct emit *emit, const struct replay_item *it
     struct resource *resource = resource_unpack(
         item->key, after->value, after->create_revision, after->mod_revision, err);
     if (resource == NULL)
-        return error_wrap(err, "read '%.*s' of the history", SLICE_ARG(item->key));
+        return error_wrap(err, "read '%.*s' from the history", SLICE_ARG(item->key));
     resource_emit(emit, resource, RESOURCE_GET);
     resource_unref(resource);
     return GW_OK;

@@ -7,10 +7,10 @@
 #include "model/catalog/config_limits.h"
 #include "model/catalog/resource_list.h"
 #include "model/review/catalog_check.h"
-#include "node/control/util/internal_ca.h"
 #include "node/control/config/node_files.h"
 #include "node/control/config/prune_guard.h"
 #include "node/control/config/secret_rights.h"
+#include "node/control/util/internal_ca.h"
 #include "store/format.h"
 
 void write_init(struct write *write)
@@ -94,7 +94,7 @@ static enum result check_preconditions(struct write *write, const struct resourc
         return GW_OK; /* it held the first time */
     if (write->if_none_match && old != NULL)
         return fail(write, error_set(&write->err, GW_PRECONDITION,
-                                     "%s/%.*s exists already (If-None-Match: *)",
+                                     "%s/%.*s already exists (If-None-Match: *)",
                                      kind_name(write->kind), SLICE_ARG(write->name)));
     if (!write->has_if_match || GW_PLANTED("cas-skipped"))
         return GW_OK;
@@ -142,7 +142,7 @@ static enum result fail_decoded(struct write *write, const struct catalog_versio
 static enum result check_conditions(struct write *write, const struct catalog_version *base,
                                     const struct value *list)
 {
-    struct command_detail detail = {.text = SLICE("not at the revision expected")};
+    struct command_detail detail = {.text = SLICE("not at the expected revision")};
 
     if (list == NULL || write->is_session_known || GW_PLANTED("cas-skipped"))
         return GW_OK;
@@ -152,7 +152,8 @@ static enum result check_conditions(struct write *write, const struct catalog_ve
     }
     if (list->type != VALUE_LIST)
         return fail(write, error_set(&write->err, GW_MALFORMED,
-                                     "preconditions is a list of kind, name, revision"));
+                                     "invalid preconditions: expected a list of objects "
+                                     "with kind, name and revision"));
     for (const struct value *item = list->first; item != NULL; item = item->next) {
         enum kind kind = kind_by_name(value_text(item, "kind"));
         struct slice name = value_text(item, "name");
@@ -160,9 +161,11 @@ static enum result check_conditions(struct write *write, const struct catalog_ve
         uint64_t expected;
         if (kind == KIND_NONE || !resource_key(kind, name, key) ||
             !slice_parse_u64(value_text(item, "revision"), &expected))
-            return fail(write, error_set(&write->err, GW_MALFORMED,
-                                         "a precondition needs kind, name and revision, "
-                                         "as its metadata say it; 0: it must not exist"));
+            return fail(
+                write,
+                error_set(&write->err, GW_MALFORMED,
+                          "a precondition needs kind, name and revision, as in the "
+                          "object's metadata; revision 0 means that it must not exist"));
         const struct resource *now = catalog_get(&base->catalog, kind, name);
         if ((now == NULL ? 0 : now->mod_revision) == expected)
             continue;
@@ -188,7 +191,7 @@ static enum result put_value(struct write *write, const struct catalog_version *
         return fail_decoded(write, base);
     if (resource->kind != write->kind || !slice_equal(resource->name, write->name)) {
         error_set(&write->err, GW_INVALID,
-                  "the body is %s/%.*s, the address says %s/%.*s: they must agree",
+                  "the body is %s/%.*s, but the URL names %s/%.*s: they must match",
                   kind_name(resource->kind), SLICE_ARG(resource->name),
                   kind_name(write->kind), SLICE_ARG(write->name));
         return fail(write, GW_INVALID);
@@ -279,10 +282,10 @@ static void check_cluster_name(struct write *write)
             .item = item->place,
             .path = SLICE("metadata.name"),
             .object = arena_printf(&write->arena, "Cluster/%.*s", SLICE_ARG(item->name))};
-        diagnostics_add(
-            &write->diagnostics, &place, "other_cluster",
-            "Cluster/%.*s: this cluster is named '%.*s'; is the file another cluster's?",
-            SLICE_ARG(item->name), SLICE_ARG(write->cluster_name));
+        diagnostics_add(&write->diagnostics, &place, "other_cluster",
+                        "Cluster/%.*s: this cluster is named '%.*s'; check that the file "
+                        "is meant for this cluster",
+                        SLICE_ARG(item->name), SLICE_ARG(write->cluster_name));
     }
 }
 
@@ -518,8 +521,9 @@ void write_check(struct write *write, struct catalog_version *base)
     if (read_change(write, base) != GW_OK)
         return;
     if (write->change.message.size > HISTORY_MESSAGE) {
-        fail(write, error_set(&write->err, GW_INVALID, "message has %zu bytes; %d at most",
-                              write->change.message.size, HISTORY_MESSAGE));
+        fail(write,
+             error_set(&write->err, GW_INVALID, "message has %zu bytes: the limit is %d",
+                       write->change.message.size, HISTORY_MESSAGE));
         return;
     }
     write->rests_on_state = true;

@@ -78,7 +78,8 @@ static void note_change(struct name *name, unsigned before, uint64_t now_ms)
     discover->has_news = true;
     log_event(is_quiet ? LOG_DEBUG : LOG_INFO, "control", "endpoints by dns",
               LOG_STR("name", name->text), LOG_U64("addresses", name->accord.set.count),
-              LOG_U64("before", before), LOG_U64("index", name->accord.index));
+              LOG_U64("before", before), LOG_U64("index", name->accord.index),
+              LOG_MESSAGE("the addresses of a DNS name changed"));
     if (!is_quiet)
         name->logged_ms = now_ms;
 }
@@ -100,7 +101,7 @@ static void succeeded(struct name *name, const struct discover_set *found, uint6
 
     if (name->failures > 0)
         log_event(LOG_INFO, "control", "dns name answers again",
-                  LOG_STR("name", name->text));
+                  LOG_STR("name", name->text), LOG_MESSAGE("a DNS name resolves again"));
     name->failures = 0;
     if (discover->ails_until_ms != 0 && !has_failing(discover))
         discover->ails_until_ms = 0;
@@ -118,7 +119,8 @@ static void failed(struct name *name, enum discover_result result, uint64_t now_
         log_event(LOG_WARN, "control", "dns name without an answer",
                   LOG_STR("name", name->text), LOG_STR("type", name->is_srv ? "srv" : "a"),
                   LOG_STR("why", discover_result_names[result]),
-                  LOG_U64("kept", name->accord.set.count));
+                  LOG_U64("kept", name->accord.set.count),
+                  LOG_MESSAGE("a DNS lookup failed or returned no addresses"));
     if (name->failures >= FAILURES_AIL && result > DISCOVER_NOT_FOUND)
         name->discover->ails_until_ms = now_ms + AILS_MS;
 }
@@ -294,7 +296,8 @@ void discover_follow(struct discover *discover, const struct catalog *catalog)
     }
     if (discover->counts.names_refused > 0 && !discover->has_refused)
         log_event(LOG_ERROR, "control", "no memory for dns names",
-                  LOG_U64("not_resolved", discover->counts.names_refused));
+                  LOG_U64("not_resolved", discover->counts.names_refused),
+                  LOG_MESSAGE("out of memory; some DNS names are not resolved"));
     discover->has_refused = discover->counts.names_refused > 0;
     schedule(discover);
 }

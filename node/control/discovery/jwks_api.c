@@ -39,7 +39,7 @@ static void jwks_refresh(struct request *request)
         request_fail(request, GW_NOT_FOUND, "Jwks/%.*s does not exist", SLICE_ARG(name));
     } else if (!jwks_fetch_refresh(control->jwks_fetch, name)) {
         request_fail(request, GW_INVALID,
-                     "the keys of Jwks/%.*s stand in it: nothing is fetched",
+                     "the keys of Jwks/%.*s are inline: there is nothing to fetch",
                      SLICE_ARG(name));
     } else {
         events_tell_request(request);

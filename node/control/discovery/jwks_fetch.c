@@ -114,7 +114,8 @@ static void fail(struct issuer *issuer, const char *why)
         log_event(LOG_WARN, "control", "JWKS cannot be fetched",
                   LOG_STR("jwks", issuer->name), LOG_STR("why", why),
                   LOG_STR("meanwhile", issuer->jwks == NULL ? "all tokens are rejected"
-                                                            : "the last keys are used"));
+                                                            : "the last keys are used"),
+                  LOG_MESSAGE("cannot fetch the JWKS"));
 }
 
 /* Parses a fetched document. Returns NULL if it cannot be used. */
@@ -133,7 +134,8 @@ static struct jwks *parse_keys(const struct issuer *issuer, struct slice documen
     }
     if (jwks->skipped.size > 0)
         log_event(LOG_WARN, "control", "JWKS key skipped", LOG_STR("jwks", issuer->name),
-                  LOG_STR("why", jwks->skipped.data));
+                  LOG_STR("why", jwks->skipped.data),
+                  LOG_MESSAGE("skipped an unusable key in the JWKS"));
     return jwks;
 }
 
@@ -183,7 +185,8 @@ static void succeed(struct issuer *issuer, struct slice body)
         }
     }
     if (issuer->failures > 0)
-        log_event(LOG_INFO, "control", "JWKS fetched again", LOG_STR("jwks", issuer->name));
+        log_event(LOG_INFO, "control", "JWKS fetched again", LOG_STR("jwks", issuer->name),
+                  LOG_MESSAGE("fetching the JWKS succeeds again"));
     jwks_cache_put(issuer->jwks_fetch->cache, issuer->name,
                    &(struct jwks_cache_entry){issuer->source_hash, time_wall_ms(), body});
     key_demand_end_fetch(&issuer->wanted, false, jwks == NULL);
@@ -327,7 +330,8 @@ static void look_after(struct issuer *issuer, uint64_t now_ms)
     if (issuer->jwks != NULL && issuer->failures > 0 &&
         usable_for_ms(issuer, now_ms - issuer->fetched_ms) == 0) {
         log_event(LOG_ERROR, "control", "JWKS expired, all tokens are rejected",
-                  LOG_STR("jwks", issuer->name));
+                  LOG_STR("jwks", issuer->name),
+                  LOG_MESSAGE("the JWKS has expired; all of its tokens are rejected"));
         jwks_cache_remove(issuer->jwks_fetch->cache, issuer->name);
         set_keys(issuer, NULL);
     }

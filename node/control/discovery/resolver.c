@@ -115,7 +115,8 @@ static void take_role(struct control *control, uint64_t now_ms)
                   LOG_STR("asked_for", role == DISCOVER_ALONE ? "by each node for itself"
                                        : role == DISCOVER_RESOLVES ? "by this node"
                                                                    : "by another node"),
-                  LOG_U64("node", holder));
+                  LOG_U64("node", holder),
+                  LOG_MESSAGE("the node that resolves DNS names for this region changed"));
 }
 
 /* ---- what is agreed ---- */

@@ -73,9 +73,10 @@ static bool take_breaker(void *owner, struct slice key, const struct record *rec
         snprintf(next, sizeof next,
                  "gwctl set service %.*s health.type=auto health.interval=2s",
                  SLICE_ARG(parts.service));
-        findings_add(findings, severity, "breaker_unprobed", object, next,
-                     "%s without evidence: no call and no check has tried it for %llu s",
-                     state, (unsigned long long)idle_ms / 1000);
+        findings_add(
+            findings, severity, "breaker_unprobed", object, next,
+            "%s without evidence: no request or health check has probed it for %llu s",
+            state, (unsigned long long)idle_ms / 1000);
     } else {
         findings_add(findings, severity, "breaker_open", object, next, "%s, by %zu vote%s",
                      state, breaker.vote_count, breaker.vote_count == 1 ? "" : "s");

@@ -117,7 +117,7 @@ static void report_expiring(void *owner, struct slice name, uint64_t until_ms)
 
     if (until_ms > wall_ms)
         findings_add(owner, SEVERITY_WARNING, "certificate_expiring", texts.object,
-                     texts.next, "runs out in %llu days",
+                     texts.next, "expires in %llu days",
                      (unsigned long long)((until_ms - wall_ms) / DAY_MS));
 }
 

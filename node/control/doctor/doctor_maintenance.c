@@ -37,7 +37,7 @@ static void check_drills(struct findings *findings, struct txn *txn)
         return;
     findings_add(findings, SEVERITY_NOTICE, "drill_overdue", "cluster",
                  "gwctl drill run kill-leader",
-                 is_first ? "no failure was ever rehearsed, in %llu days"
+                 is_first ? "no drill has been run in %llu days"
                           : "the last drill was %llu days ago",
                  (unsigned long long)((now_ms - last_ms) / 86400000));
 }
@@ -53,7 +53,7 @@ void doctor_check_maintenance(struct findings *findings)
     if (control->nodes.format != 0 && control->nodes.format < format_spoken)
         findings_add(findings, SEVERITY_NOTICE, "upgrade_not_finalized", "cluster",
                      "gwctl cluster upgrade finalize",
-                     "format %llu is stored, and this version could store %llu",
+                     "the stored format is %llu, and this version supports format %llu",
                      (unsigned long long)control->nodes.format,
                      (unsigned long long)format_spoken);
     if (env_begin_read(control->env, &txn) != GW_OK)
@@ -63,10 +63,9 @@ void doctor_check_maintenance(struct findings *findings)
         keys_record_unpack(record.value, &keys);
     seal_key_name(&control->key, name);
     if (!slice_equal(keys.exported, slice_from_string(name)))
-        findings_add(
-            findings, SEVERITY_NOTICE, "key_not_exported", "cluster",
-            "gwctl cluster keys export FILE",
-            "the cluster key is saved nowhere else: a snapshot alone brings back no "
-            "secrets");
+        findings_add(findings, SEVERITY_NOTICE, "key_not_exported", "cluster",
+                     "gwctl cluster keys export FILE",
+                     "the cluster key has not been exported: secrets cannot be restored "
+                     "from a snapshot alone");
     txn_abort(txn);
 }

@@ -60,22 +60,21 @@ void doctor_check_quorum(struct findings *findings)
     unsigned majority = list->voters / 2 + 1;
 
     if (control_leader(findings->control) == 0 || list->have < majority)
-        findings_add(
-            findings, SEVERITY_CRITICAL, "no_quorum", "cluster",
-            next_without_quorum(findings),
-            "no quorum: %u of %u voters are reached; traffic is served as last configured, "
-            "changes are refused",
-            list->have, list->voters);
+        findings_add(findings, SEVERITY_CRITICAL, "no_quorum", "cluster",
+                     next_without_quorum(findings),
+                     "no quorum: %u of %u voters are reachable; traffic is served with the "
+                     "last configuration, and changes are refused",
+                     list->have, list->voters);
     else if (list->have == majority && list->voters > 1)
         findings_add(
             findings, SEVERITY_WARNING, "quorum_at_risk", "cluster",
             "gwctl cluster members",
-            "%u of %u voters are reached: one more failure and changes are refused",
+            "%u of %u voters are reachable: one more failure and changes are refused",
             list->have, list->voters);
     if (list->voters == 1 && findings->control->nodes.count > 2)
         findings_add(findings, SEVERITY_WARNING, "single_voter", "cluster",
                      "gwctl cluster role NODE auto",
-                     "one voter for %zu nodes: its loss stops changes",
+                     "one voter for %zu nodes: if it fails, no changes are possible",
                      findings->control->nodes.count);
     else if (list->voters % 2 == 0 && list->voters > 0)
         findings_add(findings, SEVERITY_NOTICE, "even_voters", "cluster",
@@ -98,15 +97,16 @@ static void report_unreachable(struct findings *findings, const struct member_li
     char unseen[48] = "not seen since this node started";
 
     if (line->was_seen)
-        snprintf(unseen, sizeof unseen, "unseen for %llu s",
+        snprintf(unseen, sizeof unseen, "not seen for %llu s",
                  (unsigned long long)line->seen_ms / 1000);
     if (failure != NULL)
         findings_add(findings, SEVERITY_WARNING, "node_unreachable", object, handshake_next,
                      "%s; the last connection failed: %s", unseen, failure);
     else
-        findings_add(findings, SEVERITY_WARNING, "node_unreachable", object,
-                     "look at its gwd; if it is gone for good: gwctl cluster remove NODE",
-                     "%s", unseen);
+        findings_add(
+            findings, SEVERITY_WARNING, "node_unreachable", object,
+            "check its gwd process; if it is gone for good: gwctl cluster remove NODE",
+            "%s", unseen);
 }
 
 void doctor_check_members(struct findings *findings)
@@ -121,32 +121,32 @@ void doctor_check_members(struct findings *findings)
         snprintf(undrain, sizeof undrain, "gwctl undrain %s", line->node->name);
         if (line->is_reachable && cordon_is_on(findings->control, line->id))
             findings_add(findings, SEVERITY_NOTICE, "node_drained", object, undrain,
-                         "drained by an operator: no client is sent to it");
+                         "drained by an operator: no clients are directed to it");
         const uint64_t until_s = expiry_of_node_s(findings->control, line->id),
                        now_s = time_wall_ms() / 1000;
         if (until_s > now_s) /* after that it is unseen */
             findings_add(findings, SEVERITY_CRITICAL, "node_certificate", object,
-                         "gwctl cluster certs rotate; its log says what stood in the way",
-                         "its certificate was not renewed, and runs out in %llu days",
+                         "gwctl cluster certs rotate; its log shows why the renewal failed",
+                         "its certificate was not renewed, and expires in %llu days",
                          (unsigned long long)(until_s - now_s) / 86400);
         if (!line->is_reachable)
             report_unreachable(findings, line, object);
         else if (line->is_quarantined)
             findings_add(findings, SEVERITY_CRITICAL, "node_quarantined", object,
                          "stop it, and gwctl cluster join --replace",
-                         "quarantined: its state is not that of the majority");
+                         "quarantined: its state differs from the majority's");
         else if (line->is_halted && has_full_map(findings->control, line->id))
             findings_add(findings, SEVERITY_CRITICAL, "node_halted", object,
                          "raise store.mapSize in gwd.yaml and restart it",
                          "its member halted at store.mapSize; it serves from memory");
         else if (line->is_halted)
             findings_add(findings, SEVERITY_CRITICAL, "node_halted", object,
-                         "look at its log, mend the disk, restart it",
+                         "check its log, repair the disk, then restart it",
                          "its member halted after a disk error; it serves from memory");
         else if (line->is_low)
             findings_add(findings, SEVERITY_WARNING, "disk_low", object,
-                         "make room under its data directory",
-                         "too little room on its disk: it does not lead");
+                         "free disk space for its data directory",
+                         "low disk space: it cannot be the leader");
         else if (line->has_status && line->lag > LAG_MAX)
             findings_add(findings, SEVERITY_WARNING, "node_lagging", object,
                          "gwctl cluster members", "%llu log entries behind",

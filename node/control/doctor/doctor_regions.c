@@ -40,10 +40,12 @@ static void check_capacity(struct findings *findings, const struct region_act *a
     if (!has_others)
         return;
     if (is_known && load > capacity)
-        findings_add(findings, SEVERITY_WARNING, "region_capacity", object,
-                     "add nodes to the others, or raise Region.capacity if they take more",
-                     "without it %llu requests a second come to regions that take %llu",
-                     (unsigned long long)load, (unsigned long long)capacity);
+        findings_add(
+            findings, SEVERITY_WARNING, "region_capacity", object,
+            "add nodes to the other regions, or raise Region.capacity if they can handle "
+            "more",
+            "if it fails, %llu requests per second go to regions with a capacity of %llu",
+            (unsigned long long)load, (unsigned long long)capacity);
     if (observation->capacity > 0 || !has_gateways(findings, observation->name))
         return;
     const struct catalog_version *visible = findings->control->visible;
@@ -59,10 +61,9 @@ static void check_capacity(struct findings *findings, const struct region_act *a
             next, sizeof next,
             "gwctl apply -f FILE, with a Region for each region and capacity: N/1s; or "
             "entry.capacity in gwd.yaml of each of its nodes");
-    findings_add(
-        findings, SEVERITY_NOTICE, "region_capacity_unknown", object, next,
-        "its capacity is unknown: nothing checks whether it can bear the loss of another "
-        "region");
+    findings_add(findings, SEVERITY_NOTICE, "region_capacity_unknown", object, next,
+                 "its capacity is unknown: nothing checks whether it can absorb the loss "
+                 "of another region");
 }
 
 /* Whether a region's nodes would do if one of them went. Known at the leader. */
@@ -78,9 +79,10 @@ static void check_spare(struct findings *findings, struct slice region, const ch
         return;
     snprintf(next, sizeof next, "gwctl cluster token create, and join a node in %.*s",
              SLICE_ARG(region));
-    findings_add(findings, SEVERITY_WARNING, "region_no_spare", object, next,
-                 "its %u nodes are %u %% busy: with one less they would refuse calls",
-                 item->serving, item->busy / 100);
+    findings_add(
+        findings, SEVERITY_WARNING, "region_no_spare", object, next,
+        "its %u nodes are %u %% busy: with one node fewer they would reject requests",
+        item->serving, item->busy / 100);
 }
 
 /* Votes go where there are nodes, so a region that is scaled out may come to hold most. */
@@ -100,8 +102,9 @@ static void check_votes(struct findings *findings, const struct region_act *act,
             &act->sights[i] != observation && has_gateways(findings, act->sights[i].name);
     if (has_others && votes > 1 && 2 * votes > list->voters)
         findings_add(findings, SEVERITY_WARNING, "region_holds_majority", object,
-                     "gwctl cluster demote NODE, for nodes of it; or join nodes elsewhere",
-                     "it has %u of %u votes: without it changes and failover stop", votes,
+                     "gwctl cluster demote NODE for nodes in this region, or join nodes in "
+                     "other regions",
+                     "it has %u of %u votes: if it fails, changes and failover stop", votes,
                      list->voters);
 }
 
@@ -121,8 +124,8 @@ void doctor_check_regions(struct findings *findings)
             findings, SEVERITY_WARNING, "no_witness", "cluster",
             "gwctl cluster token create --role witness, and join a node at a third site",
             "two regions and no witness: %s",
-            act->rules.is_auto ? "a cut between them is taken for a lost region"
-                               : "a lost region is not evacuated by itself");
+            act->rules.is_auto ? "a partition between them is treated as a lost region"
+                               : "a lost region is not evacuated automatically");
     for (uint32_t i = 0; i < act->observation_count; i++) {
         const struct region_observation *observation = &act->sights[i];
         const struct region *region =
@@ -142,9 +145,10 @@ void doctor_check_regions(struct findings *findings)
                 next, sizeof next,
                 "repair the other regions; to cancel the order: gwctl region restore %.*s",
                 SLICE_ARG(observation->name));
-            findings_add(findings, SEVERITY_WARNING, "region_rescued", object, next,
-                         "was rescued and takes traffic, which overrides an operator's "
-                         "evacuation; the order applies again when another region is well");
+            findings_add(
+                findings, SEVERITY_WARNING, "region_rescued", object, next,
+                "was rescued and takes traffic, which overrides an operator's evacuation; "
+                "the order applies again when another region is healthy");
         }
         if (!lacks_witness)
             check_votes(findings, act, observation, object);

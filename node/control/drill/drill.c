@@ -317,7 +317,8 @@ static void set_going(struct drilling *drilling, uint64_t at_ms)
     drilling->begun_ms = drilling->marked_ms = at_ms;
     if (drilling->kind == DRILL_RESTORE)
         drilling->trial = restore_trial_start(drilling->control);
-    log_event(LOG_WARN, "drill", "drill begun", LOG_STR("id", drilling->id));
+    log_event(LOG_WARN, "drill", "drill begun", LOG_STR("id", drilling->id),
+              LOG_MESSAGE("a drill started"));
 }
 
 static void begin_if_recorded(struct drilling *drilling)

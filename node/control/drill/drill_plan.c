@@ -92,7 +92,7 @@ static bool silence_endpoints(struct planning *planning, struct slice region)
     }
     return planning->fault_count > 0 ||
            refuse(planning, GW_CONFLICT,
-                  "no endpoint stands in that region: give endpoints their 'region'");
+                  "no endpoint is in that region: set 'region' on the endpoints");
 }
 
 /* ---- whom it concerns ---- */
@@ -178,7 +178,7 @@ static bool check_region(struct planning *planning, struct slice region)
 
     if (!needs_region(kind))
         return region.size == 0 ||
-               refuse(planning, GW_INVALID, "region: this kind takes none");
+               refuse(planning, GW_INVALID, "region: not allowed for this kind of drill");
     if (region.size == 0)
         return refuse(planning, GW_CONFLICT,
                       "no active region has what this drill breaks: gateways, or endpoints "
@@ -212,23 +212,23 @@ static bool check_safety(struct planning *planning)
         left += line->is_voter && line->is_reachable && !planning->is_out[i];
         if (!line->is_reachable && planning->plan->act.begin.kind != DRILL_RESTORE)
             return refuse(planning, GW_CONFLICT,
-                          "a node is not reached already: a drill would make it worse; "
-                          "next: gwctl doctor");
+                          "a node is already unreachable, and a drill would make that "
+                          "worse; next: gwctl doctor");
         if (!planning->is_out[i] || line->id != control->options.identity.node_id)
             continue;
         planning->plan->must_hand_over = planning->plan->is_trial &&
                                          !drill_state(control)->is_broken &&
                                          !needs_region(planning->plan->act.begin.kind);
         if (!planning->plan->must_hand_over)
-            return refuse(planning, GW_CONFLICT,
-                          "this node would be cut off or slowed down itself, and see "
-                          "nothing of it: ask another one with -e; next: gwctl cluster "
-                          "members");
+            return refuse(
+                planning, GW_CONFLICT,
+                "this node would itself be cut off or slowed down, and could not measure "
+                "the drill: choose another node with -e; next: gwctl cluster members");
     }
     if (left < list->voters / 2 + 1)
         return refuse(planning, GW_CONFLICT,
-                      "the voters that are left would be no quorum: more are needed "
-                      "elsewhere; next: gwctl cluster members");
+                      "the remaining voters would have no quorum: add voters elsewhere; "
+                      "next: gwctl cluster members");
     return true;
 }
 
@@ -240,12 +240,12 @@ static bool check_size(struct planning *planning)
 
     if (planning->plan->act.begin.kind == DRILL_BLACKHOLE && count > ENDPOINTS_MAX)
         request_fail(request, GW_CONFLICT,
-                     "it would silence %zu endpoints, and %d is the most: choose a region "
+                     "it would silence %zu endpoints, and the limit is %d: choose a region "
                      "with fewer",
                      count, ENDPOINTS_MAX);
     else if (count > limit)
         request_fail(request, GW_CONFLICT,
-                     "it would cut %zu links, and %zu is the most until format %d is "
+                     "it would cut %zu links, and the limit is %zu until format %d is "
                      "stored; next: gwctl cluster upgrade",
                      count, limit, DRILL_MANY_FORMAT);
     else

@@ -92,7 +92,7 @@ static void run(struct job *job)
     env_usage(trial->env, &usage);
     buffer_init(&dump, 0);
     if (usage.free_disk_bytes < 2 * usage.used_bytes)
-        error_set(&trial->err, GW_DISK_LOW, "the disk has no room for it");
+        error_set(&trial->err, GW_DISK_LOW, "not enough disk space");
     else if (dump_build(trial->env, &dump) != GW_OK || mkdir(trial->dir, 0700) != 0)
         error_set(&trial->err, GW_IO, "save the state beside the node's own");
     else
@@ -107,7 +107,8 @@ static void done(struct job *job)
     struct restore_trial *trial = job->owner;
 
     if (trial->err.code != GW_OK)
-        log_event(LOG_WARN, "drill", "restore failed", LOG_STR("why", trial->err.text));
+        log_event(LOG_WARN, "drill", "restore failed", LOG_STR("why", trial->err.text),
+                  LOG_MESSAGE("the restore drill failed"));
     trial->is_over = true;
     if (trial->is_left)
         free(trial);

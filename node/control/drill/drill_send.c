@@ -120,7 +120,7 @@ static void drills_forwarded(struct control *control, struct member_forwarded *f
 
     if (act == NULL ||
         !drill_act_unpack(slice_from(buffer_slice(&forwarded->payload), 1), act))
-        answer(control, forwarded, GW_MALFORMED, SLICE("the act does not decode"));
+        answer(control, forwarded, GW_MALFORMED, SLICE("cannot decode the drill command"));
     else if (!control_is_leader(control))
         answer(control, forwarded, GW_NOT_LEADER, SLICE("leadership moved: try again"));
     else if (!propose(control, act, proposed, forwarded))

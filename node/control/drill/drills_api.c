@@ -258,15 +258,14 @@ static void drills_run(struct request *request)
     enum drill_kind kind = drill_kind_of(value_text(body, "kind"));
     struct slice text = value_text(body, "for");
     if (kind == 0) {
-        request_fail(
-            request, GW_INVALID,
-            "kind: evacuate, partition, oneway, kill-leader, disk-stall, blackhole "
-            "or restore");
+        request_fail(request, GW_INVALID,
+                     "kind: expected evacuate, partition, oneway, kill-leader, disk-stall, "
+                     "blackhole or restore");
         return;
     }
     if (text.size > 0 && (!duration_parse(text, &for_ms) || for_ms < FOR_MIN_MS ||
                           for_ms > DRILL_FOR_MAX_MS)) {
-        request_fail(request, GW_INVALID, "for: a duration from 1s to 10m");
+        request_fail(request, GW_INVALID, "for: expected a duration from 1s to 10m");
         return;
     }
     plan.has_operator = !slice_equal(value_text(body, "detach"), SLICE("true"));
@@ -300,7 +299,7 @@ static void drills_abort(struct request *request)
         .type = DRILL_END, .id = request->parts[2], .end = DRILL_ABORTED};
 
     if (act.id.size > DRILL_ID_LIMIT)
-        request_fail(request, GW_NOT_FOUND, "there is no drill of that name");
+        request_fail(request, GW_NOT_FOUND, "there is no drill with that ID");
     else if (!drill_send(request->control, &act, aborted, request))
         request_fail(request, GW_NO_MEMORY, "end the drill");
 }

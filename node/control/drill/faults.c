@@ -67,7 +67,8 @@ static bool see(void *owner, struct slice key, const struct record *record)
     log_event(LOG_WARN, "faults", "fault armed",
               LOG_SLICE("id", slice_from(key, FAULT_PREFIX.size)),
               LOG_STR("kind", fault_kind_name(fault.kind)), LOG_U64("for_ms", fault.for_ms),
-              LOG_SLICE("by", fault.actor), LOG_SLICE("reason", fault.reason));
+              LOG_SLICE("by", fault.actor), LOG_SLICE("reason", fault.reason),
+              LOG_MESSAGE("an injected fault is now active"));
     return true;
 }
 
@@ -85,7 +86,8 @@ static void faults_follow(struct control *control, bool is_start)
     txn_abort(txn);
     bool has_gone = faults_end(&faults_state(control)->faults);
     if (has_gone)
-        log_event(LOG_WARN, "faults", "fault revoked");
+        log_event(LOG_WARN, "faults", "fault revoked",
+                  LOG_MESSAGE("an injected fault was removed"));
     if (look.is_news || has_gone)
         faults_tell(control);
 }
@@ -156,7 +158,8 @@ static void tidy(struct control *control)
 static void faults_tick(struct control *control)
 {
     if (faults_lapse(&faults_state(control)->faults, control_now_ms(control))) {
-        log_event(LOG_WARN, "faults", "fault lapsed");
+        log_event(LOG_WARN, "faults", "fault lapsed",
+                  LOG_MESSAGE("an injected fault expired"));
         faults_tell(control);
     } else {
         tell_health_state(control); /* a new configuration has new endpoints */

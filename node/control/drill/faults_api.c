@@ -117,7 +117,7 @@ static const char *read_duration(const struct value *body, const char *key, uint
         return NULL;
     return duration_parse(text, ret_ms) && *ret_ms != 0 && *ret_ms <= max_ms
                ? NULL
-               : "is no duration of that size";
+               : "is not a valid duration within that limit";
 }
 
 static unsigned directions_of(struct slice text)
@@ -150,29 +150,29 @@ static bool read_node(struct request *request, const struct value *body, const c
 static const char *lacks(const struct fault_record *fault)
 {
     if (fault->kind == 0)
-        return "kind: link, store or upstream is needed";
+        return "kind: expected link, store or upstream";
     if (fault->for_ms == 0)
-        return "for: how long is needed, 10m at most";
+        return "for: expected a duration of at most 10m";
     if (fault->kind != FAULT_UPSTREAM && fault->node == 0)
-        return "node: the node that it is to happen on is needed";
+        return "node: expected the node on which to inject the fault";
     if (fault->kind == FAULT_LINK && fault->directions == 0)
-        return "direction: in, out or both";
+        return "direction: expected in, out or both";
     if (fault->kind == FAULT_LINK && fault->peer == fault->node)
-        return "peer: another node than 'node'";
+        return "peer: must differ from 'node'";
     if (fault->kind == FAULT_STORE && fault->delay_ms == 0)
-        return "delay: how long each write waits is needed, 10s at most";
+        return "delay: expected the delay of each write, at most 10s";
     if (fault->kind == FAULT_UPSTREAM && fault->service.size == 0)
-        return "service: the service whose endpoints shall not answer is needed";
+        return "service: expected the service whose endpoints should stop responding";
     if (fault->kind != FAULT_LINK && fault->peer != 0)
-        return "peer: that is for kind link";
+        return "peer: allowed only for kind link";
     if (fault->kind != FAULT_STORE && fault->delay_ms != 0)
-        return "delay: that is for kind store";
+        return "delay: allowed only for kind store";
     if (fault->kind != FAULT_UPSTREAM && (fault->service.size | fault->endpoint.size) != 0)
-        return "service, endpoint: these are for kind upstream";
+        return "service, endpoint: allowed only for kind upstream";
     if (fault->service.size >= FAULT_NAME_SIZE || fault->endpoint.size >= FAULT_NAME_SIZE)
-        return "service, endpoint: no name is that long";
+        return "service, endpoint: the name is too long";
     if (fault->reason.size > FAULT_REASON_LIMIT)
-        return "reason: 200 bytes at most";
+        return "reason: expected at most 200 bytes";
     return NULL;
 }
 
@@ -187,13 +187,14 @@ static const char *unknown_target(const struct control *control,
     if (fault->kind != FAULT_UPSTREAM)
         return NULL;
     if (service == NULL)
-        return "service: there is none of this name; next: gwctl get services";
+        return "service: there is no service with this name; next: gwctl get services";
     for (uint32_t i = 0; i < service->endpoint_count; i++) {
         if (fault->endpoint.size == 0 ||
             slice_equal(service->endpoints[i].name, fault->endpoint))
             return NULL;
     }
-    return "endpoint: the service has none of this name; next: gwctl describe service";
+    return "endpoint: the service has no endpoint with this name; next: gwctl describe "
+           "service";
 }
 
 /* False: answered already. */
@@ -263,7 +264,7 @@ static void create(struct request *request)
     }
     if (count >= FAULTS_MAX) {
         request_fail(request, GW_CONFLICT,
-                     "there are %zu faults already; delete one, or wait for its end",
+                     "there are %zu faults already; delete one, or wait until one expires",
                      count);
         return;
     }
@@ -279,7 +280,7 @@ static void create(struct request *request)
     if (value.failed || !system_encode(&command, &header, &item, 1) ||
         !control_call(control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0, created,
                       request))
-        request_fail(request, GW_NO_MEMORY, "make a fault");
+        request_fail(request, GW_NO_MEMORY, "create the fault");
     buffer_deinit(&value);
     buffer_deinit(&command);
 }

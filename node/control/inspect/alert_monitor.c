@@ -61,15 +61,16 @@ static void look_at_node(struct control *control, const struct member_line *line
     event.object = slice_from_string(object);
     event.type = EVENT_DISK_LOW;
     event.value = line->is_low ? SLICE("low") : active_alerts_end(event.type);
-    event.message = line->is_low ? SLICE("too little room on its disk: it does not lead")
-                                 : SLICE("its disk has room again");
+    event.message = line->is_low ? SLICE("low disk space: it cannot be the leader")
+                                 : SLICE("it has enough disk space again");
     say(control, &event);
     event.type = EVENT_DIVERGENCE;
     event.value =
         line->is_quarantined ? SLICE("quarantined") : active_alerts_end(event.type);
-    event.message = line->is_quarantined
-                        ? SLICE("its state is not that of the majority: it takes no writes")
-                        : SLICE("its state is that of the majority");
+    event.message =
+        line->is_quarantined
+            ? SLICE("its state differs from the majority's: it accepts no writes")
+            : SLICE("its state matches the majority's");
     say(control, &event);
 }
 
@@ -78,12 +79,13 @@ static void look_at_states(struct control *control)
     bool is_split = control->divergence.is_split;
 
     say(control,
-        &(struct event){.type = EVENT_DIVERGENCE,
-                        .object = SLICE("cluster"),
-                        .value =
-                            is_split ? SLICE("split") : active_alerts_end(EVENT_DIVERGENCE),
-                        .message = is_split ? SLICE("states differ and no majority is one")
-                                            : SLICE("states do not differ any more")});
+        &(struct event){
+            .type = EVENT_DIVERGENCE,
+            .object = SLICE("cluster"),
+            .value = is_split ? SLICE("split") : active_alerts_end(EVENT_DIVERGENCE),
+            .message = is_split
+                           ? SLICE("replica states have diverged and no majority agrees")
+                           : SLICE("replica states agree again")});
 }
 
 /* ---- certificates ---- */
@@ -98,7 +100,7 @@ static void see_certificate(struct control *control, struct seen *seen, struct s
                             uint64_t until_s)
 {
     uint64_t now_s = time_wall_ms() / 1000;
-    char message[64] = "has run out: it is refused";
+    char message[64] = "has expired and is rejected";
 
     for (size_t i = 0; i < seen->count; i++)
         if (slice_equal(seen->objects[i], object))
@@ -107,7 +109,7 @@ static void see_certificate(struct control *control, struct seen *seen, struct s
         return;
     seen->objects[seen->count++] = object;
     if (until_s > now_s)
-        snprintf(message, sizeof message, "runs out in %llu days",
+        snprintf(message, sizeof message, "expires in %llu days",
                  (unsigned long long)((until_s - now_s) / DAY_S));
     say(control,
         &(struct event){.type = EVENT_CERTIFICATE_EXPIRING,
@@ -152,12 +154,11 @@ static void look_for_renewed(struct control *control, const struct seen *seen)
         for (size_t k = 0; k < seen->count && !is_seen; k++)
             is_seen = slice_equal(seen->objects[k], object);
         if (!is_seen)
-            say(control,
-                &(struct event){.type = EVENT_CERTIFICATE_EXPIRING,
-                                .object = object,
-                                .value = active_alerts_end(EVENT_CERTIFICATE_EXPIRING),
-                                .message = SLICE("another one is in its place, or "
-                                                 "nobody uses it any more")});
+            say(control, &(struct event){
+                             .type = EVENT_CERTIFICATE_EXPIRING,
+                             .object = object,
+                             .value = active_alerts_end(EVENT_CERTIFICATE_EXPIRING),
+                             .message = SLICE("it was replaced or is no longer in use")});
     }
 }
 

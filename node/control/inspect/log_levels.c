@@ -63,11 +63,11 @@ static enum result set_levels(const struct value *body, struct error *err)
     while (!slice_equal(word, slice_from_string(log_level_word((enum log_level)level))))
         if (++level > LOG_ERROR)
             return error_set(err, GW_INVALID,
-                             "'%.*s' is no level: debug, info, warn or error",
+                             "invalid level '%.*s': expected debug, info, warn or error",
                              SLICE_ARG(word));
     const struct slice time = value_text(body, "for");
     if (time.size > 0 && (!duration_parse(time, &for_ms) || for_ms > MOST_MS))
-        return error_set(err, GW_INVALID, "'%.*s' is no duration of 24h at most",
+        return error_set(err, GW_INVALID, "invalid duration '%.*s': expected at most 24h",
                          SLICE_ARG(time));
     for (struct log_module *module = modules; module->name != NULL; module++) {
         if (!slice_equal(name, SLICE("all")) &&
@@ -78,9 +78,10 @@ static enum result set_levels(const struct value *body, struct error *err)
         is_known = true;
     }
     if (!is_known)
-        return error_set(err, GW_NOT_FOUND,
-                         "there is no module '%.*s' to set. next: gwctl log level",
-                         SLICE_ARG(name));
+        return error_set(
+            err, GW_NOT_FOUND,
+            "there is no module '%.*s' whose level can be set; next: gwctl log level",
+            SLICE_ARG(name));
     log_modules_set(modules);
     return GW_OK;
 }

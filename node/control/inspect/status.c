@@ -120,7 +120,8 @@ static void metrics(struct control *control, struct http_call *call)
     struct buffer out;
 
     if (!may_read_metrics(control, call)) {
-        reply(call, 403, "text/plain", SLICE("not from here: see health.metricsFrom\n"));
+        reply(call, 403, "text/plain",
+              SLICE("this address may not read metrics: see health.metricsFrom\n"));
         return;
     }
     gauges_update(control);
@@ -145,7 +146,8 @@ static void handle(struct http_call *call, void *owner)
     else if (slice_equal(call->path, SLICE("/metrics")))
         metrics(control, call);
     else
-        reply(call, 404, "text/plain", SLICE("here are /livez, /readyz and /metrics\n"));
+        reply(call, 404, "text/plain",
+              SLICE("not found: this port serves /livez, /readyz and /metrics\n"));
 }
 
 static enum result status_open(struct control *control, struct error *err)

@@ -131,7 +131,8 @@ static void tell(struct status_stream *live, struct slice text, uint64_t now_ms)
         live->moved_ms = now_ms;
     if (now_ms - live->moved_ms > STATUS_STREAM_STALL_MS) {
         status_stream_state(live->control)->cut++;
-        log_event(LOG_WARN, "live", "stream cut", LOG_STR("why", "its client is too slow"));
+        log_event(LOG_WARN, "live", "stream cut", LOG_STR("why", "its client is too slow"),
+                  LOG_MESSAGE("closed a live view because its client reads too slowly"));
         end(live);
     } else if (!live->control->is_still_authorized(live->control, live->call) ||
                (queued < QUEUED_MAX &&
@@ -197,19 +198,19 @@ static void status_stream_get(struct request *request)
     struct status_streams *status_streams = status_stream_state(control);
 
     if (request->call == NULL) {
-        request_fail(request, GW_MALFORMED, "a live view is not forwarded");
+        request_fail(request, GW_MALFORMED, "a live view cannot be forwarded");
         return;
     }
     if (control->is_draining) {
-        request_fail(request, GW_CLOSED, "this node is leaving: look at another one");
+        request_fail(request, GW_CLOSED, "this node is shutting down: use another node");
         return;
     }
     if (status_streams->count >= STATUS_STREAM_MAX) {
         status_streams->refused++;
-        request_fail(request, GW_LIMIT,
-                     "%u live views are open at this node, as many as it takes: look at "
-                     "another one",
-                     STATUS_STREAM_MAX);
+        request_fail(
+            request, GW_LIMIT,
+            "this node has reached its limit of %u open live views: use another node",
+            STATUS_STREAM_MAX);
         return;
     }
     struct status_stream *live = calloc(1, sizeof *live);

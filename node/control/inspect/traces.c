@@ -148,7 +148,8 @@ static void complain(struct traces *traces, const char *why)
         return;
     log_event(LOG_WARN, "control", "the collector takes no spans", LOG_STR("why", why),
               LOG_U64("waiting", traces->counts.waiting),
-              LOG_U64("dropped", traces->counts.dropped));
+              LOG_U64("dropped", traces->counts.dropped),
+              LOG_MESSAGE("cannot export spans to the collector"));
 }
 
 /* OTLP/HTTP, "Retryable Response Codes". Status 0 is a failure without a response. */
@@ -172,7 +173,9 @@ static void count_accepted(struct traces *traces, size_t count,
         may_log(traces, &traces->partial_logged_ms))
         log_event(LOG_WARN, "control", "the collector reported a partial success",
                   LOG_U64("rejected", rejected), LOG_U64("accepted", count - rejected),
-                  LOG_STR("why", partial.message));
+                  LOG_STR("why", partial.message),
+                  LOG_MESSAGE(
+                      "the collector accepted the batch with rejected spans or a warning"));
 }
 
 /* A 2xx counts even if its body is unreadable: a retry would duplicate the spans. */

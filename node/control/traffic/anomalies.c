@@ -129,7 +129,8 @@ static void tell(struct control *control, struct slice route, const struct cidr 
     describe(finding, client, control->options.identity.name, message);
     anomaly_state(control)->found++;
     log_event(LOG_WARN, "control", "anomaly", LOG_SLICE("route", route),
-              LOG_SLICE("signal", signal), LOG_STR("what", message));
+              LOG_SLICE("signal", signal), LOG_STR("what", message),
+              LOG_MESSAGE("detected a traffic anomaly on a route"));
     if (control_is_leader(control)) {
         note(control, slice_from_string(object), signal, slice_from_string(message),
              control->options.identity.node_id);

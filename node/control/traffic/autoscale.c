@@ -74,7 +74,7 @@ static void tell(struct control *control, const struct autoscale_item *item,
 
     snprintf(object, sizeof object, "region/%s", item->name);
     snprintf(value, sizeof value, "%u", item->autoscale.desired);
-    snprintf(message, sizeof message, "%u before; its nodes are %u %% busy", before,
+    snprintf(message, sizeof message, "previously %u; its nodes are %u %% busy", before,
              item->busy / 100);
     events_tell(control, &(struct event){.type = EVENT_DESIRED_NODES,
                                          .object = slice_from_string(object),
@@ -83,7 +83,8 @@ static void tell(struct control *control, const struct autoscale_item *item,
                                          .message = slice_from_string(message)});
     log_event(LOG_INFO, "control", "nodes wanted", LOG_STR("region", item->name),
               LOG_U64("nodes", item->autoscale.desired), LOG_U64("before", before),
-              LOG_U64("busy_percent", item->busy / 100));
+              LOG_U64("busy_percent", item->busy / 100),
+              LOG_MESSAGE("the desired number of nodes in a region changed"));
 }
 
 static void lead(struct control *control)

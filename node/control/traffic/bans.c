@@ -72,7 +72,8 @@ static void add(struct control *control, const struct strike *strike, uint64_t n
     cidr_print(&strike->client, client);
     log_event(LOG_INFO, "control", "banned here", LOG_STR("client", client),
               LOG_STR("by", strike->why), LOG_U64("failures", strike->count),
-              LOG_U64("for_ms", strike->rules.local_ms));
+              LOG_U64("for_ms", strike->rules.local_ms),
+              LOG_MESSAGE("this node banned a client"));
 }
 
 static bool take_strikes(struct control *control, uint64_t now_ms)

@@ -139,18 +139,19 @@ static bool read_ban(struct request *request, struct ban_act *ret_act)
     struct slice cidr = value_text(body, "cidr"), time = value_text(body, "for");
     *ret_act = (struct ban_act){.type = BAN_BY_ORDER, .why = value_text(body, "reason")};
     if (!cidr_parse(cidr, &ret_act->about.client))
-        request_fail(request, GW_INVALID, "cidr: '%.*s' is neither an address nor a prefix",
+        request_fail(request, GW_INVALID,
+                     "invalid cidr '%.*s': expected an IP address or a prefix",
                      SLICE_ARG(cidr));
     else if (!duration_parse(time, &ret_act->about.rules.for_ms) ||
              ret_act->about.rules.for_ms == 0 ||
              ret_act->about.rules.for_ms > BAN_FOR_MAX_MS)
-        request_fail(request, GW_INVALID, "for: how long is needed, 30d at most");
+        request_fail(request, GW_INVALID, "for: expected a duration of at most 30d");
     else if (ret_act->why.size == 0 || ret_act->why.size >= BAN_WHY_SIZE)
-        request_fail(request, GW_INVALID, "reason: why is needed, %d bytes at most",
+        request_fail(request, GW_INVALID, "reason: expected a text of 1 to %d bytes",
                      BAN_WHY_SIZE - 1);
     else if (is_downstream(request, &ret_act->about.client))
         request_fail(request, GW_CONFLICT,
-                     "%.*s has the address that you ask from; next: ban less",
+                     "%.*s contains your own address; next: ban a narrower prefix",
                      SLICE_ARG(cidr));
     else
         return true;
@@ -180,7 +181,8 @@ static void remove_ban(struct request *request)
     if (cidr_parse(request->parts[2], &act.about.client))
         propose(request, &act, request_removed);
     else
-        request_fail(request, GW_INVALID, "'%.*s' is neither an address nor a prefix",
+        request_fail(request, GW_INVALID,
+                     "invalid cidr '%.*s': expected an IP address or a prefix",
                      SLICE_ARG(request->parts[2]));
 }
 

@@ -61,17 +61,18 @@ static void emit_outlook(struct listing *listing, const struct verdict_key *part
     switch (breaker->state) {
     case BREAKER_CLOSED:
         if (is_path) {
-            snprintf(text, sizeof text,
-                     "opens when two nodes, and more than half of those with traffic, find "
-                     "more than %u %% of the services, and at least %u, out within %u s",
-                     rules->ratio / 100, rules->min_requests, rules->window_ms / 1000);
+            snprintf(
+                text, sizeof text,
+                "opens when two nodes, and more than half of those with traffic, find more "
+                "than %u %% of the services, and at least %u, unavailable within %u s",
+                rules->ratio / 100, rules->min_requests, rules->window_ms / 1000);
             break;
         }
         if (is_way_out(listing, parts->region)) {
             snprintf(text, sizeof text,
-                     "the way out of the region is broken: nodes that do not reach it keep "
-                     "their calls away until that is well; next: gwctl explain breaker "
-                     "_path@%.*s",
+                     "the region's egress path is broken: nodes that cannot reach the "
+                     "service send it no requests until the path recovers; next: gwctl "
+                     "explain breaker _path@%.*s",
                      SLICE_ARG(parts->region));
             break;
         }
@@ -82,18 +83,17 @@ static void emit_outlook(struct listing *listing, const struct verdict_key *part
                      "that other endpoints serve");
             break;
         }
-        snprintf(
-            text, sizeof text,
-            "opens when two nodes, and more than half of those with traffic, see %u %% "
-            "of at least %u requests fail within %u s, or %u in a row; errors of one "
-            "client alone open nothing",
-            rules->ratio / 100, rules->min_requests, rules->window_ms / 1000,
-            rules->trip.has_default_run ? rules->min_requests : rules->consecutive);
+        snprintf(text, sizeof text,
+                 "opens when two nodes, and more than half of those with traffic, see %u "
+                 "%% of at least %u requests fail within %u s, or %u in a row; errors from "
+                 "a single client do not open it",
+                 rules->ratio / 100, rules->min_requests, rules->window_ms / 1000,
+                 rules->trip.has_default_run ? rules->min_requests : rules->consecutive);
         break;
     case BREAKER_OPEN:
         snprintf(
             text, sizeof text,
-            "a probe may be sent from nextAt on, once a request or a check asks for one");
+            "a probe may be sent from nextAt on, with the next request or health check");
         break;
     case BREAKER_HALF_OPEN:
         snprintf(text, sizeof text, "%u of %u probes in a row have succeeded",
@@ -107,9 +107,9 @@ static void emit_outlook(struct listing *listing, const struct verdict_key *part
     default:
         if (breaker_is_drained(breaker)) {
             snprintf(text, sizeof text,
-                     "an operator drains it until nextAt: no new calls, and what is under "
-                     "way is cut after the service's drain; to end it: gwctl health set "
-                     "SERVICE/NAME auto");
+                     "an operator drains it until nextAt: it gets no new requests, and "
+                     "requests in flight are aborted after the service's drain time; to "
+                     "end it: gwctl health set SERVICE/NAME auto");
             break;
         }
         snprintf(text, sizeof text,
@@ -364,7 +364,7 @@ static void breakers_get(struct request *request)
     struct slice key = key_of(request);
 
     if (key.size == 0)
-        request_fail(request, GW_NOT_FOUND, "nothing is called '%.*s'",
+        request_fail(request, GW_NOT_FOUND, "invalid breaker name '%.*s'",
                      SLICE_ARG(request->parts[2]));
     else
         listing_start(request, key);

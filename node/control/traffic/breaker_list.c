@@ -174,7 +174,7 @@ static void list_routes(struct listing *listing)
     emit_array(&listing->emit);
     enum result result = record_walk(listing->txn, BREAKER_PREFIX, emit_route, listing);
     if (result != GW_OK && result != GW_NOT_FOUND)
-        error_set(&listing->err, result, "read the verdicts: %s", result_text(result));
+        error_set(&listing->err, result, "read the breakers: %s", result_text(result));
     emit_array_end(&listing->emit);
 }
 
@@ -266,7 +266,7 @@ static void run(struct job *job)
 
     enum result result = env_begin_read(listing->request->control->env, &listing->txn);
     if (result != GW_OK) {
-        error_set(&listing->err, result, "read the verdicts: %s", result_text(result));
+        error_set(&listing->err, result, "read the breakers: %s", result_text(result));
         return;
     }
     request_begin(listing->request, emit, listing->catalog_version->catalog.revision);
@@ -312,7 +312,7 @@ void listing_start(struct request *request, struct slice key)
 
     if (listing == NULL || control->visible == NULL) {
         free(listing);
-        request_fail(request, GW_AGAIN, "nothing is visible on this node yet");
+        request_fail(request, GW_AGAIN, "this node has no configuration yet");
         return;
     }
     request->is_stale = control_leader(control) == 0;
@@ -358,7 +358,7 @@ static TYPE(api_endpoint_health, "EndpointHealth", NULL,
      STRING("region"),
      STRING("labels", MAP),
      STRING("health", HELP("up, recovering, down or draining.")),
-     STRING("seenFrom", NULLABLE, HELP("The region that made the verdict.")),
+     STRING("seenFrom", NULLABLE, HELP("The region that decided the state.")),
      INCLUDE(api_verdict));
 
 static TYPE(api_health_list, "EndpointHealthList", "The health of each endpoint.",

@@ -105,14 +105,15 @@ static bool read_hold(struct request *request, const struct value *body,
 
     order->reason = value_text(body, "reason");
     if (order->reason.size == 0 || order->reason.size >= BREAKER_NOTE_SIZE) {
-        request_fail(request, GW_INVALID, "reason: why is needed, 255 bytes at most");
+        request_fail(request, GW_INVALID, "reason: expected a text of 1 to 255 bytes");
         return false;
     }
     order->for_ms = BREAKER_FORCE_MAX_MS;
     if ((text.size > 0 || needs_end) &&
         (!duration_parse(text, &order->for_ms) || order->for_ms == 0 ||
          order->for_ms > BREAKER_FORCE_MAX_MS)) {
-        request_fail(request, GW_INVALID, "for: how long is needed, " FOR_MAX " at most");
+        request_fail(request, GW_INVALID,
+                     "for: expected a duration of " FOR_MAX " at most");
         return false;
     }
     return true;
@@ -211,7 +212,7 @@ static void set_health(struct request *request)
         order.type = ACT_RESET;
     } else if (!order.is_closed && !slice_equal(state, SLICE("down")) &&
                order.type != ACT_DRAIN) {
-        request_fail(request, GW_INVALID, "state: up, down, drain or auto");
+        request_fail(request, GW_INVALID, "state: expected up, down, drain or auto");
         return;
     } else if (!read_hold(request, body, &order, false)) {
         return;

@@ -33,8 +33,11 @@ static void mark(const struct control *control, bool is_on)
     mark_path(control, path);
     int rc = is_on ? open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : unlink(path);
     if (rc < 0)
-        log_event(LOG_WARN, "control", "this order holds until a restart only",
-                  LOG_STR("file", path), LOG_STR("why", strerror(errno)));
+        log_event(
+            LOG_WARN, "control", "this order holds until a restart only",
+            LOG_STR("file", path), LOG_STR("why", strerror(errno)),
+            LOG_MESSAGE(
+                "cannot save the drain state; it applies only until the next restart"));
     else if (is_on)
         close(rc);
 }
@@ -44,7 +47,9 @@ static void set(struct control *control, bool is_on)
     cordon_state(control)->is_on = is_on;
     cordon_state(control)->since_ms = cordon_state(control)->called_ms =
         control_now_ms(control);
-    log_event(LOG_INFO, "control", is_on ? "drained until gwctl undrain" : "undrained");
+    log_event(LOG_INFO, "control", is_on ? "drained until gwctl undrain" : "undrained",
+              LOG_MESSAGE(is_on ? "this node is drained until gwctl undrain"
+                                : "this node is no longer drained"));
 }
 
 /* At the start: as it was when the node stopped. */

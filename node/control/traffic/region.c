@@ -411,7 +411,8 @@ void region_visible(struct control *control)
         log_event(region->phase == REGION_EVACUATED ? LOG_WARN : LOG_INFO, "control",
                   "region", LOG_STR("name", region->name),
                   LOG_STR("state", region_phase_name(region->phase)),
-                  LOG_STR("why", region_cause_name(region->cause)));
+                  LOG_STR("why", region_cause_name(region->cause)),
+                  LOG_MESSAGE("the state of a region changed"));
     }
     state->decided = next;
 }

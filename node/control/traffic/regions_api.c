@@ -213,27 +213,28 @@ static const char *outlook_of(const struct region *region, const struct region_r
                               const struct region_observation *observation)
 {
     if (region->is_order_suspended)
-        return "serves against an operator's order because no other region could; is "
-               "evacuated again when another region is well; to keep it active: gwctl "
-               "region restore";
+        return "serves traffic despite an operator's evacuation because no other region "
+               "could; is evacuated again when another region is healthy; to keep it "
+               "active: gwctl region restore";
     switch (region->phase) {
     case REGION_ACTIVE:
         return rules->is_auto
-                   ? "is evacuated when no node hears it, or half of the services are out "
-                     "there, for evacuateAfter, if another active region is well"
-                   : "stays, however it fares, until: gwctl region evacuate";
+                   ? "is evacuated when no node can reach it, or half of its services are "
+                     "down, for evacuateAfter, if another active region is healthy"
+                   : "stays active regardless of its health, until: gwctl region evacuate";
     case REGION_DRAINING:
         return "is evacuated at nextAt; to keep it: gwctl region restore";
     case REGION_RECOVERING:
-        return "takes its next step at nextAt; is evacuated at once when no node hears it, "
-               "or one more service goes out there";
+        return "takes its next step at nextAt; is evacuated at once when no node can reach "
+               "it, or one more service fails there";
     default:
         if (region->cause == REGION_BY_DRILL)
-            return "is back when the drill ends; to end it: gwctl drill abort";
+            return "is restored when the drill ends; to end it: gwctl drill abort";
         return region->cause == REGION_BY_OPERATOR || !observation->may_fail_back
-                   ? "stays out while an active region is well, until: gwctl region restore"
-                   : "comes back by steps once it has been well for cleanFor and is not "
-                     "suppressed; sooner by: gwctl region restore";
+                   ? "stays evacuated while an active region is healthy, until: gwctl "
+                     "region restore"
+                   : "is restored in steps once it has been healthy for cleanFor and is "
+                     "not suppressed; to restore it sooner: gwctl region restore";
     }
 }
 
@@ -318,7 +319,8 @@ static bool read_order(struct request *request, struct region_order *order,
     if (over.size > 0 &&
         (order->type != REGION_DRAIN || !duration_parse(over, &order->over_ms) ||
          order->over_ms > DRAIN_MAX_MS)) {
-        request_fail(request, GW_INVALID, "over: a duration of 24h at most, for drain");
+        request_fail(request, GW_INVALID,
+                     "over: expected a duration of at most 24h, and only for drain");
         return false;
     }
     *ret_is_trial = slice_equal(value_text(body, "dryRun"), SLICE("true"));

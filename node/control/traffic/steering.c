@@ -36,7 +36,8 @@ static void looked_up(struct address_lookup *lookup, const struct address *addre
 
     steering->is_looking_up = false;
     if (count == 0) {
-        log_event(LOG_DEBUG, "steering", "own name not found", LOG_STR("why", err->text));
+        log_event(LOG_DEBUG, "steering", "own name not found", LOG_STR("why", err->text),
+                  LOG_MESSAGE("cannot resolve this node's advertised name"));
         return; /* the addresses before stay */
     }
     steering_forget_addresses(&steering->own);
@@ -345,7 +346,9 @@ static void map_done(struct job *job)
     catalog_version_unref(steering->catalog_version);
     steering->catalog_version = NULL;
     if (steering->steer_config == NULL)
-        log_event(LOG_ERROR, "steering", "DNS answers as configured before: out of memory");
+        log_event(
+            LOG_ERROR, "steering", "DNS answers as configured before: out of memory",
+            LOG_MESSAGE("out of memory; DNS steering keeps its previous configuration"));
     else if (steering->responder == NULL)
         steer_config_free(steering->steer_config);
     else
@@ -455,7 +458,8 @@ static void follow_role(struct control *control, uint64_t now_ms)
         steering->retry_ms = now_ms + RETRY_EVERY_MS;
         bool is_open = open_responder(control, &err) == GW_OK;
         if (!is_open && !steering->has_complained)
-            log_event(LOG_ERROR, "steering", "no answers yet", LOG_STR("why", err.text));
+            log_event(LOG_ERROR, "steering", "no answers yet", LOG_STR("why", err.text),
+                      LOG_MESSAGE("cannot open the steering ports; retrying"));
         steering->has_complained = !is_open;
     }
 }
