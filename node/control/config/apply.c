@@ -1,5 +1,5 @@
-/* Writes of resources: from the request to the proposer and back. All four ways
- * answer with the same object. */
+/* Writes of resources through the admin API: passes each request to the proposer and builds
+ * the response. Apply, PUT, PATCH and DELETE return the same object. */
 #include "node/control/config/apply.h"
 
 #include "base/log.h"
@@ -29,10 +29,10 @@ struct applied_log {
 
 static struct applied_log *applied_log(const struct control *control);
 
-/* ---- the answer ---- */
+/* ---- response ---- */
 
-/* A repeated request was answered by its session: what it did shows in the
- * revisions of what it named. */
+/* A repeated request gets its result from the client session. Its actions are derived from
+ * the revisions of the objects that it names. */
 static const char *action_by_revision(const struct control *control,
                                       const struct change_item *item, uint64_t revision)
 {
@@ -114,8 +114,8 @@ static void reply_applied(struct request *request)
     }
     request->revision = write->revision;
     if (write->type == WRITE_PUT || write->type == WRITE_PATCH) {
-        /* A repeated request names what it made itself: what is there by now may be
-         * another's. */
+        /* A repeated request returns the ETag of its own write, because another client may
+         * have changed the object since. */
         uint64_t etag = write->changed_count != 0 || write->is_session_known
                             ? write->revision
                             : write->mod_revision;
@@ -151,8 +151,8 @@ static void on_prepare(uv_prepare_t *prepare)
     applied_tell(control);
 }
 
-/* Writes of one actor that are answered in the same turn of the loop get one line: a line
- * costs as much as answering does. The history has each by itself. */
+/* Writes of one actor that complete in the same loop iteration share one log line, because
+ * a line costs as much as a response. The history records each write separately. */
 static void note_applied(struct control *control, const struct request *request)
 {
     struct applied_log *applied = applied_log(control);
@@ -185,7 +185,7 @@ static void written(struct request *request)
         propagation_wait_wait(request, write->revision, reply_applied);
 }
 
-/* ---- from the proposer ---- */
+/* ---- results from the proposer ---- */
 
 static void begin(struct request *request);
 
@@ -196,7 +196,7 @@ static void give_up(struct request *request)
     request->write = NULL;
 }
 
-/* What was made for a revision that is the past by now. */
+/* Whether the change should be computed again because its base revision is outdated. */
 static bool may_be_made_again(struct request *request)
 {
     struct slice text;
@@ -233,7 +233,7 @@ static void write_done(struct write *write)
     case GW_OK:
         written(request);
         return;
-    case GW_NOT_LEADER: /* surely not done */
+    case GW_NOT_LEADER: /* certainly not applied */
     case GW_CLOSED:
         give_up(request);
         request_try_again(request, request->again != NULL ? request->again : begin);
@@ -261,9 +261,9 @@ static void write_done(struct write *write)
     }
 }
 
-/* ---- to the proposer ---- */
+/* ---- submitting to the proposer ---- */
 
-/* "\"4182\"" of If-Match. */
+/* Parses the quoted revision in If-Match, such as "4182". */
 static bool parse_etag(struct slice text, uint64_t *ret_revision)
 {
     text = slice_trim(text);

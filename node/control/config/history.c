@@ -1,5 +1,5 @@
-/* GET /v1/history: what changed, when, by whom and why, newest first; of one kind or
- * one object by ?kind and ?name. `?limit` revisions, and on with `?before`. */
+/* GET /v1/history: past changes with their time, author and message, newest first. ?kind
+ * and ?name filter them; ?limit and ?before select the page. */
 #include "base/time.h"
 #include "node/control/config/config_api_types.h"
 #include "node/control/config/history_emit.h"
@@ -43,7 +43,7 @@ static void list_entries(struct listing *listing, struct txn *txn, struct emit *
     cursor_close(cursor);
 }
 
-/* Pool. */
+/* Runs on the thread pool. */
 static void list_run(struct job *job)
 {
     struct listing *listing = job->owner;

@@ -1,5 +1,5 @@
-/* Keys that are no resources never stand in the history; one that this version
- * does not know is left out. */
+/* The history holds only keys of resources. A key that this version does not know is
+ * omitted. */
 #include "node/control/config/history_emit.h"
 
 #include "base/time.h"

@@ -1,10 +1,9 @@
-/* Writes that are answered only once others serve them: `?wait=MS`, of all live
- * nodes or, with `&waitFor=region`, of those in one region.
+/* With `?wait=MS`, the response to a write is delayed until all live nodes serve the
+ * change. `&waitFor=region` limits that to one region.
  *
- * Whom a write waits for is settled when it is made: the nodes that are live then.
- * So a node that was down before delays nobody, and one that falls silent
- * meanwhile is waited for and named rather than forgotten. The change stands
- * either way; who has not followed by the end of the time is a laggard. */
+ * The set of nodes is fixed at the time of the write. A node that was already down causes
+ * no delay. A node that fails during the wait is still waited for, and is reported as a
+ * laggard at the timeout. The change is committed in either case. */
 #include "node/control/config/propagation_wait.h"
 
 #include "node/control/cluster/members.h"
@@ -42,7 +41,7 @@ bool propagation_wait_read(struct request *request)
     }
     if (request_query(request, "region", &request->wait_region))
         return true;
-    /* The region is this node's, also where another answers: it travels along. */
+    /* The region is that of the node that received the request. It is forwarded with it. */
     request->wait_region =
         arena_copy(&request->arena, slice_from_string(request->control->region));
     request->query = arena_printf(&request->arena, "%.*s&region=%s",
@@ -63,10 +62,10 @@ static const struct member_line *line_of(const struct member_list *list, uint64_
         if (list->lines[i].id == id)
             return &list->lines[i];
     }
-    return NULL; /* removed meanwhile */
+    return NULL; /* the node was removed meanwhile */
 }
 
-/* The names of those who do not serve it, as "us-1, ap-1". */
+/* Returns the names of the nodes that do not serve the revision, as "us-1, ap-1". */
 static struct slice name_laggards(struct request *request, const struct member_list *list)
 {
     struct slice names = {0};

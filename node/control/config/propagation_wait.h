@@ -1,14 +1,15 @@
-/* Writes that are answered only once others serve them. Control thread. */
+/* Delays the response to a write until other nodes serve the change. Control thread
+ * only. */
 #ifndef GW_NODE_CONTROL_CONFIG_PROPAGATION_WAIT_H
 #define GW_NODE_CONTROL_CONFIG_PROPAGATION_WAIT_H
 
 #include "node/control/core/request.h"
 
-/* What the query says of waiting. False: it was no good, and the request is over. To be
- * asked where the request came in, before it is forwarded. */
+/* Reads ?wait and ?waitFor. If they are invalid, fails the request and returns false. Call
+ * it on the node that received the request, before forwarding. */
 bool propagation_wait_read(struct request *request);
-/* Runs `next` once every node waited for serves `revision`, or time is up: then those who
- * do not are named in request->laggards. Without a wait at once. */
+/* Runs `next` when all awaited nodes serve `revision`, or at the timeout, with the
+ * remaining nodes in request->laggards. Runs it at once if no wait was requested. */
 void propagation_wait_wait(struct request *request, uint64_t revision, request_fn next);
 
 #endif

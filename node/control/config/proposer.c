@@ -1,10 +1,10 @@
-/* Three lists, and a write moves only forward through them: queue → in flight →
- * done; `again` gathers those of a broken run, in order, and is put back before
- * the queue. A write without effect is not proposed, but stands in the line of
- * those in flight, since it is true only if those before it become true.
+/* A write moves from `queue` to `in_flight` and then completes. Writes that must be checked
+ * again collect in `again`, in order, and are put back at the head of the queue.
  *
- * Before the first check of a term a barrier is passed, so that a new leader
- * never refuses or skips a write for want of entries it has not applied yet. */
+ * A no-op write is not proposed, but it waits in `in_flight`, because its result is valid
+ * only if the writes before it commit. A Raft barrier precedes the first check of a term,
+ * so that a new leader never rejects or skips a write because of entries that it has not
+ * applied yet. */
 #include "node/control/config/proposer.h"
 
 static void pump(struct proposer *proposer);
@@ -51,7 +51,7 @@ static void rebuild(struct proposer *proposer, uint64_t index)
         proposer->rebuild_index = index;
 }
 
-/* Once more, after those that came before it. */
+/* Queues the write for another check, after the writes that preceded it. */
 static void retry(struct proposer *proposer, struct write *write)
 {
     proposer->counters_again++;
@@ -66,7 +66,7 @@ static void retry(struct proposer *proposer, struct write *write)
     list_append(&proposer->again, &write->link);
 }
 
-/* Before all that wait. */
+/* Puts the write at the head of the queue. */
 static void check_next(struct proposer *proposer, struct write *write)
 {
     proposer->queued++;
@@ -76,7 +76,7 @@ static void check_next(struct proposer *proposer, struct write *write)
 static void post_propose(struct proposer *proposer, struct write *write)
 {
     member_call_init(&write->call, MEMBER_PROPOSE, proposer->hooks.mailbox);
-    /* Whoever repeats an answered write shall find its session in the store. */
+    /* A client that repeats an acknowledged write must find its session in the store. */
     write->call.when = write->has_client ? REPLICA_WHEN_VISIBLE : REPLICA_WHEN_APPLIED;
     buffer_deinit(&write->call.payload);
     write->call.payload = write->command;
@@ -87,8 +87,8 @@ static void post_propose(struct proposer *proposer, struct write *write)
     proposer->hooks.post(proposer->hooks.owner, &write->call);
 }
 
-/* Writes without effect, refusals among them, at the head of the line have nothing left to
- * wait for but proof that this node still leads: a barrier. */
+/* No-op writes, including rejected ones, at the head of `in_flight` need only proof that
+ * this node is still the leader. A barrier provides it. */
 static void settle_noops(struct proposer *proposer)
 {
     for (;;) {
@@ -108,7 +108,7 @@ static void settle_noops(struct proposer *proposer)
     }
 }
 
-/* On the loop or on the pool. */
+/* Runs on the loop or on the thread pool. */
 static void check_batch(struct proposer *proposer)
 {
     list_each (&proposer->checking, link) {
@@ -125,8 +125,8 @@ static void check_run(struct job *job)
     check_batch(job->owner);
 }
 
-/* A refusal that tells of the state is an answer like that of a read: not from what is
- * in flight and may come to nothing, nor from a node that no longer leads. */
+/* A rejection that depends on the state has the guarantees of a read. It must not be based
+ * on entries in flight, which may be lost, or come from a deposed leader. */
 static bool tells_of_state(const struct write *write)
 {
     switch (write->result) {
@@ -174,7 +174,7 @@ static void take_batch_checked(struct proposer *proposer)
 {
     struct list_link *link;
 
-    /* Whoever is answered may come with the next write: it waits for the whole batch. */
+    /* A completion callback may submit another write, which waits for the whole batch. */
     while ((link = list_take_first(&proposer->checking)) != NULL)
         take_checked(proposer, container_of(link, struct write, link));
     proposer->is_checking = false;
@@ -196,14 +196,15 @@ static void drop_tentative(struct proposer *proposer)
     proposer->tentative = NULL;
 }
 
-/* What is in flight has no revisions yet that such a write could name: it is checked
- * against what is visible, as the first of its batch. */
+/* Entries in flight have no revisions yet. So a write that names revisions is checked
+ * against the visible state, as the first of its batch. */
 static bool names_revisions(const struct write *write)
 {
     return write->has_if_match || write->has_if_revision || write->needs_visible;
 }
 
-/* Sees to it that there is a tentative edition for the head of the queue. False: wait. */
+/* Ensures a tentative catalog version for the head of the queue. False: the write must
+ * wait. */
 static bool make_base(struct proposer *proposer, const struct write *write)
 {
     struct catalog_version *visible = proposer->hooks.visible(proposer->hooks.owner);
@@ -224,7 +225,7 @@ static bool make_base(struct proposer *proposer, const struct write *write)
     if (proposer->tentative == NULL)
         proposer->tentative = catalog_version_tentative(visible);
     if (proposer->tentative == NULL)
-        return false; /* no memory: with the next news of what is visible */
+        return false; /* out of memory: retried when the visible state advances */
     return !proposer->tentative->is_tentative || !names_revisions(write);
 }
 
@@ -238,7 +239,7 @@ static void ask_barrier(struct proposer *proposer)
     proposer->hooks.post(proposer->hooks.owner, &proposer->barrier);
 }
 
-/* From the queue: what can be checked in one go. */
+/* Takes from the queue the writes that can be checked as one batch. */
 static size_t take_batch(struct proposer *proposer)
 {
     size_t count = 0, bytes = 0;
@@ -261,8 +262,8 @@ static size_t take_batch(struct proposer *proposer)
     return bytes;
 }
 
-/* Whether checking the batch takes less than going to the pool and coming back: small
- * bodies, and no walk over many resources. */
+/* Whether checking the batch is faster than a round trip to the thread pool: the bodies are
+ * small, and no write scans many resources. */
 static bool is_quick(struct proposer *proposer, size_t bytes)
 {
     const struct catalog *catalog = &proposer->tentative->catalog;
@@ -288,7 +289,7 @@ static void pump(struct proposer *proposer)
 {
     while (!proposer->is_checking) {
         if (proposer->is_rebuilding && list_is_empty(&proposer->in_flight)) {
-            /* Those of the broken run go first, as they were. */
+            /* Writes to be checked again go first, in their original order. */
             list_move_all(&proposer->again, &proposer->queue);
             list_move_all(&proposer->queue, &proposer->again);
         }
@@ -359,8 +360,8 @@ static void barrier_came(struct proposer *proposer)
     fail_queue(proposer, proposer->barrier.result);
 }
 
-/* A repeat that was checked while its first try was in flight found nothing left to do, or
- * its own doing in the way: the answer is that of the first try. */
+/* A repeated request that was checked while its first attempt was in flight looks like a
+ * no-op, or conflicts with that attempt. It must get the first attempt's result. */
 static bool is_answered_by_now(struct proposer *proposer, struct write *write)
 {
     return write->is_noop && write->has_client && proposer->hooks.session_answer != NULL &&
@@ -374,8 +375,8 @@ static void proposal_came(struct proposer *proposer, struct write *write)
 
     list_remove(&write->link);
     write->is_call_out = false;
-    /* The barrier of one without effect has nothing to say, unless it fails: then what the
-     * check said is no longer the answer. */
+    /* The barrier of a no-op write changes its result only if it fails, because the check
+     * is then no longer valid. */
     if (!write->is_noop || result != GW_OK) {
         buffer_reset(&write->detail);
         buffer_append_slice(&write->detail, buffer_slice(&call->reply));
@@ -391,17 +392,17 @@ static void proposal_came(struct proposer *proposer, struct write *write)
     member_call_deinit(call);
 
     if (result == GW_OK && is_answered_by_now(proposer, write)) {
-        check_next(proposer, write); /* which takes that answer */
+        check_next(proposer, write); /* the check picks up the stored result */
     } else if (result == GW_OK) {
         if (!write->is_noop && write->revision > proposer->revision)
             proposer->revision = write->revision;
-        /* One without effect may be a refusal. */
+        /* A no-op write may have been rejected. */
         finish(proposer, write, write->is_noop ? write->result : GW_OK);
     } else if (result == GW_AGAIN && !write->is_noop) {
         rebuild(proposer, index);
         retry(proposer, write);
     } else {
-        /* What stood on this one stands on nothing. */
+        /* Writes that were checked on top of this one have lost their base. */
         if (!write->is_noop)
             rebuild(proposer, index);
         if (result == GW_NOT_LEADER)
@@ -438,7 +439,8 @@ void proposer_visible(struct proposer *proposer)
 void proposer_lost(struct proposer *proposer)
 {
     proposer->is_ready = false;
-    /* Those in flight are answered by their calls; those waiting go elsewhere. */
+    /* Writes in flight complete when the member returns them. Queued ones go to the new
+     * leader. */
     rebuild(proposer, 0);
     fail_queue(proposer, GW_NOT_LEADER);
 }

@@ -1,55 +1,57 @@
-/* The leader's line of writes: each is checked against what is visible plus what
- * is in flight already, so the next one need not wait for the disk. What waits is
- * checked in batches, one after the other against one tentative edition.
+/* The leader's pipeline of configuration writes. Each write is checked against the visible
+ * state plus the entries in flight, so it need not wait for the disk. Queued writes are
+ * checked in batches, in order, against one tentative catalog version.
  *
- * An entry carries the configuration sequence it extends; where that no longer
- * fits (GW_AGAIN), the line stands still until nothing is in flight, takes up
- * the visible state anew and checks again, a few times at most. Control thread;
- * small batches are checked at once, others on the pool. All of the outside is
- * behind hooks, so tests need no member. */
+ * An entry carries the configuration sequence number that it extends. If that no longer
+ * matches (GW_AGAIN), the pipeline pauses until nothing is in flight, reloads the visible
+ * state and checks the writes again, a limited number of times.
+ *
+ * Control thread only. Small batches are checked inline and others on the thread pool. All
+ * dependencies are hooks, so tests need no Raft member. */
 #ifndef GW_NODE_CONTROL_CONFIG_PROPOSER_H
 #define GW_NODE_CONTROL_CONFIG_PROPOSER_H
 
 #include "node/control/config/write.h"
 
 #define PROPOSER_TRIES       8
-#define PROPOSER_QUEUE       1024         /* writes waiting; more are refused: GW_LIMIT */
-#define PROPOSER_BATCH       64           /* writes checked in one go … */
-#define PROPOSER_BATCH_BYTES (256u << 10) /* … with bodies of so much, or one write */
-#define PROPOSER_QUICK_BYTES (32u << 10)  /* what is checked on the loop has less … */
-#define PROPOSER_QUICK_WALK  1000         /* … and walks no more resources */
+#define PROPOSER_QUEUE       1024         /* queued writes; more fail with GW_LIMIT */
+#define PROPOSER_BATCH       64           /* writes per batch */
+#define PROPOSER_BATCH_BYTES (256u << 10) /* body bytes per batch, or one write */
+#define PROPOSER_QUICK_BYTES (32u << 10)  /* body bytes of an inline batch */
+#define PROPOSER_QUICK_WALK  1000         /* resources that an inline batch scans */
 
 struct proposer_hooks {
     void *owner;
     uv_loop_t *loop;
-    struct mailbox *mailbox; /* where calls come back */
-    /* Calls proposer_turn in the loop's next turn, so that what came in this one is checked
-     * in one go. NULL: it is checked at once. */
+    struct mailbox *mailbox; /* receives the member's replies */
+    /* Schedules proposer_turn() for the next loop iteration, so that the writes of this
+     * iteration form one batch. NULL: each write is checked at once. */
     void (*soon)(void *owner);
-    /* Takes the call; it comes back by proposer_called. */
+    /* Takes the call. It is returned through proposer_called(). */
     void (*post)(void *owner, struct member_call *call);
-    /* The newest edition of what is visible, borrowed; NULL: none yet. */
+    /* Returns the newest visible catalog version, borrowed, or NULL if there is none
+     * yet. */
     struct catalog_version *(*visible)(void *owner);
     /* Fills write->regions. */
     void (*regions)(void *owner, struct write *write);
     uint64_t (*wall_ms)(void *owner);
-    /* Any thread: has this client's request been answered before? Then fills result,
-     * revision and detail of the write. May be NULL. */
+    /* Any thread. If this client's request has already completed, fills the write's result,
+     * revision and detail and returns true. May be NULL. */
     bool (*session_answer)(void *owner, struct write *write);
 };
 
 struct proposer {
     struct proposer_hooks hooks;
     struct list_link queue;     /* to be checked */
-    struct list_link in_flight; /* proposed, and what is answered in their order */
+    struct list_link in_flight; /* proposed and no-op writes, in completion order */
     struct list_link again;     /* to be checked once more, in order */
     size_t queued;
-    struct list_link checking; /* the batch under way */
+    struct list_link checking; /* the current batch */
     bool is_checking;
     struct job job;
     struct catalog_version
-        *tentative;         /* owned; the batch's while one is under way; or NULL */
-    uint64_t revision;      /* of the last one answered */
+        *tentative;         /* owned; used by the batch during a check; or NULL */
+    uint64_t revision;      /* of the last completed write */
     uint64_t rebuild_index; /* the visible state must have reached it */
     bool is_rebuilding;
     bool is_ready; /* the barrier of this term has been passed */
@@ -59,17 +61,17 @@ struct proposer {
 };
 
 void proposer_init(struct proposer *proposer, const struct proposer_hooks *hooks);
-/* Everything must have been answered: after proposer_stop and its calls. */
+/* All writes must have completed: call proposer_stop() and wait for the calls in flight. */
 void proposer_deinit(struct proposer *proposer);
 
 /* Takes the write until write->done. */
 void proposer_submit(struct proposer *proposer, struct write *write);
 void proposer_turn(struct proposer *proposer);
-/* A call that the member gave back: is it the proposer's? */
+/* Handles a call that the member returned. False: it does not belong to the proposer. */
 bool proposer_called(struct proposer *proposer, struct member_call *call);
-/* There is a newer visible edition. */
+/* Call it when a newer catalog version is visible. */
 void proposer_visible(struct proposer *proposer);
-/* Leadership is gone, or of another term. */
+/* Call it when this node loses leadership or the term changes. */
 void proposer_lost(struct proposer *proposer);
 
 #endif

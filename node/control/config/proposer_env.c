@@ -1,4 +1,4 @@
-/* What the line of writes asks of the node around it (node/control/config/proposer.h). */
+/* The hooks that connect the proposer (node/control/config/proposer.h) to the node. */
 #include "node/control/config/proposer_env.h"
 
 #include "base/time.h"
@@ -16,7 +16,7 @@ struct proposer_env {
 
 static struct proposer_env *proposer_env(const struct control *control);
 
-/* An idle handle keeps the loop from waiting, so the next turn is at once. */
+/* An idle handle keeps the loop from blocking, so the next iteration starts at once. */
 static void on_idle(uv_idle_t *idle)
 {
     struct control *control = idle->data;
@@ -89,7 +89,7 @@ static uint64_t hook_wall_ms(void *owner)
     return time_wall_ms();
 }
 
-/* Pool. */
+/* Runs on the thread pool. */
 static bool hook_session_answer(void *owner, struct write *write)
 {
     struct control *control = owner;

@@ -1,5 +1,6 @@
-/* Reads of resources. One object is written on the loop; a list may be ten
- * thousand of them and is written on the pool, from an edition that stays. */
+/* Reads of resources through the admin API. A single object is serialized on the loop. A
+ * list may have ten thousand objects, so it is serialized on the thread pool from an
+ * immutable catalog version. */
 #include "model/catalog/effective.h"
 #include "model/catalog/resource_emit.h"
 #include "model/catalog/selector.h"
@@ -94,12 +95,12 @@ struct listing {
     struct request *request;
     struct catalog_version *catalog_version;
     enum resource_view view;
-    enum kind after_kind; /* continue behind this object */
+    enum kind after_kind; /* continue after this object */
     struct slice after;
     uint64_t limit;
     bool has_limit;
     uint64_t max_bytes; /* the page ends with the object that reaches it; 0: none */
-    bool has_revision;  /* not the present, but as of then */
+    bool has_revision;  /* read a past revision */
     uint64_t revision;
     bool is_one; /* not a list */
     struct error err;

@@ -1,5 +1,5 @@
-/* An edition is a state of the past as soon as it is read, so its revision bounds
- * the walk: what was committed since is not looked at. */
+/* A catalog version can be outdated as soon as it is read, so its revision bounds the walk
+ * through the history. Later commits are ignored. */
 #include "node/control/config/rewind.h"
 
 #include "store/rewind.h"

@@ -1,10 +1,10 @@
-/* POST /v1/rollback: an earlier state becomes a new revision. {"to": R} or, without,
- * the state before the last change; "kind" and "name": of that object alone.
+/* POST /v1/rollback: commits an earlier state as a new revision. The target is {"to": R},
+ * or by default the state before the last change. "kind" and "name" limit it to one object.
  *
- * What has to change is found from the history on the pool and then goes the way of
- * every write: checked, so that references hold, and proposed only where the
- * configuration still is the one it was found for. The history holds resources, so
- * members, tokens, bans and verdicts are out of its reach. */
+ * The change is computed from the history on the thread pool. It is then validated like any
+ * write, and proposed only if the configuration has not changed meanwhile. The history
+ * holds only resources, so members, tokens, bans and health verdicts are not rolled
+ * back. */
 #include "node/control/config/rollback.h"
 
 #include "node/control/config/apply.h"
@@ -44,8 +44,8 @@ static void rollback_free(struct rollback *rollback)
     free(rollback);
 }
 
-/* A key that was taken from somebody, or all by `disabled`, does not come back to him.
- * Who was deleted (`now` is NULL) has lost both ways. */
+/* A rollback does not restore a Consumer's revoked keys or undo `disabled`. For a deleted
+ * Consumer (`now` is NULL), both apply. */
 static void keep_revocations(struct resource *resource, const struct resource *now)
 {
     static const struct consumer_spec deleted = {.disabled = true};
@@ -56,8 +56,8 @@ static void keep_revocations(struct resource *resource, const struct resource *n
         resource->consumer = kept;
 }
 
-/* What is as it was already is left out: it may have changed and changed back. So are
- * Admins: a token that was taken from somebody must not come back to him. */
+/* Omits objects that already have their old value. Also omits Admins, because a rollback
+ * must not restore a revoked token. */
 static void write_body(struct rollback *rollback, struct change *change)
 {
     struct buffer *out = &rollback->request->prepared;
@@ -90,7 +90,7 @@ static void write_body(struct rollback *rollback, struct change *change)
     rollback->is_too_large = kept > CHANGE_ITEMS_MAX || out->size > VALUE_DOCUMENT_MAX;
 }
 
-/* Pool. */
+/* Runs on the thread pool. */
 static void rollback_run(struct job *job)
 {
     struct rollback *rollback = job->owner;
@@ -128,7 +128,7 @@ static void rollback_done(struct job *job)
     uint64_t revision = rollback->catalog_version->catalog.revision;
     struct error err = rollback->err;
 
-    /* "As of R" is of everything; undoing a change leaves alone what it did not touch. */
+    /* A rollback to R covers every object. Undoing a change leaves other objects alone. */
     bool is_exact = rollback->has_to && rollback->key.size == 0;
     const bool is_too_large = rollback->is_too_large;
 
@@ -204,7 +204,7 @@ static void begin(struct request *request)
               rollback);
 }
 
-/* What "the last change" is, only a leader that has applied all of them knows. */
+/* Only a leader that has applied all entries knows which change is the last. */
 static void begin_at_leader(struct request *request)
 {
     request->is_stale = false;

@@ -1,6 +1,6 @@
-/* Watches at the same place that want the same kind share what is read, by a count: while
- * all keep up, a change is read once and not once for each. A piece at a time goes to a
- * client, the next one when it has taken that. */
+/* Watches with the same position and kind share a reference-counted block, so a change is
+ * read only once while all of them keep up. A client gets one piece at a time, and the next
+ * when it has read that. */
 #include "node/control/config/watch.h"
 
 #include "base/log.h"
@@ -16,7 +16,7 @@
 
 #define PIECE_BYTES (64u << 10)
 
-struct block { /* shared by watches; loop's thread only, after it was read */
+struct block { /* shared by watches; used only on the loop once it has been read */
     struct job job;
     struct control *control;
     enum kind kind;
@@ -32,10 +32,10 @@ struct watch {
     struct http_call *call;
     enum kind kind;
     bool is_stale;
-    uint64_t told;       /* every revision up to this one is told or in `block` */
+    uint64_t told;       /* all revisions up to this one are sent or in `block` */
     struct block *block; /* being sent; NULL: none */
-    size_t sent;         /* of it */
-    size_t queued;       /* when last looked at */
+    size_t sent;         /* bytes of `block` */
+    size_t queued;       /* bytes, at the last check */
     uint64_t moved_ms, spoke_ms;
 };
 
@@ -56,7 +56,7 @@ static void block_unref(struct block *block)
     free(block);
 }
 
-/* The end of the answer is told to whoever still reads: they come back. */
+/* Ends the response properly, so that a client that is still reading reconnects. */
 static void end(struct watch *watch)
 {
     struct http_call *call = watch->call;
@@ -80,7 +80,7 @@ static void on_gone(struct http_call *call)
     look(control);
 }
 
-/* False: the client is gone, and the watch with it. */
+/* False: the client disconnected and the watch was freed. */
 static bool say(struct watch *watch, struct slice text)
 {
     enum result result = http_server_reply_write(watch->call, text);
@@ -104,7 +104,7 @@ static bool say_id(struct watch *watch, const char *comment)
     return is_there;
 }
 
-/* As much of the block as the client may have on its way. */
+/* Sends as much of the block as the client's output queue allows. */
 static void pump(struct watch *watch)
 {
     while (watch->block != NULL) {
@@ -150,8 +150,8 @@ static bool waits_for(const struct watch *watch, const struct block *block)
            watch->told == block->since;
 }
 
-/* What it was to be told next is gone, or cannot be read: its client asks again, and gets
- * the answer to that. */
+/* The next changes are compacted or unreadable. The client reconnects and gets the error in
+ * that response. */
 static void fail(struct watch *watch, const struct error *err)
 {
     struct watches *watches = watch_state(watch->control);
@@ -182,7 +182,8 @@ static void block_done(struct job *job)
     }
     while ((link = list_take_first(&waiting)) != NULL) {
         struct watch *watch = container_of(link, struct watch, link);
-        list_append(&watch_state(control)->list, link); /* behind those that wait longer */
+        list_append(&watch_state(control)->list,
+                    link); /* after the watches that have waited longer */
         if (block->err.code != GW_OK) {
             fail(watch, &block->err);
             continue;
@@ -197,7 +198,7 @@ static void block_done(struct job *job)
     }
     /* The analyser does not see that this reference kept it. */
     block_unref(block); /* NOLINT(clang-analyzer-unix.Malloc) */
-    if (has_moved)      /* else it would be read again at once, for nothing */
+    if (has_moved)      /* otherwise the same range would be read again at once */
         look(control);
 }
 
@@ -211,7 +212,7 @@ static struct watch *next_to_read(struct control *control)
     return NULL;
 }
 
-/* Reads on for the first that is behind, if there is room. */
+/* Starts a read for the first watch that is behind, if the memory limit allows. */
 static void look(struct control *control)
 {
     struct watches *watches = watch_state(control);
@@ -222,7 +223,7 @@ static void look(struct control *control)
         return;
     struct block *block = calloc(1, sizeof *block);
     if (block == NULL)
-        return; /* the next news tries again */
+        return; /* retried on the next update */
     block->control = control;
     block->kind = watch->kind;
     block->since = watch->told;
@@ -238,9 +239,9 @@ static void watch_visible(struct control *control)
     look(control);
 }
 
-/* ---- time ---- */
+/* ---- timers ---- */
 
-/* A watch here would be silent though there are changes, or tell what is not so. */
+/* Whether a watch on this node would miss changes or report wrong ones. */
 static bool is_blind(const struct watch *watch)
 {
     const struct control *control = watch->control;
@@ -271,8 +272,8 @@ static void tick_one(struct watch *watch, uint64_t now_ms)
     }
 }
 
-/* Each second: cuts who takes nothing, breaks the silence, ends all on a node that is
- * leaving, has halted or lost the others. */
+/* Runs every second. Closes stalled watches and sends keep-alive comments. Ends all watches
+ * if the node is shutting down, has halted or has lost the other nodes. */
 static void watch_tick(struct control *control, uint64_t now_ms)
 {
     struct list_link all, *link;
@@ -287,9 +288,9 @@ static void watch_tick(struct control *control, uint64_t now_ms)
     look(control);
 }
 
-/* ---- the beginning ---- */
+/* ---- opening a watch ---- */
 
-/* False: the request is over. */
+/* False: the request has already been failed. */
 static bool check_reach(struct request *request, uint64_t since)
 {
     uint64_t oldest = 0;
@@ -310,7 +311,7 @@ static bool check_reach(struct request *request, uint64_t since)
     return result == GW_OK && reaches;
 }
 
-/* Where to begin: false when the request is over. */
+/* Reads the starting revision. False: the request has already been failed. */
 static bool read_since(struct request *request, uint64_t *since)
 {
     const uint64_t now = request->control->visible_revision;
@@ -328,7 +329,7 @@ static bool read_since(struct request *request, uint64_t *since)
                      SLICE_ARG(text));
         return false;
     }
-    if (*since > now && !request->is_stale) { /* a stale one waits until it is reached */
+    if (*since > now && !request->is_stale) { /* a stale read waits for the revision */
         request_fail(request, GW_NOT_FOUND,
                      "there is no revision %llu yet: the newest is %llu",
                      (unsigned long long)*since, (unsigned long long)now);

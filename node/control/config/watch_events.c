@@ -1,12 +1,10 @@
 /* An event:
- *
  *   event: changed
  *   data: {"revision","action","kind","name","at","by","message","resource"}
- *   id: 4183                                     only the last one of a revision
- *
- * Where nothing of the kind changed in the last revision that was looked at, an id alone
- * goes behind: a client remembers it and dispatches nothing, so a watch of what seldom
- * changes can be resumed though the history has moved on. */
+ *   id: 4183          only on the last event of a revision
+ * If the last revision read has no change of the watched kind, a bare id follows. The
+ * client stores it and dispatches no event. So a watch of a kind that rarely changes can be
+ * resumed after the history has been compacted. */
 #include "node/control/config/watch_events.h"
 
 #include "base/injected_bug.h"
@@ -66,7 +64,8 @@ static enum result write_event(struct buffer *text, const struct replay_entry *e
     return result;
 }
 
-/* The id goes behind the last event, so each one is ended by the next or by the id. */
+/* The id follows the last event, so each event is terminated by the next one or by the
+ * id. */
 static enum result write_entry(struct buffer *text, const struct replay_entry *entry,
                                const struct history_filter *filter, bool *ret_has_any,
                                struct error *err)

@@ -1,4 +1,5 @@
-/* Changes of the configuration as server-sent events, for a watch. Pool. */
+/* Formats configuration changes as server-sent events for a watch. Blocking; runs on the
+ * thread pool. */
 #ifndef GW_NODE_CONTROL_CONFIG_WATCH_EVENTS_H
 #define GW_NODE_CONTROL_CONFIG_WATCH_EVENTS_H
 
@@ -6,13 +7,14 @@
 #include "model/schema/kind.h"
 #include "store/env.h"
 
-/* Behind so many bytes no further revision is begun. One revision is never split. */
+/* No further revision is started after this many bytes. A revision is never split. */
 #define WATCH_EVENTS_BYTES (2u << 20)
 
-/* Appends an event per object of `kind` (KIND_NONE: of any) that changed after `since`, in
- * the order of revisions, as far as `*ret_until`: all there is, or less where that is much.
- * A revision's last event carries its id, so whoever resumes by the id they saw last gets
- * every revision whole. GW_COMPACTED: the history does not reach back to `since`. */
+/* Appends an event for each object of `kind` (KIND_NONE: any) that changed after `since`,
+ * in revision order. `*ret_until` is the last revision covered, which is not the newest if
+ * the size limit was reached. The last event of a revision carries its id, so a client that
+ * resumes from its last id gets whole revisions. GW_COMPACTED: the history does not reach
+ * back to `since`. */
 enum result watch_events_read(struct env *env, enum kind kind, uint64_t since,
                               struct buffer *text, uint64_t *ret_until, struct error *err);
 

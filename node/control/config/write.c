@@ -1,6 +1,6 @@
-/* Every try starts from the body again: what a PATCH or a prune means depends on
- * the catalog it meets. The price is a second decoding when a try has to be
- * repeated, which is rare. */
+/* Every attempt starts from the request body, because the effect of a PATCH or a prune
+ * depends on the catalog. A retry therefore decodes the body again, but retries are
+ * rare. */
 #include "node/control/config/write.h"
 
 #include "base/injected_bug.h"
@@ -57,7 +57,7 @@ static enum result fail(struct write *write, enum result result)
     return result;
 }
 
-/* Whether nothing is wrong but that what shall be deleted is not there. */
+/* Whether the only errors are deletions of objects that do not exist. */
 static bool all_not_found(const struct diagnostics *diagnostics)
 {
     for (size_t i = 0; i < diagnostics->count; i++) {
@@ -68,7 +68,7 @@ static bool all_not_found(const struct diagnostics *diagnostics)
     return true;
 }
 
-/* The sentence of a refusal is its first error. */
+/* The message of a rejection is its first error. */
 static enum result fail_diagnostics(struct write *write)
 {
     struct slice first = diagnostics_first(&write->diagnostics);
@@ -87,11 +87,11 @@ static enum result no_memory(struct write *write)
     return fail(write, error_set(&write->err, GW_NO_MEMORY, "check the change"));
 }
 
-/* ETags compare by modRevision, before anything else is looked at (RFC 9110 §13). */
+/* ETags are compared by modRevision, before any other check (RFC 9110 §13). */
 static enum result check_preconditions(struct write *write, const struct resource *old)
 {
     if (write->is_session_known)
-        return GW_OK; /* it held the first time */
+        return GW_OK; /* it held on the first attempt */
     if (write->if_none_match && old != NULL)
         return fail(write, error_set(&write->err, GW_PRECONDITION,
                                      "%s/%.*s already exists (If-None-Match: *)",
@@ -113,8 +113,8 @@ static enum result check_preconditions(struct write *write, const struct resourc
     return GW_OK;
 }
 
-/* Something did not decode: what else is wrong is found all the same, so that one
- * answer tells everything. */
+/* After a decoding error the other checks still run, so that one response lists all
+ * errors. */
 static enum result fail_decoded(struct write *write, const struct catalog_version *base)
 {
     struct catalog after;
@@ -136,9 +136,10 @@ static enum result fail_decoded(struct write *write, const struct catalog_versio
     return fail_diagnostics(write);
 }
 
-/* "preconditions": [{"kind", "name", "revision"}]: of any number of resources, touched by
- * the change or not; revision 0: it must not exist. They are judged here alone: the entry
- * is applied only where the configuration is the one that this was judged by. */
+/* "preconditions": [{"kind", "name", "revision"}] may name any resources, whether or not
+ * the change touches them. Revision 0 means that the resource must not exist. They are
+ * checked only here: the entry applies only to the configuration that it was checked
+ * against. */
 static enum result check_conditions(struct write *write, const struct catalog_version *base,
                                     const struct value *list)
 {
@@ -205,7 +206,7 @@ static enum result patch(struct write *write, const struct catalog_version *base
     if (old == NULL)
         return fail(write, error_set(&write->err, GW_NOT_FOUND, "%s/%.*s does not exist",
                                      kind_name(write->kind), SLICE_ARG(write->name)));
-    write->rests_on_state = true; /* for what does not decode, too */
+    write->rests_on_state = true; /* also for decoding errors */
     write->change.is_merged = true;
     struct value *target = resource_value(&write->arena, old);
     struct value *merged = target == NULL ? NULL : value_merge(&write->arena, target, body);
@@ -214,7 +215,7 @@ static enum result patch(struct write *write, const struct catalog_version *base
     return put_value(write, base, merged);
 }
 
-/* Body and base catalog into the change. */
+/* Builds the change from the body and the base catalog. */
 static enum result read_change(struct write *write, const struct catalog_version *base)
 {
     const struct catalog *before = &base->catalog;
@@ -264,10 +265,10 @@ static enum result read_change(struct write *write, const struct catalog_version
     }
 }
 
-#define CLUSTER_UNNAMED "quorumgate" /* what init calls it without --cluster */
+#define CLUSTER_UNNAMED "quorumgate" /* the default name of `init` without --cluster */
 
-/* The file of another cluster is refused before its first object sticks. A cluster that was
- * founded without a name takes that of the first Cluster object. */
+/* Rejects a file that is meant for another cluster before any of its objects is stored. A
+ * cluster that was created without a name takes the name of the first Cluster object. */
 static void check_cluster_name(struct write *write)
 {
     if (write->cluster_name.size == 0 ||
@@ -330,7 +331,7 @@ static void check_formats(struct write *write)
     }
 }
 
-/* What stands there already anybody may send along. */
+/* Any admin may include objects that the change leaves as they are. */
 static enum result check_rights(struct write *write, const struct catalog *before)
 {
     for (size_t i = 0; write->rights != NULL && i < write->change.count; i++) {
@@ -417,8 +418,8 @@ static void item_key(struct arena *arena, const struct change_item *item,
         *ret_key = arena_copy(arena, slice_from_string(key));
 }
 
-/* One entry, all or nothing. Values are packed into one buffer first, so that
- * slices of it are taken only once it no longer moves. */
+/* Encodes the change as one atomic entry. Values are packed into one buffer first, and
+ * slices are taken only when it can no longer be reallocated. */
 static enum result encode(struct write *write, const struct catalog_version *base)
 {
     struct transaction_item *items =
@@ -488,8 +489,8 @@ static enum result encode(struct write *write, const struct catalog_version *bas
     return GW_OK;
 }
 
-/* The session has answered this request: nothing is checked or proposed again. The
- * items are read for their names only. */
+/* The client session already has this request's result, so nothing is checked or proposed
+ * again. The items are read only for their names. */
 static void read_names(struct write *write, const struct catalog_version *base)
 {
     enum result result = write->result;
@@ -535,7 +536,7 @@ void write_check(struct write *write, struct catalog_version *base)
     if (compare_and_authorize(write, &base->catalog) != GW_OK)
         return;
     if (write->changed_count == 0 && write->name.size != 0 && !write->dry_run) {
-        /* The answer has an ETag, which what is in flight has not yet. */
+        /* The response needs an ETag, and entries in flight have none yet. */
         if (base->is_tentative) {
             write->needs_visible = true;
             fail(write, GW_AGAIN);

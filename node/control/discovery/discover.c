@@ -1,5 +1,5 @@
-/* Rounds begin from one timer, set to the next that is due. Finding it walks all names, so
- * the end of a round can only make the timer fire earlier. */
+/* One timer starts all lookups, and is set to the next that is due. Finding that scans all
+ * names, so a finished lookup only ever moves the timer earlier. */
 #include "node/control/discovery/discover.h"
 
 #include "base/list.h"
@@ -10,10 +10,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Changes of a name: some servers give another set each time. */
+/* Limits logging of a name's changes: some servers return a different set each time. */
 #define LOG_EVERY_MS 60000
-#define FAILURES_AIL 2 /* so often a name got no answer: another node may get one … */
-#define AILS_MS      600000 /* … and this one is not asked to resolve for so long */
+#define FAILURES_AIL 2      /* failures after which another node should resolve */
+#define AILS_MS      600000 /* how long this node then avoids the lease */
 
 const char *const discover_result_names[DISCOVER_RESULTS] = {"ok", "not_found", "timeout",
                                                              "failed", "malformed"};
@@ -23,13 +23,13 @@ struct name {
     struct list_link link;
     char text[DNS_NAME_SIZE];
     bool is_srv, is_wanted;
-    bool is_answered;  /* well or badly */
+    bool is_answered;  /* a lookup has finished, even if it failed */
     bool is_truncated; /* its last answer had too many addresses */
     uint64_t min_ttl_ms, max_ttl_ms;
     struct dns_select accord;
     uint64_t due_ms, logged_ms;
     unsigned failures;
-    struct dns_lookup_round *round; /* NULL: no lookup is under way */
+    struct dns_lookup_round *round; /* NULL: no lookup is in flight */
 };
 
 struct discover {
@@ -43,7 +43,7 @@ struct discover {
     enum discover_role role;
     uint64_t ails_until_ms;
     uint64_t hold_until_ms; /* 0: nothing is waited for */
-    bool has_news;          /* to be told from the timer, never from within an answer */
+    bool has_news;          /* reported from the timer, never from a lookup callback */
     bool has_refused, allows_empty;
     struct discover_counts counts;
 };
@@ -51,7 +51,7 @@ struct discover {
 static void schedule(struct discover *discover);
 static void schedule_by(struct discover *discover, uint64_t due_ms);
 
-/* ---- and what comes of it ---- */
+/* ---- lookup results ---- */
 
 static void name_free(struct name *name)
 {
@@ -67,7 +67,7 @@ static void forget(struct name *name)
     name_free(name);
 }
 
-/* It stands for other addresses now. */
+/* Records that the name's addresses changed. */
 static void note_change(struct name *name, unsigned before, uint64_t now_ms)
 {
     struct discover *discover = name->discover;
@@ -84,7 +84,7 @@ static void note_change(struct name *name, unsigned before, uint64_t now_ms)
         name->logged_ms = now_ms;
 }
 
-/* A name that has never been answered makes no difference, one of many that fails does. */
+/* Ignores names that have never resolved. One failing name among many counts. */
 static bool has_failing(const struct discover *discover)
 {
     list_each (&discover->names, link) {
@@ -112,7 +112,7 @@ static void succeeded(struct name *name, const struct discover_set *found, uint6
 
 static void failed(struct name *name, enum discover_result result, uint64_t now_ms)
 {
-    if (result == DISCOVER_OK) /* an SRV record that says: not to be had */
+    if (result == DISCOVER_OK) /* an SRV record that marks the service as unavailable */
         result = DISCOVER_NOT_FOUND;
     name->discover->counts.lookups[result]++;
     if (name->failures++ == 0)
@@ -140,7 +140,7 @@ static void ended(void *owner, const struct discover_finding *finding)
         failed(name, finding->result, now_ms);
     name->due_ms = now_ms + discover_wait_ms(name->min_ttl_ms, name->max_ttl_ms,
                                              finding->ttl_s, name->failures);
-    /* What others have to agree on is no answer before they did. */
+    /* A result that must be replicated does not count until it has been. */
     bool is_told = dns_select_has_news(&name->accord, discover->role);
     discover->has_news |= is_told || !name->is_answered;
     name->is_answered |= !is_told;
@@ -158,14 +158,14 @@ static void begin(struct name *name)
         name->due_ms = time_monotonic_ms() + name->max_ttl_ms;
 }
 
-/* ---- when ---- */
+/* ---- scheduling ---- */
 
 static void on_timer(uv_timer_t *timer)
 {
     struct discover *discover = timer->data;
     uint64_t now_ms = time_monotonic_ms();
 
-    /* Starts are paced. A limit on lookups under way would let slow names block others. */
+    /* Starts are paced. A limit on concurrent lookups would let slow names block others. */
     unsigned room = now_ms < discover->next_burst_ms ? 0 : DISCOVER_BURST_MAX;
     struct list_link begun, *first;
     list_init(&begun);
@@ -203,7 +203,7 @@ static void schedule_by(struct discover *discover, uint64_t due_ms)
         uv_timer_start(&discover->timer, on_timer, wait_ms, 0);
 }
 
-/* The timer, to what is due next. */
+/* Sets the timer to the next due time. */
 static void schedule(struct discover *discover)
 {
     uint64_t now_ms = time_monotonic_ms(), next_ms = UINT64_MAX;
@@ -227,7 +227,7 @@ static void schedule(struct discover *discover)
     uv_timer_start(&discover->timer, on_timer, next_ms > now_ms ? next_ms - now_ms : 0, 0);
 }
 
-/* ---- what the configuration wants ---- */
+/* ---- configured names ---- */
 
 static struct name *add(struct discover *discover, const struct service_dns *dns)
 {
@@ -256,7 +256,7 @@ static void want(struct discover *discover, const struct service_dns *dns)
 
     if (name == NULL && (name = add(discover, dns)) == NULL)
         return;
-    /* Where several Services have it, the shortest of each counts. */
+    /* If several Services use the name, the smallest value of each TTL limit applies. */
     if (!name->is_wanted || dns->min_ttl_ms < name->min_ttl_ms)
         name->min_ttl_ms = dns->min_ttl_ms;
     if (!name->is_wanted || dns->max_ttl_ms < name->max_ttl_ms)
@@ -364,7 +364,7 @@ const struct discover_counts *discover_counts(struct discover *discover)
     return counts;
 }
 
-/* ---- with the others ---- */
+/* ---- replication ---- */
 
 enum discover_role discover_role(const struct discover *discover)
 {
@@ -405,7 +405,8 @@ void discover_agree(struct discover *discover, discover_agreed_fn agreed, void *
             continue;
         discover->has_news |= !name->is_answered;
         name->is_answered = true;
-        /* As good as an answer, until it is known whether this node is alone. */
+        /* A recorded set counts as a result until it is known whether this node is
+         * alone. */
         if (!was_agreed && discover->role == DISCOVER_ALONE && !name->accord.has_found)
             name->due_ms = now_ms + DISCOVER_ALONE_MS;
     }
@@ -441,7 +442,7 @@ bool discover_ails(const struct discover *discover)
     return time_monotonic_ms() < discover->ails_until_ms;
 }
 
-/* ---- the beginning and the end ---- */
+/* ---- lifecycle ---- */
 
 enum result discover_open(uv_loop_t *loop, discover_fn changed, void *owner,
                           struct discover **ret_discover, struct error *err)

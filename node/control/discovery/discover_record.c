@@ -1,4 +1,4 @@
-/* Addresses stand in their order, each once, so equal sets have equal bytes. */
+/* Addresses are sorted and unique, so equal sets have equal bytes. */
 #include "node/control/discovery/discover_record.h"
 
 #include "base/unpack.h"

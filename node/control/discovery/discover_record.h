@@ -1,11 +1,9 @@
-/* What a region has agreed on that a name stands for, as it is recorded:
- *
+/* The stored form of a region's DNS results:
  *   "_dns/REGION/TYPE/NAME"  struct discover_set, TYPE "a" or "srv"
  *   "_dns"                   index of the last entry that changed any of them
- *
- * By region, since a name server may answer each with what is near. Written by the command
- * for the cluster's own records (raft/fsm/system.h), which a version that knows nothing of
- * them takes and keeps. Pure. */
+ * Results are per region, because a name server may return nearby addresses to each. They
+ * are written by the system command (raft/fsm/system.h), so a version that does not know
+ * them still stores them. No I/O; any thread. */
 #ifndef GW_NODE_CONTROL_DISCOVERY_DISCOVER_RECORD_H
 #define GW_NODE_CONTROL_DISCOVERY_DISCOVER_RECORD_H
 
@@ -21,7 +19,8 @@ struct discover_key {
     bool is_srv;
 };
 
-/* Into `out` of DISCOVER_KEY_SIZE, which the slice borrows; empty: too long. */
+/* `out` has DISCOVER_KEY_SIZE bytes, and the result borrows it. Empty: the key is too
+ * long. */
 struct slice discover_key_format(const struct discover_key *key, char *out);
 /* Slices borrow from `text`. */
 bool discover_key_parse(struct slice text, struct discover_key *ret_key);

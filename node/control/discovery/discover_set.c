@@ -1,4 +1,4 @@
-/* Sorted arrays; with at most 64 entries insertion is as good as anything. */
+/* Sorted arrays. With at most 64 entries, insertion sort is fast enough. */
 #include "node/control/discovery/discover_set.h"
 
 #include <arpa/inet.h>

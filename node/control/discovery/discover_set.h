@@ -1,9 +1,6 @@
-/* The addresses that a name stands for, and the targets of SRV records, in an order
- * that does not depend on the answer's.
- *
- * Bounded: of more than there is room for, those of the last tier fall out, and of them
- * the last in order, so that a server that gives its records in turns does not change the
- * set by that. Pure. */
+/* Sorted sets of a name's addresses and SRV targets, independent of the order in the DNS
+ * response. When a set is full, the last addresses of the worst tier are dropped, so a
+ * server that rotates its records does not change the set. No I/O; any thread. */
 #ifndef GW_NODE_CONTROL_DISCOVERY_DISCOVER_SET_H
 #define GW_NODE_CONTROL_DISCOVERY_DISCOVER_SET_H
 
@@ -23,13 +20,13 @@ struct discover_address {
     uint16_t port;
     uint16_t weight; /* of the SRV record */
     uint8_t tier;    /* of its priority: 0 is the best one */
-    uint64_t target; /* whose address it is: hash of the name */
+    uint64_t target; /* hash of the SRV target's name */
 };
 
 struct discover_set {
     struct discover_address items[DISCOVER_ADDRESSES_MAX];
     unsigned count;
-    unsigned dropped; /* for want of room */
+    unsigned dropped; /* over the capacity */
 };
 
 struct discover_target {
@@ -43,25 +40,28 @@ struct discover_targets {
     unsigned dropped;
 };
 
-/* Twice the same address and port: once, in the better tier, with the greater weight. */
+/* A duplicate address and port is kept once, with the better tier and the greater
+ * weight. */
 void discover_set_add(struct discover_set *set, const struct discover_address *address);
-/* Takes over what `before` has of this target and family: for who failed to answer. */
+/* Copies the addresses of this target and family from `before`, after a failed lookup. */
 void discover_set_keep(struct discover_set *set, const struct discover_set *before,
                        uint64_t target, bool is_ip6);
-/* It would stand at the end of them. */
+/* Whether the address sorts after all those in the set. */
 bool discover_set_follows(const struct discover_set *set,
                           const struct discover_address *address);
 bool discover_set_equal(const struct discover_set *a, const struct discover_set *b);
-/* For a compile: `out` has DISCOVER_ADDRESSES_MAX places. The addresses of an SRV target
- * share its weight, and weights are scaled into the range of an endpoint's. */
+/* Converts the set for a compile. `out` has DISCOVER_ADDRESSES_MAX elements. The addresses
+ * of an SRV target share its weight, and weights are scaled into the range of an
+ * endpoint's. */
 void discover_set_write(const struct discover_set *set, struct discovered_address *out);
 
 void discover_targets_add(struct discover_targets *targets,
                           const struct dns_record *record);
-/* How many better priorities there are than that of this one. */
+/* Returns the number of priorities that are better than this target's. */
 uint8_t discover_targets_tier(const struct discover_targets *targets, unsigned number);
 
-/* When to ask again: after `ttl_s` from an answer, or doubling after failures. */
+/* Returns the delay until the next lookup: `ttl_s` after a success, or exponential backoff
+ * after failures. */
 uint64_t discover_wait_ms(uint64_t min_ms, uint64_t max_ms, uint32_t ttl_s,
                           unsigned failures);
 

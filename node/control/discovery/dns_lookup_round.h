@@ -19,11 +19,11 @@ enum discover_result {
 };
 
 struct discover_finding {
-    bool has_answer;             /* any address, not only what was kept */
+    bool has_answer;             /* a lookup returned an address; kept ones do not count */
     bool is_withdrawn;           /* the only SRV target is ".": there is no such service */
-    enum discover_result result; /* of what failed; the worst */
-    uint32_t ttl_s;              /* the least */
-    unsigned dropped;            /* addresses and targets, for want of room */
+    enum discover_result result; /* the worst result of any lookup */
+    uint32_t ttl_s;              /* the smallest TTL */
+    unsigned dropped;            /* addresses and targets over the capacity */
     struct discover_set set;
 };
 

@@ -1,5 +1,5 @@
-/* Addresses are told apart by their text, as compile_dns.c does: what is found twice, or
- * configured as well, counts once. */
+/* Addresses are compared as text, as in compile_dns.c. One that is found twice, or is also
+ * configured, counts once. */
 #include "node/control/discovery/dns_remote.h"
 
 #include "base/table.h"
@@ -8,7 +8,7 @@
 
 struct seen {
     struct arena arena;
-    struct table addresses; /* keys in the arena, or of the snapshot */
+    struct table addresses; /* keys are in the arena or the runtime config */
 };
 
 static enum result add_name(struct seen *seen, struct txn *txn, struct slice region,
@@ -35,7 +35,8 @@ static enum result add_name(struct seen *seen, struct txn *txn, struct slice reg
     return GW_OK;
 }
 
-/* Those of the snapshot that `dns` gave; empty: those that are configured. */
+/* Adds the runtime config's endpoints that came from `dns`, or the static ones if it is
+ * empty. */
 static enum result add_own(struct seen *seen, const struct target_service *service,
                            struct slice dns)
 {

@@ -1,5 +1,5 @@
-/* Three sets: found, agreed, served. The third is always one of the others, or what it was
- * before both. */
+/* There are three sets: found, agreed and served. The served set is one of the other two,
+ * or keeps its earlier value. */
 #include "node/control/discovery/dns_select.h"
 
 static bool serve(struct dns_select *accord, const struct discover_set *set, bool is_own)
@@ -7,7 +7,7 @@ static bool serve(struct dns_select *accord, const struct discover_set *set, boo
     bool is_other = !discover_set_equal(&accord->set, set);
 
     accord->is_own = is_own;
-    accord->set = *set; /* also where it is equal: whose addresses they are may differ */
+    accord->set = *set; /* even if equal: the SRV targets may differ */
     return is_other;
 }
 

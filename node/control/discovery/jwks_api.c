@@ -1,5 +1,5 @@
-/* GET /v1/jwks: who signs tokens, and which of his keys this node has. POST
- * /v1/jwks/NAME/refresh: has it fetch them now. Each node fetches for itself. */
+/* GET /v1/jwks lists the token issuers and the keys that this node has. POST
+ * /v1/jwks/NAME/refresh fetches the keys now. Each node fetches for itself. */
 #include "node/control/core/api_common.h"
 #include "node/control/core/api_macros.h"
 #include "node/control/core/request.h"

@@ -1,8 +1,7 @@
-/* An issuer stays in memory once it was known, since workers may yet write to `wanted`:
- * about 2 KiB for each name there ever was.
- *
- * Without `url` the issuer says where its keys are (OpenID Connect Discovery 1.0 §4): two
- * fetches, one after the other, every time. */
+/* An issuer is never freed while the node runs, because workers may still write to
+ * `wanted`. That costs about 2 KiB for each name ever configured. Without `url`, every
+ * refresh first fetches the issuer's metadata to locate the keys (OpenID Connect Discovery
+ * 1.0 §4). */
 #include "node/control/discovery/jwks_fetch.h"
 
 #include "base/hash.h"
@@ -36,9 +35,9 @@ struct issuer {
     struct key_demand wanted;
     bool is_followed;         /* it is in the catalog, and its keys are to be fetched */
     uint64_t of_revision;     /* of the object */
-    struct slice issuer, url; /* owned; url empty: to be found */
+    struct slice issuer, url; /* owned; empty url: use discovery */
     uint64_t refresh_ms, refetch_every_ms, stale_for_ms, timeout_ms;
-    struct tls_context *tls; /* with its own authority; NULL: the system's */
+    struct tls_context *tls; /* with its own CA; NULL: the system's CAs */
     struct jwks *jwks;       /* NULL: none yet, or too old */
     uint64_t source_hash;    /* see hash_source */
     uint64_t text_hash;
@@ -49,7 +48,7 @@ struct issuer {
     struct http_transfer *fetch;
     bool has_authority, is_discovering, was_asked;
     unsigned failures;
-    char why[160]; /* of the last one */
+    char why[160]; /* why the last fetch failed */
 };
 
 /* What a compile may use. */
@@ -91,7 +90,7 @@ static void drop_text(struct slice *text)
     *text = (struct slice){NULL, 0};
 }
 
-/* ---- what came ---- */
+/* ---- responses ---- */
 
 static void set_keys(struct issuer *issuer, struct jwks *jwks)
 {
@@ -199,7 +198,7 @@ static void succeed(struct issuer *issuer, struct slice body)
         set_keys(issuer, jwks);
 }
 
-/* The document has to be of this issuer, to the letter (§4.3 there). */
+/* The document's issuer must match exactly (OpenID Connect Discovery 1.0 §4.3). */
 static void discovered_place(struct issuer *issuer, struct slice body)
 {
     json_t *root = json_loadb(body.data, body.size, JSON_REJECT_DUPLICATES, NULL);
@@ -358,7 +357,7 @@ static void on_tick(uv_timer_t *timer)
     }
 }
 
-/* ---- whose keys are wanted ---- */
+/* ---- configured issuers ---- */
 
 static struct issuer *issuer_of(struct jwks_fetch *jwks_fetch, struct slice name)
 {
@@ -523,7 +522,7 @@ void jwks_fetch_emit_state(const struct jwks_fetch *jwks_fetch,
                        : jwks == NULL         ? "none"
                        : issuer->failures > 0 ? "stale"
                                               : "fresh");
-    emit_key(emit, "fetchedMs"); /* ago */
+    emit_key(emit, "fetchedMs"); /* the age, not a timestamp */
     if (jwks == NULL)
         emit_null(emit);
     else
@@ -554,7 +553,7 @@ void jwks_fetch_emit(const struct jwks_fetch *jwks_fetch, const struct resource 
 
 /* ---- for a compile ---- */
 
-/* Pool. */
+/* Runs on the thread pool. */
 static enum result get(void *owner, const struct resource *resource, struct jwks **ret_jwks,
                        struct key_demand **ret_wanted, struct error *err)
 {
@@ -605,7 +604,7 @@ const struct compile_keys *jwks_fetch_lend(struct jwks_fetch *jwks_fetch)
     return &jwks_fetch->hooks;
 }
 
-/* ---- beginning and end ---- */
+/* ---- lifecycle ---- */
 
 struct jwks_fetch *jwks_fetch_open(uv_loop_t *loop, jwks_fetch_fn changed,
                                    jwks_fetch_authority_fn authority, void *owner)

@@ -12,14 +12,15 @@
 
 #include <uv.h>
 
-/* So long a configuration with a new Jwks waits for its first keys. */
+/* How long a configuration with a new Jwks waits for its first keys. */
 #define JWKS_FETCH_HOLD_MS 1000
 
 struct jwks_fetch;
 
-/* There are other keys than at the last compile. */
+/* Called when the keys have changed since the last compile. */
 typedef void (*jwks_fetch_fn)(void *owner);
-/* What `ca` of that Jwks holds by now. False: `err` says why not. */
+/* Reads the current content of the Jwks's `ca`. On failure, fills `err` and returns
+ * false. */
 typedef bool (*jwks_fetch_authority_fn)(void *owner, struct slice name, struct buffer *out,
                                         struct error *err);
 
@@ -29,28 +30,28 @@ struct jwks_fetch *jwks_fetch_open(uv_loop_t *loop, jwks_fetch_fn changed,
 /* Keeps fetched keys in this directory, and uses those that are there. Call it before the
  * first jwks_fetch_follow. */
 void jwks_fetch_open_cache(struct jwks_fetch *jwks_fetch, const char *data_dir);
-/* The Jwks of this catalog are wanted, no others; NULL: none. */
+/* Tracks exactly the Jwks resources of this catalog. NULL: none. */
 void jwks_fetch_follow(struct jwks_fetch *jwks_fetch, const struct catalog *catalog);
 struct emit;
-/* What is known of a Jwks here, for people: an object. */
+/* Emits this node's state of a Jwks as an object. */
 void jwks_fetch_emit(const struct jwks_fetch *jwks_fetch, const struct resource *resource,
                      struct emit *emit);
 /* The same keys without the name, into an object that is open. */
 void jwks_fetch_emit_state(const struct jwks_fetch *jwks_fetch,
                            const struct resource *resource, struct emit *emit);
-/* Why a snapshot has no keys for this Jwks. NULL during the first seconds of fetching, and
- * if keys have arrived since. Borrowed until the loop runs again. */
+/* Why a runtime config has no keys for this Jwks. NULL during the first seconds of
+ * fetching, and if keys have arrived since. Borrowed until the loop runs again. */
 const char *jwks_fetch_why_no_keys(const struct jwks_fetch *jwks_fetch, struct slice name);
-/* Fetches its keys now. False: they are none that are fetched. */
+/* Fetches its keys now. False: the keys of this Jwks are not fetched from a URL. */
 bool jwks_fetch_refresh(struct jwks_fetch *jwks_fetch, struct slice name);
-/* Every one has been asked, or has had its time. */
+/* Whether every first fetch has finished or timed out. */
 bool jwks_fetch_are_settled(const struct jwks_fetch *jwks_fetch);
 uint64_t jwks_fetch_version(const struct jwks_fetch *jwks_fetch);
-/* For the next compile, until the one after it. */
+/* Returns the keys for the next compile. They are valid until the compile after that. */
 const struct compile_keys *jwks_fetch_lend(struct jwks_fetch *jwks_fetch);
-/* Nothing is fetched any more; the loop must turn once more. NULL is fine. */
+/* Stops fetching. The loop must run once more. Accepts NULL. */
 void jwks_fetch_close(struct jwks_fetch *jwks_fetch);
-/* Once no snapshot is left. NULL is fine. */
+/* Call it when no runtime config is left. Accepts NULL. */
 void jwks_fetch_free(struct jwks_fetch *jwks_fetch);
 
 #endif

@@ -1,9 +1,7 @@
-/* What is new goes to the leader in one message after the other, so that many changes make
- * few entries, and a name server that says something else each time makes five in a second
- * at most. Nothing is remembered of what was sent: what is not recorded is news still.
- *
- * Whether an entry was written, and why not, is of no interest here: the next look tells.
- */
+/* New results go to the leader one message at a time. So many changes need few log entries,
+ * and a name server whose responses always differ causes at most five per second. Sent
+ * results are not tracked, and the outcome of a write is ignored: the next tick sends
+ * whatever is still not recorded. */
 #include "node/control/discovery/resolver.h"
 
 #include "base/log.h"
@@ -22,9 +20,9 @@
 
 #define PAUSE_MS 200
 
-/* ---- who ---- */
+/* ---- leases and roles ---- */
 
-/* What this node says of itself: can it take a lease? */
+/* Returns whether this node can take a lease, as reported in its status. */
 static enum resolver_word resolver_word(const struct control *control)
 {
     if (control->discover == NULL || control_is_witness(control))
@@ -119,7 +117,7 @@ static void take_role(struct control *control, uint64_t now_ms)
                   LOG_MESSAGE("the node that resolves DNS names for this region changed"));
 }
 
-/* ---- what is agreed ---- */
+/* ---- replicated results ---- */
 
 struct reading {
     struct txn *txn;
@@ -157,7 +155,7 @@ static void read_records(struct control *control, bool is_forced)
     txn_abort(reading.txn);
 }
 
-/* More is visible. */
+/* Call it when the visible state advances. */
 static void resolver_visible(struct control *control)
 {
     read_records(control, false);
@@ -168,7 +166,7 @@ void resolver_read(struct control *control)
     read_records(control, true);
 }
 
-/* ---- what is new ---- */
+/* ---- new results ---- */
 
 struct parcel {
     struct slice region;
@@ -242,7 +240,7 @@ void resolver_tell(struct control *control)
     buffer_deinit(&payload);
 }
 
-/* Five times a second: leases, roles, news. */
+/* Runs five times a second: updates leases and roles, and reports new results. */
 static void resolver_tick(struct control *control)
 {
     if (control->discover == NULL || control->view == NULL)

@@ -1,13 +1,12 @@
-/* Names of Services, resolved once for each region: this node's part in it.
+/* Resolves the DNS names of Services once per region. The leader grants a lease to one node
+ * in each region (resolver_lease.h) and announces it in its status. That node queries the
+ * name servers and reports changes. The leader records them if the node holds the lease,
+ * and every node serves the recorded addresses (discover_record.h). Leases and unchanged
+ * results need no log entry, so a quiet cluster writes nothing.
  *
- * Whoever leads names a node for each region (resolver_lease.h), in its status. That one
- * asks the name servers and tells the leader what is new; the leader records it, if the
- * node has the lease, and every node serves what is recorded (discover_record.h). A lease
- * is no entry, nor is an answer that says the same: a quiet cluster writes nothing.
- *
- * A node that hears of no leader for DISCOVER_ALONE_MS asks for itself. So it is, too,
- * where nobody could write down what was found: while the leader's disk is low, or it is of
- * a version that knows nothing of this. Loop's thread. */
+ * A node resolves for itself after DISCOVER_ALONE_MS without a leader. It also does so when
+ * results cannot be recorded: while the leader is low on disk space, or runs a version
+ * without this feature. Control thread only. */
 #ifndef GW_NODE_CONTROL_DISCOVERY_RESOLVER_H
 #define GW_NODE_CONTROL_DISCOVERY_RESOLVER_H
 
@@ -16,21 +15,21 @@
 
 struct control;
 struct resolver_state {
-    struct resolver_leases leases; /* as given, or as the leader said last */
-    uint64_t named_ms;             /* when somebody was known to resolve for this region */
-    bool is_telling;               /* news are on their way to the leader */
-    uint64_t again_ms;             /* and others not before */
-    uint64_t read_index;           /* of the records, as they were read last */
-    bool is_writing;               /* at the leader: an entry is under way */
+    struct resolver_leases leases; /* as granted here, or from the leader's last status */
+    uint64_t named_ms;             /* when this region was last known to have a resolver */
+    bool is_telling;               /* a report to the leader is in flight */
+    uint64_t again_ms;             /* no further report before this time */
+    uint64_t read_index;           /* of the records at the last read */
+    bool is_writing;               /* on the leader: an entry is in flight */
     uint64_t tidied_revision;      /* the configuration that records were compared with */
     size_t tidied_nodes;
 };
 
 enum resolver_word { RESOLVER_UNKNOWN, RESOLVER_CAN, RESOLVER_AILS };
 
-/* Something was found: perhaps it has to be told. */
+/* Reports new results to the leader, if there are any. */
 void resolver_tell(struct control *control);
-/* Other names are asked for than before. */
+/* Reads the records again. Call it when the set of names changes. */
 void resolver_read(struct control *control);
 
 /* Returns the module's state. */

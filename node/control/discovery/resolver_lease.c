@@ -1,5 +1,5 @@
-/* Rendezvous hashing spreads the regions' work where one node could do it for several
- * leaders in turn: each comes to the same choice from the same picture. */
+/* Rendezvous hashing spreads the work, and makes successive leaders choose the same node
+ * from the same candidates. */
 #include "node/control/discovery/resolver_lease.h"
 
 #include "base/hash.h"
@@ -15,7 +15,7 @@ uint64_t resolver_leases_of(const struct resolver_leases *leases, struct slice r
     return 0;
 }
 
-/* Who gets answers goes before who does not, then who has the lease, then by the hash. */
+/* Prefers a node whose lookups succeed, then the current holder, then the hash order. */
 static uint64_t choose(const struct resolver_candidate *candidates, size_t count,
                        struct slice region, uint64_t holder)
 {

@@ -1,7 +1,6 @@
-/* Who asks the name servers: one node for each region, chosen by whoever leads.
- *
- * It keeps that while it is there and gets answers, so that a lease moves for a reason
- * only. Where nobody gets answers it stays where it is. Pure. */
+/* Resolver leases: the leader chooses one node per region to query the name servers. The
+ * node keeps the lease while it is available and its lookups succeed. If lookups fail on
+ * all nodes, the lease does not move. No I/O; any thread. */
 #ifndef GW_NODE_CONTROL_DISCOVERY_RESOLVER_LEASE_H
 #define GW_NODE_CONTROL_DISCOVERY_RESOLVER_LEASE_H
 
@@ -11,8 +10,8 @@
 struct resolver_candidate {
     uint64_t id;
     struct slice region;
-    bool can;  /* it is there, serves, and knows what a lease is */
-    bool ails; /* name servers have not answered it of late */
+    bool can;  /* it is reachable, serves, and supports leases */
+    bool ails; /* its lookups have failed recently */
 };
 
 struct resolver_leases {
@@ -23,10 +22,10 @@ struct resolver_leases {
     } items[REGIONS_MAX];
 };
 
-/* Returns whether any lease is another's now. */
+/* Updates the leases. Returns whether any of them moved. */
 bool resolver_leases_look(struct resolver_leases *leases,
                           const struct resolver_candidate *candidates, size_t count);
-/* 0: nobody. */
+/* Returns the id of the lease holder, or 0 if there is none. */
 uint64_t resolver_leases_of(const struct resolver_leases *leases, struct slice region);
 
 #endif

@@ -1,4 +1,4 @@
-/* Each entry moves the mark as well, by which readers see that there is something new. */
+/* Each entry also updates the "_dns" marker, by which readers detect changes. */
 #include "node/control/discovery/resolver_write.h"
 
 #include "base/time.h"
@@ -44,9 +44,9 @@ static enum result propose(struct control *control, struct txn *txn, struct draf
     return resolver_state(control)->is_writing ? GW_OK : GW_NO_MEMORY;
 }
 
-/* ---- what was found ---- */
+/* ---- new results ---- */
 
-/* False: malformed, or not for this node to say. */
+/* False: the data is malformed, or the sender does not hold the lease. */
 static bool draft_sets(const struct control *control, struct txn *txn, uint64_t from,
                        struct slice sets, struct draft *draft)
 {
@@ -109,7 +109,7 @@ static void written(struct control_call *call)
     control_call_free(call);
 }
 
-/* What the resolver of a region found ('S'). */
+/* Handles the results from a region's resolver ('S'). */
 static void resolver_told(struct control *control, struct member_forwarded *forwarded)
 {
     struct slice sets = slice_from(buffer_slice(&forwarded->payload), 1);
@@ -119,7 +119,7 @@ static void resolver_told(struct control *control, struct member_forwarded *forw
         answer(control, forwarded, result);
 }
 
-/* ---- what nobody asks for ---- */
+/* ---- unused records ---- */
 
 struct search {
     const struct control *control;
@@ -175,8 +175,8 @@ static void tidied(struct control_call *call)
     control_call_free(call);
 }
 
-/* By a catalog that is as new as the records: else what was just found for a new Service
- * would go. */
+/* The catalog must be as new as the records. Otherwise the first result for a new Service
+ * would be deleted. */
 void resolver_tidy(struct control *control)
 {
     struct resolver_state *resolver = resolver_state(control);

@@ -9,8 +9,9 @@
 
 #define UNPROBED_MS 10000
 
-/* For how long a probe could have been sent and none was. Only a call or a check makes one:
- * without them a breaker stays as it is, whatever has become of the upstream. */
+/* Returns how long the breaker has been due for a probe without getting one. Only a request
+ * or a health check can probe. Without them the breaker keeps its state, whatever happens
+ * to the upstream. */
 static uint64_t unprobed_ms(const struct breaker *breaker, uint64_t now_ms)
 {
     uint64_t due_ms = breaker->state == BREAKER_OPEN ? breaker->next_ms : breaker->since_ms;

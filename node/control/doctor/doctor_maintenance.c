@@ -18,7 +18,7 @@ static bool take_drill(void *owner, struct slice key, const struct record *recor
     return true;
 }
 
-/* The first is due so long after the cluster was made. */
+/* The first drill is due one interval after the cluster was created. */
 static void check_drills(struct findings *findings, struct txn *txn)
 {
     const struct catalog_version *visible = findings->control->visible;

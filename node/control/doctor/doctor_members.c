@@ -124,7 +124,8 @@ void doctor_check_members(struct findings *findings)
                          "drained by an operator: no clients are directed to it");
         const uint64_t until_s = expiry_of_node_s(findings->control, line->id),
                        now_s = time_wall_ms() / 1000;
-        if (until_s > now_s) /* after that it is unseen */
+        if (until_s >
+            now_s) /* a node whose certificate has expired is reported as unreachable */
             findings_add(findings, SEVERITY_CRITICAL, "node_certificate", object,
                          "gwctl cluster certs rotate; its log shows why the renewal failed",
                          "its certificate was not renewed, and expires in %llu days",

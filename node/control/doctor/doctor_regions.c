@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Not the place of a witness alone, nor one whose nodes are all away. */
+/* False for a region that has only witnesses, or whose gateways are all unavailable. */
 static bool has_gateways(const struct findings *findings, struct slice region)
 {
     for (size_t i = 0; i < findings->members.count; i++) {
@@ -20,7 +20,7 @@ static bool has_gateways(const struct findings *findings, struct slice region)
     return false;
 }
 
-/* Whether the other regions would do if this one went. */
+/* Checks that the other regions could absorb this region's traffic. */
 static void check_capacity(struct findings *findings, const struct region_act *act,
                            const struct region_observation *observation, const char *object)
 {
@@ -66,7 +66,8 @@ static void check_capacity(struct findings *findings, const struct region_act *a
                  "of another region");
 }
 
-/* Whether a region's nodes would do if one of them went. Known at the leader. */
+/* Checks that a region could absorb the loss of one node. Only the leader knows the
+ * load. */
 static void check_spare(struct findings *findings, struct slice region, const char *object)
 {
     const struct autoscale_item *item = autoscale_find(findings->control, region);
@@ -85,7 +86,7 @@ static void check_spare(struct findings *findings, struct slice region, const ch
         item->serving, item->busy / 100);
 }
 
-/* Votes go where there are nodes, so a region that is scaled out may come to hold most. */
+/* Votes are assigned to existing nodes, so a region that scales out may gain a majority. */
 static void check_votes(struct findings *findings, const struct region_act *act,
                         const struct region_observation *observation, const char *object)
 {
@@ -108,8 +109,8 @@ static void check_votes(struct findings *findings, const struct region_act *act,
                      list->voters);
 }
 
-/* Where two regions share the votes, neither knows whether the other is gone or only cut
- * off. */
+/* When two regions share the votes, neither can distinguish a partition from the loss of
+ * the other. */
 void doctor_check_regions(struct findings *findings)
 {
     struct region_act *act = malloc(sizeof *act);

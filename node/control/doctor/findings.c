@@ -87,8 +87,8 @@ static const struct findings *own_findings(struct control *control)
     return state->own;
 }
 
-/* Appends the keys to this node's status message. Call it last: it fills
- * only the room that is left. */
+/* Appends the keys to this node's status message. Call it last: it fills only the space
+ * that is left. */
 static void findings_pack(struct control *control, struct buffer *status)
 {
     const struct findings *findings = own_findings(control);

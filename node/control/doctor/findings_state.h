@@ -17,7 +17,7 @@ bool late_checks_update(struct late_checks *late, uint64_t total, uint64_t now_m
 
 struct review_state {
     struct findings *findings; /* owned; NULL before the first pass */
-    uint64_t revision;         /* that they are for */
+    uint64_t revision;         /* the revision that was reviewed */
     uint64_t next_ms;          /* no pass starts on the pool before then */
     bool is_running;
 };

@@ -1,7 +1,7 @@
-/* Five times a second, the node that runs a drill adds up the traffic of all nodes, writes
- * the next mark once the last is acknowledged, and ends the drill when a rule says so. It
- * then waits until success has lasted long enough, looks for its marks, and writes the
- * report. */
+/* Five times a second, the node that runs a drill sums the traffic of all nodes, writes the
+ * next marker once the last one is acknowledged, and checks the conditions that end the
+ * drill. It then waits until requests have succeeded for long enough, verifies its markers,
+ * and writes the report. */
 #include "node/control/drill/drill.h"
 #include "base/log.h"
 #include "node/control/cluster/members.h"
@@ -17,17 +17,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define SETTLE_MAX_MS 30000 /* for all to be heard again, and 10 s of success */
-#define SETTLE_MIN_MS 2000  /* for the last marks to be visible here */
+#define SETTLE_MAX_MS 30000 /* for all nodes to return, and 10 s of success */
+#define SETTLE_MIN_MS 2000  /* for the last markers to become visible */
 #define GIVE_UP_MS    60000
-#define UNWELL_MS     3000 /* a link may be dialled anew */
+#define UNWELL_MS     3000 /* allows a link to reconnect */
 
 struct node_count {
     uint64_t id, answered, failed, probes;
 };
 
 struct drilling {
-    uintptr_t number; /* answers of the one before come to nothing */
+    uintptr_t number; /* replies for an earlier drill are ignored */
     char id[DRILL_ID_LIMIT + 1];
     enum drill_kind kind;
     char region[64];
@@ -35,9 +35,8 @@ struct drilling {
     bool has_begun, is_asking, is_marking, is_reported;
     uint64_t begun_ms, until_ms, ended_ms; /* monotonic */
     uint64_t operator_ms, unwell_ms, marked_ms;
-    uint64_t
-        undecided_ms;  /* since it began: when nothing was decided yet, at the last look */
-    uint64_t event_id; /* the last that was looked at */
+    uint64_t undecided_ms; /* time since the start at which nothing was decided yet */
+    uint64_t event_id;     /* the last event examined */
     uint64_t broken[NODES_LIMIT];
     size_t broken_count;
     uint32_t next_mark;
@@ -47,20 +46,21 @@ struct drilling {
     size_t count_count;
     struct drill_timeline timeline;
     struct drill_traffic *traffic; /* owned; NULL before stored format 7 */
-    struct restore_trial *trial;   /* of kind restore; NULL: none, or over */
+    struct restore_trial *trial;   /* for kind restore; NULL: none, or finished */
 };
 
 /* ---- measuring ---- */
 
 static uint64_t risen(uint64_t *last, uint64_t now)
 {
-    uint64_t by = now >= *last ? now - *last : now; /* it was started again */
+    uint64_t by = now >= *last ? now - *last : now; /* a lower value means a restart */
 
     *last = now;
     return by;
 }
 
-/* Those that left the cluster make room: there are never more counts than lines. */
+/* Frees the slots of nodes that left the cluster, so there are never more counts than
+ * members. */
 static void drop_departed(struct drilling *drilling, const struct member_list *list)
 {
     size_t kept = 0;
@@ -112,7 +112,7 @@ static void note_silence(struct drilling *drilling, uint64_t now_ms)
         drilling->report.silence_ms = now_ms - drilling->marked_ms;
 }
 
-/* Whom an answer is for; NULL: it is gone. */
+/* Returns the drill that a reply belongs to, or NULL if it is gone. */
 static struct drilling *asker(const struct control_call *call)
 {
     struct drilling *drilling = drill_state(call->control)->drilling;
@@ -214,8 +214,9 @@ static void end(struct drilling *drilling, enum drill_end why)
 
 /* ---- the report ---- */
 
-/* What the cluster decided first, behind the entry that began it. Log time may stand still
- * for all of an election, so it was no sooner than this node last saw nothing decided. */
+/* Finds the cluster's first decision after the entry that started the drill. Log time may
+ * stand still during an election, so the decision is dated no earlier than the last time
+ * this node saw none. */
 static void find_agreement(struct drilling *drilling, struct txn *txn,
                            const struct drill_record *record, uint64_t now_ms)
 {
@@ -275,8 +276,8 @@ static void report(struct drilling *drilling, const struct drill_record *record)
         drill_send(drilling->control, &act, reported, (void *)drilling->number);
 }
 
-/* Success has to hold for a while before it counts, also what came only with the end; and
- * those that were cut off have yet to say what they saw. */
+/* Success counts only after it has lasted for a while, even if it began only when the drill
+ * ended. Nodes that were cut off must also have reported their traffic. */
 static bool has_settled(const struct drilling *drilling, const struct member_list *list,
                         uint64_t now_ms)
 {
@@ -308,8 +309,8 @@ static bool read_record(struct txn *txn, const char *id, struct drill_record *re
            drill_record_unpack(record.value, ret_record);
 }
 
-/* By the leader's answer or by its record, whichever comes first: a drill that cuts the
- * leader off may do so before that has answered. */
+/* Triggered by the leader's reply or by the drill's record, whichever arrives first. A
+ * drill may cut the leader off before it has replied. */
 static void set_going(struct drilling *drilling, uint64_t at_ms)
 {
     drilling->has_begun = true;
@@ -334,7 +335,7 @@ static void begin_if_recorded(struct drilling *drilling)
         set_going(drilling, drilling->begun_ms); /* when it was sent */
 }
 
-/* False: it is over. */
+/* False: the drill has finished. */
 static bool step(struct drilling *drilling, uint64_t now_ms)
 {
     struct control *control = drilling->control;
@@ -370,11 +371,11 @@ static bool step(struct drilling *drilling, uint64_t now_ms)
         report(drilling, &record);
     }
     txn_abort(txn);
-    /* Its record may be gone, or no quorum there for a report. */
+    /* The record may be gone, or there may be no quorum for a report. */
     return drilling->trial != NULL || now_ms < drilling->until_ms + GIVE_UP_MS;
 }
 
-/* ---- beginning ---- */
+/* ---- starting ---- */
 
 static void forget(struct control *control)
 {
@@ -446,7 +447,7 @@ void drill_start(struct request *request, const struct drill_plan *plan)
     uint64_t now_ms = control_now_ms(control);
 
     if (drill_state(control)->drilling != NULL && has_report(control))
-        forget(control); /* everybody knows already; it would go at its next turn */
+        forget(control); /* already finished; the next tick would free it */
     if (drill_state(control)->drilling != NULL) {
         request_fail(
             request, GW_CONFLICT,
@@ -465,7 +466,7 @@ void drill_start(struct request *request, const struct drill_plan *plan)
     drilling->control = control;
     drilling->number = ++drill_state(control)->count;
     drilling->kind = begin->kind;
-    drilling->is_asking = true; /* so it does not end before it is answered */
+    drilling->is_asking = true; /* so that it does not end before the reply */
     drilling->begun_ms = now_ms;
     drilling->until_ms = now_ms + begin->for_ms;
     drilling->operator_ms = plan->has_operator ? now_ms : 0;
@@ -477,7 +478,7 @@ void drill_start(struct request *request, const struct drill_plan *plan)
              (unsigned long)(rng_next(&control->rng) >> 40));
     drill_state(control)->drilling = drilling;
     act.id = slice_from_string(drilling->id);
-    step(drilling, now_ms); /* what was before is no part of it */
+    step(drilling, now_ms); /* excludes earlier traffic */
     if (!drill_send(control, &act, begun, request)) {
         forget(control);
         request_fail(request, GW_NO_MEMORY, "begin the drill");
@@ -499,13 +500,13 @@ void drill_heard(struct control *control, struct slice id)
         drilling->operator_ms = control_now_ms(control);
 }
 
-/* ---- for all nodes ---- */
+/* ---- on every node ---- */
 
 struct look {
     uint64_t now_ms;               /* log time */
-    bool breaks;                   /* something is broken now */
-    bool measures;                 /* that, or its report is still to come */
-    char lost[DRILL_ID_LIMIT + 1]; /* whose runner is lost */
+    bool breaks;                   /* a drill is injecting failures */
+    bool measures;                 /* a drill is running or its report is pending */
+    char lost[DRILL_ID_LIMIT + 1]; /* a drill whose runner is lost */
 };
 
 static bool look_at(void *owner, struct slice key, const struct record *record)
@@ -541,10 +542,11 @@ static void drills_tick(struct control *control, uint64_t now_ms)
         return;
     record_walk(txn, DRILL_PREFIX, look_at, &look);
     txn_abort(txn);
-    if (state->is_broken && !look.breaks) /* what it looked like is no evidence any more */
+    if (state->is_broken &&
+        !look.breaks) /* observations made during the drill are discarded */
         reachability_lead(&region_state(control)->reachability);
     state->is_broken = look.breaks;
-    if (look.measures) /* numbers once a second are too few to measure by */
+    if (look.measures) /* one status per second is too coarse for measuring */
         control_status_send(control);
     if (look.lost[0] != '\0' && control_is_leader(control) && !state->is_ending) {
         const struct drill_act act = {.type = DRILL_END,

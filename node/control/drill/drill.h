@@ -1,7 +1,7 @@
-/* Drills, as a node runs one: it measures, writes marks, and says when it is over.
- *
- * drill_plan.c says what is to be broken, drills_api.c is the API. The node that was
- * asked runs it, and is none of those that are cut off. Control thread. */
+/* Runs a drill: measures traffic, writes markers and decides when the drill ends.
+ * drill_plan.c chooses the failures to inject, and drills_api.c is the API. The node that
+ * received the request runs the drill, and is never among the nodes that are cut off.
+ * Control thread only. */
 #ifndef GW_NODE_CONTROL_DRILL_DRILL_H
 #define GW_NODE_CONTROL_DRILL_DRILL_H
 
@@ -12,36 +12,37 @@
 struct control;
 struct control_call;
 struct request;
-struct drilling; /* one that this node runs */
+struct drilling; /* a drill that this node runs */
 
 struct drill_state {
     struct drilling *drilling; /* owned; NULL: none */
-    uintptr_t count;           /* begun here */
-    bool is_broken;            /* by one that runs somewhere */
-    bool is_ending;            /* this leader ends one whose runner is lost */
+    uintptr_t count;           /* drills started on this node */
+    bool is_broken;            /* a drill on any node is injecting failures */
+    bool is_ending;            /* the leader is ending a drill whose runner is lost */
     struct drill_history history;
 };
 
-/* What a wish comes to; slices stand in the request's arena. */
+/* The plan for a requested drill. Slices point into the request's arena. */
 struct drill_plan {
     struct drill_act act;
     uint64_t broken[NODES_LIMIT]; /* ids of the nodes that it cuts off or slows down */
     size_t broken_count;
     bool has_operator, is_trial; /* given by the caller */
-    bool must_hand_over; /* of a trial: it is about the leader, and this node leads */
+    bool must_hand_over; /* dry run: the drill targets the leader, which is this node */
 };
-/* False: it is not possible, or not safe, and the request is answered. */
+/* If the drill is impossible or unsafe, fails the request and returns false. */
 bool drill_plan(struct request *request, enum drill_kind kind, struct slice region,
                 uint64_t for_ms, struct drill_plan *ret_plan);
 
-/* Begins: the request is answered when the cluster has agreed. */
+/* Starts the drill. Responds to the request when the cluster has committed the start. */
 void drill_start(struct request *request, const struct drill_plan *plan);
-/* To the leader, from any node. `done` reads what came of it by drill_answered. */
+/* Sends the act to the leader, from any node. `done` reads the result with
+ * drill_answered(). */
 bool drill_send(struct control *control, const struct drill_act *act,
                 void (*done)(struct control_call *call), void *owner);
 enum result drill_answered(const struct control_call *call, struct slice *ret_text);
 bool drill_runs_here(const struct control *control, struct slice id);
-/* Somebody waits for the drill, and asked for it just now. */
+/* Records that a client has just polled the drill. */
 void drill_heard(struct control *control, struct slice id);
 
 /* Returns the module's state. */

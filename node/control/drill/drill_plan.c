@@ -1,7 +1,6 @@
-/* What a drill breaks, and whether that is safe now.
- *
- * Links are cut at the side of those that stay together: they keep the quorum, so they hear
- * of the end at once, whenever it comes. A node that is cut off would not. */
+/* Chooses the failures that a drill injects, and checks that they are safe now. Links are
+ * cut on the majority side. Those nodes keep the quorum, so they learn at once when the
+ * drill ends; an isolated node would not. */
 #include "base/time.h"
 #include "node/control/cluster/members.h"
 #include "node/control/core/request.h"
@@ -11,7 +10,7 @@
 #include "raft/fsm/drills.h"
 #include "raft/fsm/fault_point.h"
 
-#define STALL_MS      4000 /* of each write: far beyond what a leader may take */
+#define STALL_MS      4000 /* per write: far more than a leader may take */
 #define ENDPOINTS_MAX 16   /* every node arms each of them */
 
 _Static_assert(MEMBER_PEERS / 2 * (MEMBER_PEERS - MEMBER_PEERS / 2) <= DRILL_FAULTS_MAX,
@@ -24,8 +23,8 @@ struct planning {
     struct request *request;
     struct drill_plan *plan;
     struct member_list list;
-    bool is_out[MEMBER_PEERS]; /* by place in the list: cut off, or slow */
-    size_t fault_count;        /* also those that found no room */
+    bool is_out[MEMBER_PEERS]; /* by index in the list: cut off or slowed down */
+    size_t fault_count;        /* including those over the capacity */
 };
 
 static bool refuse(struct planning *planning, enum result why, const char *text)
@@ -41,7 +40,7 @@ static bool add_fault(struct planning *planning, const struct fault_record *faul
     struct buffer out;
 
     if (planning->fault_count++ >= DRILL_FAULTS_MAX)
-        return true; /* said once, by how many there are */
+        return true; /* reported once, with the total count */
     whole.for_ms = act->begin.for_ms;
     whole.at_ms = time_wall_ms();
     whole.actor = planning->request->actor;
@@ -55,7 +54,7 @@ static bool add_fault(struct planning *planning, const struct fault_record *faul
     return is_packed || refuse(planning, GW_NO_MEMORY, "plan the drill");
 }
 
-/* Those that are not out drop what comes from those that are, and what goes to them. */
+/* The remaining nodes drop traffic from and to the isolated nodes. */
 static bool cut(struct planning *planning, unsigned directions)
 {
     const struct member_list *list = &planning->list;
@@ -95,7 +94,7 @@ static bool silence_endpoints(struct planning *planning, struct slice region)
                   "no endpoint is in that region: set 'region' on the endpoints");
 }
 
-/* ---- whom it concerns ---- */
+/* ---- targets ---- */
 
 static bool needs_region(enum drill_kind kind)
 {
@@ -117,7 +116,7 @@ static bool has_endpoint_in(const struct control *control, struct slice region)
     return false;
 }
 
-/* Where none is named: the active one with the fewest gateways, this node's own last. */
+/* The default region: the active one with the fewest gateways, and this node's own last. */
 static struct slice slightest_region(const struct control *control, enum drill_kind kind)
 {
     struct slice names[REGIONS_MAX], best = SLICE("");
@@ -196,7 +195,7 @@ static bool check_region(struct planning *planning, struct slice region)
                   "there is no such region; next: gwctl region list");
 }
 
-/* A drill shows how the cluster bears a failure, so there must not be one already. */
+/* A drill tests how the cluster tolerates one failure, so there must be no other. */
 static bool check_safety(struct planning *planning)
 {
     struct control *control = planning->request->control;

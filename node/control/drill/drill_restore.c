@@ -1,6 +1,6 @@
-/* The digest is counted anew over what was written: that of the dump would only say that
- * it was copied. The price is the room of one more store for as long as it takes; where the
- * disk has not twice that, the trial fails, which is an answer as well. */
+/* The digest is recomputed from the restored data, because the dump's own digest would
+ * prove only that it was copied. This temporarily needs disk space for a second store. The
+ * trial fails unless twice that is free, which is also a useful result. */
 #include "node/control/drill/drill_restore.h"
 
 #include "base/dir.h"
@@ -18,7 +18,7 @@
 
 struct restore_trial {
     struct job job;
-    struct env *env; /* the node's */
+    struct env *env; /* the node's own store */
     char dir[512];
     uint64_t took_ms;
     bool is_over, is_left, is_same;
@@ -88,7 +88,7 @@ static void run(struct job *job)
     struct env_usage usage;
     struct buffer dump;
 
-    clear(trial->dir); /* of one that did not come to its end */
+    clear(trial->dir); /* left by an interrupted trial */
     env_usage(trial->env, &usage);
     buffer_init(&dump, 0);
     if (usage.free_disk_bytes < 2 * usage.used_bytes)

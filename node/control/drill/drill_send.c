@@ -1,5 +1,5 @@
-/* An act of a drill on its way to the log: proposed where this node leads, else handed to
- * the leader, which adds what only it knows. The answer comes back the same either way. */
+/* Sends a drill command to the log. The leader proposes it directly; other nodes forward it
+ * to the leader, which adds what only it knows. The reply is the same in both cases. */
 #include "base/time.h"
 #include "base/unpack.h"
 #include "node/control/core/request.h"
@@ -9,9 +9,10 @@
 
 #include <stdlib.h>
 
-#define PATIENCE_MS 500 /* a mark that takes longer is a write that was not answered */
+#define PATIENCE_MS 500 /* a slower marker counts as an unacknowledged write */
 
-/* A region is sent away by what the leader sees of the others, as by an operator. */
+/* An evacuation uses the leader's observations of the other regions, as an operator's
+ * does. */
 static bool add_evacuation(struct control *control, struct drill_act *act,
                            struct buffer *out)
 {
@@ -90,7 +91,7 @@ enum result drill_answered(const struct control_call *call, struct slice *ret_te
                : GW_MALFORMED;
 }
 
-/* ---- at the leader, for another node ---- */
+/* ---- on the leader, for another node ---- */
 
 static void answer(struct control *control, struct member_forwarded *forwarded,
                    enum result result, struct slice text)

@@ -29,10 +29,10 @@ struct drill_traffic *drill_traffic_new(struct control *control);
 /* Requests to other nodes may still be in flight; they are ignored. */
 void drill_traffic_free(struct drill_traffic *traffic);
 /* Asks the members for their history since `begun_ms`, at most once a second, and replaces
- * the film by the sum of what has arrived. */
+ * the timeline with the sum of what has arrived. */
 void drill_traffic_collect(struct drill_traffic *traffic, const struct member_list *list,
                            uint64_t begun_ms, struct drill_timeline *timeline);
-/* Whether the film holds every member's history up to `at_ms`. */
+/* Whether the timeline holds every member's history up to `at_ms`. */
 bool drill_traffic_is_complete(const struct drill_traffic *traffic,
                                const struct member_list *list, uint64_t at_ms);
 

@@ -1,7 +1,6 @@
-/* /v1/drills: what was rehearsed and what it showed; begin one, end one.
- *
- * Answered by the node that is asked, also without a quorum. That node runs the drill: who
- * waits for it asks the same one again (?wait), and is missed when that stops. */
+/* /v1/drills: lists drills and their reports, and starts and aborts them. The node that
+ * receives a request handles it, and reads need no quorum. That node also runs the drill. A
+ * waiting client polls the same node (?wait), which notices when the polling stops. */
 #include "base/time.h"
 #include "model/formats/units.h"
 #include "node/control/cluster/upgrade.h"
@@ -16,7 +15,7 @@
 
 #define FOR_MS     60000
 #define FOR_MIN_MS 1000
-#define REPORT_MS  60000 /* behind its end no report comes any more */
+#define REPORT_MS  60000 /* no report is expected this long after the end */
 
 static const struct form drill_form = {
     .fields = {{"kind", FORM_TEXT, .is_required = true,
@@ -28,7 +27,7 @@ static const struct form drill_form = {
                {"detach", FORM_FLAG, "Keep running when no client polls the drill."}},
     .refusal = GW_INVALID};
 
-/* ---- telling ---- */
+/* ---- reads ---- */
 
 static void emit_known(struct emit *emit, const char *key, uint64_t value)
 {
@@ -70,7 +69,8 @@ static void emit_report(struct emit *emit, const struct drill_record *drill)
     emit_object_end(emit);
 }
 
-/* "settling": until what it broke is well again. "lost": so is the node that ran it. */
+/* "settling": waiting for recovery from the injected failures. "lost": the node that ran
+ * the drill is lost. */
 static const char *state_of(const struct control *control, const struct drill_record *drill)
 {
     if (drill->end == DRILL_GOES_ON)
@@ -83,8 +83,8 @@ static const char *state_of(const struct control *control, const struct drill_re
                : "settling";
 }
 
-/* Log time may stand still for an election; one that is over has had its time all the same.
- */
+/* Log time may stand still during an election, but a completed drill has lasted its full
+ * duration. */
 static uint64_t lasted_ms(const struct drill_record *drill)
 {
     uint64_t by_log_ms = drill->ended_ms - drill->begun_ms;
@@ -188,7 +188,7 @@ static void tell(struct request *request, struct slice only)
     }
     for (size_t i = 0; i < listing->count; i++)
         emit_drill(&emit, control, listing->items[i].id, &listing->items[i].drill);
-    /* The leader's word that it has begun may be here before its entry. */
+    /* The leader's reply that the drill has started may arrive before its log entry. */
     bool is_early = listing->count == 0 && drill_runs_here(control, only);
     if (only.size == 0) {
         emit_array_end(&emit);
@@ -222,7 +222,7 @@ static void drills_get(struct request *request)
     tell(request, request->parts[2]);
 }
 
-/* ---- orders ---- */
+/* ---- writes ---- */
 
 static void reply_with_plan(struct request *request, const struct drill_plan *plan)
 {

@@ -1,6 +1,6 @@
-/* Arming is told to three: the member drops frames, its store waits, and the board says
- * which endpoints never answer. Each of them has the end by the clock and looks at it by
- * itself, so a fault ends also where this loop is held up. */
+/* Three components enforce faults: the Raft member drops frames, its store delays writes,
+ * and the health state marks endpoints that never respond. Each checks the expiry time
+ * itself, so a fault ends even if this loop is blocked. */
 #include "node/control/drill/faults.h"
 
 #include "base/hash.h"
@@ -11,7 +11,7 @@
 
 /* ---- arming ---- */
 
-/* Endpoints that take calls and never answer: until when, 0 for all others. */
+/* Sets the blackhole expiry of each endpoint: 0 for those without a fault. */
 static void tell_health_state(struct control *control)
 {
     const struct runtime_config *runtime = publish_state(control)->current;
@@ -31,7 +31,8 @@ static void tell_health_state(struct control *control)
     faults_state(control)->has_holes = has_holes;
 }
 
-/* Tells the member and the board what is armed; a new member knows nothing of it. */
+/* Passes the armed faults to the member and the health state. A new member starts with
+ * none. */
 static void faults_tell(struct control *control)
 {
     struct fault_orders orders;
@@ -55,8 +56,8 @@ static bool see(void *owner, struct slice key, const struct record *record)
 
     if (!fault_record_unpack(record->value, &fault))
         return true;
-    /* One entry makes all faults of a drill, so its index alone does not tell them apart.
-     */
+    /* One entry creates all faults of a drill, so its index alone does not identify a
+     * fault. */
     uint64_t id = hash_stable_seeded(key, record->create_revision);
     const struct fault *armed =
         faults_see(&faults_state(control)->faults, id, &fault, control_now_ms(control),
@@ -72,7 +73,7 @@ static bool see(void *owner, struct slice key, const struct record *record)
     return true;
 }
 
-/* Looks at the records; what is new is armed, unless this is the start. */
+/* Reads the fault records and arms new ones, except at startup. */
 static void faults_follow(struct control *control, bool is_start)
 {
     struct look look = {.control = control, .is_start = is_start};
@@ -92,7 +93,7 @@ static void faults_follow(struct control *control, bool is_start)
         faults_tell(control);
 }
 
-/* ---- records that are over ---- */
+/* ---- expired records ---- */
 
 struct over {
     uint64_t wall_ms, revision;
@@ -112,7 +113,7 @@ static bool find_over(void *owner, struct slice key, const struct record *record
     return false;
 }
 
-/* Whether it worked or not: the next look will tell. */
+/* The result is ignored: the next tick checks again. */
 static void tidied(struct control_call *call)
 {
     faults_state(call->control)->is_tidying = false;
@@ -135,8 +136,8 @@ bool faults_propose_delete(struct control *control, struct slice key, uint64_t r
     return is_sent;
 }
 
-/* By wall clocks: a fault is over by every node's own clock before, or ends with its
- * record. Nothing is ever prolonged by this. */
+/* Uses wall clocks. A fault ends by each node's own clock or with its record, whichever is
+ * first, so clock skew never prolongs it. */
 static void tidy(struct control *control)
 {
     struct over over = {.wall_ms = time_wall_ms()};
@@ -154,7 +155,7 @@ static void tidy(struct control *control)
     buffer_deinit(&over.key);
 }
 
-/* Lets go of what has lapsed; a leader removes the records of what is over. */
+/* Disarms expired faults. The leader also deletes their records. */
 static void faults_tick(struct control *control)
 {
     if (faults_lapse(&faults_state(control)->faults, control_now_ms(control))) {

@@ -1,4 +1,5 @@
-/* Fault points on this node: what is armed, and who is told of it. Control thread. */
+/* Fault injection on this node: holds the armed faults and passes them to the components
+ * that enforce them. Control thread only. */
 #ifndef GW_NODE_CONTROL_DRILL_FAULTS_H
 #define GW_NODE_CONTROL_DRILL_FAULTS_H
 

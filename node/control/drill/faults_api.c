@@ -1,5 +1,5 @@
-/* Fault points in the admin API. A wish that could break nothing (a name that nothing is
- * called, a field of another kind) is refused, since it would look as if it did. */
+/* Fault injection in the admin API. A fault that could have no effect (an unknown name, a
+ * field of another kind) is rejected, because it would appear to work. */
 #include "base/time.h"
 #include "model/formats/units.h"
 #include "node/control/core/api_common.h"
@@ -107,7 +107,7 @@ static void faults_list(struct request *request)
     request_linearize(request, list);
 }
 
-/* What is wrong with the wish, or NULL. */
+/* Returns the error text, or NULL if the duration is valid. */
 static const char *read_duration(const struct value *body, const char *key, uint64_t max_ms,
                                  uint64_t *ret_ms)
 {
@@ -129,7 +129,7 @@ static unsigned directions_of(struct slice text)
                                              : 0;
 }
 
-/* False: answered already. */
+/* False: the request has already been failed. */
 static bool read_node(struct request *request, const struct value *body, const char *key,
                       uint64_t *ret_id)
 {
@@ -146,7 +146,7 @@ static bool read_node(struct request *request, const struct value *body, const c
     return true;
 }
 
-/* What each kind cannot do without; NULL: nothing is missing. */
+/* Checks the required fields of each kind. Returns the error text, or NULL. */
 static const char *lacks(const struct fault_record *fault)
 {
     if (fault->kind == 0)
@@ -176,7 +176,7 @@ static const char *lacks(const struct fault_record *fault)
     return NULL;
 }
 
-/* A name that nothing is called can break nothing, and would look as if it did. */
+/* A fault on an unknown name would have no effect, but would appear to work. */
 static const char *unknown_target(const struct control *control,
                                   const struct fault_record *fault)
 {
@@ -197,7 +197,7 @@ static const char *unknown_target(const struct control *control,
            "service";
 }
 
-/* False: answered already. */
+/* False: the request has already been failed. */
 static bool read_request(struct request *request, struct fault_record *fault)
 {
     const struct value *body = request_form(request, &fault_form);

@@ -1,5 +1,5 @@
-/* The end of a trouble with a certificate is that nobody speaks of it any more, which only
- * those can say who speak: while a node is away nothing is over. */
+/* A certificate alert ends when no node reports it any more. That needs the status of every
+ * node, so no such alert ends while a node is unreachable. */
 #include "node/control/inspect/alert_monitor.h"
 
 #include "base/time.h"
@@ -12,7 +12,7 @@
 
 #include <stdio.h>
 
-#define RECALL_MAX 1000 /* events: some 2 ms, when a node comes to lead */
+#define RECALL_MAX 1000 /* events read by a new leader, in about 2 ms */
 #define AGAIN_MS   10000
 #define DAY_S      86400
 
@@ -118,7 +118,7 @@ static void see_certificate(struct control *control, struct seen *seen, struct s
                         .message = slice_from_string(message)});
 }
 
-/* False: it says nothing of certificates. */
+/* False: the node's status has no certificate information. */
 static bool see_certificates(struct control *control, uint64_t id, struct seen *seen)
 {
     struct wire wire;
@@ -145,7 +145,8 @@ static bool see_certificates(struct control *control, uint64_t id, struct seen *
 static void look_for_renewed(struct control *control, const struct seen *seen)
 {
     const struct active_alerts active_alerts =
-        alert_monitor_state(control)->active_alerts; /* it changes meanwhile */
+        alert_monitor_state(control)
+            ->active_alerts; /* a copy, because the loop changes the original */
 
     for (size_t i = 0; i < active_alerts.count; i++) {
         const struct trouble *trouble = &active_alerts.items[i];

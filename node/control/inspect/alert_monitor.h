@@ -1,8 +1,7 @@
-/* What the leader sees to be wrong with nodes and certificates, told as events when it
- * begins and when it is over: disk-low, divergence, certificate-expiring (active_alerts.h).
- *
- * Seen in what the nodes say in their status, so that it does not matter who leads. Loop's
- * thread. */
+/* On the leader: records an event when a problem with a node or a certificate begins and
+ * ends (disk-low, divergence, certificate-expiring; see active_alerts.h). It uses the
+ * status messages of the nodes, so any leader sees the same problems. Control thread
+ * only. */
 #ifndef GW_NODE_CONTROL_INSPECT_ALERT_MONITOR_H
 #define GW_NODE_CONTROL_INSPECT_ALERT_MONITOR_H
 
@@ -10,9 +9,9 @@
 
 struct control;
 struct alert_monitor {
-    struct active_alerts active_alerts; /* as the log has them, and what was told since */
+    struct active_alerts active_alerts; /* from the log, plus later events */
     uint64_t term;                      /* in which they were read */
-    uint64_t again_ms; /* read them again: what was told may not have come to be */
+    uint64_t again_ms; /* when to reload them: a proposed event may have been lost */
 };
 
 /* Returns the module's state. */

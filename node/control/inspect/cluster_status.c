@@ -1,5 +1,5 @@
-/* /v1/cluster: who is there and who leads, told by any node from its own view,
- * also without a quorum. */
+/* /v1/cluster: the members and the leader. Any node responds from its own view, even
+ * without a quorum. */
 #include "node/control/cluster/quarantine.h"
 #include "node/control/cluster/upgrade.h"
 #include "node/control/core/api_common.h"
@@ -28,7 +28,8 @@ static bool is_stale(const struct control *control)
     return control_leader(control) == 0;
 }
 
-/* Without a leader the answer is this node's memory, and its header says how old. */
+/* Without a leader the response is this node's last known state, and a header gives its
+ * age. */
 static void reply(struct request *request)
 {
     request->is_stale = is_stale(request->control);

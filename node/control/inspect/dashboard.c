@@ -1,6 +1,6 @@
-/* The login takes a code that a command made (gwctl dashboard), in a form that works
- * without a script; the address that the command prints has it behind the #, which browsers
- * send nowhere and no log keeps. */
+/* The login form takes a code from `gwctl dashboard` and works without JavaScript. The
+ * printed URL has the code in its fragment, which browsers do not send, so it appears in no
+ * log. */
 #include "node/control/inspect/dashboard.h"
 
 #include "base/time.h"
@@ -12,8 +12,8 @@
 
 #define SENT_MAX 512 /* of a login form's value */
 
-/* Scripts and styles come from here as files and from nowhere else, so a name that gets
- * into the page as markup does nothing. */
+/* Only script and style files from this origin are allowed, so markup that is injected
+ * through a name has no effect. */
 #define POLICY                                                                          \
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "         \
     "connect-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'; " \
@@ -28,7 +28,7 @@ static const struct http_field guards[] = {
 };
 #define GUARDS (sizeof guards / sizeof guards[0])
 
-/* Cookies do not know ports: nodes at one address would take each other's. */
+/* Cookies are not scoped by port, so nodes at one address need different cookie names. */
 static void cookie_name(const struct control *control, char out[64])
 {
     snprintf(out, 64, "__Host-gw-%.8s-%llu", control->options.identity.cluster_id,
@@ -51,7 +51,7 @@ static struct slice cookie_of(const struct control *control, const struct http_c
     return SLICE("");
 }
 
-/* Who is meant by "admin:NAME"; NULL: there is none. */
+/* Returns the Admin for "admin:NAME", or NULL. */
 static const struct resource *admin_of(const struct control *control, struct slice actor)
 {
     const struct slice prefix = SLICE("admin:");
@@ -88,7 +88,7 @@ bool dashboard_rights(const struct control *control, const struct http_call *cal
     return true;
 }
 
-/* ---- what a browser may ---- */
+/* ---- browser permissions ---- */
 
 static bool asks_no_more(const struct http_call *call)
 {
@@ -108,8 +108,8 @@ static bool asks_no_more(const struct http_call *call)
     return slice_starts_with(call->path, breaker);
 }
 
-/* Set by the browser, where no page can: "same-origin", or "none" for what somebody typed.
- */
+/* Only the browser can set this header: "same-origin", or "none" for a URL that the user
+ * typed. */
 static bool is_from_elsewhere(const struct http_call *call)
 {
     struct slice site = http_call_field(call, SLICE("sec-fetch-site"));
@@ -157,7 +157,7 @@ static void send_file(struct http_call *call, unsigned status,
                       is_known ? SLICE("") : file->content);
 }
 
-/* To the page, with a cookie, or the end of one. */
+/* Redirects to the dashboard, and sets or clears the cookie. */
 static void redirect(struct http_call *call, struct slice cookie)
 {
     struct http_field fields[GUARDS + 3];
@@ -219,7 +219,7 @@ static void log_out(struct control *control, struct http_call *call)
     redirect(call, slice_from_string(cookie));
 }
 
-/* What the login page itself needs, for anybody. */
+/* The files that the login page needs are served without authentication. */
 static bool is_for_all(const char *name)
 {
     return strcmp(name, "login.js") == 0 || strcmp(name, "page.css") == 0 ||

@@ -1,5 +1,4 @@
-/* Sixty-four of a sort are looked through one by one, all of them at each look: how long
- * that takes says nothing of any. */
+/* Every lookup compares all 64 entries, so its duration reveals nothing about them. */
 #include "node/control/inspect/dashboard_session.h"
 
 #include "pki/random.h"
@@ -24,7 +23,7 @@ static void make(struct dashboard_pass *passes, struct slice actor,
     place->until_ms = now_ms + life_ms;
 }
 
-/* Its place, or DASHBOARD_SESSIONS_MAX. */
+/* Returns the index, or DASHBOARD_SESSIONS_MAX. */
 static size_t find(const struct dashboard_pass *passes, struct slice secret,
                    uint64_t now_ms)
 {

@@ -1,9 +1,7 @@
-/* Who may look at the dashboard from a browser: logins that a command made, each good for
- * one use, and the sessions that began with them.
- *
- * A browser cannot send a bearer token when somebody opens an address, so it is given a
- * cookie. Of codes and cookies only the hash is kept, in this node's memory: they are good
- * at this node alone, and until it stops. Time is an argument. */
+/* Single-use login codes for the dashboard, and the browser sessions that they start. A
+ * browser cannot send a bearer token when it opens a URL, so it gets a cookie. Only hashes
+ * of codes and cookies are kept, in memory, so they are valid only on this node and until
+ * it stops. Time is an argument. Control thread only. */
 #ifndef GW_NODE_CONTROL_INSPECT_DASHBOARD_SESSION_H
 #define GW_NODE_CONTROL_INSPECT_DASHBOARD_SESSION_H
 
@@ -12,14 +10,14 @@
 #define DASHBOARD_SECRET_SIZE  65 /* 32 random bytes as hex */
 #define DASHBOARD_HASH_SIZE    32
 #define DASHBOARD_ACTOR_SIZE   160
-#define DASHBOARD_SESSIONS_MAX 64 /* of each sort; above, the one that ends first goes */
+#define DASHBOARD_SESSIONS_MAX 64 /* of each type; evicts the first to expire */
 #define DASHBOARD_CODE_MS      (2u * 60 * 1000)
-#define DASHBOARD_SESSION_MS   (8ull * 3600 * 1000) /* a shift */
+#define DASHBOARD_SESSION_MS   (8ull * 3600 * 1000) /* one work shift */
 
-/* What let him in: a pass does not outlast it. */
+/* The credentials behind a login. A code or session does not outlast them. */
 struct dashboard_grounds {
-    uint64_t revision;   /* of his Admin; 0: there is none */
-    uint64_t expires_ms; /* of his token, by the wall clock; 0: never */
+    uint64_t revision;   /* of the Admin; 0: there is none */
+    uint64_t expires_ms; /* of the token, by the wall clock; 0: never */
 };
 
 struct dashboard_pass {
@@ -35,18 +33,18 @@ struct dashboard_sessions {
     uint64_t begun, refused;
 };
 
-/* A code for `actor`, once, within DASHBOARD_CODE_MS. */
+/* Creates a code for `actor` that can be used once within DASHBOARD_CODE_MS. */
 void dashboard_code_make(struct dashboard_sessions *sessions, struct slice actor,
                          struct dashboard_grounds grounds, uint64_t now_ms,
                          char code[DASHBOARD_SECRET_SIZE]);
-/* Whose code it is, which is good no more after it; NULL: nobody's. Valid until the next
- * dashboard_code_make. */
+/* Consumes the code and returns its actor, or NULL if it is invalid. The result is valid
+ * until the next dashboard_code_make(). */
 const char *dashboard_code_take(struct dashboard_sessions *sessions, struct slice code,
                                 uint64_t now_ms, struct dashboard_grounds *ret_grounds);
 void dashboard_session_begin(struct dashboard_sessions *sessions, struct slice actor,
                              struct dashboard_grounds grounds, uint64_t now_ms,
                              char cookie[DASHBOARD_SECRET_SIZE]);
-/* Whose session it is; NULL: nobody's, or it is over. */
+/* Returns the session's actor, or NULL if the session is unknown or has expired. */
 const char *dashboard_session_find(const struct dashboard_sessions *sessions,
                                    struct slice cookie, uint64_t now_ms,
                                    struct dashboard_grounds *ret_grounds);

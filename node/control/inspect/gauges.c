@@ -1,6 +1,6 @@
-/* The control side's metrics, brought up to date whenever somebody reads them:
- * nothing here has to be counted while nobody looks. Names: the ecosystem's
- * conventions; states are labels with 0 or 1. */
+/* Metrics of the control plane. They are updated when they are read, so they cost nothing
+ * between scrapes. Names follow the Prometheus conventions, and states are labels with the
+ * value 0 or 1. */
 #include "node/control/inspect/gauges.h"
 
 #include "base/dir.h"
@@ -51,7 +51,7 @@ static void set(struct control *control, const char *name, const char *help,
                value);
 }
 
-/* A total kept elsewhere: the cell becomes it. */
+/* Sets a counter to a total that is kept elsewhere. */
 static void total(struct control *control, const char *name, const char *help,
                   struct slice labels, uint64_t value)
 {
@@ -91,7 +91,7 @@ static void update_raft(struct control *control)
     set(control, "gw_raft_applied_index",
         "Index of the last entry that is applied and visible to readers.", none,
         replica->visible);
-    /* 52 bits, so that a double holds it to the digit. Equal at equal applied index. */
+    /* 52 bits, so that a double holds it exactly. Equal at equal applied index. */
     set(control, "gw_state_digest", "Low 52 bits of the digest of the replicated state.",
         none, control->nodes.state.digest & ((1ull << 52) - 1));
     total(control, "gw_raft_elections_total", "Elections started by this node.", none,
@@ -178,7 +178,7 @@ static unsigned count_descriptors(void)
     struct stat status;
     unsigned count = 0;
 
-    /* Since Linux 6.2; to list them takes a millisecond for each thousand or two. */
+    /* Works since Linux 6.2. Listing the descriptors takes 1 ms per one or two thousand. */
     if (stat("/proc/self/fd", &status) == 0 && status.st_size > 0)
         return (unsigned)status.st_size;
     DIR *dir = dir_open("/proc/self/fd");

@@ -1,5 +1,5 @@
-/* A latency is read out of a histogram's buckets as Prometheus does it, so that a number
- * here and one in a graph of the same moment agree. */
+/* Latency quantiles are interpolated from histogram buckets as Prometheus does it, so they
+ * match a graph of the same moment. */
 #include "node/control/inspect/live_traffic.h"
 
 #include <math.h>
@@ -11,10 +11,10 @@
 struct traffic_row {
     char *name; /* owned */
     size_t name_size;
-    /* As the counters stood, by TRAFFIC_GOOD, _REFUSED and _FAILED. */
+    /* Counter values, indexed by TRAFFIC_GOOD, _REFUSED and _FAILED. */
     uint64_t now[3], before[3];
     uint64_t buckets_now[METRIC_BUCKETS], buckets_before[METRIC_BUCKETS];
-    double counts[3], buckets[METRIC_BUCKETS]; /* faded */
+    double counts[3], buckets[METRIC_BUCKETS]; /* with exponential decay */
 };
 
 struct look {
@@ -78,7 +78,7 @@ static void see(void *owner, const struct traffic_item *item)
         row->buckets_now[i] += item->buckets[i];
 }
 
-/* Counters only rise; one that is less than before began anew. */
+/* Counters only increase, so a lower value means a reset. */
 static uint64_t risen(uint64_t now, uint64_t before)
 {
     return now >= before ? now - before : now;
@@ -129,9 +129,9 @@ bool traffic_look(struct traffic *traffic, struct metrics *metrics, uint64_t now
     return !look.failed;
 }
 
-/* ---- telling ---- */
+/* ---- output ---- */
 
-/* Below which `share` of the calls lay, in ms; 0 without calls. */
+/* Returns the `share` quantile of the latency in ms, or 0 without requests. */
 static double quantile_ms(const double buckets[METRIC_BUCKETS], double share)
 {
     double total = 0, below = 0;
@@ -145,7 +145,7 @@ static double quantile_ms(const double buckets[METRIC_BUCKETS], double share)
         below += buckets[i];
     double from_us = i == 0 ? 0 : (double)metric_bound_us(i - 1);
     if (i == METRIC_BUCKETS - 1)
-        return from_us / 1000; /* at least */
+        return from_us / 1000; /* a lower bound */
     double part = buckets[i] > 0 ? (total * share - below) / buckets[i] : 1;
     return (from_us + ((double)metric_bound_us(i) - from_us) * part) / 1000;
 }

@@ -1,9 +1,7 @@
-/* How much goes through this node, by route and by service: rates of the last seconds, out
- * of the metrics that the workers count anyway. So it costs them nothing, and this node
- * only while somebody looks.
- *
- * Numbers fade: each look weighs a fifth less at the next, so that a table is calm enough
- * to read and still tells of a change within two looks. One thread at a time. */
+/* Recent request rates of this node, by route and by service. They are derived from the
+ * workers' existing metrics, and only while a client is watching. Each sample loses a fifth
+ * of its weight at the next one, so a table is stable enough to read but shows a change
+ * within two samples. One thread at a time. */
 #ifndef GW_NODE_CONTROL_INSPECT_LIVE_TRAFFIC_H
 #define GW_NODE_CONTROL_INSPECT_LIVE_TRAFFIC_H
 
@@ -11,24 +9,25 @@
 #include "base/table.h"
 #include "node/control/util/traffic_read.h"
 
-#define TRAFFIC_ROWS_TOLD 50 /* of each sort; the others are counted */
+#define TRAFFIC_ROWS_TOLD 50 /* of each type; the others are only counted */
 
 struct traffic_row;
 
 struct traffic {
     struct table rows[TRAFFIC_SORTS]; /* owned, by name */
     uint64_t looked_ms;               /* 0: never */
-    double span;                      /* seconds that the numbers are of */
-    /* Since the look before this one, over all routes. */
+    double span;                      /* seconds that the numbers cover */
+    /* Since the previous sample, over all routes. */
     double seconds;
     uint64_t answered, refused, failed; /* refused: 4xx; failed: 5xx */
 };
 
 void traffic_init(struct traffic *traffic);
 void traffic_deinit(struct traffic *traffic);
-/* The first one only learns where the counters stand. False: no memory. */
+/* Takes a sample. The first one only records the counters. False: out of memory. */
 bool traffic_look(struct traffic *traffic, struct metrics *metrics, uint64_t now_ms);
-/* "traffic": {…}, "routes": […], "services": […]: what fails first, then what has most. */
+/* Emits "traffic": {…}, "routes": […], "services": […]. Failing rows come first, then the
+ * busiest. */
 void traffic_emit(const struct traffic *traffic, struct emit *emit);
 
 #endif

@@ -1,5 +1,5 @@
-/* /v1/log: how much each module of a node writes. What is set here ends by itself, so a
- * level that somebody forgot fills no disk; gwd.yaml says what lasts. */
+/* /v1/log: the log level of each module on a node. A level set here expires, so a forgotten
+ * one cannot fill the disk. Permanent levels are set in gwd.yaml. */
 #include "base/log.h"
 #include "base/time.h"
 #include "model/formats/units.h"
@@ -17,7 +17,8 @@ static const struct form log_level_form = {
                {"for", FORM_TEXT, "How long the level applies, 24h at most."}},
     .refusal = GW_MALFORMED};
 
-/* All but "audit", which nobody silences from afar. Every thread reads them. */
+/* All modules except "audit", which must not be silenced remotely. Every thread reads
+ * them. */
 static struct log_module modules[] = {
     {"access_log"}, {"authority"}, {"backup"}, {"control"}, {"disk"},     {"drill"},
     {"faults"},     {"health"},    {"http"},   {"keyring"}, {"keys"},     {"live"},

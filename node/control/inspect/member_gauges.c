@@ -62,7 +62,7 @@ void members_gauges(struct control *control)
     members_gather(control, &list);
     buffer_init(&labels, 1024);
     count_kinds(control, &list, &labels);
-    metrics_hide(control->options.metrics, LAG); /* who was removed has none */
+    metrics_hide(control->options.metrics, LAG); /* removed members have no series */
     metrics_hide(control->options.metrics, CONTACT);
     for (size_t i = 0; i < list.count; i++)
         if (list.lines[i].node != NULL &&

@@ -1,8 +1,7 @@
-/* The status listener: plain HTTP for load balancers, orchestrators and
- * Prometheus. Read-only, and says nothing of routes or consumers.
- *
- * /livez asks whether the loops turn, never Raft; /readyz stays ready without a
- * leader, since traffic is served as before. */
+/* The status listener: plain HTTP for load balancers, orchestrators and Prometheus. It is
+ * read-only, and its health pages reveal no routes or consumers. /livez checks that the
+ * event loops run and never depends on Raft. /readyz stays ready without a leader, because
+ * traffic is still served. */
 #include "model/formats/units.h"
 #include "node/control/core/node_status.h"
 #include "node/control/core/ports.h"
@@ -13,7 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define STALL_MS 10000 /* a loop that has not turned for so long is not alive */
+#define STALL_MS 10000 /* a loop that is blocked this long is not alive */
 
 static void reply(struct http_call *call, unsigned status, const char *type,
                   struct slice body)
@@ -29,7 +28,7 @@ static void livez(struct control *control, struct http_call *call)
     bool alive = true;
 
     for (unsigned i = 0; control->has_side && i < control->side.workers; i++) {
-        /* The workers say how long ago, the member says when. */
+        /* The workers report an age, and the member reports a timestamp. */
         alive &= control->side.turned_ms(control->side.owner, i) < STALL_MS;
     }
     uint64_t member_ms = control->member == NULL ? 0 : member_turned_ms(control->member);

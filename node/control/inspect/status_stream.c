@@ -1,5 +1,5 @@
-/* Counters are read on the pool, as there may be ten thousand routes; what the member says
- * of the others is at hand. */
+/* Counters are read on the thread pool, because there may be ten thousand routes. The
+ * member's view of its peers is added on the loop. */
 #include "node/control/inspect/status_stream.h"
 
 #include "base/log.h"
@@ -11,7 +11,7 @@
 
 #include <stdlib.h>
 
-#define QUEUED_MAX (256u << 10) /* above: this second is left out */
+#define QUEUED_MAX (256u << 10) /* above this, an update is skipped */
 
 struct status_stream {
     struct list_link link;
@@ -51,7 +51,7 @@ static void on_gone(struct http_call *call)
     end(call->context);
 }
 
-/* ---- what is told ---- */
+/* ---- updates ---- */
 
 static void look(struct job *job)
 {
@@ -117,7 +117,8 @@ static void emit_cluster(struct control *control, struct buffer *text)
     emit_object_end(&emit);
     free(findings);
     buffer_append_byte(text, ',');
-    buffer_append_slice(text, slice_from(buffer_slice(&rest), 1)); /* behind its brace */
+    buffer_append_slice(text,
+                        slice_from(buffer_slice(&rest), 1)); /* after its opening brace */
     buffer_append_slice(text, SLICE("\n\n"));
     text->failed |= rest.failed;
     buffer_deinit(&rest);
@@ -153,7 +154,7 @@ static void looked(struct job *job)
         return;
     emit_cluster(control, &status_streams->text);
     if (status_streams->text.failed)
-        return; /* for want of memory: the next second tries again */
+        return; /* out of memory: retried in a second */
     list_init(&all);
     while ((link = list_take_first(&status_streams->list)) != NULL)
         list_append(&all, link);
@@ -172,7 +173,7 @@ static void status_stream_tick(struct control *control, uint64_t now_ms)
         struct status_stream *live = container_of(link, struct status_stream, link);
         if (now_ms - live->began_ms > STATUS_STREAM_TURN_MS || control->is_draining) {
             end(live);
-            break; /* the others have their turn a second later */
+            break; /* the other streams are handled a second later */
         }
     }
     if (status_streams->is_looking || control->is_ending)

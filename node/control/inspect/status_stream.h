@@ -1,9 +1,8 @@
-/* GET /v1/live: how things are now, a JSON object each second, as server-sent events: who
- * is in the cluster, what goes through this node, and the newest event's id.
- *
- * Made once for all who listen, and not at all while nobody does. Whoever reads too slowly
- * misses some, and is cut when it takes nothing. A stream ends after STATUS_STREAM_TURN_MS:
- * its client comes back by itself, and is asked anew who it is. Control thread. */
+/* GET /v1/live: sends one JSON object per second as server-sent events, with the members,
+ * this node's traffic and the newest event's id. The object is built once for all clients,
+ * and only while there are any. A slow client misses updates, and a stalled one is
+ * disconnected. A stream ends after STATUS_STREAM_TURN_MS, so that its client reconnects
+ * and is authenticated again. Control thread only. */
 #ifndef GW_NODE_CONTROL_INSPECT_STATUS_STREAM_H
 #define GW_NODE_CONTROL_INSPECT_STATUS_STREAM_H
 
@@ -22,7 +21,7 @@ struct status_streams {
     uint64_t begun, refused, cut;
     struct job job;
     bool is_looking;
-    /* The job's while is_looking. */
+    /* Owned by the job while it runs. */
     struct traffic traffic;
     struct buffer text;
     uint64_t looked_ms, last_event;

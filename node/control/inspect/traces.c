@@ -1,6 +1,6 @@
-/* Workers have written the spans already, each with a comma behind it, so a batch is bytes
- * between a head and an end. One that was not taken is sent again, later each time, and
- * given up after some tries: the next may fare better. */
+/* Workers have already serialized the spans, each with a trailing comma, so a batch needs
+ * only a prefix and a suffix. A failed batch is retried with backoff and dropped after a
+ * few attempts, because the next batch may succeed. */
 #include "node/control/inspect/traces.h"
 
 #include "base/list.h"
@@ -13,8 +13,8 @@
 
 #include <stdlib.h>
 
-#define BATCH_BYTES  ((size_t)512 << 10) /* one that has as many gets no more */
-#define BATCH_MAX    ((size_t)4 << 20)   /* a ring's at once behind that */
+#define BATCH_BYTES  ((size_t)512 << 10) /* a batch of this size gets no more spans */
+#define BATCH_MAX    ((size_t)4 << 20)   /* allows one more ring of spans after that */
 #define HEAD_BYTES   ((size_t)64 << 10)
 #define RESPONSE_MAX ((size_t)1 << 20)
 #define TRIES        5u
@@ -34,10 +34,10 @@ struct traces {
     struct control *control;
     struct http_client client;
     struct traces_counts counts;
-    struct list_link batches;       /* the first is the one under way */
+    struct list_link batches;       /* the first is the one being sent */
     struct http_transfer *transfer; /* NULL: no request is in flight */
     uint64_t due_ms;
-    uint64_t revision; /* of the Cluster that was sent by */
+    uint64_t revision; /* of the Cluster at the last send */
     unsigned failures; /* in a row */
     uint64_t complained_ms, partial_logged_ms;
     bool is_stopped;
@@ -58,7 +58,7 @@ static void write_url(struct slice endpoint, struct buffer *out)
     buffer_append_slice(out, query);
 }
 
-/* ---- what waits ---- */
+/* ---- queue ---- */
 
 static void forget(struct traces *traces, struct batch *batch)
 {
@@ -77,7 +77,7 @@ static void forget_all(struct traces *traces)
     }
 }
 
-/* One that has room, and is not under way. NULL: out of memory. */
+/* Returns a batch that has space and is not in flight. NULL: out of memory. */
 static struct batch *open_batch(struct traces *traces)
 {
     struct batch *batch = container_of(traces->batches.prev, struct batch, link);
@@ -94,7 +94,7 @@ static struct batch *open_batch(struct traces *traces)
     return batch;
 }
 
-/* Where so many spans end that begin at `at`: each is a line. */
+/* Returns the end offset of that many spans from `at`. Each span is one line. */
 static size_t end_of(const struct buffer *spans, size_t at, size_t count)
 {
     for (; count > 0; count--)
@@ -218,7 +218,7 @@ static void on_outcome(void *owner, const struct http_outcome *outcome)
         send_next(traces);
 }
 
-/* ---- what is sent ---- */
+/* ---- sending ---- */
 
 static void put(struct emit *emit, const char *key, struct slice value)
 {
@@ -231,7 +231,7 @@ static void put(struct emit *emit, const char *key, struct slice value)
     emit_object_end(emit);
 }
 
-/* All before the spans; what is open is closed by END. */
+/* The prefix before the spans. END closes what it opens. */
 #define END "]}]}]}"
 static void write_front(const struct control *control, struct buffer *out)
 {
@@ -327,7 +327,7 @@ static void send_next(struct traces *traces)
         settle(traces, &(struct http_outcome){.error = err.text});
 }
 
-/* ---- life ---- */
+/* ---- lifecycle ---- */
 
 struct traces *traces_new(struct control *control)
 {
@@ -371,7 +371,8 @@ void traces_tick(struct traces *traces, uint64_t now_ms)
         forget_all(traces);
         return;
     }
-    if (traces->revision != cluster->mod_revision) { /* it may have been mended */
+    if (traces->revision !=
+        cluster->mod_revision) { /* the settings may have been corrected */
         traces->revision = cluster->mod_revision;
         traces->due_ms = traces->failures = 0;
     }

@@ -1,9 +1,7 @@
-/* Spans of traces, from the workers to the collector that the Cluster names
- * (`telemetry.otlp`): OTLP as JSON over HTTP, one batch at a time.
- *
- * A collector that is down, slow or hanging costs a connection and the memory of the queue,
- * nothing else: what finds no room there is dropped and counted, the newest first. Every
- * node sends its own. Loop's thread. */
+/* Exports the workers' trace spans to the Cluster's collector (`telemetry.otlp`), as OTLP
+ * JSON over HTTP, one batch at a time. A collector that is down, slow or hanging costs only
+ * a connection and the memory of the queue. When the queue is full, the newest spans are
+ * dropped and counted. Every node sends its own spans. Control thread only. */
 #ifndef GW_NODE_CONTROL_INSPECT_TRACES_H
 #define GW_NODE_CONTROL_INSPECT_TRACES_H
 
@@ -19,11 +17,11 @@ struct traces_counts {
 };
 
 struct traces *traces_new(struct control *control);
-/* Ends what is under way; NULL is fine. */
+/* Cancels the request in flight. Accepts NULL. */
 void traces_stop(struct traces *traces);
-/* Once the loop has nothing left to do. */
+/* Call it when the loop is idle. */
 void traces_free(struct traces *traces);
-/* Every 200 ms or so. */
+/* Call it about every 200 ms. */
 void traces_tick(struct traces *traces, uint64_t now_ms);
 const struct traces_counts *traces_counts(const struct traces *traces);
 

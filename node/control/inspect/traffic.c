@@ -1,8 +1,6 @@
-/* /v1/traffic: what this node has counted of each route and service since it started. Who
- * asks twice has rates, and times of between: that is how `gwctl top` does it.
- *
- * Rows stand in the order in which they were first counted, so that each keeps its place.
- */
+/* /v1/traffic: this node's counters for each route and service since it started. `gwctl
+ * top` derives rates and latencies from two readings. Rows are in the order in which they
+ * were first counted, so their positions are stable. */
 #include "base/table.h"
 #include "base/time.h"
 #include "node/control/core/api_common.h"
@@ -126,7 +124,7 @@ static void traffic_get(struct request *request)
     job_start(&listing->job, control->loop, run, done, listing);
 }
 
-/* The page of the health port, which an administrator elsewhere does not reach. */
+/* Serves the metrics page for admins that cannot reach the status port. */
 static void traffic_metrics(struct request *request)
 {
     gauges_update(request->control);

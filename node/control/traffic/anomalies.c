@@ -1,5 +1,5 @@
-/* What is usual is kept for as long as the route is watched, over changes of the
- * configuration; a restart learns anew. */
+/* A route's baseline is kept while the route is watched, across configuration changes.
+ * After a restart it is learnt again. */
 #include "node/control/traffic/anomalies.h"
 
 #include "base/hash.h"
@@ -19,9 +19,9 @@
 
 #define FORMAT_ANOMALIES 5
 #define AGAIN_MS         600000
-#define EARLY_MS         500   /* ticks come each second: no step is to be one longer */
+#define EARLY_MS         500 /* tolerance, so that a step does not wait for one more tick */
 #define LATE_MS          2500  /* a step that is this much longer contained a pause */
-#define EVIDENCE_MS      30000 /* within which a second node has to say the same */
+#define EVIDENCE_MS      30000 /* a second node must report the client within this time */
 #define TEXT_SIZE        256
 
 static void anomalies_close(struct control *control);
@@ -30,11 +30,11 @@ struct watched_route {
     uint64_t id;
     uint64_t seen_ms;
     struct anomaly_watch watch;
-    /* Of the step in work: */
-    const struct plan *plan; /* borrowed; NULL: nothing ever came */
+    /* State of the current step: */
+    const struct plan *plan; /* borrowed; NULL: no request was seen */
     uint64_t busiest;
     struct anomaly_crowd crowd;
-    unsigned told; /* signals of clients, as bits: a crowd is told of by one */
+    unsigned told; /* bit set of the client signals reported; one client stands for many */
 };
 struct watched_client {
     uint64_t key;
@@ -75,7 +75,7 @@ static void note(struct control *control, struct slice object, struct slice sign
                                          .message = message});
 }
 
-/* Another node's word ('E'). */
+/* Handles a report from another node ('E'). */
 static void anomalies_told(struct control *control, struct member_forwarded *forwarded)
 {
     struct unpack in = unpack_init(slice_from(buffer_slice(&forwarded->payload), 1));
@@ -115,7 +115,7 @@ static void describe(const struct anomaly_finding *finding, const struct cidr *c
              node, finding->usual * factor);
 }
 
-/* `client` NULL: of the whole route. */
+/* `client` is NULL for an anomaly of the whole route. */
 static void tell(struct control *control, struct slice route, const struct cidr *client,
                  const struct anomaly_finding *finding)
 {
@@ -188,7 +188,8 @@ static void look(struct control *control, const struct plan *plan, uint64_t now_
 
     if (route == NULL)
         route = add_route(anomaly_state(control), plan->route_stat);
-    if (route == NULL || route->seen_ms == now_ms) /* another Listener's plan of it */
+    if (route == NULL ||
+        route->seen_ms == now_ms) /* the same route's plan for another Listener */
         return;
     route->seen_ms = now_ms;
     if (!route_stats_take(control->side.route_stats, plan->route_stat, &sample))
@@ -200,7 +201,8 @@ static void look(struct control *control, const struct plan *plan, uint64_t now_
         tell(control, plan->route, NULL, &findings[i]);
 }
 
-/* Anew with each step, so that it is fresh whenever a second node sees it. */
+/* Repeated at each step, so that the evidence is fresh when a second node reports the
+ * client. */
 static void accuse(struct control *control, const struct plan *plan,
                    const struct route_stat_report *report, uint64_t now_ms)
 {
@@ -276,8 +278,9 @@ static void end_step(struct control *control, struct watched_route *route, uint6
     }
 }
 
-/* The heavy clients of a region that goes would be strangers who flood the others, and
- * on their return their own. Absence counts too: clients move before the verdict. */
+/* When a region is evacuated, its heavy clients would look like new clients that flood the
+ * other regions, and later their own. An absent region counts too, because clients move
+ * before the evacuation is decided. */
 static void follow_regions(struct control *control)
 {
     struct anomaly_state *state = anomaly_state(control);

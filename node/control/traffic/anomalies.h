@@ -1,10 +1,8 @@
-/* Anomalies on the routes whose Policy watches for them (resilience/traffic/anomaly.h has
- * the rule).
- *
- * Each node looks at what its own workers have seen, every five seconds, and tells the
- * leader, who makes an event of it: one for a route and signal within ten minutes, whoever
- * saw it. That a client floods is evidence for a ban too (bans.h), where the Policy says
- * so. Loop's thread. */
+/* Anomaly detection for routes whose Policy enables it (resilience/traffic/anomaly.h has
+ * the rule). Every five seconds, each node evaluates its own workers' counts and reports
+ * anomalies to the leader. The leader records at most one event per route and signal in ten
+ * minutes. If the Policy enables it, a flooding client is also reported as evidence for a
+ * ban (bans.h). Control thread only. */
 #ifndef GW_NODE_CONTROL_TRAFFIC_ANOMALIES_H
 #define GW_NODE_CONTROL_TRAFFIC_ANOMALIES_H
 
@@ -26,7 +24,7 @@ struct anomaly_state {
     uint64_t found, dropped;
     struct {
         uint64_t what, at_ms;
-    } told[ANOMALIES_TOLD]; /* the leader's: events of late */
+    } told[ANOMALIES_TOLD]; /* on the leader: recent events */
     unsigned next_told;
 };
 

@@ -1,5 +1,6 @@
-/* The leader's status is the way to the others: it is sent every second anyway. Where a
- * Region says nothing of `nodes`, the number is shown and nobody is called. */
+/* The leader distributes the result in its status message, which is sent every second
+ * anyway. If a Region does not set `nodes`, the number is only displayed and triggers no
+ * notification. */
 #include "node/control/traffic/autoscale.h"
 
 #include "base/log.h"
@@ -39,7 +40,7 @@ static struct autoscale_item *item_of(struct autoscale_state *state, struct slic
 
 /* ---- the leader ---- */
 
-/* Nodes that do not say how busy they are count as those that do. */
+/* Nodes that report no load count as being as busy as those that do. */
 static struct autoscale_observation see(const struct control *control,
                                         const struct member_list *list, struct slice region)
 {
@@ -103,7 +104,7 @@ static void lead(struct control *control)
         const struct autoscale_rules rules = autoscale_rules_of(spec);
         const struct autoscale_observation observation = see(control, &list, names[i]);
         uint32_t before = item->autoscale.desired;
-        if (observation.nodes == 0) /* a witness's place, perhaps */
+        if (observation.nodes == 0) /* for example, a witness site */
             continue;
         item->serving = observation.serving;
         item->busy = observation.serving == 0 ? 0 : observation.busy / observation.serving;
@@ -116,7 +117,7 @@ static void lead(struct control *control)
     *state = next; /* without the regions that are gone */
 }
 
-/* ---- the others ---- */
+/* ---- followers ---- */
 
 static void follow(struct control *control)
 {

@@ -1,5 +1,5 @@
-/* What nodes tell goes in batches, and again to a new leader: its bench is empty. Evidence
- * is dated in log time, as this node estimates it. */
+/* Nodes send their reports in batches, and again to a new leader, which starts without any.
+ * Evidence is dated in log time, as estimated by this node. */
 #include "node/control/traffic/bans.h"
 
 #include "base/log.h"
@@ -20,12 +20,12 @@
 struct local_ban {
     struct strike strike;
     uint64_t seen_ms, until_ms; /* monotonic */
-    uint64_t told_term;         /* whose leader knows; 0: none */
+    uint64_t told_term;         /* term whose leader has the report; 0: none */
 };
 
-/* ---- this node's own ---- */
+/* ---- local bans ---- */
 
-/* False: there is no room. */
+/* False: the table is full. */
 static bool keep(struct ban_state *state, const struct strike *strike, uint64_t now_ms)
 {
     struct local_ban *local = NULL;
@@ -48,7 +48,7 @@ static bool keep(struct ban_state *state, const struct strike *strike, uint64_t 
     return true;
 }
 
-/* Not of whom the cluster has decided already, or never will. */
+/* Ignores clients that the cluster has already banned, or will never ban. */
 void bans_accuse(struct control *control, const struct strike *strike, uint64_t now_ms)
 {
     const struct cidr *client = &strike->client;
@@ -93,7 +93,7 @@ static void drop(struct ban_state *state, size_t at)
     state->locals[at] = state->locals[--state->local_count];
 }
 
-/* Those whose time is over, once the leader knows of them or nobody listens any more. */
+/* Drops expired entries once the leader has them or they are too old to report. */
 static bool drop_over(struct ban_state *state, uint64_t now_ms)
 {
     bool is_changed = false;
@@ -123,10 +123,11 @@ bool bans_pardon(struct control *control, const struct cidr *client)
     return is_changed;
 }
 
-/* ---- what is decided ---- */
+/* ---- cluster bans ---- */
 
 struct reading {
-    struct cidr *clients; /* the banned from its start, the throttled from its end */
+    struct cidr
+        *clients; /* banned clients fill it from the start, throttled ones from the end */
     size_t count, throttled, capacity;
     uint64_t now_ms, until_ms;
 };
@@ -149,7 +150,7 @@ static bool read_ban(void *owner, struct slice key, const struct record *record)
     return true;
 }
 
-/* Who was shut out by the cluster, and is no more, is not to be kept out by us. */
+/* When a cluster ban ends, the local ban of the same client ends too. */
 static void follow_pardons(struct ban_state *state, const struct banned *before)
 {
     for (size_t i = state->local_count; before != NULL && i-- > 0;) {
@@ -183,7 +184,7 @@ static void read_bans(struct control *control, struct txn *txn,
                        reading.throttled);
     free(reading.clients);
     if (!is_empty && next == NULL)
-        return; /* without memory the last ones stay */
+        return; /* out of memory: keep the previous set */
     state->cluster = next;
     state->changed = mark->changed;
     state->until_ms = reading.until_ms;
@@ -192,7 +193,7 @@ static void read_bans(struct control *control, struct txn *txn,
     banned_unref(before);
 }
 
-/* A look costs a lookup, and is taken only when something is new or over. */
+/* Reading costs a store lookup, so it is done only after a new entry or an expiry. */
 static bool follow(struct control *control)
 {
     struct ban_state *state = ban_state(control);
@@ -216,7 +217,7 @@ static bool follow(struct control *control)
 
 /* ---- the workers ---- */
 
-/* There are new ones. */
+/* Sends the current bans to the workers. Call it when there are new workers. */
 static void bans_tell_workers(struct control *control)
 {
     for (unsigned i = 0; control->has_side && i < control->side.workers; i++)
@@ -238,7 +239,7 @@ static void publish(struct control *control, uint64_t now_ms)
         next = banned_new(state->cluster, clients, count);
     free(clients);
     if (next == NULL && !is_empty)
-        return; /* without memory the last ones stay */
+        return; /* out of memory: keep the previous set */
     banned_unref(state->current);
     state->current = next;
     bans_tell_workers(control);
@@ -256,14 +257,14 @@ static void hear(struct control *control, const struct ban_act *acts, size_t cou
         ban_hear(state->bench, &acts[i].about, acts[i].why, log_clock_now_ms(control));
 }
 
-/* Another node's word ('A'). */
+/* Handles a report from another node ('A'). */
 static void bans_told(struct control *control, struct member_forwarded *forwarded)
 {
     struct slice payload = slice_from(buffer_slice(&forwarded->payload), 1);
     struct ban_act acts[BANS_BATCH];
     size_t count = control_is_leader(control) ? bans_unpack(payload, acts) : 0;
 
-    for (size_t i = 0; i < count; i++) /* each speaks for itself only */
+    for (size_t i = 0; i < count; i++) /* a node may report only for itself */
         if (acts[i].type != BAN_ON_EVIDENCE || acts[i].about.evidence_count != 1 ||
             acts[i].about.evidence[0].node != forwarded->from)
             count = 0;
@@ -322,7 +323,7 @@ static void lead(struct control *control)
         buffer_deinit(&command);
 }
 
-/* ---- telling it ---- */
+/* ---- reporting to the leader ---- */
 
 static void told(struct control_call *call)
 {
@@ -377,7 +378,7 @@ static void tell(struct control *control, uint64_t now_ms)
     buffer_deinit(&payload);
 }
 
-/* ---- the turn ---- */
+/* ---- tick ---- */
 
 static void bans_tick_node(struct control *control, uint64_t now_ms)
 {
@@ -389,7 +390,7 @@ static void bans_tick_node(struct control *control, uint64_t now_ms)
     if (is_changed)
         publish(control, now_ms);
     if (control->nodes.format < BANS_FORMAT)
-        return; /* nobody could write it down */
+        return; /* a ban could not be recorded */
     tell(control, now_ms);
     lead(control);
 }
@@ -405,7 +406,7 @@ static void bans_close(struct control *control)
     *state = (struct ban_state){0};
 }
 
-/* ---- for people ---- */
+/* ---- admin API ---- */
 
 void bans_emit_local(struct emit *emit, const struct control *control)
 {

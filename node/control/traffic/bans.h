@@ -1,8 +1,9 @@
-/* Bans, as a node has them: it keeps out for a while who fails too often here, tells the
- * leader, and follows what the cluster has decided (raft/fsm/bans.h). While it leads it
- * hears the others and proposes what is borne out (resilience/traffic/ban.h). Workers get
- * all of it as one set, anew with each change. Without a quorum local bans go on, and so do
- * those of the cluster until their time is over by this node's clock. Loop's thread. */
+/* Client bans on one node. The node temporarily bans clients that fail too often, reports
+ * them to the leader, and enforces the cluster's bans (raft/fsm/bans.h). The leader
+ * collects the reports and proposes the bans that are confirmed (resilience/traffic/ban.h).
+ * Workers get a new combined set after each change. Without a quorum, local bans still
+ * work, and cluster bans last until they expire by this node's clock. Control thread
+ * only. */
 #ifndef GW_NODE_CONTROL_TRAFFIC_BANS_H
 #define GW_NODE_CONTROL_TRAFFIC_BANS_H
 
@@ -17,22 +18,22 @@ struct strike;
 struct ban_state {
     struct local_ban *locals; /* owned; NULL before the first */
     size_t local_count;
-    struct ban_bench *bench;          /* owned; the leader's; NULL before the first word */
-    struct banned *cluster, *current; /* owned references: decided; with ours. NULL: none */
-    uint64_t looked_index;            /* that was visible at the last look */
-    uint64_t changed;  /* index of the entry that last changed any, as read */
-    uint64_t until_ms; /* log time: when the first of those ends */
-    uint64_t due_ms;   /* log time: a tick is to say so; 0: none */
-    uint64_t again_ms; /* the leader is told, and asked, not before */
+    struct ban_bench *bench; /* owned; on the leader; NULL before the first report */
+    struct banned *cluster, *current; /* owned: without and with local bans; or NULL */
+    uint64_t looked_index;            /* the visible index at the last read */
+    uint64_t changed;                 /* index of the last entry that changed a ban */
+    uint64_t until_ms;                /* log time: the earliest expiry */
+    uint64_t due_ms;   /* log time: when to propose an expiry tick; 0: never */
+    uint64_t again_ms; /* no report or proposal before this time */
     bool is_telling, is_out;
-    uint64_t local_total, dropped; /* dropped: there was no room for them */
+    uint64_t local_total, dropped; /* dropped: over the capacity */
 };
 
-/* Evidence of another room for the leader; it keeps nobody out here. */
+/* Passes evidence from another module to the leader. It causes no local ban. */
 void bans_accuse(struct control *control, const struct strike *strike, uint64_t now_ms);
-/* This node's own that meet `client` are over. False: there were none. */
+/* Lifts the local bans that overlap `client`. False: there were none. */
 bool bans_pardon(struct control *control, const struct cidr *client);
-/* The same, for people: an object each. */
+/* Emits one object for each local ban. */
 void bans_emit_local(struct emit *emit, const struct control *control);
 
 /* Returns the module's state. */

@@ -1,8 +1,6 @@
-/* /v1/bans: who is shut out, and what an operator wants of it.
- *
- * The list is this node's, also without a quorum: what the cluster has decided, as far as
- * it is visible here, and what this node keeps out by itself. Nobody bans himself: the
- * address that an order came from is looked at where it came in. */
+/* /v1/bans: lists, adds and lifts bans. The list needs no quorum: it has the cluster bans
+ * that are visible on this node, and its local bans. Admins cannot ban their own address;
+ * the node that receives the request checks that. */
 #include "base/time.h"
 #include "model/formats/units.h"
 #include "node/control/cluster/upgrade.h"
@@ -14,7 +12,7 @@
 
 #include <string.h>
 
-#define LIST_MAX 1000 /* read in place: some 2 ms */
+#define LIST_MAX 1000 /* read on the loop, in about 2 ms */
 
 static const struct form ban_form = {
     .fields = {{"cidr", FORM_TEXT, "An IP address or a prefix.", .is_required = true},
@@ -101,7 +99,7 @@ static void bans_list(struct request *request)
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
-/* ---- orders ---- */
+/* ---- writes ---- */
 
 static void propose(struct request *request, const struct ban_act *act,
                     control_call_fn done)
@@ -129,7 +127,7 @@ static bool is_downstream(const struct request *request, const struct cidr *clie
                : cidr_contains(client, (const uint8_t *)&peer->ip4.sin_addr, false);
 }
 
-/* False: answered already. */
+/* False: the request has already been failed. */
 static bool read_ban(struct request *request, struct ban_act *ret_act)
 {
     const struct value *body = request_form(request, &ban_form);
@@ -201,7 +199,7 @@ static bool is_decided(struct control *control, const struct cidr *client)
     return is_there;
 }
 
-/* What only this node keeps out, nobody else needs to hear of. */
+/* A ban that is only local needs no log entry. */
 static void bans_remove(struct request *request)
 {
     struct cidr client;

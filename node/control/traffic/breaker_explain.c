@@ -50,7 +50,7 @@ static bool is_way_out(struct listing *listing, struct slice region)
     return breaker_is_out(&breaker);
 }
 
-/* What would change it, as a sentence. */
+/* Emits a sentence that describes what would change the state. */
 static void emit_outlook(struct listing *listing, const struct verdict_key *parts,
                          const struct breaker *breaker)
 {
@@ -179,7 +179,8 @@ static void emit_panic(struct listing *listing, const struct target_service *ser
     emit_object_end(emit);
 }
 
-/* Whether it is the upstream, or the way there from one region. */
+/* Lists the regions in which it is open, to distinguish an upstream failure from a network
+ * failure in one region. */
 static void emit_everywhere(struct listing *listing, const struct verdict_key *parts)
 {
     struct emit *emit = &listing->emit;
@@ -202,7 +203,7 @@ static void emit_everywhere(struct listing *listing, const struct verdict_key *p
     emit_bool(emit, tally_everywhere(open, observing));
 }
 
-/* Where workers read what holds for it. NULL: this node has no such thing. */
+/* Returns the health slot that workers read for it, or NULL if this node has none. */
 static const struct health_slot *slot_of(const struct target_service *service,
                                          const struct verdict_key *parts)
 {
@@ -213,9 +214,8 @@ static const struct health_slot *slot_of(const struct target_service *service,
     return endpoint == NULL ? NULL : endpoint->health_state;
 }
 
-/* What this node does about it, which may be stricter than the verdict: that stands in no
- * log, and is all there is to see where a node is the only one to fail, or has no quorum.
- */
+/* Emits this node's local state, which may be stricter than the verdict and is not in the
+ * log. It is the only evidence when one node alone sees failures, or has no quorum. */
 static void emit_local(struct listing *listing, const struct health_slot *slot)
 {
     static const char *const words[HEALTH_STATE_BY_COUNT] = {
@@ -243,7 +243,7 @@ static bool has_region(const struct listing *listing, struct slice name)
     for (uint32_t i = 0; i < listing->region_count; i++)
         if (slice_equal(listing->regions[i], name))
             return true;
-    return listing->is_here; /* a witness's */
+    return listing->is_here; /* a witness has no runtime config */
 }
 
 void breaker_explain(struct listing *listing)
@@ -341,8 +341,8 @@ void breaker_explain(struct listing *listing)
     emit_outlook(listing, &parts, &breaker);
 }
 
-/* "SERVICE[/ENDPOINT][@REGION]" as a key: an endpoint also by its name, and this node's own
- * region where none is said. */
+/* Converts "SERVICE[/ENDPOINT][@REGION]" to a key. An endpoint may be given by name. The
+ * region defaults to this node's. */
 static struct slice key_of(struct request *request)
 {
     const struct control *control = request->control;

@@ -1,8 +1,6 @@
-/* /v1/breakers and /v1/health: the verdicts on services and on single endpoints, with the
- * evidence they rest on. Read on this node, also without a quorum.
- *
- * Where there is no record a breaker is closed, and always was; the list has it all the
- * same, for each region, so that a script finds every service. Written on the pool. */
+/* /v1/breakers and /v1/health: the verdicts on services and endpoints, with their evidence.
+ * They are read locally on the thread pool and need no quorum. A breaker without a record
+ * is closed. It is still listed for each region, so that a script finds every service. */
 #include "node/control/traffic/breaker_list.h"
 
 #include "base/time.h"
@@ -121,8 +119,8 @@ static void emit_breaker(struct listing *listing, struct slice service, struct s
     emit_object_end(&listing->emit);
 }
 
-/* Ways out of regions are there only while they are not well: first, as they explain much
- * of the rest. */
+/* A region's egress path is listed only while it is unhealthy. It comes first, because it
+ * explains many of the other entries. */
 static void list_services(struct listing *listing)
 {
     const struct resource *resource;
@@ -191,7 +189,8 @@ const char *listing_endpoint_state(const struct breaker *breaker)
     }
 }
 
-/* Once for each region that has a verdict on it, or once with none. */
+/* Emits the endpoint once for each region that has a verdict on it, or once without a
+ * verdict. */
 static void emit_endpoint(struct listing *listing, struct slice service,
                           const struct target_endpoint *endpoint)
 {
@@ -256,7 +255,7 @@ static void list_endpoints(struct listing *listing)
     }
 }
 
-/* ---- the way to the pool and back ---- */
+/* ---- thread pool job ---- */
 
 static void run(struct job *job)
 {

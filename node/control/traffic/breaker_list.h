@@ -14,14 +14,14 @@ struct listing {
     struct job job;
     struct request *request;
     struct catalog_version *catalog_version;
-    struct runtime_config *runtime; /* whose endpoints DNS gave, too; NULL: none yet */
+    struct runtime_config *runtime; /* includes DNS endpoints; NULL: none yet */
     struct slice regions[REGIONS_MAX];
     uint32_t region_count;
     struct nodes nodes;
     struct log_clock moment;
     uint64_t now_ms, wall_ms;
-    struct slice key; /* of one; empty: all */
-    bool is_here;     /* that is of this node's region */
+    struct slice key; /* of one breaker; empty: all */
+    bool is_here;     /* the key is in this node's region */
     struct emit emit;
     struct txn *txn;
     struct error err;

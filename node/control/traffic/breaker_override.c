@@ -1,5 +1,5 @@
-/* What operators say of breakers and endpoints: forced open or closed for a while, or left
- * to themselves again. One entry for all regions that are meant. */
+/* Operator overrides of breakers and endpoints: force one open or closed for a limited
+ * time, or return it to automatic control. One log entry covers all selected regions. */
 #include "base/time.h"
 #include "model/formats/units.h"
 #include "node/control/cluster/upgrade.h"
@@ -97,7 +97,7 @@ static void propose(struct request *request, const struct order *order)
     buffer_deinit(&command);
 }
 
-/* An operator's hold needs a reason and an end. False: answered already. */
+/* An override needs a reason and a duration. False: the request has already been failed. */
 static bool read_hold(struct request *request, const struct value *body,
                       struct order *order, bool needs_end)
 {
@@ -181,12 +181,12 @@ struct slice breaker_address(const struct control *control, struct slice service
         if (slice_equal(target->endpoints[i].name, name))
             return slice_from(target->endpoints[i].key, service.size + 1);
     }
-    /* What DNS gave is called by its address. */
+    /* An endpoint from DNS is named by its address. */
     return target != NULL && is_found_anywhere(control, target, name) ? name : SLICE("");
 }
 
-/* Down and drain both keep new requests away; drain also in a panic, and it sets an end to
- * what is under way. */
+/* Both down and drain stop new requests. Drain also applies in panic mode, and sets a
+ * deadline for requests in flight. */
 static void set_health(struct request *request)
 {
     const struct value *body = request_form(request, &health_form);

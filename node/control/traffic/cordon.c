@@ -1,7 +1,7 @@
-/* The order is the node's own and no entry of the log, so it works without a quorum. An
- * empty file keeps it over a restart: a node that is being worked on must not draw clients
- * because its supervisor started it again. The price: somebody has to say undrain, which
- * the doctor reminds of. */
+/* A drain is local to the node and is not in the log, so it works without a quorum. An
+ * empty file preserves it across restarts: a node under maintenance must not attract
+ * clients because its supervisor restarted it. An operator must therefore undrain the node,
+ * and `gwctl doctor` shows a reminder. */
 #include "node/control/traffic/cordon.h"
 
 #include "base/log.h"
@@ -25,7 +25,7 @@ static const char *mark_path(const struct control *control, char path[PATH_MAX])
     return path;
 }
 
-/* A broken disk is a reason to drain a node, so it does not stand in the way. */
+/* A broken disk is a reason to drain a node, so a write error does not fail the drain. */
 static void mark(const struct control *control, bool is_on)
 {
     char path[PATH_MAX];
@@ -52,7 +52,7 @@ static void set(struct control *control, bool is_on)
                                 : "this node is no longer drained"));
 }
 
-/* At the start: as it was when the node stopped. */
+/* Restores the drain state at startup. */
 static void cordon_recall(struct control *control)
 {
     char path[PATH_MAX];
@@ -61,7 +61,7 @@ static void cordon_recall(struct control *control)
         set(control, true);
 }
 
-/* Workers are told each time: some may be new. */
+/* Workers are updated on every tick, because some may be new. */
 static void cordon_tick(struct control *control)
 {
     struct cordon *leave = cordon_state(control);
@@ -96,8 +96,8 @@ bool cordon_is_on(const struct control *control, uint64_t id)
            wire_read_u64(&wire, &word) && word != 0;
 }
 
-/* Drained: no call is under way, none has come for drain.delay, and no answer of our DNS
- * that names this node is good any more. */
+/* A node is drained when no request is in flight, none has arrived for drain.delay, and all
+ * of our DNS responses that name it have expired. */
 static const char *state_of(const struct control *control)
 {
     const struct cluster_spec *cluster =

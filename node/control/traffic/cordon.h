@@ -1,7 +1,7 @@
-/* A node on leave: what `gwctl drain` orders. It is not ready, so DNS, load balancers and
- * other gateways send it nobody, and it keeps no connection; what comes all the same is
- * served, and it votes as before. Unlike the drain of TERM (drain.c) this can be taken
- * back. Control thread. */
+/* The maintenance state set by `gwctl drain`. The node reports that it is not ready, so
+ * DNS, load balancers and other gateways send it no clients, and it keeps no connection
+ * alive. It still serves the requests that arrive, and still votes. Unlike the drain on
+ * SIGTERM (drain.c), this can be undone. Control thread only. */
 #ifndef GW_NODE_CONTROL_TRAFFIC_CORDON_H
 #define GW_NODE_CONTROL_TRAFFIC_CORDON_H
 
@@ -11,11 +11,11 @@ struct control;
 struct cordon {
     bool is_on;
     uint64_t since_ms;
-    uint64_t begun, in_flight; /* calls of all workers, at the last look */
+    uint64_t begun, in_flight; /* requests of all workers, at the last tick */
     uint64_t called_ms;        /* when `begun` last changed */
 };
 
-/* Of this node, or of another as it said last. */
+/* Whether the node is drained: this node, or a peer according to its last status. */
 bool cordon_is_on(const struct control *control, uint64_t id);
 
 /* Returns the module's state. */

@@ -6,7 +6,7 @@
 #include "base/buffer.h"
 #include "node/policy/limits/limit_hits.h"
 
-/* The most limits that a node tells its peers of, warnings first. */
+/* The most limits that a node reports to its peers, warnings first. */
 #define LIMIT_STATUS_MAX 8u
 
 struct control;

@@ -1,9 +1,7 @@
 /* /v1/limits: the rate limits in force and the Consumers' quotas. For one client it adds
- * the usage, the owner of a strict limit, and the part of the limit that each node may draw
- * on.
- *
+ * the usage, the owner of a strict limit, and the part of the limit that each node may use.
  * Clients are counted by a hash, so they can be looked up but not listed. Each node is
- * asked for its own part ('P'). That needs no quorum, and a node that does not answer is
+ * asked for its own part ('P'). That needs no quorum, and a node that does not respond is
  * listed without one. */
 #include "base/time.h"
 #include "node/control/core/api_common.h"
@@ -21,11 +19,11 @@
 #define UNKNOWN  UINT32_MAX
 
 struct row {
-    const struct rate_limit_plan *limit; /* the snapshot's */
-    struct slice downstream;             /* empty: nobody in particular */
+    const struct rate_limit_plan *limit; /* borrowed from the runtime config */
+    struct slice downstream;             /* empty: no specific client */
     uint64_t key, burst;
     struct rate rate;
-    uint32_t parts[MEMBER_PEERS]; /* as `nodes` of the survey */
+    uint32_t parts[MEMBER_PEERS]; /* indexed like the survey's `nodes` */
 };
 struct survey { /* in the request's arena */
     struct request *request;
@@ -33,7 +31,7 @@ struct survey { /* in the request's arena */
     struct slice policy, key;       /* as asked for; empty: any */
     struct nodes nodes;
     struct quota_record record;
-    uint64_t region; /* hash of this node's */
+    uint64_t region; /* hash of this node's region */
     unsigned calls_out;
     bool is_truncated;
     uint32_t count;
@@ -49,7 +47,7 @@ static const struct shared_counters *shared_counters_of(const struct control *co
                               quotas);
 }
 
-/* ---- which ---- */
+/* ---- selection ---- */
 
 static bool is_asked_for(const struct survey *survey, const struct rate_limit_plan *limit,
                          struct slice route)
@@ -123,7 +121,7 @@ static bool is_regional(const struct row *row)
     return (row->limit->shared.kind & QUOTA_REGIONAL) != 0;
 }
 
-/* ---- the answer ---- */
+/* ---- response ---- */
 
 static void emit_parts(struct emit *emit, const struct survey *survey,
                        const struct row *row)
@@ -162,7 +160,7 @@ static const char *owner_of(const struct survey *survey, const struct row *row)
     return node == NULL ? NULL : node->name;
 }
 
-/* Of the burst, or of the region's share of it, as this node knows. */
+/* Emits the usage of the burst, or of the region's share of it, as known to this node. */
 static void emit_usage(struct emit *emit, const struct survey *survey,
                        const struct row *row)
 {
@@ -286,7 +284,8 @@ static uint32_t part_here(const struct control *control, uint64_t key, uint64_t 
                                     : QUOTA_WHOLE;
 }
 
-/* Key, burst and kind of each row; answered with a bare number for each. */
+/* The request has the key, burst and kind of each row. The response has one number per
+ * row. */
 static void limits_asked(struct control *control, struct member_forwarded *forwarded)
 {
     struct unpack in = unpack_init(slice_from(buffer_slice(&forwarded->payload), 1));

@@ -1,10 +1,10 @@
-/* Without Region objects the regions are those of the nodes. With one region there is
- * nothing to decide. A site of witnesses alone is none: it hears the others, and could take
- * nobody's traffic.
+/* Without Region objects, the regions are those of the nodes. With a single region there is
+ * nothing to decide. A site with only witnesses is not a region: it observes the others but
+ * cannot take traffic.
  *
- * A region fails by its own nodes' votes where at least half of the services are out there
- * though another region that takes traffic still has them: what is out everywhere is no
- * fault of a region's, and to move its traffic would help nobody. */
+ * A region fails, by the votes of its own nodes, when at least half of the services are
+ * down there while another region that takes traffic still reaches them. A service that is
+ * down everywhere does not count, because moving traffic would not help. */
 #include "node/control/traffic/region.h"
 
 #include "base/log.h"
@@ -40,7 +40,8 @@ static void rules_of(const struct control *control, struct region_rules *rules)
 {
     const struct cluster_failover *failover = &cluster_of(control)->failover;
 
-    /* Not by who votes now: a lost region's vote goes to a stand-by before it is missed. */
+    /* Not based on the current voters: a lost region's vote moves to a standby before the
+     * region is declared absent. */
     *rules = (struct region_rules){
         .is_auto = failover->mode >= 0 ? failover->mode == FAILOVER_AUTO
                                        : !region_lacks_witness(control, NODES_WILLING),
@@ -55,14 +56,14 @@ static void rules_of(const struct control *control, struct region_rules *rules)
                     .half_life_ms = failover->damping.half_life_ms > 0
                                         ? failover->damping.half_life_ms
                                         : 1}};
-    /* An empty list stands for the usual one. */
+    /* An empty list selects the default steps. */
     if (failover->steps.count == 0)
         failover = &catalog_settings(NULL)->failover;
     for (size_t i = 0; i < failover->steps.count && i < REGION_STEPS_MAX; i++)
         rules->steps[rules->step_count++] = failover->steps.items[i];
 }
 
-/* ---- what there is ---- */
+/* ---- known regions ---- */
 
 static int by_name(const void *a, const void *b)
 {
@@ -111,7 +112,7 @@ static void name_regions(const struct control *control, struct region_act *act)
             if (!config_limits_is_excess(resource, first_excess))
                 add_observation(act, &control->nodes, resource->name);
         }
-        /* The Regions of witnesses take no place, so there may be room for newer ones. */
+        /* Regions of witnesses use no slot, so newer Regions may still fit. */
         catalog_each(catalog, KIND_REGION, resource)
         {
             if (config_limits_is_excess(resource, first_excess))
@@ -145,14 +146,14 @@ uint32_t region_names(const struct control *control, struct slice names[REGIONS_
     return act.observation_count;
 }
 
-/* ---- what is out where ---- */
+/* ---- service outages by region ---- */
 
-/* A service that is out somewhere: bits of regions, by place among the sights. */
+/* A service that is down in some regions. Bit sets are indexed like the observations. */
 struct outage {
     struct outage *next;
     uint32_t regions;
-    /* Those of them whose own nodes found it so. What an operator holds open speaks against
-     * no region (VERDICTS §5), but neither does that region reach it. */
+    /* The regions whose own nodes found it down. A breaker that an operator holds open does
+     * not count against a region, but that region does not reach the service either. */
     uint32_t found;
 };
 
@@ -161,8 +162,8 @@ struct outages {
     struct arena arena;
     struct table services;
     struct outage *first;
-    uint32_t ways;             /* bits of regions whose way out is broken */
-    uint32_t cut[REGIONS_MAX]; /* services that this cuts off, as most nodes found */
+    uint32_t ways;             /* bit set of regions whose egress path is broken */
+    uint32_t cut[REGIONS_MAX]; /* services cut off by that, according to most nodes */
 };
 
 static bool take_breaker(void *owner, struct slice key, const struct record *record)
@@ -248,9 +249,10 @@ static void look_for_outages(struct control *control, const struct region_act *a
     arena_deinit(&outages.arena);
 }
 
-/* ---- who is there ---- */
+/* ---- presence and load ---- */
 
-/* Of what nobody declared, a region can take what all of its nodes say. */
+/* Without a declared capacity, a region's capacity is the sum that its nodes report, if all
+ * of them report one. */
 static void take_loads(struct region_act *act, const struct member_list *list)
 {
     for (uint32_t i = 0; i < act->observation_count; i++) {
@@ -320,7 +322,7 @@ void region_act_of(struct control *control, struct region_act *ret_act)
         look(control, ret_act, control_now_ms(control));
 }
 
-/* ---- what follows ---- */
+/* ---- decisions ---- */
 
 static void proposed(struct control_call *call)
 {

@@ -1,8 +1,7 @@
-/* /v1/regions: what was decided of regions, and what an operator wants of one.
- *
- * The list is this node's, also without a quorum; load and sights are the leader's, so
- * elsewhere they are unknown (null). An order goes to the leader, which says with it what
- * it sees just then: the state machine refuses what is not safe by that. */
+/* /v1/regions: the state of the regions, and operator commands. The list is local and needs
+ * no quorum. Only the leader knows the load and the observations; elsewhere they are null.
+ * A command goes to the leader, which attaches its current observations. The state machine
+ * uses them to reject an unsafe command. */
 #include "base/time.h"
 #include "model/formats/units.h"
 #include "node/control/cluster/members.h"
@@ -123,9 +122,9 @@ static void regions_list(struct request *request)
     reply_with_regions(request, NULL);
 }
 
-/* ---- one, and why ---- */
+/* ---- explaining one region ---- */
 
-/* Whether a node hears a gateway of the region, or is one. */
+/* Whether a node is a gateway of the region, or is in contact with one. */
 static bool hears_region(const struct control *control, const struct member_list *list,
                          const struct member_line *line, struct slice region)
 {
@@ -143,7 +142,7 @@ static bool hears_region(const struct control *control, const struct member_list
     return hears;
 }
 
-/* As this node sees it now; the leader decides by what it sees itself. */
+/* This is the local view. The leader decides by its own. */
 static void emit_evidence(struct emit *emit, const struct control *control,
                           const struct region_observation *observation,
                           const struct member_list *list)
@@ -288,7 +287,7 @@ static void regions_explain(struct request *request)
                  SLICE_ARG(request->parts[2]));
 }
 
-/* ---- orders ---- */
+/* ---- writes ---- */
 
 static void ordered(struct control_call *call)
 {
@@ -304,7 +303,7 @@ static void ordered(struct control_call *call)
     control_call_free(call);
 }
 
-/* False: answered already. */
+/* False: the request has already been failed. */
 static bool read_order(struct request *request, struct region_order *order,
                        bool *ret_is_trial)
 {
@@ -345,7 +344,7 @@ static void give_order(struct request *request)
     region_act_of(control, &act);
     act.has_order = true;
     act.order = order;
-    /* Tried here first: a refusal needs no entry, and a trial run is no more than this. */
+    /* Evaluated locally first, so that a rejection or a dry run needs no log entry. */
     struct regions next = region_state(control)->decided;
     enum result result = regions_order(&next, &order, act.sights, act.observation_count,
                                        log_clock_now_ms(control), &err);

@@ -1,6 +1,6 @@
-/* The health of a Service as this node's proxy sees it: the board's verdicts together with
- * the symptoms of endpoints that are not ejected. `doctor`, `describe` and `explain` all
- * use it. Control thread. */
+/* The health of a Service as this node's proxy sees it: the verdicts in the health state,
+ * and the symptoms of endpoints that are not ejected. `doctor`, `describe` and `explain`
+ * all use it. Control thread. */
 #ifndef GW_NODE_CONTROL_TRAFFIC_SERVICE_STATE_H
 #define GW_NODE_CONTROL_TRAFFIC_SERVICE_STATE_H
 

@@ -1,6 +1,6 @@
-/* Five times a second, and with all news, the nodes are written down as they stand; only
- * where that is another picture than before does the answering thread get it. The atlas of
- * the configuration is made on the pool, and only when the Cluster or a Region changed. */
+/* The node table is rebuilt five times a second and on every update. It is sent to the
+ * responder thread only if it changed. The atlas is built from the configuration on the
+ * thread pool, and only when the Cluster or a Region changed. */
 #include "node/control/traffic/steering_internal.h"
 
 #include "base/hash.h"
@@ -38,7 +38,7 @@ static void looked_up(struct address_lookup *lookup, const struct address *addre
     if (count == 0) {
         log_event(LOG_DEBUG, "steering", "own name not found", LOG_STR("why", err->text),
                   LOG_MESSAGE("cannot resolve this node's advertised name"));
-        return; /* the addresses before stay */
+        return; /* keep the previous addresses */
     }
     steering_forget_addresses(&steering->own);
     for (size_t i = 0; i < count; i++) {
@@ -50,7 +50,7 @@ static void looked_up(struct address_lookup *lookup, const struct address *addre
     }
 }
 
-/* entry.addresses, else the host that other nodes are told. */
+/* Uses entry.addresses, or else the host that is advertised to peers. */
 static void find_own_addresses(struct control *control, uint64_t now_ms)
 {
     struct steering *steering = control->steering;
@@ -82,7 +82,7 @@ static void find_own_addresses(struct control *control, uint64_t now_ms)
     }
 }
 
-/* ---- the picture ---- */
+/* ---- node table ---- */
 
 static void describe_self(const struct control *control, struct chart_node *node)
 {
@@ -120,7 +120,7 @@ static void describe_peer(const struct control *control, const struct node_entry
 
     node->is_heard = status.size > 0;
     node->weight = node->share = 100;
-    /* Where it does not say itself where clients reach it. */
+    /* The fallback for a node that does not report its client addresses. */
     if (host_port_parse(slice_from_string(entry->peer), false, &host, &port))
         steering_add_address(node, host);
     for (unsigned i = 0; view != NULL && i < view->peer_count; i++) {
@@ -153,7 +153,8 @@ static bool is_linked(const struct control *control, uint64_t id)
     return false;
 }
 
-/* Writes down all nodes but witnesses; true: somebody else in this region takes traffic. */
+/* Adds all nodes except witnesses to the table. Returns whether another node in this region
+ * takes traffic. */
 static bool write_chart(struct control *control, uint64_t now_ms)
 {
     struct steering *steering = control->steering;
@@ -199,7 +200,7 @@ static bool write_chart(struct control *control, uint64_t now_ms)
     return has_company;
 }
 
-/* At the start the others are silent because nobody has spoken yet. */
+/* Right after startup, silence from the peers does not mean that they are down. */
 static bool has_settled(struct control *control, uint64_t now_ms)
 {
     struct steering *steering = control->steering;
@@ -224,8 +225,8 @@ static void take_load(struct control *control, uint64_t now_ms)
         struct control_load load;
         control->side.load(control->side.owner, i, &load);
         sample.in_flight += load.in_flight;
-        /* Else whoever is refused could use up a capacity. What he costs us shows as
-         * processor time. The two counts are not read at one moment. */
+        /* Rejected requests must not use up the capacity. Their cost shows as CPU time. The
+         * two counters are not read atomically. */
         if (load.begun > load.turned_away)
             sample.requests += load.begun - load.turned_away;
         if (load.lag_ms > sample.lag_ms)
@@ -237,8 +238,8 @@ static void take_load(struct control *control, uint64_t now_ms)
     headroom_take(&control->steering->headroom, &sample, now_ms);
 }
 
-/* Who becomes ready while others serve takes load by and by. Whether there are others is
- * known only after they were heard. */
+/* A node that becomes ready while others serve ramps up its weight. Whether others serve is
+ * known only after their status has arrived. */
 static void follow_readiness(struct control *control, bool has_company, uint64_t now_ms)
 {
     struct steering *steering = control->steering;
@@ -278,7 +279,7 @@ static unsigned weigh(struct control *control, uint64_t now_ms)
     return headroom_weight(&steering->headroom, &limits, now_ms);
 }
 
-/* What a load balancer is to send here. DNS counts with the region's part by itself. */
+/* The weight for a load balancer. DNS applies the region's share separately. */
 unsigned steering_weight(const struct control *control)
 {
     unsigned weight = control->steering->weight;
@@ -305,8 +306,8 @@ void steering_load(const struct control *control, struct headroom_word *ret_word
                         : limits.capacity.count * 1000 / limits.capacity.per_ms};
 }
 
-/* What HAProxy reads: words, and a reason behind '#'. "ready" takes back a "drain" of
- * before, which would outlive a restart of this node. */
+/* Writes the HAProxy agent-check line: keywords, and a reason after '#'. "ready" cancels an
+ * earlier "drain", which would otherwise outlive a restart of this node. */
 static void write_line(struct control *control)
 {
     struct steering *steering = control->steering;
@@ -371,7 +372,7 @@ static uint64_t fingerprint(const struct catalog *catalog)
     return sum;
 }
 
-/* Another configuration is visible. */
+/* Call it when a new configuration is visible. */
 static void steering_follow(struct control *control)
 {
     struct steering *steering = control->steering;
@@ -391,7 +392,7 @@ static void steering_follow(struct control *control)
     job_start(&steering->job, control->loop, map_run, map_done, control);
 }
 
-/* ---- the responder's life ---- */
+/* ---- responder lifecycle ---- */
 
 static enum result open_socket(void *owner, enum responder_socket socket, int *ret_fd,
                                struct error *err)
@@ -432,7 +433,7 @@ static enum result open_responder(struct control *control, struct error *err)
         return err->code;
     }
     steering->followed = 0;
-    steering->told_line[0] = '\0'; /* it has nothing yet */
+    steering->told_line[0] = '\0'; /* the new responder has no line yet */
     steering_follow(control);
     return GW_OK;
 }
@@ -443,7 +444,7 @@ static bool wants_responder(const struct control *control)
            !control_is_witness(control);
 }
 
-/* A node may become a witness, and be one no more. */
+/* A node can become a witness, or stop being one, while it runs. */
 static void follow_role(struct control *control, uint64_t now_ms)
 {
     struct steering *steering = control->steering;
@@ -484,7 +485,7 @@ void steering_look(struct control *control)
     if (steering->responder == NULL)
         return;
     if (!has_settled(control, now_ms))
-        steering->next.count = 0; /* until then another server knows better */
+        steering->next.count = 0; /* until then, leave queries to other servers */
     bool is_same = slice_equal(slice_of(&steering->next, sizeof steering->next),
                                slice_of(&steering->told, sizeof steering->told)) &&
                    strcmp(steering->line, steering->told_line) == 0;
@@ -495,8 +496,8 @@ void steering_look(struct control *control)
     memcpy(steering->told_line, steering->line, sizeof steering->told_line);
 }
 
-/* Opens the ports that gwd.yaml names. `is_seasoned`: this node has its load already, as
- * only its program or its control side is new. */
+/* Opens the ports that gwd.yaml names. `is_seasoned`: the node already carries its load,
+ * because only its binary or its control plane was restarted. */
 static enum result steering_open(struct control *control, bool is_seasoned,
                                  struct error *err)
 {
@@ -509,7 +510,7 @@ static enum result steering_open(struct control *control, bool is_seasoned,
     steering->lookup.owner = control;
     restart_resume();
     steering->has_settled = restart_knows_peers();
-    steering->retry_ms = UINT64_MAX; /* the first look only prepares the first answers */
+    steering->retry_ms = UINT64_MAX; /* the first update only prepares the responses */
     steering_look(control);
     steering->retry_ms = 0;
     if (!wants_responder(control))
@@ -520,7 +521,7 @@ static enum result steering_open(struct control *control, bool is_seasoned,
     return GW_OK;
 }
 
-/* Closes them. steering_free follows once the loop has nothing left to do. */
+/* Closes the ports. steering_free() follows when the loop is idle. */
 static void steering_close(struct control *control)
 {
     struct steering *steering = control->steering;

@@ -1,5 +1,6 @@
-/* Entry steering, as control sees it: what this node is fit for, what the others say of
- * themselves, and both told to the thread that answers (node/steer). Control thread. */
+/* The control side of entry steering. It computes this node's weight, collects the status
+ * of the other nodes, and passes both to the responder thread (node/steer). Control thread
+ * only. */
 #ifndef GW_NODE_CONTROL_TRAFFIC_STEERING_H
 #define GW_NODE_CONTROL_TRAFFIC_STEERING_H
 
@@ -9,17 +10,19 @@
 struct control;
 struct headroom_word;
 
-/* Something may have changed: readiness, load, other nodes, settings. */
+/* Updates the steering state. Call it when readiness, load, peers or settings may have
+ * changed. */
 void steering_look(struct control *control);
 
-/* How much of its traffic this node is fit for, 0 to 100; 0 while it is not ready. */
+/* Returns the percentage of its traffic that this node can take; 0 while it is not
+ * ready. */
 unsigned steering_weight(const struct control *control);
-/* What this node has to do. */
+/* Returns this node's current load. */
 void steering_load(const struct control *control, struct headroom_word *ret_word);
 
 struct steering_counts {
     const struct responder_counts *responder; /* NULL: no port is open */
-    unsigned nodes, healthy;                  /* that DNS knows of */
+    unsigned nodes, healthy;                  /* in the DNS node table */
 };
 struct steering_counts steering_counts(const struct control *control);
 

@@ -1,4 +1,4 @@
-/* What the rooms of steering share. Control thread. */
+/* State that the steering source files share. Control thread only. */
 #ifndef GW_NODE_CONTROL_TRAFFIC_STEERING_INTERNAL_H
 #define GW_NODE_CONTROL_TRAFFIC_STEERING_INTERNAL_H
 
@@ -16,20 +16,20 @@ struct steering {
     uint64_t ready_ms;
     bool is_ready, has_started, is_seasoned, has_settled;
 
-    bool is_suspect;      /* it alone does not reach an upstream */
+    bool is_suspect;      /* only this node cannot reach an upstream */
     bool is_stranded;     /* it sees no quorum, and its upstreams fail */
-    uint64_t doubt_ms;    /* when to look at both again */
-    uint64_t clear_index; /* of the log: there nobody was suspected */
+    uint64_t doubt_ms;    /* when to evaluate both again */
+    uint64_t clear_index; /* log index at which no node was a suspect */
 
-    struct chart told, next; /* what the responder has, and what is being written */
+    struct chart told, next; /* the responder's table, and the one being built */
     struct chart_node own;   /* this node's addresses */
     char told_line[RESPONDER_LINE], line[RESPONDER_LINE];
     double in_flight, shares; /* of the region's ready nodes */
 
-    struct job job; /* makes an atlas */
+    struct job job; /* builds an atlas */
     struct catalog_version *catalog_version;
     struct steer_config *steer_config;
-    uint64_t followed; /* fingerprint of what it was made of */
+    uint64_t followed; /* fingerprint of the atlas's configuration */
     bool is_mapping, map_again;
 
     struct address_lookup lookup; /* of peer.advertise, where that is a name */
@@ -45,12 +45,14 @@ struct slice steering_peer_status(const struct control *control,
 void steering_penalty(struct control *control, uint64_t now_ms);
 
 /* steering_status.c */
-/* "10.0.0.1", "fd00::1"; what is no address, or one too many, is passed over. */
+/* Adds an address such as "10.0.0.1" or "fd00::1". Ignores invalid and excess addresses. */
 void steering_add_address(struct chart_node *node, struct slice text);
 void steering_forget_addresses(struct chart_node *node);
-/* This node's open listeners; `ports` has CHART_PORTS. */
+/* Lists this node's open listeners. `ports` must have capacity for the maximum number of
+ * ports. */
 unsigned steering_ports(const struct control *control, struct chart_port *ports);
-/* Another node's status. Keys that an older program does not send leave what there is. */
+/* A peer's load, from its status. Keys that an older version omits leave the values
+ * unchanged. */
 struct steering_load {
     uint64_t in_flight, busy; /* busy: see headroom.h */
 };

@@ -1,6 +1,7 @@
-/* Why clients are better off at another node, though this one is ready and has room: it
- * does not reach what others do. Looked at once a second; the records of breakers only
- * after an entry, or while somebody is suspected. */
+/* Detects that clients should prefer another node although this one is ready and has
+ * capacity, because it cannot reach upstreams that other nodes reach. Evaluated once a
+ * second. Breaker records are read only after a new log entry, or while a node is a
+ * suspect. */
 #include "node/control/traffic/steering_internal.h"
 
 #include "node/control/publish/publish.h"
@@ -13,7 +14,7 @@ struct suspects {
     const struct nodes *nodes;
     struct slice region;
     uint64_t log_ms;
-    bool is_one[MEMBER_PEERS]; /* by place among the nodes */
+    bool is_one[MEMBER_PEERS]; /* indexed like the node list */
 };
 
 static bool take_suspects(void *owner, struct slice key, const struct record *record)
@@ -58,7 +59,7 @@ static void look_for_suspects(struct control *control)
         steering->clear_index = control->visible_index;
 }
 
-/* Half of the services are out, as for a region that fails. */
+/* Half of the services are down, which is also the threshold for a failed region. */
 static bool is_stranded(const struct control *control)
 {
     const struct runtime_config *runtime = publish_state(control)->current;

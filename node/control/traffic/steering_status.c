@@ -1,4 +1,4 @@
-/* What nodes tell each other for steering, in the status that each sends every second. */
+/* The steering fields of the status message that each node sends every second. */
 #include "node/control/traffic/steering_internal.h"
 
 #include "base/unpack.h"
@@ -30,7 +30,7 @@ void steering_add_address(struct chart_node *node, struct slice text)
 void steering_forget_addresses(struct chart_node *node)
 {
     node->ip4_count = node->ip6_count = 0;
-    memset(node->ip4, 0, sizeof node->ip4); /* charts are compared as bytes */
+    memset(node->ip4, 0, sizeof node->ip4); /* node tables are compared as bytes */
     memset(node->ip6, 0, sizeof node->ip6);
 }
 
