@@ -103,8 +103,8 @@ says "what they can bear is not known" '^notice +region/eu: its capacity is unkn
 } | apply 1 --wait all >/dev/null || not_ok "capacities are declared"
 check "until it is declared" not finds 'capacity is unknown'
 load_start 1 clients 50000
-check "a region that the other could not stand in for" wait_until 30 finds '^warning +region/eu: without it [0-9]+ requests a second come to regions that take 5$'
-check "and not the reverse" not finds 'region/us: without it'
+check "a region that the other could not stand in for" wait_until 30 finds '^warning +region/eu: if it fails, [0-9]+ requests per second go to regions with a capacity of 5$'
+check "and not the reverse" not finds 'region/us: if it fails'
 load_stop clients >/dev/null
 
 # For a bundle, later: secrets, in their places and out of them.

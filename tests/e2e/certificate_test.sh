@@ -206,7 +206,7 @@ near() { grep -a 'certificate runs out soon' "${data[1]}.log" | grep -q "$1"; }
 check "the log tells of one that runs out within warnBefore" wait_until 10 near '"certificate":"a","days":9'
 check "or within its own" wait_until 10 near '"certificate":"c"'
 expect 3 "so does the doctor" gw 1 doctor
-says "with what to do" 'certificate/a: runs out in 9 days' 'next: gwctl certs set a '
+says "with what to do" 'certificate/a: expires in 9 days' 'next: gwctl certs set a '
 check "and an event" wait_until 15 has_event 1 certificate-expiring expiring
 check "and not of others" bash -c "! grep -a 'runs out soon' '${data[1]}.log' | grep -q '\"certificate\":\"b\"'"
 

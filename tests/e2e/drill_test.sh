@@ -185,7 +185,7 @@ kind: Cluster
 metadata: {name: story}
 spec: {drills: {overdue: 1s}, dns: {zone: gw.test}}
 YAML
-is_overdue() { gw 1 doctor 2>/dev/null | grep -q 'no failure was ever rehearsed'; }
+is_overdue() { gw 1 doctor 2>/dev/null | grep -q 'no drill has been run'; }
 check "the doctor misses one, in time" wait_until 5 is_overdue
 follow_dns &
 follower=$!

@@ -14,7 +14,7 @@ signed node ca "$(openssl x509 -in "${data[2]}/node.pem" -noout -ext subjectAltN
 cp node.pem node.key "${data[2]}"
 mkdir -p "${data[2]}/node.key.next/in-the-way"
 node_start 2
-is_found() { gw "$1" doctor 2>&1 | grep -q "node/${name[2]}: .*not renewed, and runs out in 4 days"; }
+is_found() { gw "$1" doctor 2>&1 | grep -q "node/${name[2]}: .*not renewed, and expires in 4 days"; }
 check "the node finds it itself" wait_until 30 is_found 2
 check "and so does another" wait_until 30 is_found 1
 

@@ -77,7 +77,7 @@ within "from its join until it serves" 10000 $(($(now_ms) - begun)) ms
 check "it takes little at first" test "$(weight 4)" -lt 60
 here_are() { gw 2 region list | grep -q "^eu  *active  *100%  *$1 "; }
 check "it counts" wait_until 10 here_are 2/2
-none_to_spare() { gw "$(leader)" doctor | grep -q 'region/eu: its 2 nodes are .* with one less they would refuse calls'; }
+none_to_spare() { gw "$(leader)" doctor | grep -q 'region/eu: its 2 nodes are .* with one node fewer they would reject requests'; }
 check "the doctor finds that neither could be spared" wait_until 10 none_to_spare
 
 lead=$(leader)
