@@ -125,7 +125,7 @@ static void reply_applied(struct request *request)
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
-static void applied_tell(struct control *control)
+static void applied_flush(struct control *control)
 {
     struct applied_log *applied = applied_log(control);
 
@@ -148,7 +148,7 @@ static void on_prepare(uv_prepare_t *prepare)
     struct control *control = prepare->data;
 
     uv_prepare_stop(prepare);
-    applied_tell(control);
+    applied_flush(control);
 }
 
 /* Writes of one actor that complete in the same loop iteration share one log line, because
@@ -160,7 +160,7 @@ static void note_applied(struct control *control, const struct request *request)
 
     if (applied->writes > 0 &&
         !slice_equal(slice_from_string(applied->actor), request->actor))
-        applied_tell(control);
+        applied_flush(control);
     if (applied->writes == 0) {
         snprintf(applied->actor, sizeof applied->actor, "%.*s", SLICE_ARG(request->actor));
         applied->since = write->revision;
@@ -197,7 +197,7 @@ static void give_up(struct request *request)
 }
 
 /* Whether the change should be computed again because its base revision is outdated. */
-static bool may_be_made_again(struct request *request)
+static bool may_recompute(struct request *request)
 {
     struct slice text;
 
@@ -240,7 +240,7 @@ static void write_done(struct write *write)
         return;
     case GW_AGAIN:
     case GW_CONFLICT:
-        if (!may_be_made_again(request)) {
+        if (!may_recompute(request)) {
             fail_detail(request, write);
             return;
         }
@@ -492,7 +492,7 @@ static struct control_module apply_module = {
     .routes = admin_routes,
     .open = on_open,
     .stop = on_stop,
-    .close = applied_tell,
+    .close = applied_flush,
 };
 CONTROL_MODULE(apply_module);
 

@@ -127,7 +127,7 @@ static void check_run(struct job *job)
 
 /* A rejection that depends on the state has the guarantees of a read. It must not be based
  * on entries in flight, which may be lost, or come from a deposed leader. */
-static bool tells_of_state(const struct write *write)
+static bool depends_on_state(const struct write *write)
 {
     switch (write->result) {
     case GW_PRECONDITION:
@@ -142,7 +142,7 @@ static bool tells_of_state(const struct write *write)
     }
 }
 
-static void wait_in_line(struct proposer *proposer, struct write *write)
+static void queue_noop(struct proposer *proposer, struct write *write)
 {
     write->is_noop = true;
     list_append(&proposer->in_flight, &write->link);
@@ -158,13 +158,13 @@ static void take_checked(struct proposer *proposer, struct write *write)
     } else if (write->result == GW_AGAIN && write->is_on_tentative &&
                write->needs_visible) {
         check_next(proposer, write);
-    } else if (!write->dry_run && tells_of_state(write)) {
-        wait_in_line(proposer, write);
+    } else if (!write->dry_run && depends_on_state(write)) {
+        queue_noop(proposer, write);
     } else if (write->result != GW_OK || write->dry_run) {
         write->revision = write->base_revision;
         finish(proposer, write, write->result);
     } else if (write->changed_count == 0) {
-        wait_in_line(proposer, write);
+        queue_noop(proposer, write);
     } else {
         post_propose(proposer, write);
     }

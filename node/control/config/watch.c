@@ -45,7 +45,7 @@ static void watches_init(struct watches *watches)
     list_init(&watches->list);
 }
 
-static void look(struct control *control);
+static void start_next_read(struct control *control);
 
 static void block_unref(struct block *block)
 {
@@ -77,11 +77,11 @@ static void on_gone(struct http_call *call)
     struct control *control = watch->control;
 
     end(watch);
-    look(control);
+    start_next_read(control);
 }
 
 /* False: the client disconnected and the watch was freed. */
-static bool say(struct watch *watch, struct slice text)
+static bool send_text(struct watch *watch, struct slice text)
 {
     enum result result = http_server_reply_write(watch->call, text);
 
@@ -93,13 +93,13 @@ static bool say(struct watch *watch, struct slice text)
     return true;
 }
 
-static bool say_id(struct watch *watch, const char *comment)
+static bool send_id(struct watch *watch, const char *comment)
 {
     struct buffer text;
 
     buffer_init(&text, 256);
     buffer_printf(&text, ": %s\nid: %llu\n\n", comment, (unsigned long long)watch->told);
-    bool is_there = say(watch, buffer_slice(&text));
+    bool is_there = send_text(watch, buffer_slice(&text));
     buffer_deinit(&text);
     return is_there;
 }
@@ -112,7 +112,7 @@ static void pump(struct watch *watch)
         struct slice piece = slice_sub(rest, 0, PIECE_BYTES);
         if (http_server_reply_queued(watch->call) >= PIECE_BYTES)
             return; /* until it drains */
-        if (piece.size > 0 && !say(watch, piece))
+        if (piece.size > 0 && !send_text(watch, piece))
             return;
         watch->sent += piece.size;
         if (piece.size == rest.size) {
@@ -131,7 +131,7 @@ static void on_drain(struct http_call *call)
 
     watch->moved_ms = control_now_ms(control);
     pump(watch);
-    look(control);
+    start_next_read(control);
 }
 
 /* ---- reading ---- */
@@ -199,7 +199,7 @@ static void block_done(struct job *job)
     /* The analyser does not see that this reference kept it. */
     block_unref(block); /* NOLINT(clang-analyzer-unix.Malloc) */
     if (has_moved)      /* otherwise the same range would be read again at once */
-        look(control);
+        start_next_read(control);
 }
 
 static struct watch *next_to_read(struct control *control)
@@ -213,7 +213,7 @@ static struct watch *next_to_read(struct control *control)
 }
 
 /* Starts a read for the first watch that is behind, if the memory limit allows. */
-static void look(struct control *control)
+static void start_next_read(struct control *control)
 {
     struct watches *watches = watch_state(control);
     struct watch *watch = next_to_read(control);
@@ -236,13 +236,13 @@ static void look(struct control *control)
 /* A newer revision is visible. */
 static void watch_visible(struct control *control)
 {
-    look(control);
+    start_next_read(control);
 }
 
 /* ---- timers ---- */
 
 /* Whether a watch on this node would miss changes or report wrong ones. */
-static bool is_blind(const struct watch *watch)
+static bool is_unreliable(const struct watch *watch)
 {
     const struct control *control = watch->control;
 
@@ -264,11 +264,11 @@ static void tick_one(struct watch *watch, uint64_t now_ms)
                   LOG_STR("why", "its client takes nothing"), LOG_U64("told", watch->told),
                   LOG_MESSAGE("closed a watch because its client stopped reading"));
         end(watch);
-    } else if (is_blind(watch) ||
+    } else if (is_unreliable(watch) ||
                !watch->control->is_still_authorized(watch->control, watch->call)) {
         end(watch);
     } else if (watch->block == NULL && now_ms - watch->spoke_ms >= WATCH_ALIVE_MS) {
-        say_id(watch, "alive");
+        send_id(watch, "alive");
     }
 }
 
@@ -285,7 +285,7 @@ static void watch_tick(struct control *control, uint64_t now_ms)
         list_append(&watch_state(control)->list, link);
         tick_one(container_of(link, struct watch, link), now_ms);
     }
-    look(control);
+    start_next_read(control);
 }
 
 /* ---- opening a watch ---- */
@@ -391,8 +391,8 @@ static void begin(struct request *request)
     http_server_reply_begin(call, 200, fields, sizeof fields / sizeof fields[0]);
     if (call->is_head)
         end(watch);
-    else if (say_id(watch, "watching"))
-        look(control);
+    else if (send_id(watch, "watching"))
+        start_next_read(control);
 }
 
 static void watch_get(struct request *request)

@@ -11,9 +11,9 @@
 #include <string.h>
 
 /* Limits logging of a name's changes: some servers return a different set each time. */
-#define LOG_EVERY_MS 60000
-#define FAILURES_AIL 2      /* failures after which another node should resolve */
-#define AILS_MS      600000 /* how long this node then avoids the lease */
+#define LOG_EVERY_MS       60000
+#define FAILURES_UNHEALTHY 2      /* failures after which another node should resolve */
+#define UNHEALTHY_MS       600000 /* how long this node then avoids the lease */
 
 const char *const discover_result_names[DISCOVER_RESULTS] = {"ok", "not_found", "timeout",
                                                              "failed", "malformed"};
@@ -88,7 +88,7 @@ static void note_change(struct name *name, unsigned before, uint64_t now_ms)
 static bool has_failing(const struct discover *discover)
 {
     list_each (&discover->names, link) {
-        if (container_of(link, struct name, link)->failures >= FAILURES_AIL)
+        if (container_of(link, struct name, link)->failures >= FAILURES_UNHEALTHY)
             return true;
     }
     return false;
@@ -121,8 +121,8 @@ static void failed(struct name *name, enum discover_result result, uint64_t now_
                   LOG_STR("why", discover_result_names[result]),
                   LOG_U64("kept", name->accord.set.count),
                   LOG_MESSAGE("a DNS lookup failed or returned no addresses"));
-    if (name->failures >= FAILURES_AIL && result > DISCOVER_NOT_FOUND)
-        name->discover->ails_until_ms = now_ms + AILS_MS;
+    if (name->failures >= FAILURES_UNHEALTHY && result > DISCOVER_NOT_FOUND)
+        name->discover->ails_until_ms = now_ms + UNHEALTHY_MS;
 }
 
 static void ended(void *owner, const struct discover_finding *finding)
@@ -166,18 +166,18 @@ static void on_timer(uv_timer_t *timer)
     uint64_t now_ms = time_monotonic_ms();
 
     /* Starts are paced. A limit on concurrent lookups would let slow names block others. */
-    unsigned room = now_ms < discover->next_burst_ms ? 0 : DISCOVER_BURST_MAX;
+    unsigned starts_left = now_ms < discover->next_burst_ms ? 0 : DISCOVER_BURST_MAX;
     struct list_link begun, *first;
     list_init(&begun);
     list_each (&discover->names, link) {
         struct name *name = container_of(link, struct name, link);
-        if (room == 0 || discover->role == DISCOVER_FOLLOWS)
+        if (starts_left == 0 || discover->role == DISCOVER_FOLLOWS)
             break;
         if (name->round == NULL && name->due_ms <= now_ms) {
             list_remove(link);
             list_append(&begun, link);
             begin(name);
-            if (--room == 0)
+            if (--starts_left == 0)
                 discover->next_burst_ms = now_ms + DISCOVER_BURST_MS;
         }
     }

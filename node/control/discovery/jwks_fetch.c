@@ -199,7 +199,7 @@ static void succeed(struct issuer *issuer, struct slice body)
 }
 
 /* The document's issuer must match exactly (OpenID Connect Discovery 1.0 §4.3). */
-static void discovered_place(struct issuer *issuer, struct slice body)
+static void take_discovery_document(struct issuer *issuer, struct slice body)
 {
     json_t *root = json_loadb(body.data, body.size, JSON_REJECT_DUPLICATES, NULL);
     const json_t *from = json_object_get(root, "issuer"),
@@ -239,7 +239,7 @@ static void fetched(void *owner, const struct http_outcome *outcome)
         fail(issuer, outcome->error);
         honour_retry_after(issuer, outcome->retry_after_ms);
     } else if (issuer->is_discovering) {
-        discovered_place(issuer, outcome->body);
+        take_discovery_document(issuer, outcome->body);
     } else {
         succeed(issuer, outcome->body);
     }

@@ -168,7 +168,7 @@ void resolver_read(struct control *control)
 
 /* ---- new results ---- */
 
-struct parcel {
+struct batch {
     struct slice region;
     struct buffer items;
     unsigned count;
@@ -177,21 +177,21 @@ struct parcel {
 static bool add_news(void *owner, struct slice name, bool is_srv,
                      const struct discover_set *set)
 {
-    struct parcel *parcel = owner;
-    const struct discover_key key = {parcel->region, name, is_srv};
+    struct batch *batch = owner;
+    const struct discover_key key = {batch->region, name, is_srv};
     char text[DISCOVER_KEY_SIZE];
     struct buffer value;
 
     buffer_init(&value, 0);
     discover_set_pack(&value, set);
-    pack_text(&parcel->items, discover_key_format(&key, text));
-    pack_bytes(&parcel->items, buffer_slice(&value));
-    parcel->items.failed |= value.failed;
+    pack_text(&batch->items, discover_key_format(&key, text));
+    pack_bytes(&batch->items, buffer_slice(&value));
+    batch->items.failed |= value.failed;
     buffer_deinit(&value);
-    return ++parcel->count < RESOLVER_BATCH;
+    return ++batch->count < RESOLVER_BATCH;
 }
 
-static void told(struct control_call *call)
+static void on_report_done(struct control_call *call)
 {
     struct control *control = call->control;
 
@@ -212,31 +212,31 @@ void resolver_tell(struct control *control)
 {
     struct resolver_state *state = resolver_state(control);
     const struct node_entry *self = control_self(control);
-    struct parcel parcel = {.count = 0};
+    struct batch batch = {.count = 0};
     struct buffer payload;
 
     if (control->discover == NULL || self == NULL || state->is_telling ||
         control_leader(control) == 0 || control_now_ms(control) < state->again_ms)
         return;
-    parcel.region = slice_from_string(self->region);
-    buffer_init(&parcel.items, 0);
+    batch.region = slice_from_string(self->region);
+    buffer_init(&batch.items, 0);
     buffer_init(&payload, 0);
-    discover_each_news(control->discover, add_news, &parcel);
-    if (parcel.count > 0 && !parcel.items.failed) {
+    discover_each_news(control->discover, add_news, &batch);
+    if (batch.count > 0 && !batch.items.failed) {
         buffer_append_byte(&payload, PEER_RPC_RESOLVED_NAMES);
-        pack_array(&payload, 2 * (size_t)parcel.count);
-        buffer_append_slice(&payload, buffer_slice(&parcel.items));
+        pack_array(&payload, 2 * (size_t)batch.count);
+        buffer_append_slice(&payload, buffer_slice(&batch.items));
         if (control_is_leader(control))
             state->is_telling =
                 resolver_write(control, self->id, slice_from(buffer_slice(&payload), 1),
-                               told, NULL) == GW_OK;
+                               on_report_done, NULL) == GW_OK;
         else
             state->is_telling =
                 !payload.failed &&
                 control_call(control, MEMBER_FORWARD, buffer_slice(&payload), 0,
-                             DISCOVER_ALONE_MS, told, NULL);
+                             DISCOVER_ALONE_MS, on_report_done, NULL);
     }
-    buffer_deinit(&parcel.items);
+    buffer_deinit(&batch.items);
     buffer_deinit(&payload);
 }
 

@@ -51,7 +51,7 @@ struct drilling {
 
 /* ---- measuring ---- */
 
-static uint64_t risen(uint64_t *last, uint64_t now)
+static uint64_t counter_delta(uint64_t *last, uint64_t now)
 {
     uint64_t by = now >= *last ? now - *last : now; /* a lower value means a restart */
 
@@ -95,9 +95,9 @@ static void count(struct drilling *drilling, const struct member_list *list,
                 (struct node_count){line->id, line->answered, line->failed, line->probes};
             continue;
         }
-        sample.requests += risen(&node->answered, line->answered);
-        sample.failures += risen(&node->failed, line->failed);
-        drilling->report.probes += risen(&node->probes, line->probes);
+        sample.requests += counter_delta(&node->answered, line->answered);
+        sample.failures += counter_delta(&node->failed, line->failed);
+        drilling->report.probes += counter_delta(&node->probes, line->probes);
     }
     if (drilling->has_begun && drilling->traffic != NULL)
         drill_traffic_collect(drilling->traffic, list, drilling->begun_ms,
@@ -113,7 +113,7 @@ static void note_silence(struct drilling *drilling, uint64_t now_ms)
 }
 
 /* Returns the drill that a reply belongs to, or NULL if it is gone. */
-static struct drilling *asker(const struct control_call *call)
+static struct drilling *run_of_call(const struct control_call *call)
 {
     struct drilling *drilling = drill_state(call->control)->drilling;
 
@@ -122,7 +122,7 @@ static struct drilling *asker(const struct control_call *call)
 
 static void marked(struct control_call *call)
 {
-    struct drilling *drilling = asker(call);
+    struct drilling *drilling = run_of_call(call);
     struct slice text;
 
     if (drilling != NULL && drilling->is_marking) {
@@ -161,8 +161,8 @@ static bool is_broken(const struct drilling *drilling, uint64_t id)
     return false;
 }
 
-static enum drill_end judge(struct drilling *drilling, const struct member_list *list,
-                            uint64_t now_ms)
+static enum drill_end check_end(struct drilling *drilling, const struct member_list *list,
+                                uint64_t now_ms)
 {
     const struct control *control = drilling->control;
     const struct cluster_spec *cluster =
@@ -195,7 +195,7 @@ static enum drill_end judge(struct drilling *drilling, const struct member_list 
 
 static void asked(struct control_call *call)
 {
-    struct drilling *drilling = asker(call);
+    struct drilling *drilling = run_of_call(call);
 
     if (drilling != NULL)
         drilling->is_asking = false;
@@ -245,7 +245,7 @@ static void find_agreement(struct drilling *drilling, struct txn *txn,
 
 static void reported(struct control_call *call)
 {
-    struct drilling *drilling = asker(call);
+    struct drilling *drilling = run_of_call(call);
     struct slice text;
     enum result result = drill_answered(call, &text);
 
@@ -311,7 +311,7 @@ static bool read_record(struct txn *txn, const char *id, struct drill_record *re
 
 /* Triggered by the leader's reply or by the drill's record, whichever arrives first. A
  * drill may cut the leader off before it has replied. */
-static void set_going(struct drilling *drilling, uint64_t at_ms)
+static void note_started(struct drilling *drilling, uint64_t at_ms)
 {
     drilling->has_begun = true;
     drilling->until_ms += at_ms - drilling->begun_ms;
@@ -332,7 +332,7 @@ static void begin_if_recorded(struct drilling *drilling)
     bool is_known = read_record(txn, drilling->id, &record);
     txn_abort(txn);
     if (is_known)
-        set_going(drilling, drilling->begun_ms); /* when it was sent */
+        note_started(drilling, drilling->begun_ms); /* when it was sent */
 }
 
 /* False: the drill has finished. */
@@ -359,7 +359,7 @@ static bool step(struct drilling *drilling, uint64_t now_ms)
     if (is_known && record.end != DRILL_GOES_ON && drilling->ended_ms == 0)
         drilling->ended_ms = now_ms;
     if (drilling->ended_ms == 0) {
-        enum drill_end why = judge(drilling, &list, now_ms);
+        enum drill_end why = check_end(drilling, &list, now_ms);
         note_silence(drilling, now_ms);
         mark(drilling);
         if (drilling->kind == DRILL_RESTORE && (is_tried || why == DRILL_OVER))
@@ -408,7 +408,7 @@ static void begun(struct control_call *call)
     enum result result = drill_answered(call, &text);
 
     if (drilling != NULL && result == GW_OK && !drilling->has_begun)
-        set_going(drilling, control_now_ms(control));
+        note_started(drilling, control_now_ms(control));
     else if (drilling != NULL)
         begin_if_recorded(drilling);
     if (drilling != NULL && drilling->has_begun) {
@@ -502,7 +502,7 @@ void drill_heard(struct control *control, struct slice id)
 
 /* ---- on every node ---- */
 
-struct look {
+struct drill_scan {
     uint64_t now_ms;               /* log time */
     bool breaks;                   /* a drill is injecting failures */
     bool measures;                 /* a drill is running or its report is pending */
@@ -511,16 +511,17 @@ struct look {
 
 static bool look_at(void *owner, struct slice key, const struct record *record)
 {
-    struct look *look = owner;
+    struct drill_scan *drill_scan = owner;
     struct drill_record drill;
 
     if (!drill_record_unpack(record->value, &drill) ||
-        (drill.end != DRILL_GOES_ON && look->now_ms > drill.ended_ms + SETTLE_MAX_MS))
+        (drill.end != DRILL_GOES_ON && drill_scan->now_ms > drill.ended_ms + SETTLE_MAX_MS))
         return true;
-    look->breaks |= drill.end == DRILL_GOES_ON;
-    look->measures |= !drill.has_report;
-    if (drill.end == DRILL_GOES_ON && look->now_ms > drill.renewed_ms + DRILL_LEASE_MS)
-        snprintf(look->lost, sizeof look->lost, "%.*s",
+    drill_scan->breaks |= drill.end == DRILL_GOES_ON;
+    drill_scan->measures |= !drill.has_report;
+    if (drill.end == DRILL_GOES_ON &&
+        drill_scan->now_ms > drill.renewed_ms + DRILL_LEASE_MS)
+        snprintf(drill_scan->lost, sizeof drill_scan->lost, "%.*s",
                  SLICE_ARG(slice_from(key, DRILL_PREFIX.size)));
     return true;
 }
@@ -534,23 +535,23 @@ static void ended(struct control_call *call)
 static void drills_tick(struct control *control, uint64_t now_ms)
 {
     struct drill_state *state = drill_state(control);
-    struct look look = {.now_ms = log_clock_now_ms(control)};
+    struct drill_scan drill_scan = {.now_ms = log_clock_now_ms(control)};
     struct txn *txn;
 
     drill_history_update(control, now_ms);
     if (control->is_ending || env_begin_read(control->env, &txn) != GW_OK)
         return;
-    record_walk(txn, DRILL_PREFIX, look_at, &look);
+    record_walk(txn, DRILL_PREFIX, look_at, &drill_scan);
     txn_abort(txn);
     if (state->is_broken &&
-        !look.breaks) /* observations made during the drill are discarded */
+        !drill_scan.breaks) /* observations made during the drill are discarded */
         reachability_lead(&region_state(control)->reachability);
-    state->is_broken = look.breaks;
-    if (look.measures) /* one status per second is too coarse for measuring */
+    state->is_broken = drill_scan.breaks;
+    if (drill_scan.measures) /* one status per second is too coarse for measuring */
         control_status_send(control);
-    if (look.lost[0] != '\0' && control_is_leader(control) && !state->is_ending) {
+    if (drill_scan.lost[0] != '\0' && control_is_leader(control) && !state->is_ending) {
         const struct drill_act act = {.type = DRILL_END,
-                                      .id = slice_from_string(look.lost),
+                                      .id = slice_from_string(drill_scan.lost),
                                       .end = DRILL_RUNNER_LOST};
         state->is_ending = drill_send(control, &act, ended, NULL);
     }

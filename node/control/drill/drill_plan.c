@@ -117,7 +117,7 @@ static bool has_endpoint_in(const struct control *control, struct slice region)
 }
 
 /* The default region: the active one with the fewest gateways, and this node's own last. */
-static struct slice slightest_region(const struct control *control, enum drill_kind kind)
+static struct slice smallest_region(const struct control *control, enum drill_kind kind)
 {
     struct slice names[REGIONS_MAX], best = SLICE("");
     uint32_t count = region_names(control, names);
@@ -260,7 +260,7 @@ bool drill_plan(struct request *request, enum drill_kind kind, struct slice regi
     bool is_planned = true;
 
     if (region.size == 0 && needs_region(kind))
-        region = arena_copy(&request->arena, slightest_region(request->control, kind));
+        region = arena_copy(&request->arena, smallest_region(request->control, kind));
     ret_plan->act.type = DRILL_BEGIN;
     *begin = (struct drill_record){.kind = kind,
                                    .region = region,

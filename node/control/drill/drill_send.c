@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-#define PATIENCE_MS 500 /* a slower marker counts as an unacknowledged write */
+#define MARKER_TIMEOUT_MS 500 /* a slower marker counts as an unacknowledged write */
 
 /* An evacuation uses the leader's observations of the other regions, as an operator's
  * does. */
@@ -45,7 +45,7 @@ static bool propose(struct control *control, const struct drill_act *act,
         is_sent = add_evacuation(control, &whole, &order);
     is_sent = is_sent && drill_encode(&command, &header, &whole) &&
               control_call(control, MEMBER_PROPOSE, buffer_slice(&command), 0,
-                           act->type == DRILL_MARK ? PATIENCE_MS : 0, done, owner);
+                           act->type == DRILL_MARK ? MARKER_TIMEOUT_MS : 0, done, owner);
     buffer_deinit(&order);
     buffer_deinit(&command);
     return is_sent;
@@ -61,9 +61,10 @@ bool drill_send(struct control *control, const struct drill_act *act, control_ca
     buffer_init(&payload, 0);
     buffer_append_byte(&payload, PEER_RPC_DRILL_STEP);
     drill_act_pack(&payload, act);
-    bool is_sent = !payload.failed &&
-                   control_call(control, MEMBER_FORWARD, buffer_slice(&payload), 0,
-                                act->type == DRILL_MARK ? PATIENCE_MS : 0, done, owner);
+    bool is_sent =
+        !payload.failed &&
+        control_call(control, MEMBER_FORWARD, buffer_slice(&payload), 0,
+                     act->type == DRILL_MARK ? MARKER_TIMEOUT_MS : 0, done, owner);
     buffer_deinit(&payload);
     return is_sent;
 }

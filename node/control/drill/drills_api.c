@@ -163,7 +163,7 @@ static int newest_first(const void *a, const void *b)
                                                     : 0;
 }
 
-static void tell(struct request *request, struct slice only)
+static void reply_with_drills(struct request *request, struct slice only)
 {
     struct control *control = request->control;
     struct listing *listing = calloc(1, sizeof *listing);
@@ -212,14 +212,14 @@ static void tell(struct request *request, struct slice only)
 
 static void drills_list(struct request *request)
 {
-    tell(request, (struct slice){"", 0});
+    reply_with_drills(request, (struct slice){"", 0});
 }
 
 static void drills_get(struct request *request)
 {
     if (request_flag(request, "wait"))
         drill_heard(request->control, request->parts[2]);
-    tell(request, request->parts[2]);
+    reply_with_drills(request, request->parts[2]);
 }
 
 /* ---- writes ---- */

@@ -12,7 +12,7 @@
 /* ---- arming ---- */
 
 /* Sets the blackhole expiry of each endpoint: 0 for those without a fault. */
-static void tell_health_state(struct control *control)
+static void update_health_state(struct control *control)
 {
     const struct runtime_config *runtime = publish_state(control)->current;
     bool has_holes = faults_armed(&faults_state(control)->faults, FAULT_UPSTREAM) != 0;
@@ -33,25 +33,25 @@ static void tell_health_state(struct control *control)
 
 /* Passes the armed faults to the member and the health state. A new member starts with
  * none. */
-static void faults_tell(struct control *control)
+static void faults_publish(struct control *control)
 {
     struct fault_orders orders;
 
     faults_orders(&faults_state(control)->faults, &orders);
     if (control->member != NULL)
         member_faults_set(control->member, &orders);
-    tell_health_state(control);
+    update_health_state(control);
 }
 
-struct look {
+struct scan {
     struct control *control;
     bool is_start, is_news;
 };
 
-static bool see(void *owner, struct slice key, const struct record *record)
+static bool visit_fault(void *owner, struct slice key, const struct record *record)
 {
-    struct look *look = owner;
-    struct control *control = look->control;
+    struct scan *scan = owner;
+    struct control *control = scan->control;
     struct fault_record fault;
 
     if (!fault_record_unpack(record->value, &fault))
@@ -61,10 +61,10 @@ static bool see(void *owner, struct slice key, const struct record *record)
     uint64_t id = hash_stable_seeded(key, record->create_revision);
     const struct fault *armed =
         faults_see(&faults_state(control)->faults, id, &fault, control_now_ms(control),
-                   time_wall_ms(), look->is_start);
+                   time_wall_ms(), scan->is_start);
     if (armed == NULL)
         return true;
-    look->is_news = true;
+    scan->is_news = true;
     log_event(LOG_WARN, "faults", "fault armed",
               LOG_SLICE("id", slice_from(key, FAULT_PREFIX.size)),
               LOG_STR("kind", fault_kind_name(fault.kind)), LOG_U64("for_ms", fault.for_ms),
@@ -76,21 +76,21 @@ static bool see(void *owner, struct slice key, const struct record *record)
 /* Reads the fault records and arms new ones, except at startup. */
 static void faults_follow(struct control *control, bool is_start)
 {
-    struct look look = {.control = control, .is_start = is_start};
+    struct scan scan = {.control = control, .is_start = is_start};
     struct txn *txn;
 
     faults_state(control)->faults.node = control->options.identity.node_id;
     if (env_begin_read(control->env, &txn) != GW_OK)
         return;
     faults_begin(&faults_state(control)->faults);
-    record_walk(txn, FAULT_PREFIX, see, &look);
+    record_walk(txn, FAULT_PREFIX, visit_fault, &scan);
     txn_abort(txn);
     bool has_gone = faults_end(&faults_state(control)->faults);
     if (has_gone)
         log_event(LOG_WARN, "faults", "fault revoked",
                   LOG_MESSAGE("an injected fault was removed"));
-    if (look.is_news || has_gone)
-        faults_tell(control);
+    if (scan.is_news || has_gone)
+        faults_publish(control);
 }
 
 /* ---- expired records ---- */
@@ -161,9 +161,9 @@ static void faults_tick(struct control *control)
     if (faults_lapse(&faults_state(control)->faults, control_now_ms(control))) {
         log_event(LOG_WARN, "faults", "fault lapsed",
                   LOG_MESSAGE("an injected fault expired"));
-        faults_tell(control);
+        faults_publish(control);
     } else {
-        tell_health_state(control); /* a new configuration has new endpoints */
+        update_health_state(control); /* a new configuration has new endpoints */
     }
     if (control_is_leader(control))
         tidy(control);
@@ -191,7 +191,7 @@ static struct control_module faults_module = {
     .state_size = sizeof(struct faults_state),
     .load = on_load,
     .tick = on_tick,
-    .on_member_open = faults_tell,
+    .on_member_open = faults_publish,
     .on_commit = on_commit,
 };
 CONTROL_MODULE(faults_module);

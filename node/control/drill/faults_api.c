@@ -147,7 +147,7 @@ static bool read_node(struct request *request, const struct value *body, const c
 }
 
 /* Checks the required fields of each kind. Returns the error text, or NULL. */
-static const char *lacks(const struct fault_record *fault)
+static const char *check_fields(const struct fault_record *fault)
 {
     if (fault->kind == 0)
         return "kind: expected link, store or upstream";
@@ -221,7 +221,7 @@ static bool read_request(struct request *request, struct fault_record *fault)
     if (!read_node(request, body, "node", &fault->node) ||
         !read_node(request, body, "peer", &fault->peer))
         return false;
-    wrong = lacks(fault);
+    wrong = check_fields(fault);
     if (wrong == NULL)
         wrong = unknown_target(request->control, fault);
     if (wrong != NULL)

@@ -38,7 +38,7 @@ static void recall(struct control *control)
     txn_abort(txn);
 }
 
-static void say(struct control *control, const struct event *event)
+static void report_alert(struct control *control, const struct event *event)
 {
     struct alert_monitor *alert_monitor = alert_monitor_state(control);
 
@@ -63,7 +63,7 @@ static void look_at_node(struct control *control, const struct member_line *line
     event.value = line->is_low ? SLICE("low") : active_alerts_end(event.type);
     event.message = line->is_low ? SLICE("low disk space: it cannot be the leader")
                                  : SLICE("it has enough disk space again");
-    say(control, &event);
+    report_alert(control, &event);
     event.type = EVENT_DIVERGENCE;
     event.value =
         line->is_quarantined ? SLICE("quarantined") : active_alerts_end(event.type);
@@ -71,14 +71,15 @@ static void look_at_node(struct control *control, const struct member_line *line
         line->is_quarantined
             ? SLICE("its state differs from the majority's: it accepts no writes")
             : SLICE("its state matches the majority's");
-    say(control, &event);
+    report_alert(control, &event);
 }
 
 static void look_at_states(struct control *control)
 {
     bool is_split = control->divergence.is_split;
 
-    say(control,
+    report_alert(
+        control,
         &(struct event){
             .type = EVENT_DIVERGENCE,
             .object = SLICE("cluster"),
@@ -111,11 +112,11 @@ static void see_certificate(struct control *control, struct seen *seen, struct s
     if (until_s > now_s)
         snprintf(message, sizeof message, "expires in %llu days",
                  (unsigned long long)((until_s - now_s) / DAY_S));
-    say(control,
-        &(struct event){.type = EVENT_CERTIFICATE_EXPIRING,
-                        .object = object,
-                        .value = until_s > now_s ? SLICE("expiring") : SLICE("expired"),
-                        .message = slice_from_string(message)});
+    report_alert(control, &(struct event){.type = EVENT_CERTIFICATE_EXPIRING,
+                                          .object = object,
+                                          .value = until_s > now_s ? SLICE("expiring")
+                                                                   : SLICE("expired"),
+                                          .message = slice_from_string(message)});
 }
 
 /* False: the node's status has no certificate information. */
@@ -155,7 +156,8 @@ static void look_for_renewed(struct control *control, const struct seen *seen)
         for (size_t k = 0; k < seen->count && !is_seen; k++)
             is_seen = slice_equal(seen->objects[k], object);
         if (!is_seen)
-            say(control, &(struct event){
+            report_alert(control,
+                         &(struct event){
                              .type = EVENT_CERTIFICATE_EXPIRING,
                              .object = object,
                              .value = active_alerts_end(EVENT_CERTIFICATE_EXPIRING),

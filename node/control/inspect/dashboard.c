@@ -90,7 +90,7 @@ bool dashboard_rights(const struct control *control, const struct http_call *cal
 
 /* ---- browser permissions ---- */
 
-static bool asks_no_more(const struct http_call *call)
+static bool is_dashboard_read(const struct http_call *call)
 {
     static const char *const looks[] = {
         "/v1/live",     "/v1/cluster/status", "/v1/regions",
@@ -110,7 +110,7 @@ static bool asks_no_more(const struct http_call *call)
 
 /* Only the browser can set this header: "same-origin", or "none" for a URL that the user
  * typed. */
-static bool is_from_elsewhere(const struct http_call *call)
+static bool is_cross_origin(const struct http_call *call)
 {
     struct slice site = http_call_field(call, SLICE("sec-fetch-site"));
 
@@ -124,7 +124,7 @@ bool dashboard_forbids(const struct http_call *call)
                       http_call_field(call, SLICE("origin")).size != 0 ||
                       http_call_field(call, SLICE("cookie")).size != 0;
 
-    return is_browser && (is_from_elsewhere(call) || !asks_no_more(call));
+    return is_browser && (is_cross_origin(call) || !is_dashboard_read(call));
 }
 
 /* ---- files ---- */
@@ -191,7 +191,7 @@ static void log_in(struct control *control, struct http_call *call)
     struct dashboard_grounds grounds = {0};
 
     const char *actor =
-        !is_from_elsewhere(call) && read_code(call, code)
+        !is_cross_origin(call) && read_code(call, code)
             ? dashboard_code_take(sessions, slice_trim(slice_from_string(code)), now_ms,
                                   &grounds)
             : NULL;
@@ -220,7 +220,7 @@ static void log_out(struct control *control, struct http_call *call)
 }
 
 /* The files that the login page needs are served without authentication. */
-static bool is_for_all(const char *name)
+static bool is_public_file(const char *name)
 {
     return strcmp(name, "login.js") == 0 || strcmp(name, "page.css") == 0 ||
            strcmp(name, "icon.svg") == 0;
@@ -244,7 +244,7 @@ bool dashboard_serve(struct control *control, struct http_call *call, bool is_kn
         if (strcmp(name, "login") == 0 && slice_equal(call->method, SLICE("POST")))
             log_in(control, call);
         else if (strcmp(name, "logout") == 0 && slice_equal(call->method, SLICE("POST")) &&
-                 !is_from_elsewhere(call))
+                 !is_cross_origin(call))
             log_out(control, call);
         else
             return false;
@@ -253,7 +253,7 @@ bool dashboard_serve(struct control *control, struct http_call *call, bool is_kn
     struct rbac rights;
     is_known = is_known || dashboard_rights(control, call, &rights);
     const struct dashboard_file *file = file_named(name[0] == '\0' ? "index.html" : name);
-    if (file != NULL && (is_known || is_for_all(name)))
+    if (file != NULL && (is_known || is_public_file(name)))
         send_file(call, 200, file);
     else if (!is_known)
         send_file(call, 401, file_named("login.html"));

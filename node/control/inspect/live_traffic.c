@@ -17,7 +17,7 @@ struct traffic_row {
     double counts[3], buckets[METRIC_BUCKETS]; /* with exponential decay */
 };
 
-struct look {
+struct sample {
     struct traffic *traffic;
     bool failed;
 };
@@ -44,9 +44,9 @@ void traffic_deinit(struct traffic *traffic)
 }
 
 /* NULL: no memory. */
-static struct traffic_row *row_of(struct look *look, const struct traffic_item *item)
+static struct traffic_row *row_of(struct sample *sample, const struct traffic_item *item)
 {
-    struct table *rows = &look->traffic->rows[item->sort];
+    struct table *rows = &sample->traffic->rows[item->sort];
     struct traffic_row *row = table_get(rows, item->name);
 
     if (row != NULL)
@@ -61,13 +61,13 @@ static struct traffic_row *row_of(struct look *look, const struct traffic_item *
         if (row != NULL)
             free(row->name);
         free(row);
-        look->failed = true;
+        sample->failed = true;
         return NULL;
     }
     return row;
 }
 
-static void see(void *owner, const struct traffic_item *item)
+static void visit_item(void *owner, const struct traffic_item *item)
 {
     struct traffic_row *row = row_of(owner, item);
 
@@ -79,7 +79,7 @@ static void see(void *owner, const struct traffic_item *item)
 }
 
 /* Counters only increase, so a lower value means a reset. */
-static uint64_t risen(uint64_t now, uint64_t before)
+static uint64_t counter_delta(uint64_t now, uint64_t before)
 {
     return now >= before ? now - before : now;
 }
@@ -87,15 +87,17 @@ static uint64_t risen(uint64_t now, uint64_t before)
 static void fade(struct traffic_row *row, bool is_first)
 {
     for (unsigned i = 0; i < 3; i++) {
-        row->counts[i] = row->counts[i] * FADES_TO +
-                         (is_first ? 0 : (double)risen(row->now[i], row->before[i]));
+        row->counts[i] =
+            row->counts[i] * FADES_TO +
+            (is_first ? 0 : (double)counter_delta(row->now[i], row->before[i]));
         row->before[i] = row->now[i];
         row->now[i] = 0;
     }
     for (unsigned i = 0; i < METRIC_BUCKETS; i++) {
         row->buckets[i] =
             row->buckets[i] * FADES_TO +
-            (is_first ? 0 : (double)risen(row->buckets_now[i], row->buckets_before[i]));
+            (is_first ? 0
+                      : (double)counter_delta(row->buckets_now[i], row->buckets_before[i]));
         row->buckets_before[i] = row->buckets_now[i];
         row->buckets_now[i] = 0;
     }
@@ -104,9 +106,9 @@ static void fade(struct traffic_row *row, bool is_first)
 bool traffic_look(struct traffic *traffic, struct metrics *metrics, uint64_t now_ms)
 {
     const bool is_first = traffic->looked_ms == 0;
-    struct look look = {.traffic = traffic};
+    struct sample sample = {.traffic = traffic};
 
-    traffic_read(metrics, see, &look);
+    traffic_read(metrics, visit_item, &sample);
     traffic->answered = traffic->refused = traffic->failed = 0;
     for (size_t i = 0; i < TRAFFIC_SORTS; i++) {
         struct table_slot *slot;
@@ -114,9 +116,10 @@ bool traffic_look(struct traffic *traffic, struct metrics *metrics, uint64_t now
         while ((slot = table_next(&traffic->rows[i], &position)) != NULL) {
             struct traffic_row *row = slot->value;
             if (i == TRAFFIC_ROUTES && !is_first) {
-                uint64_t refused = risen(row->now[1], row->before[1]);
-                uint64_t failed = risen(row->now[2], row->before[2]);
-                traffic->answered += risen(row->now[0], row->before[0]) + refused + failed;
+                uint64_t refused = counter_delta(row->now[1], row->before[1]);
+                uint64_t failed = counter_delta(row->now[2], row->before[2]);
+                traffic->answered +=
+                    counter_delta(row->now[0], row->before[0]) + refused + failed;
                 traffic->refused += refused;
                 traffic->failed += failed;
             }
@@ -126,7 +129,7 @@ bool traffic_look(struct traffic *traffic, struct metrics *metrics, uint64_t now
     traffic->seconds = is_first ? 0 : (double)(now_ms - traffic->looked_ms) / 1000;
     traffic->span = traffic->span * FADES_TO + traffic->seconds;
     traffic->looked_ms = now_ms != 0 ? now_ms : 1;
-    return !look.failed;
+    return !sample.failed;
 }
 
 /* ---- output ---- */

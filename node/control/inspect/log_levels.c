@@ -26,7 +26,7 @@ static struct log_module modules[] = {
     {"tls"},        {"upkeep"},    {"watch"},  {NULL},
 };
 
-static void tell(struct request *request)
+static void reply_with_levels(struct request *request)
 {
     const uint64_t now_ms = time_monotonic_ms();
     struct emit emit;
@@ -98,12 +98,12 @@ static void set(struct request *request)
         return;
     }
     events_tell_request(request);
-    tell(request);
+    reply_with_levels(request);
 }
 
 static void log_levels_get(struct request *request)
 {
-    request_at_node(request, tell);
+    request_at_node(request, reply_with_levels);
 }
 
 static void log_levels_set(struct request *request)

@@ -53,7 +53,7 @@ static void on_gone(struct http_call *call)
 
 /* ---- updates ---- */
 
-static void look(struct job *job)
+static void sample_traffic(struct job *job)
 {
     struct control *control = job->owner;
     struct status_streams *status_streams = status_stream_state(control);
@@ -124,7 +124,7 @@ static void emit_cluster(struct control *control, struct buffer *text)
     buffer_deinit(&rest);
 }
 
-static void tell(struct status_stream *live, struct slice text, uint64_t now_ms)
+static void send_update(struct status_stream *live, struct slice text, uint64_t now_ms)
 {
     size_t queued = http_server_reply_queued(live->call);
 
@@ -160,8 +160,8 @@ static void looked(struct job *job)
         list_append(&all, link);
     while ((link = list_take_first(&all)) != NULL) {
         list_append(&status_streams->list, link);
-        tell(container_of(link, struct status_stream, link),
-             buffer_slice(&status_streams->text), now_ms);
+        send_update(container_of(link, struct status_stream, link),
+                    buffer_slice(&status_streams->text), now_ms);
     }
 }
 
@@ -187,7 +187,7 @@ static void status_stream_tick(struct control *control, uint64_t now_ms)
     }
     status_streams->is_looking = true;
     status_streams->looked_ms = now_ms;
-    job_start(&status_streams->job, control->loop, look, looked, control);
+    job_start(&status_streams->job, control->loop, sample_traffic, looked, control);
 }
 
 static void status_stream_get(struct request *request)

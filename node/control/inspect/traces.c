@@ -13,15 +13,15 @@
 
 #include <stdlib.h>
 
-#define BATCH_BYTES  ((size_t)512 << 10) /* a batch of this size gets no more spans */
-#define BATCH_MAX    ((size_t)4 << 20)   /* allows one more ring of spans after that */
-#define HEAD_BYTES   ((size_t)64 << 10)
-#define RESPONSE_MAX ((size_t)1 << 20)
-#define TRIES        5u
-#define RETRY_MS     1000u
-#define RETRY_MAX_MS 30000u
-#define COMPLAIN_MS  60000u
-#define TARGET       "/v1/traces"
+#define BATCH_BYTES     ((size_t)512 << 10) /* a batch of this size gets no more spans */
+#define BATCH_MAX       ((size_t)4 << 20)   /* allows one more ring of spans after that */
+#define HEAD_BYTES      ((size_t)64 << 10)
+#define RESPONSE_MAX    ((size_t)1 << 20)
+#define TRIES           5u
+#define RETRY_MS        1000u
+#define RETRY_MAX_MS    30000u
+#define LOG_INTERVAL_MS 60000u
+#define TARGET          "/v1/traces"
 
 struct batch {
     struct list_link link;
@@ -131,18 +131,18 @@ static void gather(struct traces *traces, uint64_t queue)
 
 /* ---- outcomes ---- */
 
-/* Limits a kind of warning to one per COMPLAIN_MS. */
+/* Limits a kind of warning to one per LOG_INTERVAL_MS. */
 static bool may_log(const struct traces *traces, uint64_t *logged_ms)
 {
     const uint64_t now_ms = control_now_ms(traces->control);
 
-    if (*logged_ms != 0 && now_ms - *logged_ms < COMPLAIN_MS)
+    if (*logged_ms != 0 && now_ms - *logged_ms < LOG_INTERVAL_MS)
         return false;
     *logged_ms = now_ms;
     return true;
 }
 
-static void complain(struct traces *traces, const char *why)
+static void log_failure(struct traces *traces, const char *why)
 {
     if (!may_log(traces, &traces->complained_ms))
         return;
@@ -192,7 +192,7 @@ static void settle(struct traces *traces, const struct http_outcome *outcome)
         forget(traces, batch);
         return;
     }
-    complain(traces, outcome->error);
+    log_failure(traces, outcome->error);
     for (unsigned i = 0; i < traces->failures && wait_ms < RETRY_MAX_MS; i++)
         wait_ms *= 2;
     if (wait_ms > RETRY_MAX_MS)

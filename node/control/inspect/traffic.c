@@ -45,7 +45,7 @@ static struct row *row_of(struct listing *listing, struct rows *rows, struct sli
     return row;
 }
 
-static void see(void *owner, const struct traffic_item *item)
+static void visit_item(void *owner, const struct traffic_item *item)
 {
     struct listing *listing = owner;
     struct row *row = row_of(listing, &listing->rows[item->sort], item->name);
@@ -90,7 +90,7 @@ static void run(struct job *job)
     }
     emit_key(&listing->emit, "atMs");
     emit_u64(&listing->emit, time_monotonic_ms());
-    traffic_read(listing->request->control->options.metrics, see, listing);
+    traffic_read(listing->request->control->options.metrics, visit_item, listing);
     emit_rows(&listing->emit, "routes", &listing->rows[TRAFFIC_ROUTES]);
     emit_rows(&listing->emit, "services", &listing->rows[TRAFFIC_SERVICES]);
     emit_object_end(&listing->emit);

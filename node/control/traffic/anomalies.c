@@ -34,7 +34,8 @@ struct watched_route {
     const struct plan *plan; /* borrowed; NULL: no request was seen */
     uint64_t busiest;
     struct anomaly_crowd crowd;
-    unsigned told; /* bit set of the client signals reported; one client stands for many */
+    unsigned reported; /* bit set of the client signals reported; one client stands
+                                for many */
 };
 struct watched_client {
     uint64_t key;
@@ -76,7 +77,7 @@ static void note(struct control *control, struct slice object, struct slice sign
 }
 
 /* Handles a report from another node ('E'). */
-static void anomalies_told(struct control *control, struct member_forwarded *forwarded)
+static void anomalies_receive(struct control *control, struct member_forwarded *forwarded)
 {
     struct unpack in = unpack_init(slice_from(buffer_slice(&forwarded->payload), 1));
 
@@ -90,7 +91,7 @@ static void anomalies_told(struct control *control, struct member_forwarded *for
 
 /* ---- each node ---- */
 
-static void told(struct control_call *call)
+static void on_report_done(struct control_call *call)
 {
     anomaly_state(call->control)->dropped += call->member.result != GW_OK;
     control_call_free(call);
@@ -106,18 +107,18 @@ static void describe(const struct anomaly_finding *finding, const struct cidr *c
                                         [ANOMALY_CLIENT] = "% come from one client"};
     bool is_share = finding->signal != ANOMALY_RATE && finding->signal != ANOMALY_LATENCY;
     double factor = is_share ? 100 : 1;
-    char who[UNIT_TEXT_SIZE] = "";
+    char client_text[UNIT_TEXT_SIZE] = "";
 
     if (client != NULL)
-        cidr_print(client, who);
-    snprintf(out, TEXT_SIZE, "%s%s%.1f %s at %s, where %.1f is usual", who,
+        cidr_print(client, client_text);
+    snprintf(out, TEXT_SIZE, "%s%s%.1f %s at %s, where %.1f is usual", client_text,
              client == NULL ? "" : ": ", finding->value * factor, units[finding->signal],
              node, finding->usual * factor);
 }
 
 /* `client` is NULL for an anomaly of the whole route. */
-static void tell(struct control *control, struct slice route, const struct cidr *client,
-                 const struct anomaly_finding *finding)
+static void report_anomaly(struct control *control, struct slice route,
+                           const struct cidr *client, const struct anomaly_finding *finding)
 {
     char word[32], object[TEXT_SIZE], message[TEXT_SIZE];
     struct buffer payload;
@@ -143,7 +144,7 @@ static void tell(struct control *control, struct slice route, const struct cidr 
     pack_text(&payload, signal);
     pack_text(&payload, slice_from_string(message));
     if (!control_call(control, MEMBER_FORWARD, buffer_slice(&payload), 0, CONTROL_WAIT_MS,
-                      told, NULL))
+                      on_report_done, NULL))
         anomaly_state(control)->dropped++;
     buffer_deinit(&payload);
 }
@@ -180,7 +181,7 @@ static struct watched_route *next_route(struct anomaly_state *state, size_t *pos
     return slot == NULL ? NULL : slot->value;
 }
 
-static void look(struct control *control, const struct plan *plan, uint64_t now_ms)
+static void check_route(struct control *control, const struct plan *plan, uint64_t now_ms)
 {
     struct anomaly_finding findings[ANOMALY_SIGNAL_COUNT];
     struct watched_route *route = route_of(anomaly_state(control), plan->route_stat);
@@ -198,13 +199,13 @@ static void look(struct control *control, const struct plan *plan, uint64_t now_
     route->crowd = (struct anomaly_crowd){.requests = sample.requests};
     unsigned count = anomaly_step(&route->watch, &sample, plan->anomaly->warm_up, findings);
     for (unsigned i = 0; i < count; i++)
-        tell(control, plan->route, NULL, &findings[i]);
+        report_anomaly(control, plan->route, NULL, &findings[i]);
 }
 
 /* Repeated at each step, so that the evidence is fresh when a second node reports the
  * client. */
-static void accuse(struct control *control, const struct plan *plan,
-                   const struct route_stat_report *report, uint64_t now_ms)
+static void report_for_ban(struct control *control, const struct plan *plan,
+                           const struct route_stat_report *report, uint64_t now_ms)
 {
     struct strike strike = {
         .client = report->client,
@@ -241,7 +242,7 @@ static void count_client(struct control *control, uint32_t place)
                       rules->warm_up, rules->least);
 }
 
-static void judge_client(struct control *control, uint32_t place, uint64_t now_ms)
+static void check_client(struct control *control, uint32_t place, uint64_t now_ms)
 {
     struct watched_client *client = &anomaly_state(control)->clients[place];
     struct watched_route *route = client->route;
@@ -255,12 +256,12 @@ static void judge_client(struct control *control, uint32_t place, uint64_t now_m
         anomaly_client_step(&client->watch, &route->watch, &route->crowd, &report->sample,
                             rules->warm_up, rules->least, findings);
     for (unsigned i = 0; i < count; i++) {
-        if ((route->told >> findings[i].signal & 1) == 0)
-            tell(control, route->plan->route, &report->client, &findings[i]);
-        route->told |= 1u << findings[i].signal;
+        if ((route->reported >> findings[i].signal & 1) == 0)
+            report_anomaly(control, route->plan->route, &report->client, &findings[i]);
+        route->reported |= 1u << findings[i].signal;
     }
     if (rules->action != ANOMALY_TELLS && anomaly_is_flooding(&client->watch))
-        accuse(control, route->plan, report, now_ms);
+        report_for_ban(control, route->plan, report, now_ms);
 }
 
 static void end_step(struct control *control, struct watched_route *route, uint64_t now_ms)
@@ -270,7 +271,7 @@ static void end_step(struct control *control, struct watched_route *route, uint6
         anomaly_note_busiest(&route->watch, route->busiest, warm_up);
         anomaly_state(control)->learnt += route->watch.busiest.steps >= warm_up;
         route->plan = NULL;
-        route->busiest = route->told = 0;
+        route->busiest = route->reported = 0;
     } else if (route->seen_ms != now_ms) {
         route_stats_drop(control->side.route_stats, route->id);
         table_remove(&anomaly_state(control)->routes, key_of(&route->id));
@@ -341,11 +342,11 @@ static void anomalies_tick(struct control *control, uint64_t now_ms)
     }
     for (uint32_t i = 0; i < runtime_config_plan_count(runtime); i++)
         if (runtime_config_plan_at(runtime, i)->route_stat != 0)
-            look(control, runtime_config_plan_at(runtime, i), now_ms);
+            check_route(control, runtime_config_plan_at(runtime, i), now_ms);
     for (uint32_t i = 0; i < ROUTE_STAT_CLIENTS; i++)
         count_client(control, i);
     for (uint32_t i = 0; i < ROUTE_STAT_CLIENTS; i++)
-        judge_client(control, i, now_ms);
+        check_client(control, i, now_ms);
     state->learnt = 0;
     struct watched_route *route;
     for (size_t at = 0; (route = next_route(state, &at)) != NULL;)
@@ -367,7 +368,7 @@ static void anomalies_close(struct control *control)
 }
 
 static const struct peer_handler peer_handlers[] = {
-    {PEER_RPC_ANOMALY, anomalies_told},
+    {PEER_RPC_ANOMALY, anomalies_receive},
     {0},
 };
 

@@ -41,8 +41,9 @@ static struct autoscale_item *item_of(struct autoscale_state *state, struct slic
 /* ---- the leader ---- */
 
 /* Nodes that report no load count as being as busy as those that do. */
-static struct autoscale_observation see(const struct control *control,
-                                        const struct member_list *list, struct slice region)
+static struct autoscale_observation observe_region(const struct control *control,
+                                                   const struct member_list *list,
+                                                   struct slice region)
 {
     struct autoscale_observation observation = {
         .may_shrink =
@@ -68,8 +69,8 @@ static struct autoscale_observation see(const struct control *control,
     return observation;
 }
 
-static void tell(struct control *control, const struct autoscale_item *item,
-                 uint32_t before)
+static void report_change(struct control *control, const struct autoscale_item *item,
+                          uint32_t before)
 {
     char object[80], value[24], message[80];
 
@@ -102,7 +103,8 @@ static void lead(struct control *control)
             continue;
         const struct region_spec *spec = spec_of(control, names[i]);
         const struct autoscale_rules rules = autoscale_rules_of(spec);
-        const struct autoscale_observation observation = see(control, &list, names[i]);
+        const struct autoscale_observation observation =
+            observe_region(control, &list, names[i]);
         uint32_t before = item->autoscale.desired;
         if (observation.nodes == 0) /* for example, a witness site */
             continue;
@@ -111,7 +113,7 @@ static void lead(struct control *control)
         if (autoscale_look(&item->autoscale, &rules, &observation,
                            control_now_ms(control)) &&
             before != 0 && spec != NULL && field_is_set(spec, REGION_NODES))
-            tell(control, item, before);
+            report_change(control, item, before);
         next.items[next.count++] = *item;
     }
     *state = next; /* without the regions that are gone */

@@ -94,7 +94,7 @@ static void drop(struct ban_state *state, size_t at)
 }
 
 /* Drops expired entries once the leader has them or they are too old to report. */
-static bool drop_over(struct ban_state *state, uint64_t now_ms)
+static bool drop_expired(struct ban_state *state, uint64_t now_ms)
 {
     bool is_changed = false;
 
@@ -218,7 +218,7 @@ static bool follow(struct control *control)
 /* ---- the workers ---- */
 
 /* Sends the current bans to the workers. Call it when there are new workers. */
-static void bans_tell_workers(struct control *control)
+static void bans_update_workers(struct control *control)
 {
     for (unsigned i = 0; control->has_side && i < control->side.workers; i++)
         control->side.ban(control->side.owner, i, ban_state(control)->current);
@@ -242,12 +242,13 @@ static void publish(struct control *control, uint64_t now_ms)
         return; /* out of memory: keep the previous set */
     banned_unref(state->current);
     state->current = next;
-    bans_tell_workers(control);
+    bans_update_workers(control);
 }
 
 /* ---- the leader ---- */
 
-static void hear(struct control *control, const struct ban_act *acts, size_t count)
+static void receive_reports(struct control *control, const struct ban_act *acts,
+                            size_t count)
 {
     struct ban_state *state = ban_state(control);
 
@@ -258,7 +259,7 @@ static void hear(struct control *control, const struct ban_act *acts, size_t cou
 }
 
 /* Handles a report from another node ('A'). */
-static void bans_told(struct control *control, struct member_forwarded *forwarded)
+static void bans_receive(struct control *control, struct member_forwarded *forwarded)
 {
     struct slice payload = slice_from(buffer_slice(&forwarded->payload), 1);
     struct ban_act acts[BANS_BATCH];
@@ -268,7 +269,7 @@ static void bans_told(struct control *control, struct member_forwarded *forwarde
         if (acts[i].type != BAN_ON_EVIDENCE || acts[i].about.evidence_count != 1 ||
             acts[i].about.evidence[0].node != forwarded->from)
             count = 0;
-    hear(control, acts, count);
+    receive_reports(control, acts, count);
     control_answer(control, forwarded, count > 0 ? SLICE("\x01") : SLICE(""));
 }
 
@@ -325,7 +326,7 @@ static void lead(struct control *control)
 
 /* ---- reporting to the leader ---- */
 
-static void told(struct control_call *call)
+static void on_report_done(struct control_call *call)
 {
     struct ban_state *state = ban_state(call->control);
     bool is_heard =
@@ -339,7 +340,7 @@ static void told(struct control_call *call)
     control_call_free(call);
 }
 
-static void tell(struct control *control, uint64_t now_ms)
+static void send_reports(struct control *control, uint64_t now_ms)
 {
     struct ban_state *state = ban_state(control);
     const uint64_t term = control->view == NULL ? 0 : control->view->replica.term;
@@ -367,14 +368,14 @@ static void tell(struct control *control, uint64_t now_ms)
     if (count == 0)
         return;
     if (control_is_leader(control)) {
-        hear(control, acts, count);
+        receive_reports(control, acts, count);
         return;
     }
     buffer_init(&payload, 0);
     buffer_append_byte(&payload, PEER_RPC_BAN_EVIDENCE);
     bans_pack(&payload, acts, count);
     state->is_telling = control_call(control, MEMBER_FORWARD, buffer_slice(&payload), 0,
-                                     CONTROL_WAIT_MS, told, NULL);
+                                     CONTROL_WAIT_MS, on_report_done, NULL);
     buffer_deinit(&payload);
 }
 
@@ -385,13 +386,13 @@ static void bans_tick_node(struct control *control, uint64_t now_ms)
     struct ban_state *state = ban_state(control);
     bool is_changed = take_strikes(control, now_ms);
 
-    is_changed |= drop_over(state, now_ms);
+    is_changed |= drop_expired(state, now_ms);
     is_changed |= follow(control);
     if (is_changed)
         publish(control, now_ms);
     if (control->nodes.format < BANS_FORMAT)
         return; /* a ban could not be recorded */
-    tell(control, now_ms);
+    send_reports(control, now_ms);
     lead(control);
 }
 
@@ -445,7 +446,7 @@ void bans_emit_local(struct emit *emit, const struct control *control)
 }
 
 static const struct peer_handler peer_handlers[] = {
-    {PEER_RPC_BAN_EVIDENCE, bans_told},
+    {PEER_RPC_BAN_EVIDENCE, bans_receive},
     {0},
 };
 
@@ -454,7 +455,7 @@ static struct control_module bans_module = {
     .order = ORDER_BANS,
     .state_size = sizeof(struct ban_state),
     .tick = bans_tick_node,
-    .on_workers_changed = bans_tell_workers,
+    .on_workers_changed = bans_update_workers,
     .close = bans_close,
     .peer_handlers = peer_handlers,
 };

@@ -42,7 +42,7 @@ static struct slice name_of(const struct verdict_key *parts)
                         (parts->route.size > 0 ? 1 + parts->route.size : 0));
 }
 
-static bool is_way_out(struct listing *listing, struct slice region)
+static bool is_egress_broken(struct listing *listing, struct slice region)
 {
     struct breaker breaker;
 
@@ -68,7 +68,7 @@ static void emit_outlook(struct listing *listing, const struct verdict_key *part
                 rules->ratio / 100, rules->min_requests, rules->window_ms / 1000);
             break;
         }
-        if (is_way_out(listing, parts->region)) {
+        if (is_egress_broken(listing, parts->region)) {
             snprintf(text, sizeof text,
                      "the region's egress path is broken: nodes that cannot reach the "
                      "service send it no requests until the path recovers; next: gwctl "

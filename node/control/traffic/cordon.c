@@ -53,7 +53,7 @@ static void set(struct control *control, bool is_on)
 }
 
 /* Restores the drain state at startup. */
-static void cordon_recall(struct control *control)
+static void cordon_restore(struct control *control)
 {
     char path[PATH_MAX];
 
@@ -114,7 +114,7 @@ static const char *state_of(const struct control *control)
     return is_named || is_called ? "draining" : "drained";
 }
 
-static void tell(struct request *request)
+static void reply_with_state(struct request *request)
 {
     struct control *control = request->control;
     struct emit emit;
@@ -147,7 +147,7 @@ static void order(struct request *request, bool is_on)
         control_status_send(control);
         events_tell_request(request);
     }
-    tell(request);
+    reply_with_state(request);
 }
 
 static void begin(struct request *request)
@@ -162,7 +162,7 @@ static void end(struct request *request)
 
 static void cordon_get(struct request *request)
 {
-    request_at_node(request, tell);
+    request_at_node(request, reply_with_state);
 }
 
 static void cordon_begin(struct request *request)
@@ -222,7 +222,7 @@ static struct control_module cordon_module = {
     .order = ORDER_CORDON,
     .state_size = sizeof(struct cordon),
     .routes = admin_routes,
-    .load = cordon_recall,
+    .load = cordon_restore,
     .tick = on_tick,
     .is_ready = check_ready,
     .pack_status = cordon_pack,

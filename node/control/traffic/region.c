@@ -273,7 +273,8 @@ static void take_loads(struct region_act *act, const struct member_list *list)
     }
 }
 
-static void look(struct control *control, struct region_act *act, uint64_t now_ms)
+static void observe_regions(struct control *control, struct region_act *act,
+                            uint64_t now_ms)
 {
     struct region_state *state = region_state(control);
     struct reachability_site sites[REACHABILITY_SITES_MAX];
@@ -319,7 +320,7 @@ void region_act_of(struct control *control, struct region_act *ret_act)
     rules_of(control, &ret_act->rules);
     name_regions(control, ret_act);
     if (control->view != NULL)
-        look(control, ret_act, control_now_ms(control));
+        observe_regions(control, ret_act, control_now_ms(control));
 }
 
 /* ---- decisions ---- */
@@ -339,7 +340,7 @@ bool region_is_avoided(const struct control *control, struct slice name)
 }
 
 /* A declared capacity is a limit only while this region stands in for another. */
-static void tell_workers(struct control *control, const struct region_act *act)
+static void update_workers(struct control *control, const struct region_act *act)
 {
     uint64_t avoided = 0, excess = 0;
     bool stands_in = false;
@@ -372,7 +373,7 @@ static void region_tick(struct control *control)
     struct buffer command;
 
     region_act_of(control, &act);
-    tell_workers(control, &act);
+    update_workers(control, &act);
     if (!control_is_leader(control) || !control->view->replica.is_ready || state->is_out ||
         control->nodes.format < 3)
         return;
