@@ -44,7 +44,9 @@ static void take_read(struct control *control)
     } else {
         /* The edition before goes on serving; the next change tries again. */
         log_event(LOG_ERROR, "control", "catalog unreadable",
-                  LOG_STR("why", catalog_source(control)->read_err.text));
+                  LOG_STR("why", catalog_source(control)->read_err.text),
+                  LOG_MESSAGE("could not read the configuration from the store; the "
+                              "previous one stays in use"));
     }
 }
 

@@ -64,11 +64,11 @@ static enum result check_cluster(struct control *control, struct error *err)
         result = meta_cluster_get(txn, &id);
     if (result == GW_OK &&
         !slice_equal(id, slice_from_string(control->options.identity.cluster_id)))
-        error_set(
-            err, result = GW_FOREIGN,
-            "the data of '%s' belongs to cluster %.*s, its identity to cluster %s: put "
-            "back the directory as it was",
-            control->options.data_dir, SLICE_ARG(id), control->options.identity.cluster_id);
+        error_set(err, result = GW_FOREIGN,
+                  "the data of '%s' belongs to cluster %.*s, but its identity belongs to "
+                  "cluster %s: restore the directory's original files",
+                  control->options.data_dir, SLICE_ARG(id),
+                  control->options.identity.cluster_id);
     else if (result != GW_OK && result != GW_NOT_FOUND)
         error_set(err, result, "read the store: %s", result_text(result));
     else
@@ -188,7 +188,8 @@ static enum result start_all(struct control *control, struct error *err)
     control_status_send(control);
     log_event(LOG_INFO, "control", "started", LOG_STR("region", control->region),
               LOG_U64("revision", control->visible->catalog.revision),
-              LOG_U64("took_ms", time_monotonic_ms() - control->started_ms));
+              LOG_U64("took_ms", time_monotonic_ms() - control->started_ms),
+              LOG_MESSAGE("the node has started"));
     if (control->options.started != NULL)
         control->options.started(control->options.owner);
     return GW_OK;

@@ -18,7 +18,8 @@ static void drain_over(uv_timer_t *timer)
 {
     struct control *control = timer->data;
 
-    log_event(LOG_WARN, "control", "drain ran out of time");
+    log_event(LOG_WARN, "control", "drain ran out of time",
+              LOG_MESSAGE("the drain timed out before all requests had completed"));
     control_end(control, GW_OK, "");
 }
 
@@ -72,12 +73,14 @@ void drain_on_signal(uv_signal_t *handle, int number)
     uint32_t delay_ms = number == SIGINT ? 0 : control->options.drain_delay_ms;
 
     if (control->is_draining) {
-        log_event(LOG_WARN, "control", "drain cut short");
+        log_event(LOG_WARN, "control", "drain cut short",
+                  LOG_MESSAGE("another signal ended the drain early"));
         control_end(control, GW_OK, "");
         return;
     }
     log_event(LOG_INFO, "control", "draining", LOG_U64("delay_ms", delay_ms),
-              LOG_U64("wait_ms", control->options.drain_wait_ms));
+              LOG_U64("wait_ms", control->options.drain_wait_ms),
+              LOG_MESSAGE("the node is draining before it shuts down"));
     control->is_draining = true;
     if (control->is_handing_over)
         pause_servers(control, false);
@@ -127,7 +130,8 @@ void drain_on_hangup(uv_signal_t *handle, int number)
     struct control_reload fresh;
 
     (void)number;
-    log_event(LOG_INFO, "control", "reading gwd.yaml again");
+    log_event(LOG_INFO, "control", "reading gwd.yaml again",
+              LOG_MESSAGE("reloading gwd.yaml"));
     if (control->options.reload == NULL ||
         !control->options.reload(control->options.owner, &fresh))
         return;

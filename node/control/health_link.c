@@ -23,8 +23,11 @@ static void start_health(struct control *control)
                              &err) == GW_OK;
     if (control->is_health_up)
         return;
-    log_event(LOG_ERROR, "control", "no health: all upstreams are taken for well",
-              LOG_STR("why", err.text));
+    log_event(
+        LOG_ERROR, "control", "no health: all upstreams are taken for well",
+        LOG_STR("why", err.text),
+        LOG_MESSAGE(
+            "could not start the health thread; all upstreams are treated as healthy"));
 }
 
 static void pass_to_health(struct control *control, struct member_forwarded *forwarded)

@@ -43,7 +43,8 @@ static void take_visible(struct control *control, uint64_t index, uint64_t revis
     enum result result = nodes_read(control->env, &nodes);
     if (result != GW_OK) {
         log_event(LOG_ERROR, "control", "node records unreadable",
-                  LOG_STR("why", result_text(result)));
+                  LOG_STR("why", result_text(result)),
+                  LOG_MESSAGE("could not read the node records from the store"));
     } else {
         take_nodes(control, &nodes);
         if (nodes.state.revision > control->visible_revision)
@@ -57,16 +58,17 @@ static void take_visible(struct control *control, uint64_t index, uint64_t revis
 static void take_halt(struct control *control, enum result cause)
 {
     control->is_halted = true;
-    log_event(LOG_ERROR, "control", "member halted",
-              LOG_STR("effect",
-                      cause == GW_MAP_FULL
-                          ? "traffic is served from memory; raise store.mapSize in "
-                            "gwd.yaml and restart the node"
-                      : cause == GW_DISK_LOW
-                          ? "traffic is served from memory; make room on the disk, and the "
-                            "member comes back by itself"
-                          : "traffic is served from memory; see the log above, mend "
-                            "the disk, restart"));
+    log_event(
+        LOG_ERROR, "control", "member halted",
+        LOG_STR("effect", cause == GW_MAP_FULL
+                              ? "traffic is served from memory; raise store.mapSize in "
+                                "gwd.yaml and restart the node"
+                          : cause == GW_DISK_LOW
+                              ? "traffic is served from memory; free disk space, and the "
+                                "member resumes automatically"
+                              : "traffic is served from memory; see the log above, repair "
+                                "the disk and restart the node"),
+        LOG_MESSAGE("the Raft member has halted after a storage error"));
     if (control->options.exit_on_disk_error)
         control_end(control, GW_IO, "the log cannot be written (onDiskError: exit)");
 }
@@ -90,7 +92,10 @@ static void take_view(struct control *control, struct member_view *view)
         log_event(
             LOG_INFO, "control", view->replica.leader == 0 ? "no leader" : "leader known",
             LOG_U64("term", view->replica.term), LOG_U64("leader", view->replica.leader),
-            LOG_STR("name", leader == NULL ? "" : leader->name));
+            LOG_STR("name", leader == NULL ? "" : leader->name),
+            LOG_MESSAGE(view->replica.leader == 0
+                            ? "this node knows no leader"
+                            : "this node has learned which node is the leader"));
     }
     CONTROL_NOTIFY(on_view, control, old);
     member_view_free(old);

@@ -154,7 +154,7 @@ check "nor anybody in its place" readyz_is 1 200
 expect 0 "who is left is" gw 1 drain
 says "and says that it is alone" '^stale: revision ' '^eu-1 draining$'
 expect 6 "a level is set where it can be" gw 1 log level peers=debug --node all --timeout 5s
-says "and who is missing named" '^eu-1 +peers +debug' "node 'us-1' does not answer"
+says "and who is missing named" '^eu-1 +peers +debug' "node 'us-1' does not respond"
 expect 0 "a bundle is made" gw 1 debug bundle --out bundle.json
 check "with all its parts" is_true '(del(.at, .metrics) | all(.[], .resources[]; type == "object" and .code == null)) and
     .status.health == "no-quorum" and (.metrics | contains("gw_raft_term")) and .resources.webhook.items[0].spec.secret.sealed == "(hidden)"' bundle.json

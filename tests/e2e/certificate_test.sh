@@ -140,7 +140,7 @@ metadata: {name: other}
 spec: {bind: "127.0.0.1:$other", tls: {certificates: [other]}}
 EOC
 gw 1 apply -f "$dir/other.yaml" >/dev/null
-misnamed() { grep -aq "listener failed.*the certificate is not for 'z.example.org'" "${data[1]}.log"; }
+misnamed() { grep -aq "listener failed.*the certificate does not cover 'z.example.org'" "${data[1]}.log"; }
 check "a file for other hosts than the object says is not shown" wait_until 10 misnamed
 
 # Hot: a connection stays, new handshakes see the new one.

@@ -56,12 +56,12 @@ done
 check "with a full disk the member halts" wait_until 10 is_halted
 note "after $n writes of 40 KiB"
 check "the process is the same" kill -0 "$process"
-check "the log says that it comes back" wait_until 10 grep -q 'comes back by itself' "${data[$sick]}.log"
+check "the log says that it comes back" wait_until 10 grep -q 'resumes automatically' "${data[$sick]}.log"
 expect 0 "the others take writes" gw 3 apply -f <(route full /full)
 check "and serve them" eval 'wait_until 5 serves 1 /full && wait_until 5 serves 3 /full'
 check "it serves what it had" serves $sick /low
 expect 6 "a write at it is refused" gw $sick apply -f <(route no /no)
-says "with what is to be done" 'room on its disk' 'next: '
+says "with what is to be done" 'its disk is full' 'next: '
 halted() { gw $sick cluster status -o json 2>/dev/null | is_true --arg n "${name[$sick]}" 'any(.members[]; .name == $n and .state == "halted")'; }
 check "its own status says halted" halted
 

@@ -18,7 +18,7 @@ low() { [ "$(metric 1 gw_disk_low)" = "$1" ]; }
 check "its disk is low" wait_until 10 low 1
 check "an event tells of it, which is written all the same" wait_until 10 has_event 1 disk-low low
 expect 1 "a write is refused" gw 1 apply -f <(route more /more)
-says "with the figures, and what to do" "the disk of 'eu-1', which leads, has [0-9]+ MiB left and 24 MiB are needed" '^next: df -h '
+says "with the figures, and what to do" "the disk of the leader 'eu-1' has [0-9]+ MiB left and 24 MiB are needed" '^next: df -h '
 expect 1 "as JSON" gw 1 apply -f <(route more /more) -o json
 check "the problem is 503 disk_low" is_true '.status == 503 and .code == "disk_low"' "$dir/err"
 expect 1 "a token is refused too" gw 1 cluster token create

@@ -15,7 +15,7 @@ node_kill 2
 unseen() { gw 1 cluster members -o json | is_true 'any(.members[]; .name == "us-1" and .state == "unreachable")'; }
 check "the stand-by is gone" wait_until 10 unseen
 expect 5 "the only voter is not removed, not by force" gw 1 cluster remove eu-1 --yes --force
-says "since nobody could take its vote" 'no quorum|would vote' '^next: '
+says "since nobody could take its vote" 'no quorum|may vote' '^next: '
 check "nor does it offer to" eval '! grep -q -- "--force does it" "$dir/err"'
 expect 0 "writes go on" gw 1 apply -f <(route one /one)
 

@@ -110,7 +110,7 @@ check "this one does" wait_until 20 healthy 1
 with "$old" node_join 4 --wait 1s
 check "the version before does not join" [ $? = 5 ]
 tail -n 3 "${data[4]}.log" >"$dir/out"
-says "and says why" 'reads formats up to 1, the cluster stores format 7'
+says "and says why" 'reads formats up to 1, but the cluster stores format 7'
 
 # A new cluster begins with the newest.
 node_plan 5

@@ -45,9 +45,10 @@ static bool is_allowed(struct request *request, enum least least)
     if (least != LEAST_NOBODY && has >= least)
         return true;
     request->control->requests_refused++;
-    request_fail(request, GW_FORBIDDEN, "%.*s %.*s takes the role %s, and yours is %s",
+    request_fail(request, GW_FORBIDDEN,
+                 "%.*s %.*s requires the role %s, but your role is %s",
                  SLICE_ARG(request->method), SLICE_ARG(request->path),
-                 least == LEAST_NOBODY ? "of nobody"
+                 least == LEAST_NOBODY ? "(none is allowed)"
                                        : admin_role_word((enum admin_role)(least - 1)),
                  admin_role_word(request->rights.role));
     return false;
@@ -102,10 +103,10 @@ static void dispatch(struct request *request)
         return;
     }
     if (used != 0)
-        request_fail(request, GW_METHOD_NOT_ALLOWED, "'%.*s' takes %s, not %.*s",
+        request_fail(request, GW_METHOD_NOT_ALLOWED, "'%.*s' allows %s, not %.*s",
                      SLICE_ARG(request->path), request->allow, SLICE_ARG(request->method));
     else
-        request_fail(request, GW_NOT_FOUND, "the admin API has nothing at '%.*s'",
+        request_fail(request, GW_NOT_FOUND, "unknown admin API path '%.*s'",
                      SLICE_ARG(request->path));
 }
 
@@ -146,11 +147,13 @@ static enum result let_in(const struct control *control, const struct http_call 
 
     if (!admin_client.is_local && header.data != NULL &&
         !rbac_read_bearer(header, &admin_client.token))
-        return error_set(err, GW_UNAUTHORISED, "authorization takes Bearer and a token");
+        return error_set(err, GW_UNAUTHORISED,
+                         "invalid Authorization header: expected 'Bearer TOKEN'");
     if (login_throttle != NULL && admin_client.token.data != NULL &&
         !login_throttle_may_try(login_throttle, admin_client.address, now_ms))
-        return error_set(err, GW_LIMIT,
-                         "too many wrong tokens came from this address: wait a little");
+        return error_set(
+            err, GW_LIMIT,
+            "too many wrong tokens came from this address: try again in a moment");
     buffer_init(&subject, SUBJECT_MAX);
     if (http_call_subject(call, &subject))
         admin_client.subject = buffer_slice(&subject);
@@ -203,18 +206,19 @@ static void handle(struct http_call *call, void *owner)
     if (dashboard_forbids(call)) {
         control->requests_refused++;
         refuse(call, GW_FORBIDDEN,
-               "a browser may only look, at what the dashboard shows: gwctl does the rest");
+               "a browser may only read what the dashboard shows: use gwctl for other "
+               "requests");
         return;
     }
     if (control->request_count >= REQUESTS_MAX ||
         control->body_bytes + call->body.size > CONTROL_BODIES_MAX) {
         control->requests_refused++;
-        refuse(call, GW_LIMIT, "too many requests are in work: try again in a moment");
+        refuse(call, GW_LIMIT, "too many requests are in progress: try again in a moment");
         return;
     }
     struct request *request = request_from_call(control, call, &rights);
     if (request == NULL)
-        refuse(call, GW_NO_MEMORY, "take the request");
+        refuse(call, GW_NO_MEMORY, "accept the request");
     else
         dispatch(request);
 }

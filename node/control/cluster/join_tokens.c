@@ -106,22 +106,24 @@ static bool read_request(struct request *request, struct slice *ret_role,
         *ret_role = text;
     if (!node_role_is_known(*ret_role)) {
         request_fail(request, GW_INVALID,
-                     "role is '%.*s': auto, voter, standby or witness is needed",
+                     "invalid role '%.*s': expected auto, voter, standby or witness",
                      SLICE_ARG(*ret_role));
         return false;
     }
     text = value_text(body, "ttl");
     if (text.size != 0 && (!duration_parse(text, ret_ttl_ms) || *ret_ttl_ms == 0 ||
                            *ret_ttl_ms > TTL_MAX_MS)) {
-        request_fail(request, GW_INVALID, "ttl is '%.*s': 1ms to 30d is needed",
+        request_fail(request, GW_INVALID,
+                     "invalid ttl '%.*s': expected a duration from 1ms to 30d",
                      SLICE_ARG(text));
         return false;
     }
     text = value_text(body, "uses");
     if (text.size != 0 &&
         (!slice_parse_u64(text, ret_uses) || *ret_uses == 0 || *ret_uses > USES_MAX)) {
-        request_fail(request, GW_INVALID, "uses is '%.*s': 1 to %d is needed",
-                     SLICE_ARG(text), USES_MAX);
+        request_fail(request, GW_INVALID,
+                     "invalid uses '%.*s': expected a number from 1 to %d", SLICE_ARG(text),
+                     USES_MAX);
         return false;
     }
     return true;
@@ -154,7 +156,7 @@ static void create(struct request *request)
     }
     struct creating *creating = calloc(1, sizeof *creating);
     if (creating == NULL) {
-        request_fail(request, GW_NO_MEMORY, "make a token");
+        request_fail(request, GW_NO_MEMORY, "create a join token");
         return;
     }
     creating->request = request;
@@ -177,7 +179,7 @@ static void create(struct request *request)
         !control_call(control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0, created,
                       creating)) {
         free(creating);
-        request_fail(request, GW_NO_MEMORY, "make a token");
+        request_fail(request, GW_NO_MEMORY, "create a join token");
     }
     buffer_deinit(&command);
 }
@@ -250,7 +252,7 @@ static void revoke_token(struct request *request)
     if (!token_delete_encode(&command, &header, request->parts[3]) ||
         !control_call(request->control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0,
                       request_removed, request))
-        request_fail(request, GW_INVALID, "'%.*s' is no token's id",
+        request_fail(request, GW_INVALID, "invalid join token ID '%.*s'",
                      SLICE_ARG(request->parts[3]));
     buffer_deinit(&command);
 }

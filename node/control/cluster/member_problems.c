@@ -160,11 +160,13 @@ static void log_change(const struct member_line *line, enum member_problem probl
     if (problem != MEMBER_PROBLEM_NONE)
         log_event(LOG_WARN, "control", "a member has a problem", LOG_STR("name", name),
                   LOG_STR("problem", member_problem_name(problem)),
-                  LOG_STR("next", "gwctl doctor"));
+                  LOG_STR("next", "gwctl doctor"),
+                  LOG_MESSAGE("a member is stuck, cloned or restored from an older copy"));
     else if (line->is_reachable)
         log_event(LOG_INFO, "control", "a member's problem has ended",
                   LOG_STR("name", name),
-                  LOG_STR("problem", member_problem_name(line->problem)));
+                  LOG_STR("problem", member_problem_name(line->problem)),
+                  LOG_MESSAGE("a member works normally again"));
 }
 
 /* A catch-up is often over before the next tick, so the counter is what gets logged. */
@@ -177,7 +179,8 @@ static void log_own_restore(const struct control *control,
         log_event(LOG_WARN, "control",
                   "this node had lost log entries that it acknowledged; its data directory "
                   "was probably restored from an older copy",
-                  LOG_STR("effect", "it abstains from elections until it has caught up"));
+                  LOG_STR("effect", "it abstains from elections until it has caught up"),
+                  LOG_MESSAGE("this node lost acknowledged log entries"));
     diagnostics->restores_logged = restores;
 }
 

@@ -114,8 +114,8 @@ static bool refuse_below_quorum(struct request *request, const struct member_lis
 
     if (!has_other_candidate(request->control, node)) {
         request_fail(request, GW_CONFLICT,
-                     "'%s' is the last node that would vote; next: gwctl cluster role NODE "
-                     "auto, for another one",
+                     "'%s' is the last node that may vote; next: gwctl cluster role NODE "
+                     "auto, for another node",
                      node->name);
         return true;
     }
@@ -125,10 +125,10 @@ static bool refuse_below_quorum(struct request *request, const struct member_lis
     if (left != 0 && have >= left / 2 + 1)
         return false;
     request_fail(request, GW_CONFLICT,
-                 "without '%s' %u of %u voters would be there: no quorum; next: start the "
-                 "nodes that are missing, or join another one first%s",
+                 "without '%s' only %u of %u voters would be available: no quorum; next: "
+                 "start the missing nodes, or join another node first%s",
                  node->name, have, left,
-                 may_force ? " (--force does it all the same)" : "");
+                 may_force ? " (--force overrides this check)" : "");
     return true;
 }
 
@@ -215,7 +215,7 @@ static void propose(struct request *request, bool encoded, struct buffer *comman
 {
     if (!encoded || !control_call(request->control, MEMBER_PROPOSE, buffer_slice(command),
                                   0, 0, change_done, request))
-        request_fail(request, GW_INVALID, "the change does not encode");
+        request_fail(request, GW_INVALID, "could not encode the change");
     buffer_deinit(command);
 }
 
@@ -318,7 +318,7 @@ static void transfer(struct request *request)
     } else if (to.size != 0) {
         transfer_to(request, node);
     } else {
-        begin_transfer(request, 0, "nobody has taken over yet");
+        begin_transfer(request, 0, "no other node has taken over yet");
     }
 }
 
@@ -374,8 +374,8 @@ static void remove_node(struct request *request)
     }
     if (control->nodes.count == 1) {
         request_fail(request, GW_CONFLICT,
-                     "'%s' is the last node; next: stop it and remove its data directory, "
-                     "if the cluster is to end",
+                     "'%s' is the last node; next: to shut down the cluster, stop the node "
+                     "and remove its data directory",
                      node->name);
         return;
     }
@@ -385,7 +385,8 @@ static void remove_node(struct request *request)
     bool is_forced = request_flag(request, "force") && !is_last;
     bool is_self = node->id == control->options.identity.node_id;
     if (is_forced && is_self && list.voters > 1) {
-        begin_transfer(request, 0, "it leads, and nobody has taken over yet");
+        begin_transfer(request, 0,
+                       "it is the leader, and no other node has taken over yet");
         return;
     }
     if (is_forced || line == NULL || !line->is_voter) {
@@ -394,11 +395,12 @@ static void remove_node(struct request *request)
     }
     if (refuse_below_quorum(request, &list, node, !is_last))
         return;
-    snprintf(why, sizeof why,
-             is_self
-                 ? "'%s' leads, and nobody has taken over yet"
-                 : "'%s' still votes; another one takes its vote first where there is one",
-             node->name);
+    snprintf(
+        why, sizeof why,
+        is_self
+            ? "'%s' is the leader, and no other node has taken over yet"
+            : "'%s' still votes; its vote first moves to another node, if one is available",
+        node->name);
     write_answer(request, node, "removed", line->role, false, true, why);
     if (wants_vote(node))
         propose_role(request, node, SLICE("standby"));
@@ -434,11 +436,11 @@ static void explain_waiting(const struct control *control, const struct member_l
         snprintf(why, 256, "'%s' cannot be reached; it gets its vote once it is caught up",
                  node->name);
     else if (limit == 1)
-        snprintf(why, 256, "one voter is the shape of %u node%s that would vote", willing,
-                 willing == 1 ? "" : "s");
+        snprintf(why, 256, "the cluster uses one voter with %u node%s that may vote",
+                 willing, willing == 1 ? "" : "s");
     else if (named >= limit)
         snprintf(why, 256,
-                 "all %u votes are given to nodes asked for by name; take one by gwctl "
+                 "all %u votes belong to nodes with an explicit role; free one with gwctl "
                  "cluster role NODE auto",
                  limit);
     else
@@ -467,7 +469,7 @@ static void role(struct request *request)
     }
     if (!node_role_is_known(wanted)) {
         request_fail(request, GW_INVALID,
-                     "role is '%.*s': auto, voter, standby or witness is needed",
+                     "invalid role '%.*s': expected auto, voter, standby or witness",
                      SLICE_ARG(wanted));
         return;
     }
@@ -480,9 +482,10 @@ static void role(struct request *request)
         return;
     bool is_done = gives_up ? !is_voter : is_voter || slice_equal(wanted, SLICE("auto"));
     if (!is_done && gives_up)
-        snprintf(why, sizeof why,
-                 "'%s' still votes; another one takes its vote first where there is one",
-                 node->name);
+        snprintf(
+            why, sizeof why,
+            "'%s' still votes; its vote first moves to another node, if one is available",
+            node->name);
     else if (!is_done)
         explain_waiting(control, &list, node, line, why);
     snprintf(wanted_text, sizeof wanted_text, "%.*s", SLICE_ARG(wanted));

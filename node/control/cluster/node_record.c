@@ -33,7 +33,8 @@ static void record_told(struct control_call *call)
         node_record_state(control)->has_told_record = true; /* refused for good, or done */
     if (result == GW_INVALID)
         log_event(LOG_ERROR, "control", "the cluster refuses this node's place",
-                  LOG_STR("region", control->region));
+                  LOG_STR("region", control->region),
+                  LOG_MESSAGE("the cluster rejected the update of this node's record"));
     control_call_free(call);
 }
 

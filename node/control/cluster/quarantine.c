@@ -30,10 +30,12 @@ static void tell_peers(struct control *control, const struct member_list *list,
         const struct member_line *line = &list->lines[i];
         bool differs = divergence_differs(&control->divergence, line->id, now_ms);
         if (differs && !line->is_quarantined && control->divergence.is_split)
-            log_event(LOG_ERROR, "control", "a node's state differs from this one's",
-                      LOG_U64("id", line->id),
-                      LOG_STR("name", line->node == NULL ? "" : line->node->name),
-                      LOG_U64("index", line->visible));
+            log_event(
+                LOG_ERROR, "control", "a node's state differs from this one's",
+                LOG_U64("id", line->id),
+                LOG_STR("name", line->node == NULL ? "" : line->node->name),
+                LOG_U64("index", line->visible),
+                LOG_MESSAGE("the replicated state of a peer differs from this node's"));
     }
 }
 
@@ -44,15 +46,19 @@ static void changed(struct control *control, bool was_quarantined)
     if (is_quarantined == was_quarantined)
         return;
     if (is_quarantined)
-        log_event(LOG_ERROR, "control", "quarantined",
-                  LOG_STR("why", "a majority of the voters is one in having another state"),
-                  LOG_U64("index", control->divergence.differs_at),
-                  LOG_STR("effect", "traffic is served as before, writes are refused, "
-                                    "leadership is given away"),
-                  LOG_STR("next", "stop it and gwctl cluster join --replace, or restore"));
+        log_event(
+            LOG_ERROR, "control", "quarantined",
+            LOG_STR("why", "a majority of the voters agree on a different state"),
+            LOG_U64("index", control->divergence.differs_at),
+            LOG_STR("effect", "traffic is served as before, writes are refused, leadership "
+                              "is transferred"),
+            LOG_STR("next", "stop it and gwctl cluster join --replace, or restore"),
+            LOG_MESSAGE(
+                "this node is quarantined because its state differs from the majority's"));
     else
         log_event(LOG_INFO, "control", "quarantine over",
-                  LOG_STR("why", "the state is that of the majority again"));
+                  LOG_STR("why", "the state matches the majority's again"),
+                  LOG_MESSAGE("this node is no longer quarantined"));
     control_status_send(control);
     if (!is_quarantined)
         CONTROL_NOTIFY(on_quarantine_end, control);
@@ -99,10 +105,10 @@ static void quarantine_tick(struct control *control, uint64_t now_ms)
     if (!divergence_look(divergence, &news, now_ms))
         return;
     if (divergence->is_split && !was_split) {
-        log_event(
-            LOG_ERROR, "control", "states differ and no majority is one",
-            LOG_STR("effect", "nobody is quarantined"),
-            LOG_STR("next", "compare gw_state_digest; restore a snapshot from before"));
+        log_event(LOG_ERROR, "control", "states differ and no majority is one",
+                  LOG_STR("effect", "no node is quarantined"),
+                  LOG_STR("next", "compare gw_state_digest; restore an earlier snapshot"),
+                  LOG_MESSAGE("replica states have diverged and no majority agrees"));
         tell_peers(control, &list, now_ms);
     }
     if (divergence->is_lagging != was_lagging)
@@ -110,7 +116,10 @@ static void quarantine_tick(struct control *control, uint64_t now_ms)
                   divergence->is_lagging ? "applies what was committed too slowly"
                                          : "applies what was committed in time again",
                   LOG_U64("committed", control->view->replica.commit),
-                  LOG_U64("visible", control->view->replica.visible));
+                  LOG_U64("visible", control->view->replica.visible),
+                  LOG_MESSAGE(divergence->is_lagging
+                                  ? "this node is slow to apply committed entries"
+                                  : "this node applies committed entries in time again"));
     changed(control, was_quarantined);
     if (divergence->is_quarantined || was_quarantined) /* again: it may be a new member */
         member_quarantine_set(control->member, divergence->is_quarantined);

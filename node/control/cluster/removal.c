@@ -19,7 +19,8 @@ static void node_status_notice_removal(struct control *control)
         log_event(LOG_ERROR, "control", "this node was removed from the cluster",
                   LOG_STR("effect", "traffic is served as last configured, readyz fails"),
                   LOG_STR("next", "stop it; to come back, empty its data directory and "
-                                  "gwctl cluster join"));
+                                  "gwctl cluster join"),
+                  LOG_MESSAGE("this node is no longer a member of the cluster"));
     control->is_removed = was_removed(control);
 }
 

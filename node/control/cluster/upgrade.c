@@ -229,8 +229,8 @@ static bool refuse_standing(struct request *request)
     if (why[0] == '\0')
         return false;
     request_fail(request, GW_CONFLICT,
-                 "%s; next: run the newer gwd on each of them, then the same again; who is "
-                 "gone for good: gwctl cluster remove NODE",
+                 "%s; next: run the newer gwd on each of them, then repeat the command; "
+                 "for a node that is permanently gone: gwctl cluster remove NODE",
                  why);
     return true;
 }

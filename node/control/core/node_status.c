@@ -65,7 +65,8 @@ static void node_status_warn_no_contact(const struct control *control, uint64_t 
               LOG_STR("advertise", control->options.peer_advertise),
               LOG_STR("listen", control->options.peer_listen),
               LOG_STR("next", "check that the cluster has a leader, and that the "
-                              "advertised address leads to the listen address"));
+                              "advertised address leads to the listen address"),
+              LOG_MESSAGE("this node has joined, but no member has contacted it"));
 }
 
 /* ---- what this node tells the others ---- */

@@ -112,7 +112,7 @@ static enum result grant(const struct resource *resource,
 {
     if (!rbac_may_come_from(resource->admin, admin_client->address))
         return error_set(err, GW_FORBIDDEN,
-                         "Admin/%.*s may not come from this address: see its sources",
+                         "Admin/%.*s may not connect from this address: see its sources",
                          SLICE_ARG(resource->name));
     *ret_rights = (struct rbac){.role = (enum admin_role)resource->admin->role,
                                 .kinds = kinds_of(resource->admin)};
@@ -143,9 +143,8 @@ enum result rbac_find(const struct catalog *catalog,
             find_token(catalog, admin_client->token, wall_ms, &token);
         if (owner != NULL)
             return grant(owner, admin_client, token, ret_rights, err);
-        return error_set(
-            err, GW_UNAUTHORISED,
-            "the token is no Admin's, or has expired: gwctl admins rotate NAME");
+        return error_set(err, GW_UNAUTHORISED,
+                         "the token is unknown or has expired: gwctl admins rotate NAME");
     }
     const struct resource *owner = find_certificate(catalog, admin_client);
     if (owner != NULL)
@@ -157,7 +156,7 @@ enum result rbac_find(const struct catalog *catalog,
     if (!slice_equal(name, SLICE(IDENTITY_FOUNDER)) ||
         (catalog != NULL && catalog_get(catalog, KIND_ADMIN, name) != NULL))
         return error_set(err, GW_UNAUTHORISED,
-                         "Admin/%.*s does not list this certificate: it is good no more",
+                         "Admin/%.*s does not list this certificate: it is no longer valid",
                          SLICE_ARG(name));
     *ret_rights = (struct rbac){ADMIN_ADMIN, RBAC_ALL_KINDS, ""};
     snprintf(ret_rights->actor, sizeof ret_rights->actor, "admin:%.*s", SLICE_ARG(name));
@@ -189,11 +188,11 @@ bool rbac_may_write(const struct rbac *rights, enum kind kind, struct error *err
 {
     if (kind == KIND_ADMIN && rights->role < ADMIN_ADMIN)
         error_set(err, GW_FORBIDDEN,
-                  "an %s may not write Admins: that takes the role admin",
+                  "an %s may not write Admins: that requires the role admin",
                   admin_role_word(rights->role));
     else if (rights->role < ADMIN_OPERATOR)
         error_set(err, GW_FORBIDDEN,
-                  "a viewer may not write: that takes the role operator");
+                  "a viewer may not write: that requires the role operator");
     else if ((rights->kinds >> kind & 1) == 0)
         error_set(err, GW_FORBIDDEN, "you may not write a %s: see the kinds of your Admin",
                   kind_name(kind));
@@ -228,7 +227,7 @@ static bool check_new_sockets(const struct resource *old, const struct resource 
         if (endpoint_address_is_unix(address) && !has_address(old, address)) {
             error_set(err, GW_FORBIDDEN,
                       "an operator may not add the UNIX socket '%.*s' to a Service: that "
-                      "takes the role admin",
+                      "requires the role admin",
                       SLICE_ARG(address));
             return false;
         }
@@ -248,7 +247,7 @@ bool rbac_may_name_files(const struct rbac *rights, const struct resource *old,
         file = secrets_newly_sent_file(old, resource);
     if (file.size > 0)
         error_set(err, GW_FORBIDDEN,
-                  "an operator may not have nodes write or send '%.*s': that takes the "
+                  "an operator may not have nodes write or send '%.*s': that requires the "
                   "role admin",
                   SLICE_ARG(file));
     return file.size == 0;

@@ -142,7 +142,7 @@ struct request *request_from_forwarded(struct control *control,
     request->forwarded = forwarded;
     if (!request_decode(request, buffer_slice(&forwarded->payload))) {
         request->body = (struct slice){0};
-        request_fail(request, GW_MALFORMED, "the forwarded request does not decode");
+        request_fail(request, GW_MALFORMED, "could not decode the forwarded request");
         return NULL;
     }
     finish_birth(request);
@@ -160,9 +160,12 @@ bool request_query(struct request *request, const char *name, struct slice *ret_
 
     /* tests/e2e/openapi_test.sh calls every route and fails on this line. */
     if (route != NULL && declared == NULL)
-        log_event(LOG_ERROR, "control", "a handler reads an undeclared query parameter",
-                  LOG_STR("method", route->method), LOG_STR("path", route->path),
-                  LOG_STR("parameter", name));
+        log_event(
+            LOG_ERROR, "control", "a handler reads an undeclared query parameter",
+            LOG_STR("method", route->method), LOG_STR("path", route->path),
+            LOG_STR("parameter", name),
+            LOG_MESSAGE(
+                "internal error: the admin route does not declare this query parameter"));
     if (!query_find(request->query, name, &value))
         return false;
     /* Out of memory, the value stays encoded: an absent dryRun would be a real write.
@@ -220,7 +223,9 @@ static void tell_write(const struct request *request, unsigned status)
               LOG_SLICE("actor", request->actor), LOG_SLICE("from", request->source),
               LOG_SLICE("method", request->method),
               LOG_SLICE("path", slice_sub(request->path, 0, AUDIT_PATH_MAX)),
-              LOG_U64("status", status), LOG_STR("token_id", request->rights.token_id));
+              LOG_U64("status", status), LOG_STR("token_id", request->rights.token_id),
+              LOG_MESSAGE(status < 300 ? "an admin request succeeded"
+                                       : "an admin request was rejected or failed"));
 }
 
 uint64_t request_left_ms(const struct request *request)
@@ -417,7 +422,7 @@ static void describe_quorum(struct control *control, struct buffer *out)
     if (!first_reachable)
         buffer_printf(out, " (%.*s)", SLICE_ARG(buffer_slice(&reachable)));
     if (is_fresh)
-        buffer_printf(out, ", but no majority answers");
+        buffer_printf(out, ", but no majority responds");
     if (!first_unseen)
         buffer_printf(out, "; %.*s", SLICE_ARG(buffer_slice(&unseen)));
     if (control->is_serving)
@@ -448,10 +453,10 @@ void request_fail_no_quorum(struct request *request)
     if (control->is_halted) {
         bool is_full = control->view != NULL && control->view->halt_cause == GW_DISK_LOW;
         request_fail(request, GW_HALTED,
-                     is_full ? "this node's member has halted for want of room on its "
-                               "disk: it comes back by itself once there is some"
-                             : "this node's member has halted after an error of its disk: "
-                               "see its log, then restart it");
+                     is_full ? "this node's member has halted because its disk is full: it "
+                               "resumes automatically when space is available"
+                             : "this node's member has halted after a disk error: see its "
+                               "log, then restart it");
         return;
     }
     buffer_init(&text, 0);

@@ -62,8 +62,9 @@ static void take_answer(struct request *request, struct slice payload)
     struct request_answer answer;
 
     if (!request_answer_decode(payload, &answer)) {
-        request_fail(request, GW_UNKNOWN_OUTCOME,
-                     "the leader's answer does not decode; the change may have been made");
+        request_fail(
+            request, GW_UNKNOWN_OUTCOME,
+            "could not decode the leader's response; the change may have been made");
         return;
     }
     if (answer.status == 0) {
@@ -93,8 +94,8 @@ static void forward_came(struct control_call *call)
     case GW_UNKNOWN_OUTCOME:
     case GW_TIMEOUT:
         request_fail(request, GW_UNKNOWN_OUTCOME,
-                     "the leader took the request and has not answered; it may have been "
-                     "done: repeat it with the same Idempotency-Key");
+                     "the leader received the request but has not responded; it may have "
+                     "been applied: repeat it with the same Idempotency-Key");
         break;
     case GW_TOO_LARGE:
     case GW_LIMIT:
@@ -143,8 +144,8 @@ static void fail_unreached(struct request *request)
 
     request_query(request, "node", &name);
     request_fail(request, GW_UNREACHABLE,
-                 "node '%.*s' does not answer. next: gwctl cluster members; or the same at "
-                 "that node itself",
+                 "node '%.*s' does not respond. next: gwctl cluster members; or send the "
+                 "request directly to that node",
                  SLICE_ARG(name));
 }
 
@@ -271,12 +272,11 @@ bool request_passes_quarantine(struct request *request)
     if (request->forwarded != NULL)
         request_try_again(request, NULL);
     else
-        request_fail(
-            request, GW_QUARANTINED,
-            "this node is quarantined: its state is not that of the majority "
-            "(index %llu). Ask another node, or read here with --stale; next: stop "
-            "this one and gwctl cluster join --replace, or restore it",
-            (unsigned long long)divergence->differs_at);
+        request_fail(request, GW_QUARANTINED,
+                     "this node is quarantined: its state differs from the majority's "
+                     "(index %llu). Use another node, or read here with --stale; next: "
+                     "stop this node and run gwctl cluster join --replace, or restore it",
+                     (unsigned long long)divergence->differs_at);
     return false;
 }
 

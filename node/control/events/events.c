@@ -106,7 +106,7 @@ static bool events_leader(struct control *control)
                                        .object = slice_from_string(object),
                                        .region = slice_from_string(self->region),
                                        .value = slice_from_string(term),
-                                       .message = SLICE("leads from this term on")});
+                                       .message = SLICE("became the leader in this term")});
 }
 
 /* Who has a vote now and had none, or the reverse; `before` is the view before this one. */
@@ -133,8 +133,8 @@ static void events_votes(struct control *control, const struct member_view *befo
                                  .object = slice_from_string(object),
                                  .region = slice_from_string(node->region),
                                  .value = has_vote ? SLICE("promoted") : SLICE("demoted"),
-                                 .message = has_vote ? SLICE("it votes now")
-                                                     : SLICE("it votes no more")});
+                                 .message = has_vote ? SLICE("it is now a voter")
+                                                     : SLICE("it is no longer a voter")});
     }
 }
 
@@ -170,7 +170,7 @@ static bool read_range(struct request *request, struct txn *txn, struct range *r
     range->limit = LIMIT_DEFAULT;
     if (request_query(request, "limit", &text) &&
         (!slice_parse_u64(text, &range->limit) || range->limit == 0)) {
-        request_fail(request, GW_MALFORMED, "limit is '%.*s': a number is needed",
+        request_fail(request, GW_MALFORMED, "invalid limit '%.*s': expected a number",
                      SLICE_ARG(text));
         return false;
     }
@@ -194,9 +194,10 @@ static bool read_range(struct request *request, struct txn *txn, struct range *r
         range->first = find_since(txn, range->first, range->last,
                                   number < now_ms ? now_ms - number : 0);
     } else {
-        request_fail(request, GW_MALFORMED,
-                     "since is '%.*s': a time, a duration such as 10m, or an event's id",
-                     SLICE_ARG(text));
+        request_fail(
+            request, GW_MALFORMED,
+            "invalid since '%.*s': expected a time, a duration such as 10m, or an event ID",
+            SLICE_ARG(text));
         return false;
     }
     return true;

@@ -124,7 +124,8 @@ static void tell_failure(struct hook *hook, const char *why)
     if (hook->is_failing || control->nodes.format < FORMAT_FAILED)
         return;
     snprintf(object, sizeof object, "webhook/%s", hook->name);
-    snprintf(message, sizeof message, "event %llu, and perhaps more: %.400s",
+    snprintf(message, sizeof message,
+             "event %llu was dropped, and later ones may be too: %.400s",
              (unsigned long long)hook->next, why);
     hook->is_failing =
         events_tell(control, &(struct event){.type = EVENT_WEBHOOK_FAILED,
@@ -166,7 +167,8 @@ static void on_outcome(void *owner, const struct http_outcome *outcome)
             (wait_ms > outcome->retry_after_ms ? wait_ms : outcome->retry_after_ms);
         if (hook->tries++ == 0)
             log_event(LOG_WARN, "control", "webhook fails, tried again",
-                      LOG_STR("name", hook->name), LOG_STR("why", why));
+                      LOG_STR("name", hook->name), LOG_STR("why", why),
+                      LOG_MESSAGE("a webhook delivery failed and will be retried"));
         webhooks->counts.retried++;
         return;
     } else {
@@ -174,7 +176,8 @@ static void on_outcome(void *owner, const struct http_outcome *outcome)
         hook->state.dropped++;
         log_event(LOG_ERROR, "control", "webhook fails, event dropped",
                   LOG_STR("name", hook->name), LOG_U64("event", hook->next),
-                  LOG_STR("why", why));
+                  LOG_STR("why", why),
+                  LOG_MESSAGE("a webhook delivery failed, and the event was dropped"));
         tell_failure(hook, why);
     }
     hook->next++;

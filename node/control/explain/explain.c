@@ -86,7 +86,8 @@ static bool read_url(struct request *request, struct slice url, struct question 
 
     if (!uri_split(as_requested(&request->arena, url), &uri) ||
         (uri.authority.size != 0 && !uri_host_split(uri.authority, &host))) {
-        request_fail(request, GW_MALFORMED, "'%.*s' is no URL, as http://shop.example/cart",
+        request_fail(request, GW_MALFORMED,
+                     "invalid URL '%.*s': expected a URL such as http://shop.example/cart",
                      SLICE_ARG(url));
         return false;
     }
@@ -106,7 +107,7 @@ static bool read_url(struct request *request, struct slice url, struct question 
     /* A Host header says more than the address that is dialled. */
     const struct http_header *field = message_find(&question->message, SLICE("host"), NULL);
     if (field != NULL && !uri_host_split(field->value, &host)) {
-        request_fail(request, GW_MALFORMED, "'%.*s' is no host", SLICE_ARG(field->value));
+        request_fail(request, GW_MALFORMED, "invalid host '%.*s'", SLICE_ARG(field->value));
         return false;
     }
     host_out = arena_alloc(&request->arena, URI_HOST_MAX + 1);
@@ -130,8 +131,8 @@ static bool read_question(struct request *request, struct question *question)
         method = SLICE("GET");
     if (!fields_is_token(method)) {
         request_fail(request, GW_MALFORMED,
-                     "'%.*s' is no method, as GET: it would be refused with 400 "
-                     "bad_request",
+                     "invalid method '%.*s': expected a method such as GET; the request "
+                     "would be refused with 400 bad_request",
                      SLICE_ARG(method));
         return false;
     }
@@ -147,7 +148,7 @@ static bool read_question(struct request *request, struct question *question)
         }
         if (!message_add(&question->message, value_text(item, "name"),
                          value_text(item, "value"))) {
-            request_fail(request, GW_LIMIT, "a call has at most %d headers",
+            request_fail(request, GW_LIMIT, "a request may have at most %d headers",
                          EXPLAIN_HEADERS);
             return false;
         }
@@ -158,7 +159,8 @@ static bool read_question(struct request *request, struct question *question)
         question->from = SLICE("");
     } else if (!cidr_parse(question->from, &client) ||
                slice_find_byte(question->from, '/') != SIZE_MAX) {
-        request_fail(request, GW_MALFORMED, "'%.*s' is no address, as 203.0.113.7",
+        request_fail(request, GW_MALFORMED,
+                     "invalid address '%.*s': expected an IP address such as 203.0.113.7",
                      SLICE_ARG(question->from));
         return false;
     }
@@ -514,7 +516,7 @@ static void explain_post(struct request *request)
         return;
     const struct runtime_config_listener *listener = pick_listener(runtime, question);
     if (listener == NULL) {
-        request_fail(request, GW_NOT_FOUND, "this node runs no such listener");
+        request_fail(request, GW_NOT_FOUND, "this node has no such listener");
         return;
     }
     struct match_state state = {0};

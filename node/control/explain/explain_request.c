@@ -29,12 +29,12 @@ static void explain_request(struct request *request)
     const struct node_entry *maker = maker_of(control, id);
     if (maker != NULL)
         request_fail(request, GW_NOT_FOUND,
-                     "request '%.*s' was answered by node '%s': ask that one",
+                     "request '%.*s' was handled by node '%s': query that node",
                      SLICE_ARG(id), maker->name);
     else
         request_fail(request, GW_NOT_FOUND,
                      "this node does not know request '%.*s': it keeps its last 10,000 "
-                     "answers of 4xx and 5xx",
+                     "responses with status 4xx or 5xx",
                      SLICE_ARG(id));
 }
 

@@ -126,11 +126,13 @@ void admin_file_follow(const struct control *control, struct slice authorities_p
         follow(control, path, list->first, authorities_pem, &changed, &err);
     if (err.code != GW_OK)
         log_event(LOG_WARN, "authority", "admin.yaml does not follow the authority",
-                  LOG_STR("file", path), LOG_STR("why", err.text));
+                  LOG_STR("file", path), LOG_STR("why", err.text),
+                  LOG_MESSAGE("could not update admin.yaml for the current cluster CA"));
     else if (changed)
         log_event(LOG_INFO, "authority", "admin.yaml follows the authority",
                   LOG_STR("file", path),
-                  LOG_STR("next", "gwctl context import it where its old one is in use"));
+                  LOG_STR("next", "gwctl context import it where its old one is in use"),
+                  LOG_MESSAGE("updated admin.yaml for the current cluster CA"));
     key_buffer_wipe(&text);
     arena_deinit(&arena);
 }

@@ -170,8 +170,10 @@ static void step_failed(struct cert_renew *cert_renew, const char *what, const c
     cert_renew->counts.failed += cert_renew->why != RENEWAL_NONE;
     cert_renew->again_ms = control_now_ms(cert_renew->control) + pause_ms;
     /* The first may be an election or a node on its way. */
-    log_event(cert_renew->failures > 1 ? LOG_WARN : LOG_INFO, "upkeep", what,
-              LOG_STR("why", why), LOG_U64("again_in_ms", pause_ms));
+    log_event(
+        cert_renew->failures > 1 ? LOG_WARN : LOG_INFO, "upkeep", what, LOG_STR("why", why),
+        LOG_U64("again_in_ms", pause_ms),
+        LOG_MESSAGE("a step of certificate or key renewal failed and will be retried"));
 }
 
 /* ---- telling ---- */
@@ -247,16 +249,20 @@ static void renewed(struct control *control, const struct error *err)
     cert_renew->counts.renewed++;
     log_event(LOG_INFO, "upkeep", "certificate renewed",
               LOG_STR("because", renewal_text(cert_renew->why)), LOG_STR("serial", serial),
-              LOG_U64("days", (until_ms - from_ms) / 86400000));
+              LOG_U64("days", (until_ms - from_ms) / 86400000),
+              LOG_MESSAGE("renewed this node's certificate"));
     cert_renew->has_names = true;
     if (!bears_names(control))
         log_event(LOG_WARN, "upkeep", "the new certificate lacks admin.names",
-                  LOG_STR("next", "upgrade the leader, then gwctl cluster certs rotate"));
+                  LOG_STR("next", "upgrade the leader, then gwctl cluster certs rotate"),
+                  LOG_MESSAGE("the renewed certificate lacks some of admin.names"));
     step_done(cert_renew, 0);
     if (cert_renew->why == RENEWAL_AGE &&
         due(cert_renew, clocks_cluster_ms(control)) == RENEWAL_AGE) {
         log_event(LOG_ERROR, "upkeep", "the new certificate looks old already",
-                  LOG_STR("next", "set the clock of this node, or of the leader"));
+                  LOG_STR("next", "set the clock of this node, or of the leader"),
+                  LOG_MESSAGE("the renewed certificate is already due for renewal; a clock "
+                              "is probably wrong"));
         cert_renew->again_ms = control_now_ms(control) + SETTLE_MS;
     }
 }
@@ -288,8 +294,8 @@ static void signed_for(struct control_call *call)
                     result_text(call->member.result));
     else if (!unpack_done(&in))
         step_failed(cert_renew, "certificate not renewed",
-                    "the leader does not sign: another "
-                    "version, or not leading any more");
+                    "the leader did not sign the request: it runs another version, or is "
+                    "no longer the leader");
     else if (result != GW_OK)
         step_failed(cert_renew, "certificate not renewed", sentence);
     else
@@ -325,7 +331,7 @@ static enum result make_request(struct cert_renew *cert_renew, struct buffer *re
     buffer_append_slice(request, CLUSTER_CA_NAMES);
     for (size_t i = 0; i < options->admin_name_count; i++)
         buffer_printf(request, " %.*s", SLICE_ARG(options->admin_names[i]));
-    return request->failed ? error_set(err, GW_NO_MEMORY, "ask for a certificate") : GW_OK;
+    return request->failed ? error_set(err, GW_NO_MEMORY, "request a certificate") : GW_OK;
 }
 
 static void renew(struct cert_renew *cert_renew)
@@ -365,7 +371,8 @@ static void believed(struct control *control, const struct error *err)
         return;
     }
     log_event(LOG_INFO, "upkeep", "authorities taken",
-              LOG_U64("count", credentials_authorities(control->credentials)->count));
+              LOG_U64("count", credentials_authorities(control->credentials)->count),
+              LOG_MESSAGE("installed the cluster's current CA certificates"));
     step_done(control->cert_renew, 0);
 }
 
@@ -417,7 +424,8 @@ static void say_lost(struct cert_renew *cert_renew)
     if (!cert_renew->is_lost)
         log_event(LOG_ERROR, "upkeep", "the cluster key in force is not on this node",
                   LOG_STR("effect", "it cannot sign or unseal"),
-                  LOG_STR("next", "stop it, gwctl cluster keys import F --data-dir D"));
+                  LOG_STR("next", "stop it, gwctl cluster keys import F --data-dir D"),
+                  LOG_MESSAGE("this node does not have the current cluster key"));
     cert_renew->is_lost = true;
 }
 

@@ -85,7 +85,7 @@ static void cert_renew_sign(struct control *control, struct member_forwarded *fo
     if (!control_is_leader(control)) {
         error_set(&err, GW_NOT_LEADER, "leadership is moving: try again");
     } else if (node == NULL) {
-        error_set(&err, GW_FORBIDDEN, "node %llu is no member",
+        error_set(&err, GW_FORBIDDEN, "node %llu is not a member",
                   (unsigned long long)forwarded->from);
     } else {
         const struct slice request = slice_from(buffer_slice(&forwarded->payload), 1);
@@ -96,7 +96,7 @@ static void cert_renew_sign(struct control *control, struct member_forwarded *fo
     }
     if (err.code == GW_OK)
         log_event(LOG_INFO, "upkeep", "certificate signed", LOG_STR("name", node->name),
-                  LOG_U64("id", node->id));
+                  LOG_U64("id", node->id), LOG_MESSAGE("signed a node's certificate"));
     pack_array(&out, 3);
     pack_u64(&out, (uint64_t)err.code);
     pack_text(&out, slice_from_string(err.text));

@@ -330,7 +330,7 @@ static void rotate(struct request *request)
         request_fail_error(request, &request->err);
         return;
     }
-    if (!upgrade_allows(request, 2, "a rotation of certificates")) {
+    if (!upgrade_allows(request, 2, "certificate rotation")) {
         judging_deinit(&judging);
         return;
     }
@@ -425,7 +425,7 @@ static void propose_next(struct request *request, struct slice record)
     if (!system_encode(&command, &header, &item, 1) ||
         !control_call(request->control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0, begun,
                       request))
-        request_fail(request, GW_NO_MEMORY, "rotate the authority");
+        request_fail(request, GW_NO_MEMORY, "rotate the CA");
     buffer_deinit(&command);
 }
 
@@ -438,7 +438,7 @@ static void rotate_authority(struct request *request)
     EVP_PKEY *ca_key = NULL;
 
     buffer_reset(&request->out);
-    if (!upgrade_allows(request, 2, "another authority"))
+    if (!upgrade_allows(request, 2, "CA rotation"))
         return;
     if (judging_init(&judging, control, &request->err) != GW_OK) {
         request_fail_error(request, &request->err);
@@ -449,9 +449,9 @@ static void rotate_authority(struct request *request)
     if (!is_under_way && (record_get(judging.txn, KEYS_NEXT_KEY, &turning) == GW_OK ||
                           record_get(judging.txn, KEYS_OLD_KEY, &turning) == GW_OK)) {
         judging_deinit(&judging);
-        request_fail(request, GW_CONFLICT,
-                     "the cluster key is being rotated; next: the same again when that is "
-                     "done");
+        request_fail(
+            request, GW_CONFLICT,
+            "the cluster key is being rotated; next: repeat the command when that is done");
         return;
     }
     judging_deinit(&judging);

@@ -23,7 +23,7 @@ enum result cluster_ca_read(const struct control *control, struct slice record_k
         return error_set(err, result, "read the CA: %s", result_text(result));
     result = record_get(txn, record_key, &record);
     if (result == GW_NOT_FOUND)
-        error_set(err, GW_NOT_FOUND, "there is no record of such a CA");
+        error_set(err, GW_NOT_FOUND, "the CA record does not exist");
     else if (result != GW_OK || !ca_record_unpack(record.value, &ca))
         error_set(err, GW_DAMAGED, "the record of the CA cannot be read");
     else if (keyring_open(control, SLICE("_ca/1"), ca.sealed_key, &key_pem, err) == GW_OK &&
@@ -126,9 +126,9 @@ static enum result read_bundle(const struct control *control, struct buffer *pem
         result = cluster_ca_bundle(txn, pem);
         txn_abort(txn);
     }
-    return result == GW_OK
-               ? GW_OK
-               : error_set(err, result, "read the authorities: %s", result_text(result));
+    return result == GW_OK ? GW_OK
+                           : error_set(err, result, "read the CA certificates: %s",
+                                       result_text(result));
 }
 
 static enum result sign(const struct control *control, struct slice ca_pem,

@@ -91,7 +91,8 @@ static void stepped(struct control_call *call)
 {
     if (call->member.result == GW_OK)
         log_event(LOG_INFO, "authority", "a step of its rotation is done",
-                  LOG_U64("index", call->member.index));
+                  LOG_U64("index", call->member.index),
+                  LOG_MESSAGE("completed a step of the CA rotation"));
     control_call_free(call);
 }
 

@@ -29,8 +29,10 @@ static void renew_relay_tls(struct control *control)
     struct error err = ERROR_NONE;
 
     if (credentials_relay_tls(control->credentials, &serve, &dial, &err) != GW_OK) {
-        log_event(LOG_ERROR, "control", "no calls are relayed with the new certificate",
-                  LOG_STR("why", err.text));
+        log_event(
+            LOG_ERROR, "control", "no calls are relayed with the new certificate",
+            LOG_STR("why", err.text),
+            LOG_MESSAGE("could not set up relay connections with the new certificate"));
         return;
     }
     relay_peers_set_tls(control, serve, dial);
@@ -98,14 +100,14 @@ static enum result kit_check(const struct credentials *credentials, const struct
     for (size_t i = 0; i < kit->authorities.count; i++)
         is_signed |= certificate_is_signed_by(kit->certificate, kit->authorities.items[i]);
     if (!is_signed)
-        return error_set(err, GW_INVALID, "the certificate is of no authority believed");
+        return error_set(err, GW_INVALID, "the certificate is not signed by a trusted CA");
     if (!certificate_key_matches(kit->certificate, kit->key))
         return error_set(err, GW_INVALID, "the certificate is for another key");
     if (identity_from_certificate(kit->certificate, &shown, err) != GW_OK)
         return err->code;
     if (shown.kind != IDENTITY_NODE || shown.node_id != own->node_id ||
         strcmp(shown.cluster_id, own->cluster_id) != 0)
-        return error_set(err, GW_INVALID, "the certificate is that of %s",
+        return error_set(err, GW_INVALID, "the certificate belongs to %s",
                          identity_describe(&shown));
     return GW_OK;
 }
@@ -344,7 +346,7 @@ static void install(struct credentials *credentials, job_fn run, credentials_fn 
     credentials->done = done;
     if (fresh->certificate_pem.failed || fresh->key_pem.failed ||
         fresh->authorities_pem.failed)
-        error_set(err, GW_NO_MEMORY, "take new credentials");
+        error_set(err, GW_NO_MEMORY, "install new credentials");
     else if (kit_read(fresh, err) == GW_OK && kit_check(credentials, fresh, err) == GW_OK)
         check_dates(credentials, fresh, err);
     if (err->code == GW_OK) {

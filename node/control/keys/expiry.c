@@ -112,7 +112,9 @@ static void warn(void *owner, struct slice name, uint64_t until_ms)
     log_event(LOG_WARN, "tls",
               until_ms <= wall_ms ? "certificate has run out" : "certificate runs out soon",
               LOG_SLICE("certificate", name),
-              LOG_U64("days", until_ms <= wall_ms ? 0 : (until_ms - wall_ms) / DAY_MS));
+              LOG_U64("days", until_ms <= wall_ms ? 0 : (until_ms - wall_ms) / DAY_MS),
+              LOG_MESSAGE(until_ms <= wall_ms ? "a certificate has expired"
+                                              : "a certificate expires soon"));
 }
 
 /* ---- for the leader ---- */

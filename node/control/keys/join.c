@@ -43,7 +43,8 @@ static void refuse(struct joining *joining, enum result code, const char *senten
 
     joining->control->joins_refused++;
     log_event(LOG_WARN, "control", "join refused", LOG_SLICE("name", joining->name),
-              LOG_STR("code", result_word(code)), LOG_STR("why", sentence));
+              LOG_STR("code", result_word(code)), LOG_STR("why", sentence),
+              LOG_MESSAGE("rejected a node's join request"));
     buffer_init(&out, 4096);
     pack_map(&out, 3);
     pack_text(&out, SLICE("ok"));
@@ -141,7 +142,8 @@ static void welcome(struct joining *joining, uint64_t id)
         for (size_t i = 0; i < control->nodes.count; i++)
             pack_text(&out, slice_from_string(control->nodes.items[i].peer));
         log_event(LOG_INFO, "control", "node joined", LOG_SLICE("name", joining->name),
-                  LOG_U64("id", id), LOG_SLICE("region", joining->region));
+                  LOG_U64("id", id), LOG_SLICE("region", joining->region),
+                  LOG_MESSAGE("a node has joined the cluster"));
         control_answer(control, joining->forwarded, buffer_slice(&out));
         free(joining);
     }
@@ -209,7 +211,7 @@ static bool reads_format(struct joining *joining)
     if (format >= stored)
         return true;
     snprintf(sentence, sizeof sentence,
-             "the joiner's program reads formats up to %llu, the cluster stores format "
+             "the joining node reads formats up to %llu, but the cluster stores format "
              "%llu: use a newer gwctl and gwd",
              (unsigned long long)format, (unsigned long long)stored);
     refuse(joining, GW_CONFLICT, sentence);
@@ -266,7 +268,7 @@ static bool may_join(struct joining *joining, const struct joining_request *wish
              view->replica.visible < view->replica.commit)
         /* It may stand in an entry that this leader has yet to apply: the founder's first.
          */
-        refuse(joining, GW_NOT_LEADER, "the leader has just begun: try again");
+        refuse(joining, GW_NOT_LEADER, "the leader was only just elected: try again");
     else
         refuse(joining, code, why);
     return false;
@@ -347,7 +349,7 @@ static void join_arrived(struct control *control, struct member_forwarded *forwa
     joining->control = control;
     joining->forwarded = forwarded;
     if (!read_request(joining)) {
-        refuse(joining, GW_MALFORMED, "the join request does not decode");
+        refuse(joining, GW_MALFORMED, "could not decode the join request");
     } else if (control_is_leader(control)) {
         propose(joining);
     } else if (forwarded->from != 0) {

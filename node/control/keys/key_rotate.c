@@ -67,7 +67,8 @@ static void stepped(struct control_call *call)
 {
     if (call->member.result == GW_OK)
         log_event(LOG_INFO, "keyring", "a step of the cluster key's rotation is done",
-                  LOG_U64("index", call->member.index));
+                  LOG_U64("index", call->member.index),
+                  LOG_MESSAGE("completed a step of the cluster key rotation"));
     control_call_free(call);
 }
 
@@ -141,10 +142,14 @@ static void turned(struct write *write)
     if (write->result == GW_OK)
         log_event(LOG_INFO, "keyring", "secrets are sealed by the new key",
                   LOG_U64("revision", write->revision),
-                  LOG_U64("objects", write->changed_count));
+                  LOG_U64("objects", write->changed_count),
+                  LOG_MESSAGE("re-encrypted secrets with the new cluster key"));
     else
-        log_event(LOG_WARN, "keyring", "secrets could not be sealed anew: again soon",
-                  LOG_STR("why", write->err.text));
+        log_event(
+            LOG_WARN, "keyring", "secrets could not be sealed anew: again soon",
+            LOG_STR("why", write->err.text),
+            LOG_MESSAGE(
+                "could not re-encrypt secrets with the new cluster key; retrying soon"));
     write_deinit(write);
     buffer_deinit(&turn->body);
     free(turn);

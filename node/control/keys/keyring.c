@@ -158,7 +158,11 @@ static void ran(struct job *job)
                   work->wish == KEYRING_TAKE     ? "the next cluster key is here"
                   : work->wish == KEYRING_CHANGE ? "the cluster key has changed"
                                                  : "the old cluster key is gone",
-                  LOG_STR("key", name));
+                  LOG_STR("key", name),
+                  LOG_MESSAGE(work->wish == KEYRING_TAKE ? "stored the next cluster key"
+                              : work->wish == KEYRING_CHANGE
+                                  ? "switched to the new cluster key"
+                                  : "deleted the old cluster key"));
         publish_again(control); /* tickets, and what is sealed, go by the key */
     }
     keyring_fn done = work->done;
@@ -182,12 +186,12 @@ static enum result unseal_next(const struct control *control, struct seal_key *r
     buffer_init(&plain, 1024);
     if (record_get(txn, KEYS_NEXT_KEY, &record) != GW_OK ||
         !turning_record_unpack(record.value, &next))
-        error_set(err, GW_AGAIN, "there is no next key any more");
+        error_set(err, GW_AGAIN, "the next key no longer exists");
     else if (seal_open(&control->key, KEYS_NEXT_AAD, next.sealed, &plain, err) == GW_OK &&
              plain.size == sizeof ret_key->bytes)
         memcpy(ret_key->bytes, plain.data, sizeof ret_key->bytes);
     else
-        error_set(err, GW_DAMAGED, "the next key does not open by the one in force");
+        error_set(err, GW_DAMAGED, "the next key cannot be decrypted with the current key");
     txn_abort(txn);
     random_wipe(plain.data, plain.capacity);
     buffer_deinit(&plain);

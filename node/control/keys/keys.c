@@ -51,7 +51,8 @@ static void answer(struct request *request)
     emit_string(&emit, buffer_slice(&text));
     emit_object_end(&emit);
     log_event(LOG_WARN, "control", "cluster key exported",
-              LOG_SLICE("actor", request->actor), LOG_STR("key", name));
+              LOG_SLICE("actor", request->actor), LOG_STR("key", name),
+              LOG_MESSAGE("an admin exported the cluster key"));
     request_reply(request, 200, buffer_slice(&request->out));
 done:
     buffer_deinit(&public_key);
@@ -117,7 +118,7 @@ static void export(struct request *request)
     if (control->nodes.format < 2)
         answer(request); /* nothing can be remembered yet */
     else if (result != GW_OK)
-        request_fail(request, result, "read what is known of the key: %s",
+        request_fail(request, result, "read the cluster key's record: %s",
                      result_text(result));
     else if (!system_encode(&command, &header, &item, 1) ||
              !control_call(control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0, recorded,
@@ -142,7 +143,7 @@ static void keys_export(struct request *request)
     buffer_deinit(&public_key);
     if (!is_key)
         request_fail(request, GW_INVALID,
-                     "publicKey is to be an X25519 key of %d bytes in base64",
+                     "invalid publicKey: expected an X25519 key of %d bytes in base64",
                      SEAL_PUBLIC_SIZE);
     else
         request_at_leader(request, export);
@@ -189,7 +190,7 @@ static void status(struct request *request)
 
     seal_key_name(keyring_current(control), name);
     if (env_begin_read(control->env, &txn) != GW_OK) {
-        request_fail(request, GW_IO, "read what is known of the key");
+        request_fail(request, GW_IO, "read the cluster key's record");
         return;
     }
     bool is_taking = record_get(txn, KEYS_NEXT_KEY, &record) == GW_OK;
@@ -257,10 +258,10 @@ static void rotate(struct request *request)
     struct record record;
     struct txn *txn;
 
-    if (!upgrade_allows(request, 2, "a rotation of the cluster key"))
+    if (!upgrade_allows(request, 2, "cluster key rotation"))
         return;
     if (env_begin_read(control->env, &txn) != GW_OK) {
-        request_fail(request, GW_IO, "read what is known of the key");
+        request_fail(request, GW_IO, "read the cluster key's record");
         return;
     }
     bool is_under_way = record_get(txn, KEYS_NEXT_KEY, &record) == GW_OK ||
@@ -272,8 +273,8 @@ static void rotate(struct request *request)
         request_reply_changed(request, false);
     else if (has_authority_step)
         request_fail(request, GW_CONFLICT,
-                     "another authority is on its way; next: gwctl cluster certs list, and "
-                     "the same again when it is done");
+                     "the CA is being rotated; next: gwctl cluster certs list, and repeat "
+                     "the command when the rotation is done");
     else if (control->has_other_key)
         request_try_again(request, rotate); /* the last one is being cleared away */
     else

@@ -22,8 +22,8 @@ enum renewal renewal_due(const struct renewal_facts *facts, uint64_t now_ms)
 const char *renewal_text(enum renewal renewal)
 {
     static const char *const texts[] = {
-        "none", "two thirds of its life are over", "its rotation was asked for",
-        "another authority signs now", "admin.names has more names"};
+        "none", "two thirds of its lifetime have passed", "a rotation was requested",
+        "the signing CA has changed", "admin.names has more names"};
     return texts[renewal];
 }
 

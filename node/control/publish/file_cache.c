@@ -68,10 +68,12 @@ static void read_page(struct page *page)
         page->has_content = false;
     }
     if (page->has_content)
-        log_event(LOG_ERROR, "http",
-                  page->is_sent ? "an answer's body stays as it was"
-                                : "a file's content stays as it was",
-                  LOG_STR("why", page->err.text));
+        log_event(
+            LOG_ERROR, "http",
+            page->is_sent ? "an answer's body stays as it was"
+                          : "a file's content stays as it was",
+            LOG_STR("why", page->err.text),
+            LOG_MESSAGE("could not read a file again; its previous content stays in use"));
 }
 
 static struct page *page_of(struct file_cache *pages, struct slice path, bool is_sent)

@@ -175,7 +175,7 @@ static void listener_status_get(struct request *request)
 static TYPE(api_listener, "ListenerStatus", NULL,
      STRING("name"),
      STRING("bind", NULLABLE),
-     STRING("address", NULLABLE, HELP("Where the caller can reach it.")),
+     STRING("address", NULLABLE, HELP("The address at which the client can reach it.")),
      STRING("state", HELP("open or failed.")),
      STRING("error", NULLABLE));
 

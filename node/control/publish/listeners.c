@@ -86,7 +86,8 @@ static void fail_listener(struct listener_entry *entry, const char *why)
 {
     if (entry->state != LISTENER_FAILED || strcmp(entry->why, why) != 0)
         log_event(LOG_ERROR, "control", "listener failed", LOG_STR("listener", entry->name),
-                  LOG_STR("bind", entry->bind), LOG_STR("why", why));
+                  LOG_STR("bind", entry->bind), LOG_STR("why", why),
+                  LOG_MESSAGE("could not open a listener"));
     snprintf(entry->why, sizeof entry->why, "%.255s", why);
     entry->state = LISTENER_FAILED;
 }
@@ -100,7 +101,8 @@ static void see_to_sockets(struct control *control, struct listener_entry *entry
     if (entry->sockets != NULL && strcmp(entry->held, entry->bind) == 0) {
         if (listen_sockets_grow(&entry->sockets, control->side.workers, &err) != GW_OK)
             log_event(LOG_ERROR, "control", "a worker has no socket of its own",
-                      LOG_STR("listener", entry->name), LOG_STR("why", err.text));
+                      LOG_STR("listener", entry->name), LOG_STR("why", err.text),
+                      LOG_MESSAGE("could not open a listening socket for every worker"));
     } else if (listen_sockets_open(entry->bind, control->side.workers,
                                    is_ours(publish_state(control), entry->bind) ||
                                        is_in_own_way(entry),
@@ -114,7 +116,8 @@ static void see_to_sockets(struct control *control, struct listener_entry *entry
     }
     if (entry->state == LISTENER_FAILED && entry->why[0] != '\0')
         log_event(LOG_INFO, "control", "listener recovered",
-                  LOG_STR("listener", entry->name), LOG_STR("bind", entry->bind));
+                  LOG_STR("listener", entry->name), LOG_STR("bind", entry->bind),
+                  LOG_MESSAGE("a listener that had failed is open again"));
     entry->state = LISTENER_OPEN;
     entry->is_optional = false;
     entry->why[0] = '\0';
@@ -294,7 +297,8 @@ void listeners_hand_over(struct control *control, struct runtime_config *runtime
     size_t most = 0;
 
     if (entries == NULL) {
-        log_event(LOG_ERROR, "control", "publish failed", LOG_STR("why", "out of memory"));
+        log_event(LOG_ERROR, "control", "publish failed", LOG_STR("why", "out of memory"),
+                  LOG_MESSAGE("could not publish the configuration to the workers"));
         return;
     }
     control_forget_listeners(control);
@@ -305,7 +309,8 @@ void listeners_hand_over(struct control *control, struct runtime_config *runtime
         most += socket_count(&entries[i]);
     struct control_socket *rows = calloc(most + 1, sizeof *rows);
     if (rows == NULL) {
-        log_event(LOG_ERROR, "control", "publish failed", LOG_STR("why", "out of memory"));
+        log_event(LOG_ERROR, "control", "publish failed", LOG_STR("why", "out of memory"),
+                  LOG_MESSAGE("could not publish the configuration to the workers"));
         return;
     }
     for (unsigned w = 0; w < workers; w++) {

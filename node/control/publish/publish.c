@@ -102,7 +102,7 @@ static bool authority_of(void *owner, struct slice name, struct buffer *out,
 
     if (resource != NULL)
         return outgoing_secret(control, resource, "spec.ca", &resource->jwks->ca, out, err);
-    error_set(err, GW_NOT_FOUND, "the Jwks is gone");
+    error_set(err, GW_NOT_FOUND, "the Jwks no longer exists");
     return false;
 }
 
@@ -223,8 +223,11 @@ static void warn_unknown_binds(struct control *control, struct runtime_config *r
         if (runtime_config_listener_named(runtime, name) == NULL &&
             control->visible != NULL &&
             catalog_get(&control->visible->catalog, KIND_LISTENER, name) == NULL)
-            log_event(LOG_WARN, "control", "override of an unknown listener",
-                      LOG_SLICE("listener", name));
+            log_event(
+                LOG_WARN, "control", "override of an unknown listener",
+                LOG_SLICE("listener", name),
+                LOG_MESSAGE(
+                    "gwd.yaml overrides the address of a Listener that does not exist"));
     }
 }
 
@@ -244,10 +247,12 @@ static void adopt(struct control *control, struct runtime_config *runtime)
     publish->failure[0] = '\0';
     log_event(LOG_DEBUG, "control", "publishing",
               LOG_U64("revision", runtime_config_revision(runtime)),
-              LOG_U64("routes", runtime_config_plan_count(runtime)));
+              LOG_U64("routes", runtime_config_plan_count(runtime)),
+              LOG_MESSAGE("publishing a configuration revision to the workers"));
     for (uint32_t i = 0; is_other && i < runtime_config_warning_count(runtime); i++)
         log_event(LOG_WARN, "control", "configuration",
-                  LOG_SLICE("what", runtime_config_warning_at(runtime, i)));
+                  LOG_SLICE("what", runtime_config_warning_at(runtime, i)),
+                  LOG_MESSAGE("the configuration has a warning"));
     if (control->is_health_up)
         control->health.publish(control->health.owner, runtime_config_ref(runtime));
     listeners_hand_over(control, runtime);
@@ -301,7 +306,8 @@ static void compile_done(struct job *job)
         publish->failures++;
         snprintf(publish->failure, sizeof publish->failure, "%.255s", publish->err.text);
         log_event(LOG_ERROR, "control", "configuration does not compile",
-                  LOG_U64("revision", revision), LOG_STR("why", publish->err.text));
+                  LOG_U64("revision", revision), LOG_STR("why", publish->err.text),
+                  LOG_MESSAGE("could not compile the configuration"));
     }
     if (publish->has_wanted && !control->is_ending)
         publish_start(control);
@@ -488,7 +494,8 @@ void control_worker_serves(struct control *control, unsigned worker, uint64_t re
         return;
     control->served_revision = served;
     control->is_serving = true;
-    log_event(LOG_INFO, "control", "serving", LOG_U64("revision", served));
+    log_event(LOG_INFO, "control", "serving", LOG_U64("revision", served),
+              LOG_MESSAGE("all workers serve this revision"));
     control_status_send(control);
     CONTROL_NOTIFY(on_served, control);
 }
@@ -500,7 +507,8 @@ static void serve_first(struct control *control)
     if (control->has_side && publish_first(control, &err) != GW_OK) {
         /* Not the end: the next revision may compile, and the node is needed to make it. */
         log_event(LOG_ERROR, "control", "configuration does not compile",
-                  LOG_STR("why", err.text));
+                  LOG_STR("why", err.text),
+                  LOG_MESSAGE("could not compile the configuration"));
         snprintf(publish_state(control)->failure, sizeof publish_state(control)->failure,
                  "%.255s", err.text);
     }

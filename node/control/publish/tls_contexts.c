@@ -7,8 +7,8 @@
 #include "base/time.h"
 #include "net/tls/tls_server.h"
 #include "net/tls/tls_upstream.h"
-#include "node/control/util/internal_ca.h"
 #include "node/control/util/file_stamp.h"
+#include "node/control/util/internal_ca.h"
 #include "node/control/util/secrets.h"
 #include "pki/certificate.h"
 #include "pki/chain.h"
@@ -193,7 +193,8 @@ static void loaded_deinit(struct loaded *loaded)
 static void warn(const struct making *making, struct slice certificate, const char *why)
 {
     log_event(LOG_WARN, "tls", "certificate", LOG_SLICE("certificate", certificate),
-              LOG_SLICE(making->what, making->name), LOG_STR("why", why));
+              LOG_SLICE(making->what, making->name), LOG_STR("why", why),
+              LOG_MESSAGE("a certificate has a problem"));
 }
 
 /* A staple that does not fit is left out: clients that want none are served as before. */
@@ -238,7 +239,7 @@ static enum result check_hosts(const struct certificate_spec *spec,
 {
     for (size_t i = 0; i < spec->hosts.count; i++)
         if (!chain_covers(chain, spec->hosts.items[i]))
-            return error_set(err, GW_INVALID, "the certificate is not for '%.*s'",
+            return error_set(err, GW_INVALID, "the certificate does not cover '%.*s'",
                              SLICE_ARG(spec->hosts.items[i]));
     return GW_OK;
 }
@@ -251,7 +252,7 @@ static enum result load_stored(struct making *making, struct slice name,
     struct buffer chain, key;
 
     if (resource == NULL)
-        return error_set(err, GW_NOT_FOUND, "certificate '%.*s' is not there",
+        return error_set(err, GW_NOT_FOUND, "certificate '%.*s' does not exist",
                          SLICE_ARG(name));
     const struct certificate_spec *spec = resource->certificate;
     buffer_init(&chain, TLS_CONTEXTS_FILE_MAX);
@@ -265,10 +266,10 @@ static enum result load_stored(struct making *making, struct slice name,
              key_from_pem(buffer_slice(&key), &loaded->key, err) != GW_OK)
         error_wrap(err, "certificate '%.*s': key", SLICE_ARG(name));
     else if (!certificate_key_matches(loaded->chain.items[0], loaded->key))
-        error_set(err, GW_INVALID,
-                  "certificate '%.*s': the key is not that of the chain's first "
-                  "certificate",
-                  SLICE_ARG(name));
+        error_set(
+            err, GW_INVALID,
+            "certificate '%.*s': the key does not match the chain's first certificate",
+            SLICE_ARG(name));
     else
         load_ocsp(making, resource, loaded);
     if (err->code == GW_OK)
@@ -421,7 +422,9 @@ static enum result serve(void *owner, const struct catalog *catalog,
         keep_made(&making, false, fresh, NULL);
     } else if (is_same_basis(made, &making) && made->serve != NULL) {
         log_event(LOG_ERROR, "tls", "certificates stay as they were",
-                  LOG_SLICE("listener", listener->name), LOG_STR("why", err->text));
+                  LOG_SLICE("listener", listener->name), LOG_STR("why", err->text),
+                  LOG_MESSAGE("could not reload a listener's certificates; the previous "
+                              "ones stay in use"));
         made->round = making.maker->round;
         buffer_deinit(&made->files); /* so that another look is taken when they change */
         made->files = making.files;
@@ -507,8 +510,11 @@ static enum result dial(void *owner, const struct catalog *catalog, struct slice
         note_revision(&making, KIND_CERTIFICATE, service->tls->client_certificate);
     if (!is_current(made, &making) || made->dial == NULL) {
         if (make_dial(&making, resource, service, &fresh, &why) != GW_OK) {
-            log_event(LOG_ERROR, "tls", "a service cannot be called",
-                      LOG_SLICE("service", name), LOG_STR("why", why.text));
+            log_event(
+                LOG_ERROR, "tls", "a service cannot be called", LOG_SLICE("service", name),
+                LOG_STR("why", why.text),
+                LOG_MESSAGE(
+                    "could not load a service's TLS settings, so requests to it fail"));
             if (is_same_basis(made, &making) && made->dial != NULL)
                 fresh = tls_upstream_ref(made->dial);
             else
@@ -517,7 +523,7 @@ static enum result dial(void *owner, const struct catalog *catalog, struct slice
         if (fresh == NULL) {
             buffer_deinit(&making.basis);
             buffer_deinit(&making.files);
-            return error_set(err, GW_NO_MEMORY, "make TLS");
+            return error_set(err, GW_NO_MEMORY, "create the TLS context");
         }
         *ret_dial = tls_upstream_ref(fresh);
         keep_made(&making, true, NULL, fresh);

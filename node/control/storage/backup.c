@@ -71,9 +71,10 @@ static enum result build(struct backup_write *write, struct buffer *dump)
         txn_abort(txn);
     }
     if (dump->failed)
-        return error_set(&write->err, GW_TOO_LARGE,
-                         "the state is larger than %u MiB: a snapshot does not take it",
-                         BACKUP_SIZE_MAX >> 20);
+        return error_set(
+            &write->err, GW_TOO_LARGE,
+            "the state is larger than %u MiB, which is the limit for a snapshot",
+            BACKUP_SIZE_MAX >> 20);
     if (result != GW_OK)
         return error_set(&write->err, result, "read the state: %s", result_text(result));
     write->revision = state.revision;
@@ -154,8 +155,10 @@ static void sending_pump(struct http_call *call)
         if (n < 0 && errno == EINTR)
             continue;
         if (n <= 0) {
-            log_event(LOG_ERROR, "backup", "snapshot cut short",
-                      LOG_STR("why", n < 0 ? strerror(errno) : "its file ended"));
+            log_event(
+                LOG_ERROR, "backup", "snapshot cut short",
+                LOG_STR("why", n < 0 ? strerror(errno) : "unexpected end of file"),
+                LOG_MESSAGE("could not read the backup file; the download is incomplete"));
             break;
         }
         enum result result = http_server_reply_write(call, slice_of(piece, (size_t)n));
@@ -188,8 +191,9 @@ static void backup_tick(struct control *control, uint64_t now_ms)
         struct sending *stream = container_of(link, struct sending, link);
         log_event(LOG_WARN, "backup", "snapshot given up",
                   LOG_STR("why", now_ms - stream->moved_ms > BACKUP_STALL_MS
-                                     ? "its client takes nothing"
-                                     : "its client's access was revoked"));
+                                     ? "its client stopped reading"
+                                     : "its client's access was revoked"),
+                  LOG_MESSAGE("aborted a backup download"));
         sending_end(stream);
     }
 }
@@ -217,7 +221,8 @@ static void job_done(struct job *job)
         {SLICE("gw-revision"), slice_from_string(revision)},
         {SLICE("cache-control"), SLICE("no-store")}};
     log_event(LOG_INFO, "backup", "snapshot sent", LOG_SLICE("actor", request->actor),
-              LOG_U64("revision", write->revision), LOG_U64("bytes", write->size));
+              LOG_U64("revision", write->revision), LOG_U64("bytes", write->size),
+              LOG_MESSAGE("sent a backup to a client"));
     stream->request = NULL;
     stream->call = request_detach(request);
     stream->moved_ms = control_now_ms(stream->control);
@@ -249,7 +254,7 @@ static void save(struct request *request)
     stream->write.fd =
         open(control->options.data_dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
     if (stream->write.fd < 0) {
-        request_fail(request, GW_IO, "make a file for the snapshot in '%s': %s",
+        request_fail(request, GW_IO, "create a file for the snapshot in '%s': %s",
                      control->options.data_dir, strerror(errno));
         free(stream);
         return;

@@ -171,13 +171,15 @@ static void done(struct job *job)
         schedule->counts.last_ms = write->made_ms;
         schedule->counts.last_bytes = write->size;
         log_event(LOG_INFO, "backup", "backup written", LOG_STR("dir", schedule->dir),
-                  LOG_U64("revision", write->revision), LOG_U64("bytes", write->size));
+                  LOG_U64("revision", write->revision), LOG_U64("bytes", write->size),
+                  LOG_MESSAGE("wrote a scheduled backup"));
     } else {
         schedule->counts.failed++;
         if (wait_ms > BACKUP_SCHEDULE_RETRY_MS)
             wait_ms = BACKUP_SCHEDULE_RETRY_MS;
         log_event(LOG_ERROR, "backup", "backup failed", LOG_STR("why", write->err.text),
-                  LOG_U64("again_in_ms", wait_ms));
+                  LOG_U64("again_in_ms", wait_ms),
+                  LOG_MESSAGE("a scheduled backup failed and will be retried"));
     }
     schedule->due_ms = control_now_ms(schedule->control) + wait_ms;
 }
@@ -228,7 +230,7 @@ static enum result backup_schedule_open(struct control *control,
         return GW_OK;
     schedule = calloc(1, sizeof *schedule);
     if (schedule == NULL)
-        return error_set(err, GW_NO_MEMORY, "open the schedule of backups");
+        return error_set(err, GW_NO_MEMORY, "open the backup schedule");
     schedule->control = control;
     schedule->dir = options->backup_dir;
     schedule->every_ms = options->backup_every_ms;

@@ -71,9 +71,9 @@ static bool disk_refuses(struct control *control, struct member_call *call)
         const struct command_detail detail = {
             .text = arena_printf(
                 &arena,
-                "the disk of '%s', which leads, has %llu MiB left and %llu MiB are needed "
-                "(store.minFree), and no other voter has room and can lead; traffic is "
-                "served as before; next: df -h %s",
+                "the disk of the leader '%s' has %llu MiB left and %llu MiB are needed "
+                "(store.minFree), and no other voter has enough space and can lead; "
+                "traffic is served as before; next: df -h %s",
                 control->options.identity.name,
                 (unsigned long long)(disk_state(control)->free_bytes >> 20),
                 (unsigned long long)(control->options.min_free >> 20),
@@ -100,7 +100,8 @@ static void start_again(struct control *control)
         control->member = NULL;
         member_close(half);
         log_event(LOG_ERROR, "disk", "the member does not come back yet",
-                  LOG_STR("why", err.text));
+                  LOG_STR("why", err.text),
+                  LOG_MESSAGE("could not restart the halted Raft member yet"));
         return; /* disk_tick tries again */
     }
     control->is_halted = false;
@@ -109,7 +110,8 @@ static void start_again(struct control *control)
         member_stopping(control->member);
     control_status_send(control);
     log_event(LOG_INFO, "disk", "the member is back",
-              LOG_U64("free_bytes", disk->free_bytes));
+              LOG_U64("free_bytes", disk->free_bytes),
+              LOG_MESSAGE("restarted the halted Raft member"));
 }
 
 static void old_closed(struct job *job)
@@ -157,7 +159,8 @@ static void proved(struct job *job)
     disk->is_hopeless = true;
     log_event(LOG_ERROR, "disk", "the disk has room again and takes no write",
               LOG_STR("why", result_text(disk->proved)),
-              LOG_STR("next", "mend the disk, then restart this node"));
+              LOG_STR("next", "repair the disk, then restart this node"),
+              LOG_MESSAGE("the disk has free space again, but a test write failed"));
 }
 
 static void come_back(struct control *control, uint64_t now_ms)
@@ -197,7 +200,9 @@ static void disk_tick(struct control *control, uint64_t now_ms)
                   LOG_U64("min_free_bytes", control->options.min_free),
                   LOG_STR("effect", is_low
                                         ? "this node does not lead; it follows and serves"
-                                        : "this node may lead"));
+                                        : "this node may lead"),
+                  LOG_MESSAGE(is_low ? "free disk space is below store.minFree"
+                                     : "the disk has enough free space again"));
         tell(control, successor_of(control));
         control_status_send(control);
     } else if (is_low) {

@@ -128,7 +128,8 @@ static void update_level(struct control *control)
     log_event(severities[level], "disk", texts[level],
               LOG_U64("data_bytes", space->usage.data_bytes),
               LOG_U64("map_size_bytes", space->usage.map_bytes),
-              LOG_STR("next", level == MAP_LEVEL_OK ? "" : NEXT_STEP));
+              LOG_STR("next", level == MAP_LEVEL_OK ? "" : NEXT_STEP),
+              LOG_MESSAGE("the database's usage of store.mapSize has crossed a threshold"));
     control_status_send(control);
 }
 
@@ -160,7 +161,8 @@ static void trim_history(struct control *control, uint64_t limit_bytes)
         control_call(control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0, trimmed, NULL);
     buffer_deinit(&command);
     log_event(LOG_WARN, "disk", "trimming the history to stay below store.mapSize",
-              LOG_U64("keep_bytes", limit_bytes / 32));
+              LOG_U64("keep_bytes", limit_bytes / 32),
+              LOG_MESSAGE("deleting old revisions because the database is short of space"));
 }
 
 /* Measures the database and acts on the result. Call it on every tick. */

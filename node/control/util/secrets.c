@@ -255,7 +255,7 @@ static bool check_key(const struct settling *settling, const char *path, struct 
     if (key_from_pem(plain, &key, &err) == GW_OK && spec->chain.form == BLOB_INLINE &&
         chain_from_pem(spec->chain.value, &chain, &err) == GW_OK &&
         !certificate_key_matches(chain.items[0], key))
-        error_set(&err, GW_INVALID, "the key is not that of the chain's first certificate");
+        error_set(&err, GW_INVALID, "the key does not match the chain's first certificate");
     chain_deinit(&chain);
     key_free(key);
     if (err.code != GW_OK)

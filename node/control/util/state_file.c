@@ -57,7 +57,8 @@ static void load(struct state_file *file)
         error_set(&err, GW_MALFORMED, "read '%s': wrong checksum", file->path);
     buffer_deinit(&bytes);
     if (err.code != GW_OK && err.code != GW_NOT_FOUND)
-        log_event(LOG_WARN, "main", "cache file ignored", LOG_STR("why", err.text));
+        log_event(LOG_WARN, "main", "cache file ignored", LOG_STR("why", err.text),
+                  LOG_MESSAGE("ignored a cache file that is unreadable or damaged"));
 }
 
 struct state_file *state_file_open(uv_loop_t *loop, const char *directory, const char *name,
@@ -115,7 +116,8 @@ void state_file_flush(struct state_file *file)
         else
             keyfile_write(file->path, buffer_slice(&bytes), 0600, &err);
         if (err.code != GW_OK && !file->has_warned)
-            log_event(LOG_WARN, "main", "cache file not written", LOG_STR("why", err.text));
+            log_event(LOG_WARN, "main", "cache file not written", LOG_STR("why", err.text),
+                      LOG_MESSAGE("could not write a cache file"));
         file->has_warned = err.code != GW_OK;
         pthread_mutex_lock(&file->content_lock);
         file->is_dirty |= err.code != GW_OK;
@@ -167,7 +169,8 @@ void state_file_save(struct state_file *file, struct slice content)
         return;
     if (content.size > file->limit_bytes) {
         log_event(LOG_WARN, "main", "cache file not written", LOG_STR("path", file->path),
-                  LOG_STR("why", "the content is too large"));
+                  LOG_STR("why", "the content is too large"),
+                  LOG_MESSAGE("could not write a cache file"));
         return;
     }
     buffer_init(&copy, 0);
