@@ -1,9 +1,10 @@
-/* What became visible goes on from here: into the catalog, then to whoever waits
- * for it: the proposer, readers, the compiler.
+/* Reads newly visible entries into the catalog, and notifies the proposer, waiting
+ * readers and the compiler.
  *
- * Entries that are no configuration only move the index of the edition there is,
- * so verdicts and ticks never cost a read of the records. A few changes are read on the
- * loop, which takes less than going to the pool and coming back; many on the pool. */
+ * Entries that do not change the configuration only advance the index of the current
+ * catalog version, so verdicts and ticks never cause a read of the records. A few
+ * changes are read on the loop, which is faster than a round trip to the thread pool.
+ * Many changes are read on the pool. */
 #include "base/log.h"
 #include "node/control/core/request.h"
 
@@ -42,7 +43,7 @@ static void take_read(struct control *control)
         CONTROL_NOTIFY(on_catalog, control);
         told(control);
     } else {
-        /* The edition before goes on serving; the next change tries again. */
+        /* The previous version keeps serving; the next change tries again. */
         log_event(LOG_ERROR, "control", "catalog unreadable",
                   LOG_STR("why", catalog_source(control)->read_err.text),
                   LOG_MESSAGE("could not read the configuration from the store; the "

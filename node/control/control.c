@@ -119,7 +119,7 @@ static enum result read_state(struct control *control, struct error *err)
     enum result result = nodes_read(control->env, &control->nodes);
     if (result != GW_OK)
         return error_set(err, result, "read the node records: %s", result_text(result));
-    /* The time that the node was away is not known: what was to end ends later. */
+    /* The node's downtime is unknown, so deadlines in log time expire late. */
     control->moment =
         (struct log_clock){control->nodes.state.now_ms, control_now_ms(control)};
     control->visible_index = control->nodes.state.applied;

@@ -1,6 +1,6 @@
-/* What signals do: TERM and INT drain, a second one cuts that short, HUP has the
- * settings read again. Draining: not ready, leadership handed over, the workers
- * finish what is in flight; then the loop ends. */
+/* SIGTERM and SIGINT start a drain, and a second one ends it early. SIGHUP reloads
+ * gwd.yaml. A draining node reports not ready, transfers leadership and lets the
+ * workers finish their requests. Then the loop ends. */
 #include "node/control/drain.h"
 
 #include "base/log.h"
@@ -10,8 +10,8 @@
 #include <signal.h>
 
 #define HANDOVER_MS 2000
-#define LINGER_MS   100 /* for accepted requests to be answered */
-/* For the peers to hear of a hot restart before the links close. */
+#define LINGER_MS   100 /* for responses to accepted requests */
+/* The time for peers to learn of a hot restart before the links close. */
 #define ANNOUNCE_MS 300
 
 static void drain_over(uv_timer_t *timer)
@@ -59,7 +59,7 @@ static void await_handover(uv_timer_t *timer)
     uv_timer_start(timer, linger_over, LINGER_MS, 0);
 }
 
-/* The traffic is gone; leadership goes before the node does. */
+/* Traffic has drained. Leadership is transferred before the node stops. */
 static void drain_finish(struct control *control)
 {
     control->drain_until_ms = control_now_ms(control) + HANDOVER_MS;

@@ -135,7 +135,7 @@ void raft_events_deliver(struct mail *mail, void *owner)
         return;
     case MEMBER_MAIL_VISIBLE: {
         struct member_visible *visible = container_of(head, struct member_visible, head);
-        if (control->is_health_up) /* first: others wait for what it has to say */
+        if (control->is_health_up) /* first, because other modules wait for its results */
             control->health.visible(control->health.owner);
         take_visible(control, visible->index, visible->revision);
         free(visible);

@@ -1,9 +1,9 @@
-/* The admin API: who may ask, and which room answers. The UNIX socket's file mode is one
- * gate, tokens and certificates are the other (rbac.h); nothing is answered to anybody
- * else, and what each address takes stands beside it.
+/* The admin API server: authenticates each request and dispatches it to its route. The
+ * UNIX socket is protected by its file mode, and the TLS port by tokens and client
+ * certificates (rbac.h). Each route names the lowest role that may call it.
  *
- * Bodies in work are counted in bytes over all requests, so that many large ones
- * cannot take the node's memory: above the limit a request is refused, 429. */
+ * The bodies of all requests in progress share one byte limit, so that many large ones
+ * cannot exhaust the node's memory. Above the limit, a request gets 429. */
 #include "base/log.h"
 #include "base/time.h"
 #include "net/socket/listener.h"
@@ -37,7 +37,7 @@ static bool path_matches(const struct request *request, const char *path)
     return i == request->part_count;
 }
 
-/* False: answered already. */
+/* Returns false after it has rejected the request. */
 static bool is_allowed(struct request *request, enum least least)
 {
     const enum least has = (enum least)(request->rights.role + LEAST_VIEWER);
@@ -129,8 +129,8 @@ static void refuse(struct http_call *call, enum result code, const char *sentenc
     buffer_deinit(&body);
 }
 
-/* Who it is, and what he may. With `guesses`, somebody who tries tokens is told nothing
- * more after the first ones, whatever he sends. */
+/* Authenticates the client and finds its rights. With `guesses`, an address that has
+ * sent too many wrong tokens is rejected, whatever it sends. */
 static enum result let_in(const struct control *control, const struct http_call *call,
                           struct login_throttle *login_throttle, struct rbac *ret_rights,
                           struct error *err)
@@ -174,8 +174,9 @@ static bool is_still_authorized(const struct control *control, const struct http
                               dashboard_rights(control, call, &rights));
 }
 
-/* Who is unknown sends a login at most: STRANGER_BODY_MAX, for which nobody is asked.
- * The limit tells whether a token is good, so this is a guess like any. */
+/* An unauthenticated client may only send a login, of at most STRANGER_BODY_MAX bytes,
+ * and such a small body needs no check. A larger limit reveals that a token is valid,
+ * so the check counts as a login attempt. */
 static size_t body_limit_of(const struct http_call *call, void *owner)
 {
     struct control *control = owner;

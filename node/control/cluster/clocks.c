@@ -16,9 +16,9 @@
 
 #define JITTER_MS   250
 #define PERSIST_MS  2000
-#define ERROR_MS    2000 /* of a measured clock, at most */
+#define ERROR_MS    2000 /* the largest error of a measured clock */
 #define WARNING_MS  5000
-#define CRITICAL_MS 300000 /* by which certificates are backdated */
+#define CRITICAL_MS 300000 /* the time by which certificates are backdated */
 #define WALL_MAX_MS (UINT64_C(1) << 48)
 /* A clock further from the cluster's time is ignored for certificates. Otherwise one node
  * could block all renewals, or make new certificates due at once. */

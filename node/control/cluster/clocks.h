@@ -23,7 +23,7 @@ struct clocks {
     struct peer_clock peers[MEMBER_PEERS];
     unsigned count;
     uint64_t
-        stale_ms[MEMBER_PEERS]; /* by place in the view: reported before a link closed */
+        stale_ms[MEMBER_PEERS]; /* by index in the view: reported before a link closed */
     _Atomic int64_t signing_shift_ms; /* see clocks_signing_ms() */
 };
 

@@ -1,7 +1,8 @@
-/* Join tokens: made here, shown once; the cluster keeps the hash of the secret.
+/* Join tokens: create, list and revoke. A token is shown once; the cluster stores only
+ * the hash of its secret.
  *
- * The token carries up to TOKEN_PEERS_MAX peer addresses, so that a joiner finds
- * the cluster when some of them are away. */
+ * The token carries up to TOKEN_PEERS_MAX peer addresses, so that a joining node finds
+ * the cluster even if some members are down. */
 #include "base/time.h"
 #include "model/formats/units.h"
 #include "node/control/cluster/clocks.h"
@@ -89,7 +90,7 @@ static enum result ca_hash(const struct control *control, uint8_t *out, struct e
     return err->code;
 }
 
-/* What the body asks for; false: answered already. */
+/* Returns false after it has rejected the request. */
 static bool read_request(struct request *request, struct slice *ret_role,
                          uint64_t *ret_ttl_ms, uint64_t *ret_uses)
 {

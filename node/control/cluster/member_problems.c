@@ -10,7 +10,7 @@
 
 #define CLONES_REPORTED 4 /* in one status message */
 
-/* What a member says about its log. */
+/* The log position that a member reports. */
 struct position {
     bool is_known; /* older versions do not send it */
     uint64_t last, stored, staged_pieces, lost_index;

@@ -1,12 +1,13 @@
-/* How all nodes are, as this one sees it: records say who there is, Raft's
- * configuration who votes, the links and their status who is there. */
+/* The node records list the members, the Raft configuration lists the voters, and the
+ * links and status messages show which members are reachable. */
 #include "node/control/cluster/members.h"
 
 #include "base/unpack.h"
 #include "node/control/core/node_status.h"
 #include "node/control/core/request.h"
 
-#define SEEN_MS 3000 /* heard within: reachable, though its link is being dialled anew */
+#define SEEN_MS 3000 /* a peer seen this recently is reachable, even while it reconnects \
+                      */
 
 static const struct member_peer *peer_of(const struct member_view *view, uint64_t id)
 {
@@ -50,7 +51,7 @@ static bool read_hears(struct wire *wire, struct member_line *line)
     return true;
 }
 
-/* Numbers of a peer's status blob; what is unknown is skipped. */
+/* Reads the numbers in a peer's status message. Unknown keys are skipped. */
 static bool read_status(struct slice blob, struct member_line *line)
 {
     struct wire wire;
@@ -108,7 +109,7 @@ static const char *role_of(const struct replica_server *server,
                            const struct node_entry *node)
 {
     if (server == NULL || server->role == REPLICA_SPARE)
-        return "standby"; /* known, not taken in yet */
+        return "standby"; /* not in the Raft configuration yet */
     if (server->role == REPLICA_STANDBY)
         return "standby";
     return node != NULL && nodes_is_witness(node) ? "witness" : "voter";
@@ -200,7 +201,7 @@ void members_gather(const struct control *control, struct member_list *ret_list)
         struct member_line *line = &list->lines[i];
         const struct replica_server *server = server_of(view, line->id);
         line->lag = furthest - line->visible;
-        /* The leader knows better than a status that is a second old. */
+        /* The leader's own data is newer than a status that is a second old. */
         if (control_is_leader(control) && server != NULL && server->match != 0)
             line->lag =
                 view->replica.last > server->match ? view->replica.last - server->match : 0;

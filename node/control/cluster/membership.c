@@ -1,13 +1,14 @@
-/* Changes of membership, at the leader: roles, removal, the transfer of leadership.
+/* Membership changes, handled by the leader: roles, removal and leadership transfer.
  *
- * A request says what shall be; the roster (raft/rules/membership_plan.h) gets there step
- * by step. So each answer says whether it is done, and if not, why; asking again is how one
- * waits, and asking for what is so already changes nothing.
+ * A request states the desired result, and the membership plan
+ * (raft/rules/membership_plan.h) reaches it step by step. Each response reports
+ * whether the change is done and, if not, why. Requests are idempotent, so a client
+ * waits by repeating its request.
  *
- * A voter is removed in two: first it gives up its vote, with its links standing,
- * so that no quorum is lost on the way; only then its record goes, and with it the
- * links. `force` skips the first, but not for the only voter: without it there would be
- * nobody left to give a vote to another. */
+ * A voter is removed in two steps. First it gives up its vote while its links stay
+ * open, so that the quorum is never lost. Then its record is deleted, which closes the
+ * links. `force` skips the first step, except for the only voter: without it, no node
+ * could give the vote to another. */
 #include "base/time.h"
 #include "node/control/cluster/members.h"
 #include "node/control/cluster/raft_settings.h"
@@ -29,9 +30,9 @@ static const struct form transfer_form = {
     .refusal = GW_MALFORMED,
     .may_be_missing = true};
 
-/* ---- looking ---- */
+/* ---- lookups ---- */
 
-/* By name or by id. */
+/* Finds a node by name or by ID. */
 static const struct node_entry *find_node(const struct request *request, struct slice text)
 {
     const struct node_entry *node = nodes_by_name(&request->control->nodes, text);
@@ -81,7 +82,7 @@ static bool is_named(const struct node_entry *node)
     return strcmp(node->role, "voter") == 0 || nodes_is_witness(node);
 }
 
-/* Without `node`, is there anybody left who would vote? */
+/* Whether any node other than `node` may vote. */
 static bool has_other_candidate(const struct control *control,
                                 const struct node_entry *node)
 {
@@ -93,7 +94,7 @@ static bool has_other_candidate(const struct control *control,
     return false;
 }
 
-/* A stand-by that could take the vote of `node`. */
+/* Whether a standby could take over the vote of `node`. */
 static bool has_substitute(const struct member_list *list, const struct node_entry *node)
 {
     for (size_t i = 0; i < list->count; i++) {
@@ -105,7 +106,8 @@ static bool has_substitute(const struct member_list *list, const struct node_ent
     return false;
 }
 
-/* Refuses what would leave fewer voters than a quorum; true: answered. */
+/* Rejects a change that would leave fewer voters than a quorum. Returns true if it
+ * did. */
 static bool refuse_below_quorum(struct request *request, const struct member_list *list,
                                 const struct node_entry *node, bool may_force)
 {
@@ -132,7 +134,7 @@ static bool refuse_below_quorum(struct request *request, const struct member_lis
     return true;
 }
 
-/* ---- answering ---- */
+/* ---- responses ---- */
 
 static void emit_common(struct emit *emit, bool is_done, bool changed, const char *why)
 {
@@ -183,7 +185,7 @@ static void write_transfer(struct request *request, bool is_done, const char *wh
     emit_object_end(&emit);
 }
 
-/* The member's word; what stands in `out` goes with a good one. */
+/* Handles the Raft member's result. On success, the response is the content of `out`. */
 static void change_done(struct control_call *call)
 {
     struct request *request = call->owner;
@@ -219,9 +221,9 @@ static void propose(struct request *request, bool encoded, struct buffer *comman
     buffer_deinit(command);
 }
 
-/* The node tells its place and addresses itself: no region keeps the one it has. The others
- * have no such word; where they cross with what it tells, it tells them again
- * (raft_events.c). */
+/* A node reports its own location and addresses. An empty region keeps the stored one.
+ * The other fields cannot be left out, so if this change overwrites a concurrent
+ * update, the node proposes that update again (node_record.c). */
 static void propose_role(struct request *request, const struct node_entry *node,
                          struct slice role)
 {
@@ -298,8 +300,8 @@ static void transfer_to(struct request *request, const struct node_entry *node)
     }
 }
 
-/* {"to": NODE} or {"from": NODE}: away from that one, to whoever is best; neither: from
- * whoever leads. */
+/* The body is {"to": NODE} or {"from": NODE}. With "from", leadership moves from that
+ * node to the best candidate. With neither, it moves away from the current leader. */
 static void transfer(struct request *request)
 {
     struct control *control = request->control;
@@ -415,7 +417,7 @@ static void membership_remove(struct request *request)
 
 /* ---- roles ---- */
 
-/* Why a node that shall vote does not, yet. */
+/* Explains why a node that should vote does not vote yet. */
 static void explain_waiting(const struct control *control, const struct member_list *list,
                             const struct node_entry *node, const struct member_line *line,
                             char why[256])

@@ -30,7 +30,8 @@ static void record_told(struct control_call *call)
                      : GW_MALFORMED;
     }
     if (result == GW_OK || result == GW_INVALID)
-        node_record_state(control)->has_told_record = true; /* refused for good, or done */
+        node_record_state(control)->has_told_record =
+            true; /* permanently rejected, or done */
     if (result == GW_INVALID)
         log_event(LOG_ERROR, "control", "the cluster refuses this node's place",
                   LOG_STR("region", control->region),
@@ -60,7 +61,7 @@ static void node_status_tell_record(struct control *control)
     }
     const char *peer = control->options.peer_advertise;
     const char *admin = control->options.admin_advertise;
-    /* No role: it keeps the one it has. That is the admins' to change. */
+    /* An empty role keeps the stored one, which only admins change. */
     const struct node_record record = {
         .id = self->id,
         .name = slice_from_string(self->name),
@@ -88,7 +89,7 @@ static void node_status_tell_record(struct control *control)
     buffer_deinit(&payload);
 }
 
-/* A node says where it stands. It may speak for itself only. */
+/* Proposes a peer's update of its record. A node may only update its own record. */
 static void propose_peer_record(struct control *control, struct member_forwarded *forwarded)
 {
     const struct command_header header = {.number = COMMAND_NODE_UPDATE,
@@ -102,7 +103,7 @@ static void propose_peer_record(struct control *control, struct member_forwarded
         return;
     }
     record.role =
-        (struct slice){NULL, 0}; /* keeps the one it has: that is the admins' to change */
+        (struct slice){NULL, 0}; /* keeps the stored role, which only admins change */
     struct command_header with_actor = header;
     with_actor.actor = record.name;
     buffer_init(&command, 0);
@@ -123,7 +124,7 @@ static void on_tick_1s(struct control *control, uint64_t now_ms)
 static void on_nodes_changed(struct control *control, const struct nodes_change *change)
 {
     (void)change;
-    /* A change of this node's role may have crossed with one of its addresses. */
+    /* A concurrent change of this node's role may have overwritten its addresses. */
     node_record_state(control)->has_told_record = false;
 }
 

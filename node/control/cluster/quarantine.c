@@ -1,5 +1,6 @@
-/* Reports come with the status of each peer, this node's own states from the store's ring.
- * The judgement is each node's own: nobody has to reach it to quarantine it. */
+/* The peers' digests come from their status messages, and this node's from the store's
+ * ring. Each node decides for itself, so no other node has to reach it to quarantine
+ * it. */
 #include "node/control/cluster/quarantine.h"
 
 #include "base/log.h"
@@ -64,7 +65,7 @@ static void changed(struct control *control, bool was_quarantined)
         CONTROL_NOTIFY(on_quarantine_end, control);
 }
 
-/* Compares, and begins or ends this node's quarantine. */
+/* Compares the digests, and begins or ends this node's quarantine. */
 static void quarantine_tick(struct control *control, uint64_t now_ms)
 {
     struct divergence *divergence = &control->divergence;
@@ -121,12 +122,11 @@ static void quarantine_tick(struct control *control, uint64_t now_ms)
                                   ? "this node is slow to apply committed entries"
                                   : "this node applies committed entries in time again"));
     changed(control, was_quarantined);
-    if (divergence->is_quarantined || was_quarantined) /* again: it may be a new member */
+    if (divergence->is_quarantined || was_quarantined) /* repeat: the member may be new */
         member_quarantine_set(control->member, divergence->is_quarantined);
 }
 
-/* A proposal of this node's own as leader, which it is about to be no more: it comes back.
- */
+/* Rejects this node's own proposals while it is quarantined and still the leader. */
 static bool quarantine_refuses(struct control *control, struct member_call *call)
 {
     if (!control->divergence.is_quarantined || call->type != MEMBER_PROPOSE)

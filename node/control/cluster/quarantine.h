@@ -1,6 +1,6 @@
-/* What follows from sameness (raft/rules/divergence.h): a node whose state is not that of a
- * majority serves on what it had, takes no writes and does not lead, until it agrees
- * again. Control thread. */
+/* Quarantine of a node whose state differs from the majority's
+ * (raft/rules/divergence.h). The node keeps serving its last configuration, accepts no
+ * writes and does not lead until its state matches again. Control thread only. */
 #ifndef GW_NODE_CONTROL_CLUSTER_QUARANTINE_H
 #define GW_NODE_CONTROL_CLUSTER_QUARANTINE_H
 
@@ -9,8 +9,8 @@
 struct control;
 struct request;
 
-/* The names of those that say they are quarantined, this node included, with commas; in
- * the request's arena. Empty: none. */
+/* Returns the comma-separated names of the quarantined nodes, including this one, in
+ * the request's arena. Empty if there are none. */
 struct slice quarantine_names(struct request *request);
 
 #endif

@@ -1,5 +1,5 @@
-/* The raft section of the Cluster resource, as the member shall keep it: read at
- * the start and again with every revision; each node obeys as soon as it sees it. */
+/* The `raft` section of the Cluster resource is read at the start and after every
+ * revision. Each node applies it as soon as it is visible there. */
 #include "node/control/cluster/raft_settings.h"
 
 #include "base/log.h"

@@ -3,8 +3,9 @@
 #include "base/log.h"
 #include "node/control/core/node_status.h"
 
-/* The records are known up to past this node's own, and it is not among them; or the others
- * say so, where the entry that removed it did not come to be applied here. */
+/* True if the visible records are newer than this node's own record and do not include
+ * it. Also true if peers report the removal, because its entry may never be applied
+ * here. */
 static bool was_removed(const struct control *control)
 {
     if (control->view != NULL && control->view->is_removed)

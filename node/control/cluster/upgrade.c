@@ -1,10 +1,10 @@
-/* /v1/cluster/upgrade: which formats the members read, which one is stored, and the
- * step from one to the next.
+/* /v1/cluster/upgrade: shows which formats the members can read and which one is
+ * stored, and raises the stored format.
  *
- * What a member reads it says in its status, once a second; one that does not say is
- * of the version before statuses said it. The step is one log entry, proposed only
- * while every member is there and reads the new format: afterwards nobody older can
- * take part, and there is no way back. */
+ * Each member reports the formats that it reads in its status message, once a second.
+ * A member that reports none predates that field. Finalizing is one log entry,
+ * proposed only while every member is reachable and reads the new format. Afterwards
+ * older versions cannot take part, and the step cannot be undone. */
 #include "node/control/cluster/upgrade.h"
 
 #include "base/time.h"
@@ -25,7 +25,7 @@ struct reading {
     bool is_known;
 };
 
-/* Numbers of a status; what is unknown is skipped. */
+/* Reads the numbers in a status message. Unknown keys are skipped. */
 static struct reading read_status(struct slice status)
 {
     struct reading reading = {.protocol = 1, .format = FORMAT_OLDEST};
@@ -68,7 +68,7 @@ bool upgrade_leader_knows(const struct control *control, uint64_t format)
            reading_of(control, control_leader(control)).format >= format;
 }
 
-/* Who stands in the way, and why. */
+/* The members that block the upgrade, by reason. */
 struct standing {
     struct member_list members;
     char older[NAMES_SIZE], away[NAMES_SIZE];
@@ -96,7 +96,7 @@ static void stand(const struct control *control, struct standing *ret_standing)
     }
 }
 
-/* A sentence why it cannot be, or what there is to do; empty: nothing. */
+/* Describes what blocks the upgrade or what remains to do. Empty if there is nothing. */
 static void describe(const struct control *control, const struct standing *standing,
                      char *out, size_t size)
 {
@@ -197,7 +197,7 @@ static void upgrade_status(struct request *request)
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
-/* ---- the step ---- */
+/* ---- finalizing ---- */
 
 static void reply_now(struct request *request)
 {
@@ -210,7 +210,7 @@ static void finalized(struct control_call *call)
     struct request *request = call->owner;
 
     if (call->member.result == GW_OK) {
-        request->wait_revision = call->member.index; /* it changed something */
+        request->wait_revision = call->member.index; /* the format has changed */
         request_linearize(request, reply_now);
     } else {
         request_fail_call(request, call);
@@ -258,8 +258,7 @@ static void finalize(struct request *request)
 
 static void upgrade_finalize(struct request *request)
 {
-    /* Before it goes to the leader, which may be the one that is older and would not
-     * understand. */
+    /* Check before forwarding: the leader may be too old to understand the request. */
     if (control_leader(request->control) != 0 && refuse_standing(request))
         return;
     request_at_leader(request, finalize);

@@ -3,7 +3,7 @@
 #include "base/time.h"
 #include "node/control/core/control_internal.h"
 
-/* More is visible. */
+/* Called when more entries are visible. */
 static void log_clock_visible(struct control *control)
 {
     uint64_t log_ms = control->nodes.state.now_ms;

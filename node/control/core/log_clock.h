@@ -1,7 +1,7 @@
-/* Log time, as this node estimates it, and as people read it.
+/* This node's estimate of log time, and its conversion to wall time.
  *
- * Log time counts from the cluster's beginning and is known with each entry; between two it
- * goes on by this node's own clock. Loop's thread. */
+ * Log time counts from the creation of the cluster, and every entry carries it.
+ * Between entries it advances with this node's own clock. Control thread only. */
 #ifndef GW_NODE_CONTROL_CORE_LOG_CLOCK_H
 #define GW_NODE_CONTROL_CORE_LOG_CLOCK_H
 
@@ -9,17 +9,17 @@
 
 struct control;
 struct log_clock {
-    uint64_t log_ms, at_ms; /* log time, and when it was learnt */
+    uint64_t log_ms, at_ms; /* log time, and when it was read */
 };
 
-/* Its wall time, of a copy taken at `now_ms` and `wall_ms`; INSTANT_TEXT_SIZE. Any thread.
- */
+/* Formats a log time as wall time, from a copy of the clock taken at `now_ms` and
+ * `wall_ms`. The output needs INSTANT_TEXT_SIZE bytes. Any thread. */
 void log_clock_format(const struct log_clock *moment, uint64_t now_ms, uint64_t wall_ms,
                       uint64_t log_ms, char *out);
 
-/* Log time now. */
+/* Returns the current log time. */
 uint64_t log_clock_now_ms(const struct control *control);
-/* A key and its wall time, or null for 0. */
+/* Emits a key with the wall time of a log time, or with null for 0. */
 void log_clock_emit(struct emit *emit, const struct control *control, const char *key,
                     uint64_t log_ms);
 

@@ -1,6 +1,6 @@
-/* A place per address, by its hash: whoever comes to a taken one takes it over if the other
- * would have been forgotten sooner. With more addresses than places some are forgotten
- * early, which helps nobody to find a token. */
+/* Each address hashes to one slot. It evicts another address from that slot only if
+ * that one would expire sooner. With more addresses than slots, some are forgotten
+ * early, which does not make a token guessable. */
 #include "node/control/core/login_throttle.h"
 
 #include "base/hash.h"
@@ -46,7 +46,7 @@ void login_throttle_note(struct login_throttle *login_throttle,
     login_throttle->wrong_total++;
     if (place->key != key) {
         if (place->due_ms > now_ms + EACH_MS)
-            return; /* the other has tried more */
+            return; /* the other address has more failures */
         *place = (struct login_throttle_place){.key = key};
     }
     place->due_ms = (place->due_ms > now_ms ? place->due_ms : now_ms) + EACH_MS;

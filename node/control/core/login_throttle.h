@@ -1,8 +1,9 @@
-/* Who tries tokens at the admin API: so many wrong ones at once from an address, then one a
- * second, and until then no token from there is looked at. A network of IPv6 counts as one.
+/* Rate limit for wrong tokens at the admin API. An address may send a burst of wrong
+ * tokens, then one a second. While it is over the limit, its tokens are not checked.
+ * An IPv6 network counts as one address.
  *
- * Tokens have 256 bits, so nobody finds one by trying; this keeps him from making work and
- * lines of log. Control thread. */
+ * Tokens have 256 bits and cannot be guessed; the limit only bounds CPU time and log
+ * lines. Control thread only. */
 #ifndef GW_NODE_CONTROL_CORE_LOGIN_THROTTLE_H
 #define GW_NODE_CONTROL_CORE_LOGIN_THROTTLE_H
 
@@ -13,7 +14,7 @@
 
 struct login_throttle_place {
     uint64_t key;    /* 0: free */
-    uint64_t due_ms; /* when all is forgotten: a second for each wrong one */
+    uint64_t due_ms; /* when the slot expires: each wrong token adds a second */
 };
 
 struct login_throttle {
@@ -21,10 +22,10 @@ struct login_throttle {
     uint64_t wrong_total, limited_total;
 };
 
-/* False: he has to wait, and is counted. */
+/* Returns false, and counts the attempt, if the client must wait. */
 bool login_throttle_may_try(struct login_throttle *login_throttle,
                             const struct address *address, uint64_t now_ms);
-/* His token was wrong. */
+/* Records a wrong token from the client. */
 void login_throttle_note(struct login_throttle *login_throttle,
                          const struct address *address, uint64_t now_ms);
 

@@ -69,12 +69,12 @@ static void node_status_warn_no_contact(const struct control *control, uint64_t 
               LOG_MESSAGE("this node has joined, but no member has contacted it"));
 }
 
-/* ---- what this node tells the others ---- */
+/* ---- this node's status message ---- */
 
 void node_status_count(const struct control *control, uint64_t *ret_answered,
                        uint64_t *ret_failed, uint64_t *ret_probes)
 {
-    /* The health thread's own cell: the same name and shard give the same one. */
+    /* The same name and shard return the health thread's own cell. */
     const struct metric_cell *probes = metrics_counter(
         control->options.metrics, "gw_breaker_probes_total",
         "Trial requests and health checks sent to upstreams whose breaker is open.",

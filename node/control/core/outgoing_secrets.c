@@ -1,5 +1,5 @@
-/* Secrets are opened for each request anew, and wiped: none waits in memory. The price:
- * one that is a file of the node is read on the loop. */
+/* Secrets are decrypted for each request and then wiped, so none stays in memory. The
+ * cost is that a secret in a node file is read on the loop. */
 #include "node/control/core/outgoing_secrets.h"
 
 #include "model/kinds/secret_header.h"

@@ -8,12 +8,13 @@
 
 struct control;
 
-/* Into `plain`, without the end of its line, which editors put into files. `path`:
- * "spec.secret". False: `err` says why. To be wiped by key_buffer_wipe. */
+/* Reads the secret at `path`, such as "spec.secret", into `plain`. Strips the trailing
+ * newline that editors add to files. Returns false with `err` set on failure. The
+ * caller wipes `plain` with key_buffer_wipe(). */
 bool outgoing_secret(const struct control *control, const struct resource *resource,
                      const char *path, const struct blob *blob, struct buffer *plain,
                      struct error *err);
-/* A line for each of a map at `path`; what is no valid header is left out. */
+/* Appends a header line for each entry of the map at `path`. Skips invalid headers. */
 bool outgoing_headers(const struct control *control, const struct resource *resource,
                       const char *path, const struct secret_pair *pairs, size_t count,
                       struct buffer *out, struct error *err);

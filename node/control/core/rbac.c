@@ -1,5 +1,6 @@
-/* All tokens are compared, each in constant time and by its hash: how long it takes says
- * how many there are, and nothing of any of them. Administrators are few. */
+/* All tokens are compared by hash, each in constant time. The duration reveals the
+ * number of tokens, but nothing about their values. There are few Admins, so a scan is
+ * enough. */
 #include "node/control/core/rbac.h"
 
 #include "base/time.h"
@@ -11,7 +12,7 @@
 #include <openssl/sha.h>
 #include <stdio.h>
 
-/* NULL: none of his is good and has that hash. */
+/* Returns NULL if the Admin has no valid token with that hash. */
 static const struct admin_token *token_of(const struct admin_spec *spec,
                                           const uint8_t *hash, uint64_t wall_ms)
 {
@@ -49,7 +50,7 @@ static const struct resource *find_token(const struct catalog *catalog, struct s
     return found;
 }
 
-/* "ann" of gw://CLUSTER/admin/ann; empty: it names no administrator. */
+/* Returns "ann" for gw://CLUSTER/admin/ann. Empty if the certificate names no Admin. */
 static struct slice given_name(const struct admin_client *admin_client)
 {
     return admin_client->identity != NULL && admin_client->identity->kind == IDENTITY_ADMIN
@@ -104,7 +105,7 @@ static uint32_t kinds_of(const struct admin_spec *spec)
     return spec->kinds.count == 0 ? RBAC_ALL_KINDS : kinds;
 }
 
-/* `token` NULL: he came by a certificate. */
+/* `token` is NULL if the client authenticated with a certificate. */
 static enum result grant(const struct resource *resource,
                          const struct admin_client *admin_client,
                          const struct admin_token *token, struct rbac *ret_rights,

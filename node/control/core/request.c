@@ -1,5 +1,5 @@
-/* A request from its birth to its answer, of which there is one; what it waits for in
- * between is request_leader.c's. */
+/* The life cycle of an admin request, from its creation to its single response.
+ * Waiting for the leader is in request_leader.c. */
 #include "node/control/core/request.h"
 
 #include "base/log.h"
@@ -13,7 +13,7 @@
 
 #define AUDIT_PATH_MAX 120
 
-/* ---- birth and death ---- */
+/* ---- creation and destruction ---- */
 
 static struct request *request_new(struct control *control)
 {
@@ -59,7 +59,7 @@ void request_free(struct request *request)
     free(request);
 }
 
-/* "/v1/a/b" into its parts, decoded; too many or malformed ones match no route. */
+/* Splits "/v1/a/b" into decoded segments. Too many or malformed ones match no route. */
 static void split_path(struct request *request)
 {
     struct slice rest = request->path;
@@ -90,7 +90,7 @@ static void finish_birth(struct request *request)
         request_query(request, "consistency", &value) && slice_equal(value, SLICE("stale"));
 }
 
-/* The address alone: a port says nothing of anybody. */
+/* Writes the address without the port, which does not identify a client. */
 static void write_source(const struct address *address, char out[ADDRESS_TEXT_SIZE])
 {
     address_format(address, out);
@@ -149,7 +149,7 @@ struct request *request_from_forwarded(struct control *control,
     return request;
 }
 
-/* ---- reading it ---- */
+/* ---- accessors ---- */
 
 bool request_query(struct request *request, const char *name, struct slice *ret_value)
 {
@@ -209,8 +209,9 @@ struct slice request_audit(struct request *request)
                         SLICE_ARG(slice_sub(request->path, 0, AUDIT_PATH_MAX)));
 }
 
-/* Writes are logged where they came in: what changed the configuration is told by
- * apply.c's line, what was refused and all else here; so is a read beyond one's role. */
+/* Logs a write on the node that received it. apply.c logs changes of the
+ * configuration. This function logs all other writes, rejected ones, and reads that
+ * the role does not allow. */
 static void tell_write(const struct request *request, unsigned status)
 {
     if (request->forwarded != NULL ||
@@ -235,7 +236,7 @@ uint64_t request_left_ms(const struct request *request)
     return now_ms >= request->deadline_ms ? 1 : request->deadline_ms - now_ms;
 }
 
-/* ---- answering ---- */
+/* ---- responses ---- */
 
 void request_reply_typed(struct request *request, unsigned status, const char *type,
                          struct slice body)
@@ -366,7 +367,7 @@ void request_fail(struct request *request, enum result code, const char *format,
     request_fail_error(request, &err);
 }
 
-/* Names of nodes in one run: "us-1, us-2". */
+/* Appends to a list of node names: "us-1, us-2". */
 static void append_name(struct buffer *out, bool *first, const char *name)
 {
     buffer_printf(out, "%s%s", *first ? "" : ", ", name);
@@ -415,7 +416,7 @@ static void describe_quorum(struct control *control, struct buffer *out)
         else
             buffer_printf(&unseen, " not seen since this node started");
     }
-    /* A link that was cut is found silent only after a while. */
+    /* A broken link is only detected after a timeout. */
     bool is_fresh = have >= voters / 2 + 1;
     buffer_printf(out, "no quorum: %u of %u voters reachable%s", have, voters,
                   is_fresh ? " a moment ago" : "");

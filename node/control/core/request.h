@@ -1,6 +1,6 @@
-/* One request to the admin API, from wherever it came: this node's socket or TLS
- * port, or another node that forwarded it. Handlers see only this; one answer
- * ends it. Control thread. */
+/* One request to the admin API. It comes from this node's UNIX socket or TLS port, or
+ * from another node that forwarded it; handlers do not see the difference. Sending the
+ * response ends and frees it. Control thread only. */
 #ifndef GW_NODE_CONTROL_CORE_REQUEST_H
 #define GW_NODE_CONTROL_CORE_REQUEST_H
 
@@ -19,19 +19,19 @@ typedef void (*request_fn)(struct request *request);
 
 struct request {
     struct list_link link;
-    struct list_link lag_link; /* while it waits for an index, or for others to serve */
+    struct list_link lag_link; /* while it waits for an index or for propagation */
     struct control *control;
-    struct http_call *call;             /* or */
+    struct http_call *call;             /* NULL if `forwarded` is set */
     struct member_forwarded *forwarded; /* from another node; never forwarded again */
     struct arena arena;
 
-    /* Borrowed from the call or the forwarded payload. */
+    /* Borrowed from `call` or from the forwarded payload. */
     struct slice method, path, query, body;
     struct slice if_match, if_none_match, idempotency_key, content_type;
     struct slice actor;  /* "admin:ann", "socket" */
-    struct slice source; /* the address he came from; empty: the socket */
-    struct rbac rights;  /* his */
-    struct slice parts[REQUEST_PATH_PARTS]; /* of the path behind /v1, decoded */
+    struct slice source; /* the client's address; empty: the UNIX socket */
+    struct rbac rights;  /* of the client */
+    struct slice parts[REQUEST_PATH_PARTS]; /* the decoded path after /v1 */
     size_t part_count;
     bool is_from_format_6_gwctl;
     bool is_stale; /* ?consistency=stale */
@@ -39,13 +39,13 @@ struct request {
 
     uint64_t began_ms, deadline_ms;
     unsigned tries;
-    request_fn next; /* after what is waited for */
+    request_fn next; /* runs when the wait ends */
     uint64_t wait_index;
     uv_timer_t *timer; /* a pause before the next try */
 
-    /* For the answer. */
+    /* For the response. */
     char etag[24];
-    char allow[64];                  /* of 405 */
+    char allow[64];                  /* the Allow header of a 405 */
     uint64_t revision;               /* header gw-revision; 0: this node's */
     struct diagnostics *diagnostics; /* borrowed */
     const struct slice *changed;
@@ -55,10 +55,10 @@ struct request {
     struct write *write;                       /* owned */
     void (*deinit_write)(struct write *write); /* set together with `write` */
     struct job job;
-    struct buffer out;      /* the body, where a job writes it */
-    struct buffer prepared; /* the body of a write that was made here: rollback.c */
+    struct buffer out;      /* the response body, if a job writes it */
+    struct buffer prepared; /* a write's body that this node built: rollback.c */
     uint64_t rollback_to;   /* the revision that `prepared` returns to */
-    request_fn again;       /* where that has to be made once more */
+    request_fn again;       /* builds `prepared` again for a retry */
     struct error err;
     struct slice selector;
     enum kind kind;
@@ -68,33 +68,37 @@ struct request {
     struct slice wait_region; /* empty: all */
     uint64_t *awaited;        /* node ids, in the arena */
     size_t awaited_count;
-    struct slice laggards;    /* names, for the answer's header; empty: none */
-    struct slice quarantined; /* the same */
+    struct slice laggards;    /* names, for the response header; empty: none */
+    struct slice quarantined; /* likewise */
 };
 
-/* From the HTTP server. */
+/* Creates a request from the HTTP server's `call`. */
 struct request *request_from_call(struct control *control, struct http_call *call,
                                   const struct rbac *rights);
-/* From another node: takes `forwarded`. NULL: it did not decode, and is answered. */
+/* Creates a request that another node forwarded, and takes `forwarded`. If it cannot
+ * be decoded, responds with an error and returns NULL. */
 struct request *request_from_forwarded(struct control *control,
                                        struct member_forwarded *forwarded);
 /* A query parameter, decoded into the arena; false when absent. A bare name is "". The
  * route must declare it in its `query`. */
 bool request_query(struct request *request, const char *name, struct slice *ret_value);
-/* Reads `selector`, if it is given. False: it is none, and that is answered. */
+/* Reads `selector`, if it is given. Returns false after it has rejected an invalid
+ * one. */
 bool request_selector(struct request *request);
 bool request_flag(struct request *request, const char *name);
-/* The body of a request that is read by hand, as `form` says; NULL: answered already. */
+/* Parses the body and checks it against `form`. Returns NULL after it has rejected the
+ * request. */
 const struct value *request_form(struct request *request, const struct form *form);
-/* Who asks, from where and for what: the actor of a command (command_actor). */
+/* Returns the client's name, its address and the operation, as the actor of a command
+ * (command_actor). */
 struct slice request_audit(struct request *request);
 /* Milliseconds left until the deadline. */
 uint64_t request_left_ms(const struct request *request);
 
-/* Begins the answer of one that tells something: {"revision": …, "stale": …, and the caller
- * goes on, in `out`. */
+/* Begins the response of a read in `out`, with the keys "revision" and "stale". The
+ * caller adds the other keys. */
 void request_begin(struct request *request, struct emit *emit, uint64_t revision);
-/* The same of what this node knows by itself, also without a quorum. */
+/* The same for node-local data, which needs no quorum. */
 void request_begin_own(struct request *request, struct emit *emit);
 
 /* Each ends the request and frees it. */
@@ -102,39 +106,40 @@ void request_reply(struct request *request, unsigned status, struct slice body);
 void request_fail(struct request *request, enum result code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void request_fail_error(struct request *request, const struct error *err);
-/* {"changed": …}: of a write that says no more. */
+/* Responds to a write with only {"changed": …}. */
 void request_reply_changed(struct request *request, bool changed);
-/* For control_call: a proposal that changed something, or request_fail_call. `owner` is
- * the request. */
+/* A callback for control_call(): responds that the proposal changed something, or
+ * calls request_fail_call(). `owner` is the request. */
 void request_changed(struct control_call *call);
-/* As request_changed, where something went: the answer is {}. */
+/* Like request_changed(), for a removal: the response is {}. */
 void request_removed(struct control_call *call);
-/* A proposal came back with what is no success: its sentence, or another try where the
- * leader moved. The call stays the caller's. */
+/* Handles a failed proposal: responds with its error, or retries if the leader has
+ * changed. The caller still owns the call. */
 void request_fail_call(struct request *request, const struct control_call *call);
-/* 503 no_quorum, with who is reachable and since when the others are not. */
+/* Responds with 503 no_quorum, listing the reachable voters and when the others were
+ * last seen. */
 void request_fail_no_quorum(struct request *request);
 
-/* Ends the request without an answer: that is the caller's from now on, in pieces. Only of
- * a request that came here itself. */
+/* Ends the request without a response, so that the caller can stream one. Not for
+ * forwarded requests. */
 struct http_call *request_detach(struct request *request);
 
-/* Runs `next` on this node once it may answer linearizably: passes a barrier at the
- * leader and waits until that index is visible here. Stale requests go on at once. */
+/* Runs `next` once this node can serve a linearizable read: it gets a read index from
+ * the leader and waits until that index is visible here. Stale reads continue at once. */
 void request_linearize(struct request *request, request_fn next);
-/* Runs `next` if this node leads; else the request goes to the leader, whole, and its
- * answer is this one's. */
+/* Runs `next` if this node is the leader. Otherwise it forwards the request to the
+ * leader and relays the response. */
 void request_at_leader(struct request *request, request_fn next);
-/* The same with the node that `?node=` names; without one, this. It takes no quorum. */
+/* The same with the node that `?node=` names (default: this node). Needs no quorum. */
 void request_at_node(struct request *request, request_fn next);
-/* Starts over after a short while: leadership moved. */
+/* Retries after a short pause, because the leader has changed. */
 void request_try_again(struct request *request, request_fn next);
 
 /* For writes and linearizable reads. Returns false after it has ended the request because
  * this node is quarantined. */
 bool request_passes_quarantine(struct request *request);
 
-/* For catalog_source.c: more is visible. */
+/* Called by catalog_source.c when more entries are visible. */
 void request_visible(struct control *control);
 
 #endif

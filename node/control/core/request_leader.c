@@ -1,8 +1,7 @@
-/* The way of a request to the leader, or to what the leader knows.
+/* Forwards admin requests to the leader, and waits for the leader's read index.
  *
- * It goes on by continuation: each wait keeps the function to run next. What another node
- * forwarded is answered here or not at all ("not the leader", status 0 on the wire), so no
- * request ever goes round. */
+ * Each wait stores the function to run next. A forwarded request is never forwarded
+ * again, so it cannot loop: a node that is not the leader responds with status 0. */
 #include "node/control/core/request_internal.h"
 
 #include "base/injected_bug.h"
@@ -56,7 +55,7 @@ void request_try_again(struct request *request, request_fn next)
     uv_timer_start(request->timer, pause_over, PAUSE_MS, 0);
 }
 
-/* What the leader answered becomes our answer. */
+/* Relays the leader's response to the client. */
 static void take_answer(struct request *request, struct slice payload)
 {
     struct request_answer answer;
@@ -89,7 +88,7 @@ static void forward_came(struct control_call *call)
         take_answer(request, buffer_slice(&call->member.reply));
         break;
     case GW_AGAIN:
-        request->next(request); /* this node leads by now */
+        request->next(request); /* this node has become the leader */
         break;
     case GW_UNKNOWN_OUTCOME:
     case GW_TIMEOUT:
@@ -121,7 +120,7 @@ void request_at_leader(struct request *request, request_fn next)
         not_leader(request);
         return;
     }
-    if (control->is_halted) { /* its links are closed: there is no way to the leader */
+    if (control->is_halted) { /* its links are closed, so it cannot reach the leader */
         request_fail_no_quorum(request);
         return;
     }
@@ -176,7 +175,7 @@ void request_at_node(struct request *request, request_fn next)
                      SLICE_ARG(name));
         return;
     }
-    request->next = fail_unreached; /* what is meant for one node is done by no other */
+    request->next = fail_unreached; /* no other node may handle this request */
     buffer_init(&payload, 0);
     request_encode(request, &payload);
     if (payload.failed ||
@@ -245,7 +244,7 @@ static void index_came(struct control_call *call)
         wait_for(request, index);
     } else if ((result == GW_NOT_LEADER || result == GW_AGAIN) &&
                request->tries++ < REQUEST_TRIES) {
-        /* The view is older than what the member knows: go by its word. */
+        /* The view is older than the member's state, so trust the member's result. */
         ask_index(request, result == GW_AGAIN);
     } else {
         request_fail_no_quorum(request);
@@ -268,7 +267,7 @@ bool request_passes_quarantine(struct request *request)
     if (!divergence->is_quarantined)
         return true;
     request->control->quarantine_refused++;
-    /* Another node asked this one as the leader, which it is about to be no more. */
+    /* The request was forwarded to this node as the leader, but it is stepping down. */
     if (request->forwarded != NULL)
         request_try_again(request, NULL);
     else

@@ -1,11 +1,12 @@
-/* A request as bytes between nodes, and its answer: msgpack. */
+/* The msgpack encoding of a forwarded admin request and of its response. */
 #include "node/control/core/request_internal.h"
 
 #include "base/unpack.h"
 
 #define HEAD_FIELD_MAX 4096
 
-/* What he may, for the leader to hold him to: "operator", "route service", his address. */
+/* Packs the client's rights, for the leader to enforce: its role ("operator"), its
+ * kinds ("route service") and its address. */
 static void pack_rights(struct buffer *out, const struct request *request)
 {
     struct buffer kinds;
@@ -75,8 +76,9 @@ bool request_decode(struct request *request, struct slice payload)
             (i < 8 && fields[i]->size > HEAD_FIELD_MAX))
             return false;
     }
-    /* A node of before stored format 5 knows administrators of one kind only. From
-     * then on no such node is a member, and who names no rights has none. */
+    /* Nodes older than stored format 5 have only one admin role and send no rights.
+     * From format 5 on, no such node is a member, so a request without rights gets
+     * none. */
     const uint64_t format = request->control->nodes.format;
     if (count == 9 && format != 0 && format < 5)
         request->rights = (struct rbac){ADMIN_ADMIN, RBAC_ALL_KINDS, ""};

@@ -1,8 +1,10 @@
-/* GET /v1/events: what happened, oldest first, from this node, also without a quorum.
+/* GET /v1/events: lists events, oldest first, from this node's state. It needs no
+ * quorum.
  *
- * `?since` is the id of the last one known, a time ("2026-01-02T03:04:05Z"), or how long
- * ago ("10m"); without it the newest `?limit` are told. Who follows asks again with the
- * last id; the answer says whether there is more already. */
+ * `?since` is the ID of the last known event, a time ("2026-01-02T03:04:05Z") or a
+ * duration before now ("10m"). Without it, the newest `?limit` events are returned. A
+ * client follows the events by repeating the request with the last ID; the response
+ * shows whether more are available. */
 #include "node/control/events/events.h"
 
 #include "base/time.h"
@@ -14,18 +16,17 @@
 #include <stdio.h>
 
 #define LIMIT_DEFAULT 100
-#define LIMIT_MAX     1000 /* read in place: some 2 ms */
+#define LIMIT_MAX     1000 /* read on the loop: about 2 ms */
 #define FORMAT_EVENTS 3
 
 struct events_state {
-    char transfer_audit[256]; /* who requested a leadership transfer; sent to the next
-                                 leader */
+    char transfer_audit[256]; /* the audit text of a transfer; sent to the next leader */
     uint64_t announced_term; /* the last term for which this node recorded a leader event */
 };
 
 static struct events_state *events_state(const struct control *control);
 
-/* ---- telling ---- */
+/* ---- recording ---- */
 
 static void told(struct control_call *call)
 {
@@ -90,8 +91,8 @@ static void events_leader_changed(struct control *control)
     events_state(control)->transfer_audit[0] = '\0';
 }
 
-/* This node leads, in a term that was not told of yet. False: not now, its own record is
- * still to come. */
+/* Records that this node leads in a new term. Returns false if its own node record is
+ * not visible yet. */
 static bool events_leader(struct control *control)
 {
     const struct node_entry *self = control_self(control);
@@ -109,7 +110,7 @@ static bool events_leader(struct control *control)
                                        .message = SLICE("became the leader in this term")});
 }
 
-/* Who has a vote now and had none, or the reverse; `before` is the view before this one. */
+/* Records the nodes that gained or lost a vote since the view `before`. */
 static void events_votes(struct control *control, const struct member_view *before)
 {
     const struct replica_view *now = &control->view->replica;
@@ -144,8 +145,8 @@ struct range {
     uint64_t first, last, limit;
 };
 
-/* The first that is no older than `wall_ms`; behind the last one where all are. Leaders'
- * clocks may differ, so by some milliseconds this may be off. */
+/* Returns the first event that is not older than `wall_ms`, or the position after the
+ * last one. Leaders' clocks may differ, so the result may be off by some milliseconds. */
 static uint64_t find_since(struct txn *txn, uint64_t first, uint64_t last, uint64_t wall_ms)
 {
     uint64_t low = first, high = last + 1;
@@ -161,7 +162,7 @@ static uint64_t find_since(struct txn *txn, uint64_t first, uint64_t last, uint6
     return low;
 }
 
-/* False: answered already. */
+/* Returns false after it has rejected the request. */
 static bool read_range(struct request *request, struct txn *txn, struct range *range)
 {
     struct slice text;
@@ -261,7 +262,7 @@ static void events_list(struct request *request)
             emit_event(&emit, &event);
     }
     emit_array_end(&emit);
-    emit_key(&emit, "last"); /* to ask on from */
+    emit_key(&emit, "last"); /* the next request's `since` */
     emit_u64_string(&emit, until > 0 ? until - 1 : 0);
     emit_key(&emit, "more");
     emit_bool(&emit, range.last != 0 && until <= range.last);

@@ -1,23 +1,27 @@
-/* Events: telling what only the leader knows, and GET /v1/events. Control thread. */
+/* Cluster events: records those that only the leader knows of, and serves GET
+ * /v1/events. Control thread only. */
 #ifndef GW_NODE_CONTROL_EVENTS_EVENTS_H
 #define GW_NODE_CONTROL_EVENTS_EVENTS_H
 
 #include "node/control/core/request.h"
 #include "raft/fsm/events.h"
 
-/* At the leader only, else it does nothing and says so. Proposes the event and forgets
- * about it: each is an entry, so only where something has changed. */
+/* Proposes the event without waiting for the result. Returns false if this node is not
+ * the leader. Each event is a log entry, so call it only when something has changed. */
 bool events_tell(struct control *control, const struct event *event);
-/* The audit event of a write that is no entry of the log; `audit` as request_audit gives
- * it. At any node. Without a leader there is none, and the node's log alone tells. */
+/* Records the audit event of a write that has no log entry. `audit` comes from
+ * request_audit(). Works on any node. Without a leader, the write appears only in the
+ * node's log. */
 void events_tell_audit(struct control *control, struct slice audit);
-/* The same of a request that changed this node alone, which the event names. */
+/* The same for a request that changed only this node. The event names the node. */
 void events_tell_request(struct request *request);
-/* The same of one that has this node hand leadership over. It is kept until
- * events_leader_changed: an entry now would have to reach the successor first. */
+/* The same for a request that makes this node transfer leadership. The event is
+ * deferred until the leader changes, because a new entry would have to reach the
+ * successor first. */
 void events_tell_transfer(struct request *request);
 
-/* Its fields, into an object that is open: what the API and webhooks tell alike. */
+/* Emits the event's fields into an open object. The API and webhooks share this
+ * format. */
 void events_emit(struct emit *emit, const struct event *event);
 
 #endif

@@ -1,5 +1,5 @@
-/* Events are read when they are sent, in a transaction of their own; what nobody wants is
- * passed over, some at a time. */
+/* Each event is read when it is sent, in its own transaction. Events that a Webhook
+ * does not subscribe to are skipped in batches. */
 #include "node/control/events/webhook.h"
 
 #include "base/log.h"
@@ -21,7 +21,7 @@
 #include <stdlib.h>
 
 #define HOOKS_MAX     CONFIG_WEBHOOKS_MAX
-#define LOOK_MAX      256 /* events in a turn */
+#define LOOK_MAX      256 /* events per batch */
 #define FRESH_MS      60000
 #define RETRY_MS      1000
 #define RETRY_MAX_MS  300000
@@ -31,25 +31,25 @@
 struct hook {
     struct webhooks *webhooks;
     char name[64];
-    uint64_t next;     /* event to send; 0: not known yet */
-    uint64_t revision; /* of the object that was sent to last */
+    uint64_t next;     /* the next event to send; 0: unknown */
+    uint64_t revision; /* of the Webhook at the last attempt */
     unsigned tries;
     uint64_t due_ms;
     struct http_transfer *transfer; /* NULL: no request is in flight */
     struct webhook_state state;
     bool is_seen;
-    bool is_failing; /* an event has told of it, and nothing was taken since */
+    bool is_failing; /* a failure event was recorded, and no delivery has succeeded since */
 };
 
 struct webhooks {
     struct control *control;
     struct http_client client;
     struct webhook_counts counts;
-    struct hook hooks[HOOKS_MAX]; /* without a name: free */
+    struct hook hooks[HOOKS_MAX]; /* an entry without a name is free */
     bool is_leading, is_stopped;
 };
 
-/* ---- what is sent ---- */
+/* ---- requests ---- */
 
 void webhook_sign(struct slice secret, uint64_t at_s, struct slice body, struct buffer *out)
 {
@@ -115,7 +115,7 @@ static const struct resource *object_of(const struct control *control, const cha
                                                   slice_from_string(name));
 }
 
-/* Once until it takes one again: that event may be dropped, too. */
+/* Records one failure event until a delivery succeeds: that event may be dropped too. */
 static void tell_failure(struct hook *hook, const char *why)
 {
     struct control *control = hook->webhooks->control;
@@ -225,9 +225,10 @@ static void send_event(struct hook *hook, const struct resource *resource,
         on_outcome(hook, &(struct http_outcome){.error = err.text});
 }
 
-/* ---- whose turn it is ---- */
+/* ---- scheduling ---- */
 
-/* Where nobody knows how far it was sent: it is new, or all nodes were down. */
+/* Where to start if no node knows the position: the Webhook is new, or all nodes were
+ * down. */
 static uint64_t first_event(struct txn *txn, const struct resource *resource, uint64_t last)
 {
     const uint64_t since_ms = time_wall_ms() - FRESH_MS;
@@ -277,7 +278,7 @@ static void next_event(struct hook *hook, const struct resource *resource)
 #define each_hook(webhooks, hook) \
     (struct hook *hook = (webhooks)->hooks; hook < (webhooks)->hooks + HOOKS_MAX; hook++)
 
-/* NULL: there are too many. */
+/* Returns NULL if there are too many Webhooks. */
 static struct hook *hook_of(struct webhooks *webhooks, struct slice name)
 {
     struct hook *room = NULL;
@@ -345,7 +346,7 @@ static void lead(struct webhooks *webhooks, uint64_t now_ms)
         if (hook == NULL)
             continue;
         hook->is_seen = true;
-        if (hook->revision != resource->mod_revision) { /* it may have been mended */
+        if (hook->revision != resource->mod_revision) { /* the edit may have fixed it */
             hook->revision = resource->mod_revision;
             hook->due_ms = now_ms;
         }
@@ -355,7 +356,7 @@ static void lead(struct webhooks *webhooks, uint64_t now_ms)
     forget_unseen(webhooks);
 }
 
-/* ---- the others ---- */
+/* ---- followers ---- */
 
 static void follow(struct webhooks *webhooks)
 {
@@ -379,7 +380,7 @@ static void follow(struct webhooks *webhooks)
     forget_unseen(webhooks);
 }
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 struct webhooks *webhooks_new(struct control *control)
 {

@@ -1,12 +1,11 @@
-/* Webhooks: the leader posts events to whoever wants to hear of them.
+/* Webhooks: the leader posts events to the configured receivers. Control thread only.
  *
- * The queue is the events' own records, so a receiver that hangs costs a connection and
- * nothing else: each Webhook has a place in them from which it goes on, one event at a
- * time. What is pushed out of the records meanwhile (Cluster.events.keep), or fails after
- * all retries, is dropped and counted. The places are told to the other nodes in this one's
- * status; so a new leader goes on, and perhaps sends the last one again. When all
- * nodes stop at once they are forgotten, and the last minute is sent again. Loop's thread.
- */
+ * The stored events are the queue, so a receiver that hangs costs only a connection.
+ * Each Webhook has a position in the events and is sent one event at a time. An event
+ * is dropped and counted if it is deleted first (Cluster.events.keep) or if all
+ * retries fail. The leader sends the positions to its peers in its status message, so
+ * a new leader continues from there and may repeat the last event. If all nodes stop
+ * at once, the positions are lost, and the events of the last minute are sent again. */
 #ifndef GW_NODE_CONTROL_EVENTS_WEBHOOK_H
 #define GW_NODE_CONTROL_EVENTS_WEBHOOK_H
 
@@ -27,16 +26,16 @@ struct webhook_state {
 };
 
 struct webhooks *webhooks_new(struct control *control);
-/* Ends what is under way; NULL is fine. */
+/* Cancels the deliveries in progress. Accepts NULL. */
 void webhooks_stop(struct webhooks *webhooks);
-/* Once the loop has nothing left to do. */
+/* Call it once the loop is idle. */
 void webhooks_free(struct webhooks *webhooks);
-/* Every 200 ms or so. */
+/* Call it about every 200 ms. */
 void webhooks_tick(struct webhooks *webhooks, uint64_t now_ms);
 const struct webhook_counts *webhooks_counts(const struct webhooks *webhooks);
 struct webhook_state webhooks_state(const struct webhooks *webhooks, struct slice name);
 
-/* "t=1767323045,v1=HEX": of "1767323045.BODY". Pure. */
+/* Writes "t=1767323045,v1=HEX", the signature of "1767323045.BODY". Pure. */
 void webhook_sign(struct slice secret, uint64_t at_s, struct slice body,
                   struct buffer *out);
 

@@ -1,5 +1,6 @@
-/* What would become of a call: the search that serves traffic, told step by
- * step. Answers from what this node serves, also without a quorum. */
+/* `gwctl explain`: routes a hypothetical request with the same search as real traffic,
+ * and reports each step. It uses the configuration that this node serves, and needs no
+ * quorum. */
 #include "base/time.h"
 #include "http/fields.h"
 #include "http/uri.h"
@@ -36,19 +37,19 @@ static const struct form explain_form = {
                {"region", FORM_TEXT, "It has no effect."}},
     .refusal = GW_MALFORMED};
 
-/* The body, taken apart; all slices borrow the request's arena. */
+/* The parsed body. All slices borrow from the request's arena. */
 struct question {
     struct http_message message;
     struct http_header headers[EXPLAIN_HEADERS];
     struct slice host, path, query;
-    struct slice from;     /* the client's address; empty: not said */
-    struct slice name;     /* asked for by TLS: the URL's host, unless it is an address */
+    struct slice from;     /* the client's address; empty: not given */
+    struct slice name;     /* the SNI name: the URL's host, unless it is an address */
     struct slice listener; /* by name; empty: the one that fits the URL best */
     uint16_t port;         /* of the URL, or its scheme's; 0: it has neither */
     bool is_secure;
 };
 
-/* RFC 6066 §3: nobody asks for an address by SNI. */
+/* RFC 6066 §3: SNI never carries an IP address. */
 static bool is_address(const struct uri_host *host)
 {
     char text[INET_ADDRSTRLEN];
@@ -104,7 +105,7 @@ static bool read_url(struct request *request, struct slice url, struct question 
     }
     if (!is_address(&host))
         question->name = uri_host_lower(host.host, host_out);
-    /* A Host header says more than the address that is dialled. */
+    /* A Host header overrides the URL's host. */
     const struct http_header *field = message_find(&question->message, SLICE("host"), NULL);
     if (field != NULL && !uri_host_split(field->value, &host)) {
         request_fail(request, GW_MALFORMED, "invalid host '%.*s'", SLICE_ARG(field->value));
@@ -184,7 +185,7 @@ static const struct target_service *likely_service(const struct dry_run_result *
     return best == NULL ? NULL : best->service;
 }
 
-/* The endpoints that may be picked: those up and of weight. */
+/* The eligible endpoints: those that are up and have a weight. */
 static void emit_endpoint(struct emit *emit, struct request *request,
                           const struct target_service *service)
 {
@@ -210,7 +211,8 @@ static void emit_endpoint(struct emit *emit, struct request *request,
     buffer_deinit(&names);
 }
 
-/* Which of the service's endpoints DNS gave, and for which name. Absent without any. */
+/* The service's endpoints that came from DNS, with their names. Absent if there are
+ * none. */
 static void emit_found(struct emit *emit, const struct target_service *service)
 {
     bool has_any = false;
@@ -251,7 +253,7 @@ static void add_policy(struct arena *arena, struct slice **names, size_t *count,
         *name = origin->resource->name;
 }
 
-/* Names of the Policies that have a say in this call. */
+/* The names of the Policies that apply to this request. */
 static void emit_policies(struct emit *emit, struct request *request,
                           const struct plan *plan, struct slice listener_name)
 {
@@ -442,8 +444,8 @@ static void emit_result(struct emit *emit, const struct dry_run_result *observat
     emit_text(emit, "reason", prediction->reason);
 }
 
-/* HTTP before bytes, then by the scheme, then by the port: in front of a node ports are
- * often mapped to others. */
+/* Ranks a listener: HTTP before TCP, then by scheme, then by port. The port comes last
+ * because ports are often mapped in front of a node. */
 static unsigned fit_of(const struct runtime_config_listener *listener,
                        const struct question *question)
 {

@@ -1,9 +1,10 @@
-/* /v1/explain/requests/ID: what this node answered a request that failed, and why: the
- * fields of its line in the access log. */
+/* /v1/explain/requests/ID: returns the access log fields of a request that failed on
+ * this node, which show the response and its reason. */
 #include "node/control/core/api_macros.h"
 #include "node/control/core/request.h"
 
-/* "eu-1-5d0c2a11-7f": who gave the id, if it is one of ours and not our own. */
+/* Returns the node that generated an ID such as "eu-1-5d0c2a11-7f", if it is another
+ * member. */
 static const struct node_entry *maker_of(const struct control *control, struct slice id)
 {
     for (size_t i = 0; i < control->nodes.count; i++) {

@@ -1,6 +1,6 @@
-/* Whoever has this file and the cluster key in one directory can sign for himself as it
- * is; so to renew the one by the other opens no door. Only what an authority that is
- * believed has signed is renewed. */
+/* A user who can read this file and the cluster key in one directory can already sign
+ * a certificate, so renewing the file grants no new access. Only a certificate from a
+ * trusted CA is renewed. */
 #include "node/control/keys/admin_file.h"
 
 #include "base/log.h"
@@ -45,7 +45,8 @@ static void write_file(const struct value *root, struct slice ca, struct slice c
     append_block(out, "key", value_text(root, "key"));
 }
 
-/* Whose it is; false: not to be touched. *ret_is_old: another authority signs now. */
+/* Reads the certificate's identity. Returns false if the file must not be changed.
+ * *ret_is_old is true if another CA signs now. */
 static bool examine(const struct control *control, X509 *certificate,
                     const struct certificate_bundle *authorities,
                     struct identity *ret_identity, bool *ret_is_old)

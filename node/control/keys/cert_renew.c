@@ -1,6 +1,6 @@
-/* The order of a renewal: the key is made here and never leaves; the leader signs and
- * remembers nothing; only what is on disk and in use here is told and recorded. So a
- * record never says more than is so. */
+/* In a renewal, the key is generated here and never leaves the node. The leader signs
+ * it and keeps no state. The node reports a certificate only once it is on disk and in
+ * use, so its record is never ahead of its real state. */
 #include "node/control/keys/cert_renew.h"
 
 #include "base/log.h"
@@ -13,30 +13,30 @@
 
 #include <stdlib.h>
 
-#define REQUEST_MAX  8192
-#define PEM_MAX      65536
-#define TEXT_MAX     1024
-#define SETTLE_MS    3600000 /* a fresh certificate that looks old: a clock is wrong */
+#define REQUEST_MAX 8192
+#define PEM_MAX     65536
+#define TEXT_MAX    1024
+#define SETTLE_MS \
+    3600000 /* the pause if a new certificate is already due: a clock is wrong */
 #define NO_ANSWER_MS 10000
 
 struct cert_renew {
     struct control *control;
     bool is_busy;
-    uint64_t looked_index; /* at which the records were read */
+    uint64_t looked_index; /* the index at which the records were read */
     bool is_retired, is_told;
-    bool
-        is_signed; /* by the authority that signs now; only a step of ours changes either */
-    bool has_names; /* those of gwd.yaml; or they were asked for, of a leader too old */
+    bool is_signed; /* by the current CA; only a step of this module changes either */
+    bool has_names; /* it has gwd.yaml's names, or the leader is too old to add them */
     uint64_t told_revision; /* modRevision of our record; 0: none */
     uint64_t again_ms;
     unsigned failures;
     enum renewal why;
-    EVP_PKEY *key; /* being signed for, owned */
+    EVP_PKEY *key; /* owned; the key that awaits a certificate */
     enum keyring_request wish;
-    bool is_lost;              /* said so once */
-    struct buffer authorities; /* as ca.pem is to be */
-    struct buffer followed;    /* as admin.yaml was last looked at for */
-    struct job job;            /* of admin.yaml */
+    bool is_lost;              /* the missing cluster key was logged */
+    struct buffer authorities; /* the desired content of ca.pem */
+    struct buffer followed;    /* the CAs for which admin.yaml was last checked */
+    struct job job;            /* updates admin.yaml */
     struct cert_renew_counts counts;
 };
 
@@ -52,7 +52,7 @@ static struct cert_renew *cert_renew_new(struct control *control)
     return cert_renew;
 }
 
-/* When no call and no job is under way any more. NULL is fine. */
+/* Call it when no call or job is in progress. Accepts NULL. */
 static void cert_renew_free(struct cert_renew *cert_renew)
 {
     if (cert_renew == NULL)
@@ -68,7 +68,7 @@ const struct cert_renew_counts *cert_renew_counts(const struct cert_renew *cert_
     return &cert_renew->counts;
 }
 
-/* ---- looking ---- */
+/* ---- reading the records ---- */
 
 static void pack_holding(const struct cert_renew *cert_renew, struct buffer *out)
 {
@@ -156,7 +156,7 @@ static enum renewal due(const struct cert_renew *cert_renew, uint64_t wall_ms)
 static void step_done(struct cert_renew *cert_renew, uint64_t pause_ms)
 {
     cert_renew->is_busy = false;
-    cert_renew->looked_index = 0; /* look again */
+    cert_renew->looked_index = 0; /* read the records again */
     cert_renew->failures = 0;
     cert_renew->again_ms = control_now_ms(cert_renew->control) + pause_ms;
 }
@@ -169,16 +169,16 @@ static void step_failed(struct cert_renew *cert_renew, const char *what, const c
     cert_renew->looked_index = 0;
     cert_renew->counts.failed += cert_renew->why != RENEWAL_NONE;
     cert_renew->again_ms = control_now_ms(cert_renew->control) + pause_ms;
-    /* The first may be an election or a node on its way. */
+    /* The first failure may be due to an election or a node that is starting. */
     log_event(
         cert_renew->failures > 1 ? LOG_WARN : LOG_INFO, "upkeep", what, LOG_STR("why", why),
         LOG_U64("again_in_ms", pause_ms),
         LOG_MESSAGE("a step of certificate or key renewal failed and will be retried"));
 }
 
-/* ---- telling ---- */
+/* ---- reporting ---- */
 
-/* [result, number]: what peer_rpc.c answers with, and cert_renew_told. */
+/* Reads the peer response [result, number]. */
 static enum result read_result(struct slice reply)
 {
     struct unpack in = unpack_init(reply);
@@ -275,7 +275,7 @@ static void install(struct cert_renew *cert_renew, struct slice certificate_pem)
     credentials_install(cert_renew->control->credentials, key, certificate_pem, renewed);
 }
 
-/* [result, sentence, certificate] */
+/* The response is [result, error text, certificate]. */
 static void signed_for(struct control_call *call)
 {
     struct cert_renew *cert_renew = call->control->cert_renew;
@@ -362,7 +362,7 @@ static void renew(struct cert_renew *cert_renew)
     buffer_deinit(&certificate);
 }
 
-/* ---- the authorities ---- */
+/* ---- trusted CAs ---- */
 
 static void believed(struct control *control, const struct error *err)
 {
@@ -383,7 +383,7 @@ static void believe(struct cert_renew *cert_renew)
                                     buffer_slice(&cert_renew->authorities), believed);
 }
 
-/* Pool. */
+/* Runs on the thread pool. */
 static void run_follow(struct job *job)
 {
     struct cert_renew *cert_renew = job->owner;
@@ -396,7 +396,8 @@ static void followed(struct job *job)
     step_done(job->owner, 0);
 }
 
-/* Before anything is told: when the old authority goes, the file has followed. */
+/* Runs before the node reports its state, so that admin.yaml is updated before the old
+ * CA is removed. */
 static void follow(struct cert_renew *cert_renew)
 {
     buffer_reset(&cert_renew->followed);
@@ -418,7 +419,7 @@ static void keyed(struct control *control, const struct error *err)
     step_done(control->cert_renew, 0);
 }
 
-/* The directory is older than the rotation. Serving and voting need no key. */
+/* The data directory predates a key rotation. Serving and voting need no key. */
 static void say_lost(struct cert_renew *cert_renew)
 {
     if (!cert_renew->is_lost)
@@ -429,9 +430,9 @@ static void say_lost(struct cert_renew *cert_renew)
     cert_renew->is_lost = true;
 }
 
-/* ---- step by step ---- */
+/* ---- scheduling ---- */
 
-/* Takes the next step, if there is one. Every 200 ms or so. */
+/* Takes the next step, if there is one. Called about every 200 ms. */
 static void cert_renew_tick(struct cert_renew *cert_renew, uint64_t now_ms)
 {
     struct control *control = cert_renew->control;

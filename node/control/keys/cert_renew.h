@@ -1,10 +1,10 @@
-/* Keeps this node's credentials as the records want them, and the record of what it
- * holds as its directory has it. One step at a time: asks the leader to sign for a
- * fresh key, installs, tells; what fails is tried again, later and later.
+/* Certificate renewal: keeps this node's credentials in line with the replicated
+ * records, and its key inventory record in line with its data directory. It takes one
+ * step at a time: it asks the leader to sign a new key, installs the certificate and
+ * reports it. A failed step is retried with backoff.
  *
- * Nothing of this is in a hurry and nothing is remembered beyond the directory and the
- * records, so a node that was down, or fell in the middle, goes on by itself. Control
- * thread. */
+ * All state is in the directory and the records, so a node that was down or crashed
+ * during a renewal continues automatically. Control thread only. */
 #ifndef GW_NODE_CONTROL_KEYS_CERT_RENEW_H
 #define GW_NODE_CONTROL_KEYS_CERT_RENEW_H
 
@@ -21,11 +21,11 @@ const struct cert_renew_counts *cert_renew_counts(const struct cert_renew *cert_
 
 /* cert_renew_leader.c */
 
-/* Encodes the entry that records `holding`, packed, in place of what stands there at
- * `revision`. */
+/* Encodes the entry that replaces a node's key inventory at `revision` with the packed
+ * `holding`. */
 bool cert_renew_encode(struct control *control, uint64_t id, struct slice holding,
                        uint64_t revision, struct buffer *command);
-/* Deletes a record of a node that is no more; false: there is none. */
+/* Deletes the key inventory of one removed node. Returns false if there is none. */
 bool cert_renew_tidy(struct control *control);
 
 #endif

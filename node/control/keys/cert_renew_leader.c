@@ -1,5 +1,5 @@
-/* The leader's side of upkeep: signs, records what others say of themselves, and
- * forgets what nodes held that are no more. */
+/* The leader's side of certificate renewal: signs certificates, records the nodes' key
+ * inventories, and deletes those of removed nodes. */
 #include "base/log.h"
 #include "base/time.h"
 #include "node/control/keys/cert_renew.h"
@@ -44,7 +44,7 @@ static void recorded(struct control_call *call)
     control_call_free(call);
 }
 
-/* What a node holds now. */
+/* Handles a node's report of its key inventory. */
 static void cert_renew_told(struct control *control, struct member_forwarded *forwarded)
 {
     struct slice bytes = slice_from(buffer_slice(&forwarded->payload), 1);
@@ -72,7 +72,7 @@ static void cert_renew_told(struct control *control, struct member_forwarded *fo
     buffer_deinit(&command);
 }
 
-/* A request to be signed for. */
+/* Handles a certificate signing request. */
 static void cert_renew_sign(struct control *control, struct member_forwarded *forwarded)
 {
     const struct node_entry *node = nodes_by_id(&control->nodes, forwarded->from);
@@ -107,7 +107,7 @@ static void cert_renew_sign(struct control *control, struct member_forwarded *fo
     buffer_deinit(&out);
 }
 
-/* ---- tidying ---- */
+/* ---- cleanup ---- */
 
 struct search {
     const struct nodes *nodes;
@@ -127,7 +127,7 @@ static bool find_gone(void *owner, struct slice key, const struct record *record
     return false;
 }
 
-/* Whether it worked or not: the next look will tell. */
+/* The result is ignored: the next check finds a record that remains. */
 static void tidied(struct control_call *call)
 {
     control_call_free(call);

@@ -1,10 +1,10 @@
-/* /v1/cluster/certs: the certificates of the cluster itself, as recorded by the nodes
- * that have them, and the wish for other ones.
+/* /v1/cluster/certs: lists the cluster's own certificates, as their nodes recorded
+ * them, and starts rotations.
  *
- * A rotation is a list of serials that are to go. Every node looks whether its own is
- * among them (cert_renew.h), so a node that is down finds it when it is back, and asking
- * twice renews nothing twice. That of the authority begins with a record of the next
- * one; the rest is cluster_ca.h's. */
+ * A rotation is a list of serial numbers to retire. Every node checks whether its own
+ * is listed (cert_renew.h). A node that is down therefore renews when it returns, and
+ * a repeated request renews nothing twice. A CA rotation starts with the record of the
+ * next CA; cluster_ca.h describes the other steps. */
 #include "base/time.h"
 #include "node/control/cluster/clocks.h"
 #include "node/control/cluster/members.h"
@@ -29,14 +29,14 @@ static const struct form certs_rotate_form = {
     .refusal = GW_INVALID,
     .may_be_missing = true};
 
-/* What the items are judged by; slices borrow from the transaction. */
+/* The state that certificates are checked against. Slices borrow from the transaction. */
 struct judging {
     struct txn *txn;
     struct retired_record retired;
-    X509 *ca;    /* that signs, owned */
-    X509 *other; /* believed beside it, owned; NULL: none */
+    X509 *ca;    /* the signing CA; owned */
+    X509 *other; /* the other trusted CA; owned; NULL: none */
     bool is_next;
-    uint8_t trust[KEY_INVENTORY_TRUST_SIZE]; /* as every node's is to be */
+    uint8_t trust[KEY_INVENTORY_TRUST_SIZE]; /* the value that every node should report */
     uint64_t now_ms;
 };
 
@@ -85,7 +85,7 @@ static enum result judging_init(struct judging *judging, const struct control *c
     return err->code;
 }
 
-/* *ret_believes: it believes whom it is to. */
+/* *ret_believes is true if the node trusts the expected CAs. */
 static bool read_held(const struct judging *judging, uint64_t id, X509 **ret_certificate,
                       bool *ret_believes)
 {
@@ -282,11 +282,11 @@ static void certs_list(struct request *request)
 
 /* ---- rotation ---- */
 
-/* All serials there are, into the arena. */
+/* The serial numbers of all nodes, in the arena. */
 struct gathered {
     struct retired_record retired;
-    bool is_under_way; /* some node that is up is at it */
-    bool is_early;     /* some node that is up has not said what it has */
+    bool is_under_way; /* a node that is up is still renewing */
+    bool is_early;     /* a node that is up has not reported its certificate */
 };
 
 static void gather(struct request *request, const struct judging *judging,
@@ -358,10 +358,11 @@ static void rotate(struct request *request)
     buffer_deinit(&command);
 }
 
-/* ---- another authority ---- */
+/* ---- CA rotation ---- */
 
-/* Whether he is who he is by a certificate of the cluster alone, which no Admin can end: by
- * one more, somebody with a token would outlast it. */
+/* Whether the client has the founder's certificate, which no Admin resource governs.
+ * Any other client must not get a certificate here, because it would outlive the
+ * client's token. */
 static bool is_founder(const struct request *request, struct slice name)
 {
     const struct catalog_version *visible = request->control->visible;
@@ -369,8 +370,9 @@ static bool is_founder(const struct request *request, struct slice name)
     return visible == NULL || catalog_get(&visible->catalog, KIND_ADMIN, name) == NULL;
 }
 
-/* What the asker needs to go on as an administrator: the authority that will be, and his
- * certificate by it. Who asks by the socket or with a token gets none. */
+/* Writes what the client needs to remain an admin: the next CA, and a client
+ * certificate signed by it. A client of the UNIX socket or with a token gets no
+ * certificate. */
 static enum result write_welcome(struct request *request, bool changed, struct slice ca_pem,
                                  EVP_PKEY *ca_key)
 {
@@ -429,7 +431,8 @@ static void propose_next(struct request *request, struct slice record)
     buffer_deinit(&command);
 }
 
-/* Asked for again while it is under way: the same answer, for an asker that lost it. */
+/* A request during a rotation gets the same response again, in case the first was
+ * lost. */
 static void rotate_authority(struct request *request)
 {
     struct control *control = request->control;

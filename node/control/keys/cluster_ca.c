@@ -1,5 +1,5 @@
-/* Reads the authority's record at every signature rather than keeping it: it is used
- * some times a year, and a key that is not in memory cannot leak from there. */
+/* The CA's record is read for every signature and is not cached. It is used a few
+ * times a year, and a key that is not in memory cannot leak from there. */
 #include "node/control/keys/cluster_ca.h"
 
 #include "model/formats/units.h"
@@ -47,7 +47,7 @@ enum result cluster_ca_check_key(const struct control *control, struct error *er
     buffer_init(&key_pem, 64u << 10);
     result = record_get(txn, CA_KEY, &record);
     if (result == GW_NOT_FOUND)
-        result = GW_OK; /* a joiner that has received nothing yet */
+        result = GW_OK; /* a joining node that has no state yet */
     else if (result != GW_OK || !ca_record_unpack(record.value, &ca))
         result = error_set(err, GW_DAMAGED, "the record of the CA cannot be read");
     else if (keyring_open(control, SLICE("_ca/1"), ca.sealed_key, &key_pem, err) != GW_OK)
@@ -61,7 +61,7 @@ enum result cluster_ca_check_key(const struct control *control, struct error *er
     return result;
 }
 
-/* Names that the certificate bears beside the identity, for browsers and curl. */
+/* The names in the certificate besides the identity, for browsers and curl. */
 static size_t names_of(const struct cluster_ca_subject *subject, struct slice *out)
 {
     const struct slice addresses[] = {subject->peer, subject->admin};

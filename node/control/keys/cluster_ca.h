@@ -1,13 +1,13 @@
-/* The cluster's certificate authority: its key is a record, sealed by the cluster key
- * and opened for the moment it signs. Whoever has the cluster key could; the leader
- * does. Control thread: a signature takes a tenth of a millisecond.
+/* The cluster's certificate authority (CA). Its key is stored in a record, sealed with
+ * the cluster key, and is decrypted only to sign. Any holder of the cluster key could
+ * sign, but only the leader does. Control thread: a signature takes about 0.1 ms.
  *
- * One takes the place of another in three steps, each an entry of the log that is
- * written once every member has told (raft/fsm/key_inventory.h) that it is so far:
+ * A CA rotation has three steps. Each is a log entry, written once every member has
+ * reported the previous step (raft/fsm/key_inventory.h):
  *
- *   _ca and _ca/next   all come to believe both, the old one signs
- *   _ca and _ca/old    all believe both, the new one signs, nodes renew
- *   _ca                the old one is believed by nobody any more */
+ *   _ca and _ca/next   nodes start to trust both; the old CA signs
+ *   _ca and _ca/old    nodes trust both; the new CA signs, and nodes renew
+ *   _ca                no node trusts the old CA */
 #ifndef GW_NODE_CONTROL_KEYS_CLUSTER_CA_H
 #define GW_NODE_CONTROL_KEYS_CLUSTER_CA_H
 
@@ -16,39 +16,42 @@
 
 struct cluster_ca_subject {
     uint64_t id;
-    struct slice peer, admin; /* "host:port": hosts the certificate names; may be empty */
-    struct slice names;       /* more, each behind a space; may be empty */
+    struct slice peer, admin; /* "host:port" to name in the certificate; may be empty */
+    struct slice names;       /* extra names, each after a space; may be empty */
 };
 
-/* In a member's request, behind the PEM, where a leader that does not know it does not
- * look: then its `names`. Who holds the cluster key gains nothing by them. */
+/* Precedes `names` in a member's request. It follows the PEM, where an older leader
+ * ignores it. The names give a holder of the cluster key no additional access. */
 #define CLUSTER_CA_NAMES SLICE("names:")
 struct slice cluster_ca_names_asked(struct slice request);
 
-/* Signs for a node's request (PEM); appends the certificate, and all authorities to be
- * believed, the one that signs first. GW_MALFORMED or GW_INVALID for a request that is
- * none. */
+/* Signs a node's request (PEM). Appends the certificate and all trusted CAs, with the
+ * signing CA first. Returns GW_MALFORMED or GW_INVALID for an invalid request. */
 enum result cluster_ca_sign(const struct control *control,
                             const struct cluster_ca_subject *subject, struct slice request,
                             struct buffer *certificate_pem, struct buffer *ca_pem,
                             struct error *err);
-/* The certificate (PEM, appended) and the key of an authority, by its record: CA_KEY or
- * CA_NEXT_KEY. The caller owns the key. GW_NOT_FOUND. Thread-safe. */
+/* Reads a CA from the record CA_KEY or CA_NEXT_KEY, and appends its certificate (PEM).
+ * The caller owns the key. Returns GW_NOT_FOUND if there is no such record.
+ * Thread-safe. */
 enum result cluster_ca_read(const struct control *control, struct slice record_key,
                             struct buffer *ca_pem, EVP_PKEY **ret_key, struct error *err);
-/* A new one: its record, to be written, its certificate, its key. */
+/* Creates a CA. Returns its record, for the caller to write, its certificate and its
+ * key. */
 enum result cluster_ca_make(const struct control *control, struct buffer *record,
                             struct buffer *ca_pem, EVP_PKEY **ret_key, struct error *err);
-/* By such a pair, for an administrator. Thread-safe. */
+/* Signs an admin's certificate with the given CA certificate and key. Thread-safe. */
 enum result cluster_ca_sign_admin(const struct control *control, struct slice ca_pem,
                                   EVP_PKEY *ca_key, struct slice name, EVP_PKEY *public_key,
                                   struct buffer *certificate_pem, struct error *err);
-/* Appends what ca.pem is to be: one or two certificates, the one that signs first. */
+/* Appends the desired content of ca.pem: one or two certificates, the signing CA
+ * first. */
 enum result cluster_ca_bundle(struct txn *txn, struct buffer *pem);
-/* At the leader: writes the next step's entry if all members are so far; false: not so, or
- * there is no step to take. */
+/* On the leader: proposes the next step of a rotation. Returns false if there is no
+ * step to take, or if a member is not ready for it. */
 bool cluster_ca_step(struct control *control);
-/* At start: whether the cluster key opens what is sealed here. GW_FOREIGN. */
+/* Checks at the start that the cluster key decrypts the stored CA. Returns GW_FOREIGN
+ * if it does not. */
 enum result cluster_ca_check_key(const struct control *control, struct error *err);
 
 #endif

@@ -1,6 +1,6 @@
-/* From one authority to the next, at the leader. Nothing is remembered here: what the
- * records say is where it stands, so a leader that comes new goes on where the last one
- * was. A member that is down holds it up, as it would be shut out for good otherwise. */
+/* CA rotation, on the leader. All progress is in the records, so a new leader
+ * continues where the previous one stopped. A member that is down blocks the rotation,
+ * because it would otherwise be locked out permanently. */
 #include "base/log.h"
 #include "base/time.h"
 #include "node/control/keys/cluster_ca.h"
@@ -14,7 +14,7 @@ struct stepping {
     struct record ca, next, old; /* mod_revision 0: absent; borrow from the transaction */
     struct buffer bundle;
     uint8_t trust[KEY_INVENTORY_TRUST_SIZE];
-    X509 *signs; /* the authority that signs now, owned */
+    X509 *signs; /* the signing CA; owned */
 };
 
 static bool look(struct txn *txn, struct stepping *stepping)
@@ -57,7 +57,7 @@ static bool is_so_far(struct txn *txn, const struct stepping *stepping, uint64_t
     return is_renewed;
 }
 
-/* The old one's key is gone with this entry. */
+/* This entry deletes the old CA's key. */
 static size_t turn(const struct stepping *stepping, struct buffer *old,
                    struct system_item *items)
 {
@@ -86,7 +86,7 @@ static size_t turn(const struct stepping *stepping, struct buffer *old,
     return count;
 }
 
-/* Refused where something came between: then the next look decides anew. */
+/* The entry is rejected after a concurrent change. The next check then decides again. */
 static void stepped(struct control_call *call)
 {
     if (call->member.result == GW_OK)

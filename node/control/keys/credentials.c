@@ -1,7 +1,7 @@
-/* A certificate and its key are two files, and a crash may come between them. The key
- * goes first, under another name, then the certificate, then the key to its place: at
- * every moment the certificate has its key in one of two files, and a start finishes
- * what was begun (node/keys.c). */
+/* A certificate and its key are two files, and the node may crash between the two
+ * writes. The key is written first under a temporary name, then the certificate, and
+ * then the key is renamed. The certificate's key is thus always in one of two files,
+ * and the next start completes the replacement (node/keys.c). */
 #include "node/control/keys/credentials.h"
 
 #include "base/log.h"
@@ -38,7 +38,7 @@ static void renew_relay_tls(struct control *control)
     relay_peers_set_tls(control, serve, dial);
 }
 
-/* A certificate, its key, who is believed: as texts and read. */
+/* A certificate, its key and the trusted CAs, both as PEM and parsed. */
 struct kit {
     X509 *certificate;
     EVP_PKEY *key;
@@ -57,7 +57,7 @@ struct credentials {
     char key_name[SEAL_NAME_SIZE], other_key_name[SEAL_NAME_SIZE];
 };
 
-/* ---- what belongs together ---- */
+/* ---- credential sets ---- */
 
 static void kit_init(struct kit *kit)
 {
@@ -79,7 +79,7 @@ static void kit_deinit(struct kit *kit)
     kit->key = NULL;
 }
 
-/* From the texts. */
+/* Parses the PEM texts. */
 static enum result kit_read(struct kit *kit, struct error *err)
 {
     if (certificate_from_pem(buffer_slice(&kit->certificate_pem), &kit->certificate, err) ==
@@ -146,7 +146,7 @@ static enum result read_pem(const struct credentials *credentials, const char *n
     return keyfile_read(path, PEM_MAX, out, err);
 }
 
-/* ---- what is in use ---- */
+/* ---- current credentials ---- */
 
 static struct tls_self self_of(const struct credentials *credentials)
 {
@@ -267,7 +267,7 @@ static void note_trust(struct credentials *credentials)
 
 /* ---- replacing ---- */
 
-/* Pool. */
+/* Runs on the thread pool. */
 static void run_certificate(struct job *job)
 {
     struct credentials *credentials = job->owner;
@@ -284,7 +284,7 @@ static void run_certificate(struct job *job)
         keyfile_rename(next, key, err);
 }
 
-/* Pool. */
+/* Runs on the thread pool. */
 static void run_authorities(struct job *job)
 {
     struct credentials *credentials = job->owner;
@@ -297,7 +297,7 @@ static void run_authorities(struct job *job)
         keyfile_write(path, pem, 0644, &credentials->err);
 }
 
-/* From here on new connections have them. */
+/* New connections use these credentials from now on. */
 static enum result use(struct credentials *credentials, struct error *err)
 {
     struct control *control = credentials->control;
@@ -336,7 +336,7 @@ static void installed(struct job *job)
     credentials->done(credentials->control, err);
 }
 
-/* Checks what stands in `fresh` as texts, and writes it. */
+/* Checks the PEM texts in `fresh`, and writes them. */
 static void install(struct credentials *credentials, job_fn run, credentials_fn done)
 {
     struct kit *fresh = &credentials->fresh;
@@ -367,7 +367,7 @@ void credentials_install(struct credentials *credentials, EVP_PKEY *key,
 
     buffer_append_slice(&fresh->certificate_pem, certificate_pem);
     buffer_append_slice(&fresh->authorities_pem, credentials_authorities_pem(credentials));
-    key_to_pem(key, &fresh->key_pem, &ignored); /* an empty one does not read */
+    key_to_pem(key, &fresh->key_pem, &ignored); /* an empty key fails to parse */
     key_free(key);
     install(credentials, run_certificate, done);
 }
@@ -384,7 +384,7 @@ void credentials_install_authorities(struct credentials *credentials, struct sli
     install(credentials, run_authorities, done);
 }
 
-/* ---- life ---- */
+/* ---- life cycle ---- */
 
 /* Reads node.pem, node.key and ca.pem. */
 static enum result credentials_open(struct control *control,
@@ -411,7 +411,7 @@ static enum result credentials_open(struct control *control,
     return GW_OK;
 }
 
-/* When no job is under way any more. NULL is fine. */
+/* Call it when no call or job is in progress. Accepts NULL. */
 static void credentials_free(struct credentials *credentials)
 {
     if (credentials == NULL)

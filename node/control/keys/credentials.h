@@ -1,9 +1,10 @@
-/* This node's certificate, its key, and the authorities it believes: what is in its
- * directory and what its ports and links use. cert_renew.h decides when they change.
+/* This node's certificate, its key and its trusted CAs, both in its data directory and
+ * as its ports and links use them. cert_renew.h decides when they change.
  *
- * Replaced on disk first, whole or not at all, then in use: connections made from
- * then on have the new ones, those that stand keep theirs, so nothing is dropped and
- * nobody has to elect. Control thread; files are written on the pool. */
+ * Credentials are replaced atomically on disk first, and then in memory. New
+ * connections use the new ones and existing connections keep theirs, so no link drops
+ * and no election is needed. Control thread only; files are written on the thread
+ * pool. */
 #ifndef GW_NODE_CONTROL_KEYS_CREDENTIALS_H
 #define GW_NODE_CONTROL_KEYS_CREDENTIALS_H
 
@@ -17,31 +18,31 @@ struct tls_server;
 
 /* Borrowed until the next install. */
 X509 *credentials_certificate(const struct credentials *credentials);
-/* The one that signs first. */
+/* The signing CA comes first. */
 const struct certificate_bundle *
 credentials_authorities(const struct credentials *credentials);
 struct slice credentials_authorities_pem(const struct credentials *credentials);
-/* What is to be told of them; borrowed likewise. */
+/* Fills the key inventory to report. It is borrowed until the next install. */
 void credentials_holding(const struct credentials *credentials,
                          struct key_inventory_record *ret_record);
 
-/* The cluster keys that are here changed: to be told. */
+/* Notes that this node's cluster keys have changed, so that they are reported. */
 void credentials_note_keys(struct credentials *credentials);
 
 /* The caller owns a reference of the context. */
 enum result credentials_admin_tls(const struct credentials *credentials,
                                   struct tls_context **ret_tls, struct error *err);
 
-/* The same, for connections by which gateways relay calls. */
+/* The same, for connections over which gateways relay requests. */
 enum result credentials_relay_tls(const struct credentials *credentials,
                                   struct tls_server **ret_serve,
                                   struct tls_upstream **ret_dial, struct error *err);
 
-/* One install at a time. `done` runs later, with GW_OK once it is on disk and in use, or
- * with why everything is as before. */
+/* Only one install may run at a time. `done` runs later: with GW_OK once the
+ * credentials are on disk and in use, or with an error if nothing has changed. */
 typedef void (*credentials_fn)(struct control *control, const struct error *err);
-/* Takes the key. The certificate must be for it, for this node, and of a believed
- * authority. */
+/* Takes the key. The certificate must match the key, name this node and be signed by a
+ * trusted CA. */
 void credentials_install(struct credentials *credentials, EVP_PKEY *key,
                          struct slice certificate_pem, credentials_fn done);
 /* Replaces ca.pem. */

@@ -1,5 +1,5 @@
-/* Goes by what is published, not by the catalog: so it knows what came from the node's own
- * files, and says nothing of a certificate that nobody uses. */
+/* Reads the published runtime config, not the catalog. It therefore includes
+ * certificates from node files, and ignores unused ones. */
 #include "node/control/keys/expiry.h"
 
 #include "base/log.h"
@@ -21,7 +21,7 @@
 #define AGAIN_MS 10000
 #define EXPIRES  "gw_tls_certificate_expiry_timestamp_seconds"
 
-/* One that several use is told several times. */
+/* A certificate with several users is visited several times. */
 static void each(const struct runtime_config *runtime, tls_certificate_fn told, void *owner)
 {
     for (uint32_t i = 0; i < runtime_config_listener_count(runtime); i++) {
@@ -144,7 +144,8 @@ static void note(void *owner, struct slice name, uint64_t until_ms)
     expiry_add_certificate(owner, name, until_ms);
 }
 
-/* Renewed at two thirds of its life (renewal.h): at five sixths something is wrong. */
+/* A certificate is renewed at two thirds of its lifetime (renewal.h), so at five
+ * sixths the renewal is overdue. */
 static void note_own(struct control *control, uint64_t wall_ms)
 {
     uint64_t from_ms, until_ms;
@@ -170,7 +171,7 @@ static void look_again(struct control *control, uint64_t now_ms, uint64_t wall_m
     note_own(control, wall_ms);
 }
 
-/* A key of its status. */
+/* Adds a key to this node's status message. */
 static void expiry_pack(struct control *control, struct buffer *status)
 {
     const struct expiring *expiring = expiry_state(control);
@@ -191,7 +192,7 @@ uint64_t expiry_of_node_s(const struct control *control, uint64_t id)
     struct wire wire;
     size_t count;
 
-    /* It is the last of them. */
+    /* The node's own certificate is the last item. */
     if (id == control->options.identity.node_id && own->count > 0) {
         object = slice_from_string(own->items[own->count - 1].object);
         until_s = own->items[own->count - 1].until_s;

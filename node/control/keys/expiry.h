@@ -1,9 +1,8 @@
-/* When the certificates that this node uses run out: those of its Listeners, and those that
- * it shows to Services. As a metric, and once a day in the log for whom `warnBefore` says
- * that it is time; to the leader, which makes events of it (alert_monitor.h), in its
- * status, and so its own certificate if that was not renewed when it should have been.
- * Loop's thread.
- */
+/* Expiry of the certificates that this node uses: those of its Listeners, and the
+ * client certificates that it presents to Services. Expiry times are a metric. A
+ * certificate within its `warnBefore` is logged once a day and is reported in the
+ * status message, from which the leader makes events (alert_monitor.h). The node's own
+ * certificate is reported if its renewal is overdue. Control thread only. */
 #ifndef GW_NODE_CONTROL_KEYS_EXPIRY_H
 #define GW_NODE_CONTROL_KEYS_EXPIRY_H
 
@@ -22,7 +21,7 @@ struct expiring {
         char object[80]; /* "certificate/shop", "node/us-1" */
         uint64_t until_s;
     } items[EXPIRING_MAX + 1]; /* the node's own certificate comes last, and always fits */
-    const struct runtime_config *seen; /* that it is of: never looked into */
+    const struct runtime_config *seen; /* the source of `items`; only compared */
     uint64_t again_ms;
     uint64_t log_due_ms; /* when expiring certificates are logged next */
 };
@@ -36,11 +35,12 @@ void expiry_add_node(struct expiring *expiring, const char *name, uint64_t until
 void expiry_gauges(struct control *control);
 
 typedef void expiry_fn(void *owner, struct slice certificate, uint64_t until_ms);
-/* Those that are due by their `warnBefore`, or past it, each once; by the wall's clock. */
+/* Visits once each certificate that is within its `warnBefore` or expired, by wall
+ * time. */
 void expiry_each_due(const struct control *control, uint64_t wall_ms, expiry_fn *found,
                      void *owner);
-/* When the own certificate of a node runs out, by its last status; 0: its renewal is not
- * overdue. */
+/* Returns when a node's own certificate expires, from its last status. Returns 0 if
+ * its renewal is not overdue. */
 uint64_t expiry_of_node_s(const struct control *control, uint64_t id);
 
 /* Returns the module's state. */

@@ -1,9 +1,9 @@
-/* A joiner's request, at whichever node it knocked: carried to the leader, where
- * consuming the token is the log entry that adds the node; then its certificate
- * is signed.
+/* Join requests. Any node accepts one and forwards it to the leader. There, one log
+ * entry consumes the token and adds the node, and then the node's certificate is
+ * signed.
  *
- * The request's digest is its session, so a joiner that repeats the same request
- * after a lost answer gets the same id again and not "token used". */
+ * The request's digest is its session ID. A node that repeats the request after a lost
+ * response therefore gets the same node ID, and not "token used". */
 #include "base/log.h"
 #include "base/time.h"
 #include "base/unpack.h"
@@ -30,12 +30,12 @@ struct joining {
     struct member_forwarded *forwarded;
     /* Borrowed from its payload. */
     struct slice token, secret, csr, name, region, zone, peer, admin, version, role;
-    struct slice format;  /* the newest it reads; empty: 1 */
+    struct slice format;  /* the newest format that it reads; empty: 1 */
     struct slice clock;   /* its wall time in milliseconds; empty: an older program */
-    struct slice replace; /* "yes": take the place of the node of this name */
+    struct slice replace; /* "yes": replace the node with this name */
 };
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static void refuse(struct joining *joining, enum result code, const char *sentence)
 {
@@ -172,8 +172,8 @@ static void joined(struct control_call *call)
     control_call_free(call);
 }
 
-/* Whose place it takes. A node that is up keeps its own: whoever has a token may add
- * nodes, not remove them. False: it was refused. */
+/* Finds the node to replace. A node that is up cannot be replaced: a token allows
+ * adding nodes, not removing them. Returns false after it has rejected the request. */
 static bool find_replaced(struct joining *joining, uint64_t *ret_id)
 {
     const struct control *control = joining->control;
@@ -200,7 +200,8 @@ static bool find_replaced(struct joining *joining, uint64_t *ret_id)
     return true;
 }
 
-/* False: it was refused. Its links would be, too, with a token spent. */
+/* Returns false after it has rejected the request. Otherwise the token would be spent
+ * on a node whose links are refused. */
 static bool reads_format(struct joining *joining)
 {
     uint64_t format = 1, stored = joining->control->nodes.format;
@@ -218,7 +219,8 @@ static bool reads_format(struct joining *joining)
     return false;
 }
 
-/* False: it was refused, before the token is spent on a certificate that it cannot use. */
+/* Returns false after it has rejected the request, so that the token is not spent on a
+ * certificate that the node cannot use. */
 static bool has_usable_clock(struct joining *joining)
 {
     const uint64_t signing_ms = clocks_signing_ms(joining->control);
@@ -240,9 +242,9 @@ static bool has_usable_clock(struct joining *joining)
     return false;
 }
 
-/* What the state machine would refuse is refused here, without a log entry: anybody may
- * knock. But who was answered before gets that answer again, which only the log has.
- * False: it was refused. */
+/* Rejects what the state machine would reject, without a log entry, because join
+ * requests are unauthenticated. A repeated request passes, because only the log has
+ * its earlier response. Returns false after it has rejected the request. */
 static bool may_join(struct joining *joining, const struct joining_request *wish,
                      struct slice client)
 {
@@ -266,8 +268,8 @@ static bool may_join(struct joining *joining, const struct joining_request *wish
         refuse(joining, result, "the token cannot be looked up: try again");
     else if (view == NULL || !view->replica.is_ready ||
              view->replica.visible < view->replica.commit)
-        /* It may stand in an entry that this leader has yet to apply: the founder's first.
-         */
+        /* The token may be in an entry that this leader has not applied yet, such as
+         * the founder's first. */
         refuse(joining, GW_NOT_LEADER, "the leader was only just elected: try again");
     else
         refuse(joining, code, why);
@@ -283,7 +285,7 @@ static void propose(struct joining *joining)
     struct error err = ERROR_NONE;
     struct buffer command;
 
-    /* Before the token is spent: is there anything to sign? */
+    /* Check the signing request before the token is spent. */
     if (certificate_request_read(joining->csr, &public_key, &err) != GW_OK) {
         refuse(joining, err.code, err.text);
         return;

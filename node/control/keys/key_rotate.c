@@ -1,15 +1,15 @@
-/* From one cluster key to the next, at the leader: two entries, each written once every
- * member has told that it is so far (raft/fsm/key_inventory.h).
+/* Cluster key rotation, on the leader. It takes two more entries after the first, each
+ * written once every member has reported the previous step (raft/fsm/key_inventory.h):
  *
- *   _keys/next   all put the next key beside the one in force
- *   _keys/old    what was sealed is sealed by the new key; all change over
- *   neither      all delete the old one: nothing is sealed by it then (reseal.h)
+ *   _keys/next   nodes store the next key beside the current one
+ *   _keys/old    records are sealed with the new key, and nodes switch to it
+ *   neither      nodes delete the old key, which seals nothing any more (reseal.h)
  *
- * Secrets in resources are sealed anew in between, while there is "_keys/old": by ordinary
- * changes of the configuration, some hundred objects each, until none is left.
+ * While "_keys/old" exists, the secrets in resources are resealed by ordinary
+ * configuration changes, a few hundred objects at a time.
  *
- * The first entry carries the new key sealed by the old, so it is nowhere in clear but
- * in the nodes' directories. */
+ * The first entry carries the new key sealed with the old one, so the key is in clear
+ * text only in the nodes' data directories. */
 #include "base/log.h"
 #include "base/time.h"
 #include "node/control/config/proposer_env.h"
@@ -32,7 +32,7 @@ struct key_rotate_state {
 static struct key_rotate_state *key_rotate_state(const struct control *control);
 
 struct stepping {
-    struct record next, old, keys; /* mod_revision 0: absent; borrow */
+    struct record next, old, keys; /* mod_revision 0: absent; borrowed */
     struct turning_record turning;
     struct keys_record known;
 };
@@ -72,7 +72,7 @@ static void stepped(struct control_call *call)
     control_call_free(call);
 }
 
-/* `more` behind what has to be sealed anew. */
+/* Encodes the resealed records, followed by `more`. */
 static bool encode(struct txn *txn, const struct seal_key *from, const struct seal_key *to,
                    const struct command_header *header, const struct system_item *more,
                    size_t more_count, struct buffer *command)
@@ -89,7 +89,7 @@ static bool encode(struct txn *txn, const struct seal_key *from, const struct se
     return is_encoded;
 }
 
-/* Everything that is sealed is changed by the one entry that puts the key in force. */
+/* The entry that activates the key also reseals all sealed records. */
 static bool encode_change(const struct control *control, struct txn *txn,
                           struct stepping *stepping, uint64_t wall_ms,
                           struct buffer *command)
@@ -155,7 +155,7 @@ static void turned(struct write *write)
     free(turn);
 }
 
-/* An apply of what is there: the line of writes seals it anew. */
+/* Applies the stored object again, so that the write path reseals it. */
 static void emit_sealed(struct emit *emit, const struct secret_keys *keys,
                         const struct catalog *catalog)
 {
@@ -180,7 +180,7 @@ static void emit_sealed(struct emit *emit, const struct secret_keys *keys,
     emit_object_end(emit);
 }
 
-/* True: something is on its way, or has to be seen here first. */
+/* Returns true while a change is in flight or is not visible here yet. */
 static bool turn_secrets(struct control *control, struct txn *txn)
 {
     const struct secret_keys keys = {control->key, control->other_key,

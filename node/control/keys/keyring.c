@@ -1,5 +1,5 @@
-/* The new key is written beside the old one before anything is sealed by it, and the old
- * one is deleted last: at every moment a start finds a key that opens what there is. */
+/* The new key is written beside the old one before it seals anything, and the old key
+ * is deleted last. A node that starts at any point thus has a key for all sealed data. */
 #include "node/control/keys/keyring.h"
 
 #include "base/log.h"
@@ -19,7 +19,7 @@ struct keyring_job {
     struct job job;
     struct control *control;
     enum keyring_request wish;
-    struct seal_key key, other; /* as they are to be */
+    struct seal_key key, other; /* the keys after the job */
     bool has_other;
     keyring_fn done;
     struct error err;
@@ -64,7 +64,8 @@ static bool is_named(const struct seal_key *key, struct slice name)
     return slice_equal(slice_from_string(text), name);
 }
 
-/* The name in force; empty: that of the beginning. Borrows from the transaction. */
+/* Returns the name of the current key; empty for the initial key. It borrows from the
+ * transaction. */
 static struct slice current_name(struct txn *txn)
 {
     struct record record;
@@ -109,9 +110,9 @@ enum keyring_request keyring_request(const struct control *control, struct txn *
     return KEYRING_FINE;
 }
 
-/* ---- doing ---- */
+/* ---- changing the key files ---- */
 
-/* Pool. */
+/* Runs on the thread pool. */
 static void run(struct job *job)
 {
     struct keyring_job *work = job->owner;
@@ -163,7 +164,7 @@ static void ran(struct job *job)
                               : work->wish == KEYRING_CHANGE
                                   ? "switched to the new cluster key"
                                   : "deleted the old cluster key"));
-        publish_again(control); /* tickets, and what is sealed, go by the key */
+        publish_again(control); /* session tickets and secrets depend on the key */
     }
     keyring_fn done = work->done;
     seal_key_wipe(&work->key);
@@ -172,7 +173,7 @@ static void ran(struct job *job)
     done(control, &err);
 }
 
-/* The next key out of its record. */
+/* Decrypts the next key from its record. */
 static enum result unseal_next(const struct control *control, struct seal_key *ret_key,
                                struct error *err)
 {

@@ -1,6 +1,7 @@
-/* The cluster key, for an admin who keeps it: sealed to the public key that came with
- * the request, so that it is nowhere in clear but here and there. That it was exported
- * is replicated: until then a backup alone has no secrets. */
+/* Admin routes for the cluster key: status, export and rotation. An export is
+ * encrypted to the public key in the request, so only this node and the client see the
+ * key in clear text. The export is recorded in the replicated state, because until
+ * then the secrets in a backup cannot be restored from the backup alone. */
 #include "base/log.h"
 #include "base/time.h"
 #include "node/control/cluster/members.h"
@@ -32,7 +33,7 @@ static void answer(struct request *request)
     buffer_init(&public_key, 256);
     buffer_init(&sealed, 1024);
     buffer_init(&text, 2048);
-    base64_decode(&public_key, request->selector); /* checked before */
+    base64_decode(&public_key, request->selector); /* already validated */
     if (seal_to_public((const uint8_t *)public_key.data, SLICE("keys/export"),
                        slice_of(keyring_current(control)->bytes, SEAL_KEY_SIZE), &sealed,
                        &request->err) != GW_OK) {
@@ -71,7 +72,7 @@ static void recorded(struct control_call *call)
     control_call_free(call);
 }
 
-/* What is recorded of the key, and at which modRevision. */
+/* Reads the key's record and its modRevision. */
 static enum result read_record(struct control *control, struct buffer *bytes,
                                struct keys_record *ret_record, uint64_t *ret_revision)
 {
@@ -116,7 +117,7 @@ static void export(struct request *request)
     keys_record_pack(&value, &record);
     item.value = buffer_slice(&value);
     if (control->nodes.format < 2)
-        answer(request); /* nothing can be remembered yet */
+        answer(request); /* the export cannot be recorded yet */
     else if (result != GW_OK)
         request_fail(request, result, "read the cluster key's record: %s",
                      result_text(result));
@@ -151,7 +152,7 @@ static void keys_export(struct request *request)
 
 /* ---- rotation ---- */
 
-/* How far a member is: the names of the keys it has told. */
+/* Emits a member's progress: the names of the keys that it has reported. */
 static void emit_member(struct emit *emit, struct txn *txn, const struct member_line *line)
 {
     struct key_inventory_record holding = {0};
@@ -276,7 +277,7 @@ static void rotate(struct request *request)
                      "the CA is being rotated; next: gwctl cluster certs list, and repeat "
                      "the command when the rotation is done");
     else if (control->has_other_key)
-        request_try_again(request, rotate); /* the last one is being cleared away */
+        request_try_again(request, rotate); /* the previous rotation is still finishing */
     else
         propose_next(request);
 }

@@ -1,5 +1,6 @@
-/* At two thirds of its life: of a year, four months are left for a node that was down,
- * for a leader that cannot sign, for somebody to notice. */
+/* A certificate is renewed at two thirds of its lifetime. For one year, that leaves
+ * four months for a node to come back, for a leader to be able to sign, or for an
+ * operator to notice. */
 #include "node/control/keys/renewal.h"
 
 #define PAUSE_MS     1000

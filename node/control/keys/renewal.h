@@ -1,5 +1,5 @@
-/* Whether a node's certificate is to be renewed: a decision, apart from the doing of
- * it (credentials.h). Pure; wall time is an argument. */
+/* Decides whether a node's certificate is due for renewal; credentials.h installs the
+ * new one. Pure functions: wall time is an argument. */
 #ifndef GW_NODE_CONTROL_KEYS_RENEWAL_H
 #define GW_NODE_CONTROL_KEYS_RENEWAL_H
 
@@ -8,16 +8,16 @@
 
 enum renewal {
     RENEWAL_NONE,
-    RENEWAL_AGE,       /* two thirds of its life are over */
-    RENEWAL_RETIRED,   /* somebody wants it gone */
-    RENEWAL_AUTHORITY, /* another authority signs now */
+    RENEWAL_AGE,       /* two thirds of its lifetime have passed */
+    RENEWAL_RETIRED,   /* a rotation was requested */
+    RENEWAL_AUTHORITY, /* the signing CA has changed */
     RENEWAL_NAMES      /* it lacks some of admin.names */
 };
 
 struct renewal_facts {
     uint64_t from_ms, until_ms; /* its validity, wall time */
     bool is_retired, lacks_names;
-    bool is_signed; /* by the authority that signs now */
+    bool is_signed; /* by the current signing CA */
 };
 
 enum renewal renewal_due(const struct renewal_facts *facts, uint64_t now_ms);

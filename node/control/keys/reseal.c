@@ -1,6 +1,6 @@
-/* Rotations of the key and of the authority keep out of each other's way, but each only
- * looks before it proposes. So what is sealed is looked for with every step of the key: a
- * record that is passed over could never be opened again once the old key is gone. */
+/* Key rotation and CA rotation exclude each other, but each checks only before it
+ * proposes. Every step of a key rotation therefore searches for sealed records: a
+ * missed record could never be decrypted once the old key is deleted. */
 #include "node/control/keys/reseal.h"
 
 #include "pki/key.h"

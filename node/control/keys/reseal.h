@@ -1,5 +1,5 @@
-/* What is sealed by the cluster key, sealed anew by another: the keys of the authority that
- * signs and of one that will. Any thread. */
+/* Reseals the keys of the signing CA and of the next CA with another cluster key. Any
+ * thread. */
 #ifndef GW_NODE_CONTROL_KEYS_RESEAL_H
 #define GW_NODE_CONTROL_KEYS_RESEAL_H
 
@@ -15,8 +15,8 @@ struct reseal {
     size_t count;
 };
 
-/* The items that bring everything under `to`; none for what is already. False: something
- * opens by neither key. */
+/* Builds the items that reseal all records with `to`, skipping those that already use
+ * it. Returns false if neither key decrypts a record. */
 bool reseal_init(struct reseal *reseal, struct txn *txn, const struct seal_key *from,
                  const struct seal_key *to);
 void reseal_deinit(struct reseal *reseal);

@@ -1,4 +1,4 @@
-/* Few files, each of one page or so: found by walking them. */
+/* There are few files, and most are small, so they are found by a linear search. */
 #include "node/control/publish/file_cache.h"
 
 #include "base/log.h"
@@ -13,12 +13,13 @@
 struct page {
     char *path; /* owned */
     struct buffer marks, content;
-    bool is_sent; /* to clients */
+    bool is_sent; /* its content is sent to clients */
     bool has_content;
-    enum result access;  /* node_file_check() before the last reading */
-    struct error err;    /* of the last reading */
-    uint64_t round;      /* last used */
-    struct slice copied; /* in the snapshot of that round; data NULL: not yet */
+    enum result access; /* node_file_check() before the last read */
+    struct error err;   /* of the last read */
+    uint64_t round;     /* the compile that last used it */
+    struct slice
+        copied; /* its copy in that compile's runtime config; data NULL: none yet */
 };
 
 static void page_deinit(struct page *page)
@@ -33,8 +34,8 @@ static enum node_file_use use_of(const struct page *page)
     return page->is_sent ? NODE_FILE_SERVED : NODE_FILE_PRIVATE;
 }
 
-/* A change of permissions, of the file or of a directory above it, leaves the marks alone.
- */
+/* A change of permissions, of the file or of a parent directory, does not change the
+ * file stamp. */
 static bool is_stale(const struct page *page)
 {
     struct error err;
@@ -100,7 +101,7 @@ static struct page *page_of(struct file_cache *pages, struct slice path, bool is
     return page;
 }
 
-/* With its content as of this compile. NULL: `err` says why not. */
+/* Returns the file with its content for this compile, or NULL with `err` set. */
 static struct page *current_page(struct file_cache *pages, struct slice path, bool is_sent,
                                  struct error *err)
 {

@@ -1,6 +1,6 @@
-/* Why sockets are never closed when workers become fewer: closing one resets what its
- * queue holds and what is half-way through its handshake, and the kernel's queue cannot be
- * stopped first. The price is a descriptor for each worker there ever was. */
+/* Sockets are not closed when the number of workers falls. Closing one resets its
+ * queued connections and those in their handshake, and the kernel's queue cannot be
+ * paused first. The cost is one descriptor per worker at the highest worker count. */
 #include "node/control/publish/listen_sockets.h"
 
 #include "net/socket/listener.h"
@@ -85,7 +85,8 @@ enum result listen_sockets_grow(struct listen_sockets **sockets, size_t count,
         return err->code;
     if (address_of_socket(are->items[0].fd, &name))
         address_set_port(&address, address_port(&name));
-    return open_more(sockets, "", &address, count - are->count, err); /* it has its bind */
+    return open_more(sockets, "", &address, count - are->count,
+                     err); /* the bind address is already set */
 }
 
 void listen_sockets_free(struct listen_sockets *sockets)

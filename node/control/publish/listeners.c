@@ -1,12 +1,10 @@
-/* Listeners and their sockets: a snapshot's way to the workers.
+/* A listener with an unchanged bind address keeps its sockets (descriptor -1). A new
+ * one is probed with a plain bind, and then opened once for each worker. A listener
+ * that cannot be opened does not affect the others: it is reported as `failed` in the
+ * status and the log, and is retried every 2 s.
  *
- * A listener whose bind is as it was keeps what each worker has (-1); a new one is opened
- * once for each worker, probed with a plain bind first. One that cannot be opened leaves
- * the others alone: it is `failed`, told in status and log, and tried again every
- * 2 s.
- *
- * Only open files limit the number of Listeners. They are opened oldest first, so a new one
- * never costs an older one its port. */
+ * Only open files limit the number of Listeners. They are opened oldest first, so a
+ * new one never costs an older one its port. */
 #include "node/control/publish/listeners.h"
 
 #include "base/log.h"
@@ -49,8 +47,8 @@ static struct listener_entry *find_entry(struct publish *publish, struct slice n
                : NULL;
 }
 
-/* The address is ours already, under another name that goes away with this very publish:
- * more sockets come beside those, or a rename would find its own port busy. */
+/* Whether a Listener that this publish removes holds the address. The new sockets then
+ * join its sockets; otherwise a renamed Listener would find its own port in use. */
 static bool is_ours(const struct publish *publish, const char *bind)
 {
     for (size_t i = 0; i < publish->listener_count; i++) {
@@ -67,8 +65,8 @@ static bool is_any(const struct address *address)
                : IN6_IS_ADDR_UNSPECIFIED(&address->ip6.sin6_addr);
 }
 
-/* From one address of a port to all of them, or back: a plain bind would find the
- * Listener's own sockets in its way for ever. */
+/* Whether the Listener moves between one address and the wildcard address on the same
+ * port. A plain bind would always conflict with its own sockets. */
 static bool is_in_own_way(const struct listener_entry *entry)
 {
     struct error err = ERROR_NONE;
@@ -81,7 +79,7 @@ static bool is_in_own_way(const struct listener_entry *entry)
            (is_any(&held) || is_any(&wanted) || address_equal(&held, &wanted));
 }
 
-/* What cannot be served though the others can: told once. */
+/* Marks one Listener as failed, and logs that once. */
 static void fail_listener(struct listener_entry *entry, const char *why)
 {
     if (entry->state != LISTENER_FAILED || strcmp(entry->why, why) != 0)
@@ -92,8 +90,8 @@ static void fail_listener(struct listener_entry *entry, const char *why)
     entry->state = LISTENER_FAILED;
 }
 
-/* Has the Listener sockets on its bind, as many as there are workers? If not, what it had
- * stays, and it is said why. */
+/* Ensures that the Listener has a socket on its bind address for each worker. On
+ * failure it keeps its previous sockets and records the error. */
 static void see_to_sockets(struct control *control, struct listener_entry *entry)
 {
     struct error err = ERROR_NONE;
@@ -123,9 +121,9 @@ static void see_to_sockets(struct control *control, struct listener_entry *entry
     entry->why[0] = '\0';
 }
 
-/* The rows of one Listener for one worker: its sockets, or, where nothing has changed or no
- * descriptor is to be had, one that says to keep what there is. The latter fails the
- * Listener, so that it is tried again. */
+/* Fills the rows of one Listener for one worker: its sockets, or one row that keeps
+ * the current ones if nothing has changed or no descriptor is available. Without a
+ * descriptor the Listener fails, so that it is retried. */
 static size_t fill_rows(struct listener_entry *entry, unsigned worker, unsigned workers,
                         struct control_socket *rows)
 {
@@ -237,7 +235,8 @@ static int by_age(const void *a, const void *b)
     return strcmp(left->name, right->name);
 }
 
-/* Returns the entries for the snapshot's Listeners, in its order. NULL: out of memory. */
+/* Returns the entries for the runtime config's Listeners, in its order. NULL: out of
+ * memory. */
 static struct listener_entry *make_entries(struct control *control,
                                            struct runtime_config *runtime)
 {
@@ -268,7 +267,7 @@ static struct listener_entry *make_entries(struct control *control,
         const size_t count_before = socket_count(entry);
         const bool had_failed = entry->state == LISTENER_FAILED;
         entry->age_rank = i;
-        if (failure.size != 0) { /* what it had is closed: it cannot be served */
+        if (failure.size != 0) { /* it cannot be served, so its sockets are closed */
             char why[256];
             snprintf(why, sizeof why, "%.*s", SLICE_ARG(failure));
             fail_listener(entry, why);
@@ -286,8 +285,7 @@ static struct listener_entry *make_entries(struct control *control,
     return entries;
 }
 
-/* What each worker gets. The descriptors that control has of Listeners that are gone are
- * closed before the workers hear of it. */
+/* Control closes its descriptors of removed Listeners before it notifies the workers. */
 void listeners_hand_over(struct control *control, struct runtime_config *runtime)
 {
     struct publish *publish = publish_state(control);

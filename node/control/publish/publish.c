@@ -1,8 +1,8 @@
-/* Edition → snapshot → workers. One compile at a time on the pool; where several
- * revisions came meanwhile only the newest is compiled next. A lone change is
- * compiled at once; where one follows on the other, compiling rests ten times as long
- * as it takes, from 5 to 10 ms, or twice as long up to half a second where that is more:
- * so that writers get the cores, and what takes no time is served in no time. */
+/* One compile runs at a time, on the thread pool. If several revisions arrive
+ * meanwhile, only the newest is compiled next. A single change is compiled at once.
+ * Consecutive compiles are separated by a pause: ten times the compile time, kept
+ * between 5 and 10 ms, or twice the compile time, up to 500 ms, if that is longer. The
+ * pause leaves CPU time for writes, while small changes are still served quickly. */
 #include "node/control/publish/publish.h"
 
 #include "base/log.h"
@@ -18,15 +18,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define ALONE_LEAST_MS    1000 /* of failClosedAfter */
+#define ALONE_LEAST_MS    1000 /* the minimum of failClosedAfter */
 #define REST_FACTOR       2
 #define REST_MAX_US       500000
 #define REST_SHORT_FACTOR 10
 #define REST_SHORT_MIN_US 5000
 #define REST_SHORT_MAX_US 10000
 
-/* The last reference of an old snapshot mostly falls on a worker, which must not
- * spend its time freeing megabytes: it comes back here, and goes to the pool. */
+/* A worker usually drops the last reference of an old runtime config, and must not
+ * spend time freeing megabytes. The config is mailed back here and freed on the thread
+ * pool. */
 struct disposal {
     struct mail mail;
     struct job job;
@@ -67,7 +68,7 @@ static void unused(void *context, struct runtime_config *runtime)
     runtime_config_dispose(runtime);
 }
 
-/* DNS or an issuer of tokens says other than when the last compile began. */
+/* Whether DNS results or JWT key sets have changed since the last compile began. */
 static bool has_other_names(const struct control *control)
 {
     return (control->discover != NULL && publish_state(control)->discovered_version !=
@@ -85,7 +86,7 @@ static void names_changed(void *owner)
 {
     struct control *control = owner;
 
-    /* Before the start is over publish_first waits for them. */
+    /* During start-up, publish_first() waits for them. */
     if (!control->is_started)
         return;
     resolver_tell(control);
@@ -111,7 +112,7 @@ static enum result publish_open(struct control *control, struct error *err)
     if (mailbox_open(&publish_state(control)->bin, control->loop, bin_delivers, control,
                      err) != GW_OK)
         return err->code;
-    /* It outlives what control does else, and keeps no loop turning. */
+    /* The mailbox outlives the rest of control, and must not keep the loop alive. */
     mailbox_unref(&publish_state(control)->bin);
     publish_state(control)->has_bin = true;
     uv_timer_init(control->loop, &publish_state(control)->rest);
@@ -139,8 +140,8 @@ static void publish_rest_ends(struct control *control)
     publish_state(control)->rest.data = NULL;
 }
 
-/* On the loop: what a compile on the pool reads must not change under it. The binds
- * of before a HUP are kept by main. */
+/* Runs on the loop, because the inputs must not change during a compile on the pool.
+ * main keeps the binds from before a SIGHUP valid. */
 static struct compile_options options_for(struct control *control, uint64_t revision)
 {
     struct publish *publish = publish_state(control);
@@ -175,7 +176,7 @@ static struct compile_options options_for(struct control *control, uint64_t revi
                                     .context = publish};
 }
 
-/* A witness serves nobody, so it asks for nothing. */
+/* A witness serves no traffic, so it resolves no names. */
 static void follow_names(struct control *control)
 {
     struct publish *publish = publish_state(control);
@@ -197,7 +198,8 @@ static bool is_waiting_for_names(struct control *control)
            !jwks_fetch_are_settled(control->jwks_fetch);
 }
 
-/* What is known by now, for the next compile; without memory what was known before. */
+/* Takes the current results for the next compile. Out of memory, it keeps the old
+ * ones. */
 static void take_names(struct control *control)
 {
     struct publish *publish = publish_state(control);
@@ -235,8 +237,8 @@ static void adopt(struct control *control, struct runtime_config *runtime)
 {
     struct publish *publish = publish_state(control);
 
-    /* A compile for the sake of DNS says nothing new of the configuration; one for the
-     * sake of a file may. */
+    /* A compile for new DNS results repeats the same warnings; a changed file may add
+     * one. */
     bool is_other =
         publish->current == NULL ||
         runtime_config_warning_count(runtime) >
@@ -344,12 +346,13 @@ void publish_start(struct control *control)
 
     if (control->visible == NULL || !control->has_side)
         return;
-    /* A wrong state is not served: what was before is, until it is right again. */
+    /* A diverged state is not served. The previous one stays until the quarantine
+     * ends. */
     if (control->divergence.is_quarantined)
         return;
     follow_names(control);
     if (is_waiting_for_names(control))
-        return; /* names_changed comes back */
+        return; /* names_changed() starts the compile */
     if (publish->compiling == NULL && publish->current != NULL && !publish->has_wanted &&
         !publish_has_news(control) &&
         runtime_config_revision(publish->current) >= control->visible->catalog.revision)
@@ -367,7 +370,8 @@ void publish_start(struct control *control)
     start(control);
 }
 
-/* Whether somebody's credentials stopped working since the last compile, or work again. */
+/* Whether this node's lag has crossed a Consumer's failClosedAfter since the last
+ * compile, in either direction. */
 static bool has_crossed(const struct catalog *catalog, uint64_t before_ms, uint64_t now_ms)
 {
     const struct resource *resource;
@@ -402,14 +406,14 @@ void publish_again(struct control *control)
         start(control);
 }
 
-/* Compiles on the loop, for the start. */
+/* Compiles on the loop, during start-up. */
 static enum result publish_first(struct control *control, struct error *err)
 {
     struct compile_options options;
     struct runtime_config *runtime;
 
-    /* Nothing else turns this loop yet. Names without an answer cost a second, as do
-     * issuers without one. */
+    /* Nothing else runs this loop yet. DNS names and JWT issuers that do not respond
+     * delay the start by a second. */
     follow_names(control);
     while (is_waiting_for_names(control))
         uv_run(control->loop, UV_RUN_ONCE);
@@ -446,7 +450,7 @@ static void look_done(struct job *job)
         publish_again(control);
 }
 
-/* Compiles wait for the look, and the look for them: both walk what was made. */
+/* The file check and compiles exclude each other, because both read the caches. */
 static void publish_look(struct control *control)
 {
     struct publish *publish = publish_state(control);
@@ -505,7 +509,8 @@ static void serve_first(struct control *control)
     struct error err = ERROR_NONE;
 
     if (control->has_side && publish_first(control, &err) != GW_OK) {
-        /* Not the end: the next revision may compile, and the node is needed to make it. */
+        /* Not fatal: the next revision may compile, and this node is needed to commit
+         * it. */
         log_event(LOG_ERROR, "control", "configuration does not compile",
                   LOG_STR("why", err.text),
                   LOG_MESSAGE("could not compile the configuration"));

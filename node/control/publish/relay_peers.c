@@ -1,4 +1,5 @@
-/* A change of nodes costs a compile: they are few, and come and go by the hour. */
+/* A change of the nodes causes a compile. That is acceptable because such changes are
+ * rare. */
 #include "node/control/publish/relay_peers.h"
 
 #include "base/log.h"
@@ -16,7 +17,7 @@ static bool is_gateway(const struct control *control, const struct node_entry *n
            node->peer[0] != '\0';
 }
 
-/* Of what a compile takes of a node. */
+/* Compares the fields that a compile uses. */
 static bool is_same(const struct node_entry *a, const struct node_entry *b)
 {
     return a->id == b->id && strcmp(a->name, b->name) == 0 &&
@@ -94,7 +95,7 @@ void relay_peers_weigh(struct control *control, struct slice node, bool is_there
     struct health_slot *slot =
         health_slot_find(control->health_state, slice_of(key, (size_t)size));
     uint32_t room = !is_there                   ? 0
-                    : busy >= HEADROOM_BUSY_ALL ? 1 /* last of all, but still there */
+                    : busy >= HEADROOM_BUSY_ALL ? 1 /* lowest priority, but still usable */
                                                 : HEADROOM_BUSY_ALL - (uint32_t)busy;
 
     if (slot != NULL)

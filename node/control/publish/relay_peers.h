@@ -1,7 +1,8 @@
-/* The way to the other nodes' gateways, as a compile takes it: who they are, and the TLS by
- * which nodes of the cluster know each other. And how busy each of them is, on the board.
+/* The gateways of other nodes to which requests can be relayed: their addresses and
+ * the cluster's TLS contexts, as input to a compile, and their load, in the health
+ * state.
  *
- * The control thread's; what a compile reads stands still while it is under way. */
+ * Control thread only. What a compile reads does not change while it runs. */
 #ifndef GW_NODE_CONTROL_PUBLISH_RELAY_PEERS_H
 #define GW_NODE_CONTROL_PUBLISH_RELAY_PEERS_H
 
@@ -15,8 +16,8 @@ struct tls_server;
 struct relay_peers {
     struct relay_gateway gateways[MEMBER_PEERS]; /* of the last compile */
     size_t count;
-    struct node_entry nodes[MEMBER_PEERS]; /* whose texts they are */
-    bool is_stale;                         /* the next compile has something new */
+    struct node_entry nodes[MEMBER_PEERS]; /* own the strings of `gateways` */
+    bool is_stale;                         /* changed since the last compile */
     struct tls_server *serve;              /* owned references; NULL: none yet */
     struct tls_upstream *dial;
 };
@@ -24,11 +25,11 @@ struct relay_peers {
 /* Replaces the TLS contexts of relay connections. Takes one reference of each. */
 void relay_peers_set_tls(struct control *control, struct tls_server *serve,
                          struct tls_upstream *dial);
-/* The node records have changed: compiles again where that matters. */
+/* Call it when the node records have changed. Compiles again if a gateway has changed. */
 void relay_peers_follow(struct control *control);
-/* Before a compile. */
+/* Updates the gateways. Call it before a compile. */
 void relay_peers_take(struct control *control);
-/* Tells the workers how much room each node has; all the time. */
+/* Publishes a node's spare capacity to the workers. It needs no compile. */
 void relay_peers_weigh(struct control *control, struct slice node, bool is_there,
                        uint64_t busy);
 void relay_peers_close(struct control *control);

@@ -1,6 +1,6 @@
-/* A thing made is known by the revisions that it rests on, the names of the keys, and of
- * each file its time, size and number: comparing those costs a stat per file and compile.
- */
+/* A cached context is keyed by the revisions of its resources, the names of the
+ * cluster keys, and each file's modification time, size and inode. Comparing them
+ * costs one stat() per file and compile. */
 #include "node/control/publish/tls_contexts.h"
 
 #include "base/log.h"
@@ -29,16 +29,16 @@ struct issuance {
 struct tls_made {
     bool is_dial;
     char name[64];
-    struct buffer basis; /* "3/17;shop/4;": what is configured, by revision */
-    struct buffer keys;  /* names */
+    struct buffer basis; /* the resources and their revisions: "3/17;shop/4;" */
+    struct buffer keys;  /* the names of the cluster keys */
     struct buffer files; /* see file_stamp.h */
     struct tls_server *serve;
     struct tls_upstream *dial;
     struct issuance issuance;
-    uint64_t round; /* last used */
+    uint64_t round; /* the compile that last used it */
 };
 
-/* One thing being made. */
+/* A context that is being built. */
 struct making {
     struct tls_maker *maker;
     const struct catalog *catalog;
@@ -92,7 +92,7 @@ bool tls_maker_may_be_stale(const struct tls_maker *maker)
     return false;
 }
 
-/* --- what was made -------------------------------------------------------- */
+/* --- the cache ------------------------------------------------------------ */
 
 static void made_deinit(struct tls_made *made)
 {
@@ -126,7 +126,8 @@ static bool is_current(const struct tls_made *made, const struct making *making)
            !file_stamp_are_stale(&made->files) && !is_renewal_due(made);
 }
 
-/* Takes buffers and references. What does not fit is made anew each time. */
+/* Takes the buffers and references. A context that cannot be cached is rebuilt in
+ * every compile. */
 static void keep_made(struct making *making, bool is_dial, struct tls_server *serve,
                       struct tls_upstream *dial)
 {
@@ -197,7 +198,7 @@ static void warn(const struct making *making, struct slice certificate, const ch
               LOG_MESSAGE("a certificate has a problem"));
 }
 
-/* A staple that does not fit is left out: clients that want none are served as before. */
+/* An unusable OCSP staple is left out, so clients that need none are still served. */
 static void load_ocsp(struct making *making, const struct resource *resource,
                       struct loaded *loaded)
 {
@@ -232,8 +233,8 @@ static void warn_validity(const struct making *making, const struct resource *re
         warn(making, resource->name, "it is not valid yet");
 }
 
-/* Whether the leaf is for all the hosts that the object names: when it was applied a node's
- * own file was not to be seen. */
+/* Checks that the leaf covers all hosts of the Certificate. A node file could not be
+ * checked when the resource was applied. */
 static enum result check_hosts(const struct certificate_spec *spec,
                                const struct chain *chain, struct error *err)
 {
@@ -426,7 +427,7 @@ static enum result serve(void *owner, const struct catalog *catalog,
                   LOG_MESSAGE("could not reload a listener's certificates; the previous "
                               "ones stay in use"));
         made->round = making.maker->round;
-        buffer_deinit(&made->files); /* so that another look is taken when they change */
+        buffer_deinit(&made->files); /* so that a change of the files is detected */
         made->files = making.files;
         if (is_renewal_due(made))
             made->issuance = issuance_retry();
@@ -434,7 +435,7 @@ static enum result serve(void *owner, const struct catalog *catalog,
         *ret_serve = tls_server_ref(made->serve);
         result = GW_OK;
     } else {
-        keep_made(&making, false, NULL, NULL); /* for its files, which are looked at */
+        keep_made(&making, false, NULL, NULL); /* only to watch its files */
         made = find_made(owner, false, listener->name);
         if (made != NULL)
             buffer_reset(&made->keys); /* never current */
@@ -548,7 +549,7 @@ static bool relay(void *owner, struct tls_server **ret_serve,
     return true;
 }
 
-/* --- the maker ------------------------------------------------------------ */
+/* --- life cycle ----------------------------------------------------------- */
 
 void tls_maker_init(struct tls_maker *maker)
 {

@@ -1,13 +1,13 @@
-/* The TLS of a configuration: what compiling asks for
- * (node/runtime_config/runtime_config.h), made of certificates whose keys are unsealed here
- * or read from the node's own files.
+/* Builds the TLS contexts for a compile (node/runtime_config/runtime_config.h), from
+ * certificates whose keys are decrypted here or read from node files.
  *
- * What did not change since the compile before is shared with it, so a change of a route
- * makes no context anew. Where a file or a key cannot be read any more though nothing was
- * configured otherwise, what was made before goes on being used, with a warning: a listener
- * that serves is worth more than one that is right.
+ * Unchanged contexts are shared with the previous compile, so a change of a route
+ * rebuilds none. If a file or key becomes unreadable while the configuration is
+ * unchanged, the previous context stays in use and the problem is logged, so that the
+ * listener keeps serving.
  *
- * One compile at a time, on the pool; the rest on the loop, while there is none. */
+ * One compile at a time uses it, on the thread pool. Between compiles, the loop may
+ * use it. */
 #ifndef GW_NODE_CONTROL_PUBLISH_TLS_CONTEXTS_H
 #define GW_NODE_CONTROL_PUBLISH_TLS_CONTEXTS_H
 
@@ -20,19 +20,20 @@ struct tls_made;
 
 struct tls_maker {
     struct compile_tls hooks;
-    struct secret_keys keys; /* of the next compile */
+    struct secret_keys keys; /* for the next compile */
     struct tls_made *made;   /* owned */
     size_t count, capacity;
     struct tls_server *relay_serve; /* owned references: see relay_peers.h; NULL: none */
     struct tls_upstream *relay_dial;
     int64_t correction_ms; /* the cluster's time minus this node's; 0 if they are close */
-    uint64_t round;        /* compiles */
+    uint64_t round;        /* counts compiles */
     char keys_name[64];
 };
 
 void tls_maker_init(struct tls_maker *maker);
 void tls_maker_deinit(struct tls_maker *maker);
-/* Before a compile: keys may have changed. Lets go of what the last one did not use. */
+/* Call it before a compile, with the current keys. Frees the contexts that the last
+ * compile did not use. */
 void tls_maker_begin(struct tls_maker *maker, const struct secret_keys *keys);
 /* Sets the clock correction for internal certificates. A change makes them due. */
 void tls_maker_correct_clock(struct tls_maker *maker, int64_t correction_ms);

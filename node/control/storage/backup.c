@@ -1,6 +1,6 @@
-/* The state is copied out of one read transaction into an unlinked file, and sent
- * from there: a client that reads slowly holds a file and no transaction, whose
- * pages LMDB could not use again. */
+/* The state is copied from one read transaction into an unlinked file, and is sent
+ * from there. A slow client thus holds a file and not a transaction, which would keep
+ * LMDB from reusing pages. */
 #include "node/control/storage/backup.h"
 
 #include "base/fd.h"
@@ -26,7 +26,7 @@ struct backup_state {
 
 static struct backup_state *backup_state(const struct control *control);
 
-/* ---- writing it out ---- */
+/* ---- writing the file ---- */
 
 static void copy(char *out, size_t size, const char *text)
 {
@@ -108,13 +108,13 @@ void backup_write_run(struct backup_write *write)
     buffer_deinit(&dump);
 }
 
-/* ---- the answer to a client ---- */
+/* ---- downloads ---- */
 
 struct sending {
     struct list_link link;
     struct control *control;
-    struct request *request; /* until its file is written */
-    struct http_call *call;  /* from then on */
+    struct request *request; /* until the file is written */
+    struct http_call *call;  /* after that */
     struct backup_write write;
     uint64_t sent, moved_ms;
 };
@@ -128,7 +128,7 @@ static void sending_free(struct sending *stream)
     free(stream);
 }
 
-/* What was sent ends here: a client that got less than the head says knows so. */
+/* Ends the response. A client detects a truncated body by its declared length. */
 static void sending_end(struct sending *stream)
 {
     struct http_call *call = stream->call;
@@ -163,7 +163,7 @@ static void sending_pump(struct http_call *call)
         }
         enum result result = http_server_reply_write(call, slice_of(piece, (size_t)n));
         if (result == GW_LIMIT)
-            return; /* until it drains */
+            return; /* until the connection drains */
         if (result != GW_OK)
             break;
         stream->sent += (uint64_t)n;

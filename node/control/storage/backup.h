@@ -1,15 +1,16 @@
-/* Backups by this node: the answer to GET /v1/snapshot, and the files of gwd.yaml's
- * `backup`. Control thread; the state is read and written out on the pool. */
+/* Backups of this node's state, for GET /v1/snapshot and for gwd.yaml's `backup`.
+ * Control thread; the state is read and written on the thread pool. */
 #ifndef GW_NODE_CONTROL_STORAGE_BACKUP_H
 #define GW_NODE_CONTROL_STORAGE_BACKUP_H
 
 #include "node/control/core/control_internal.h"
 
-#define BACKUP_STREAMS_MAX 4     /* answers under way; more are refused */
-#define BACKUP_STALL_MS    60000 /* an answer whose client takes nothing for so long ends */
-#define BACKUP_SIZE_MAX    (512u << 20)
+#define BACKUP_STREAMS_MAX 4 /* concurrent downloads; more are rejected */
+#define BACKUP_STALL_MS \
+    60000 /* a download ends if its client reads nothing for this long */
+#define BACKUP_SIZE_MAX (512u << 20)
 
-/* One writing out of the state. */
+/* A job that writes the state to a file. */
 struct backup_write {
     struct job job;
     struct env *env; /* borrowed */
@@ -17,16 +18,16 @@ struct backup_write {
     char node[64], region[64], zone[64];
     char peer[NODE_ADDRESS_LIMIT + 1], admin[NODE_ADDRESS_LIMIT + 1];
     uint64_t made_ms;
-    int fd; /* where to; open */
-    /* What came of it. */
+    int fd; /* the open output file */
+    /* The results. */
     uint64_t size, revision;
     enum result result;
     struct error err;
 };
 
-/* Fills what is written about this node; `fd` is the caller's to set. */
+/* Fills in the information about this node. The caller sets `fd`. */
 void backup_write_init(struct backup_write *write, const struct control *control);
-/* Pool: writes and syncs. */
+/* Writes and syncs the file. Runs on the thread pool. */
 void backup_write_run(struct backup_write *write);
 
 /* The number of backups that clients are downloading now. */

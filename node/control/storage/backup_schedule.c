@@ -1,6 +1,6 @@
-/* What there is already is asked of the directory, not remembered: a node that starts
- * often neither backs up at every start nor never. The directory is not made when it
- * is missing: most likely a mount is, and its place is the wrong disk. */
+/* The time of the last backup is read from the directory, so a node that restarts
+ * often neither backs up at every start nor skips its backups. A missing directory is
+ * not created: a mount is probably missing, and the backup would go to the wrong disk. */
 #include "node/control/storage/backup_schedule.h"
 
 #include "base/dir.h"
@@ -75,8 +75,8 @@ static int by_name(const void *a, const void *b)
     return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
-/* This node's, oldest first: the names sort by their time. Each and the array are the
- * caller's to free. */
+/* Lists this node's backups, oldest first: the names sort by time. The caller frees
+ * each name and the array. */
 static size_t list_ours(const char *dir, const char *node, char ***ret_names)
 {
     char **names = calloc(NAMES_MAX, sizeof *names);
@@ -184,22 +184,22 @@ static void done(struct job *job)
     schedule->due_ms = control_now_ms(schedule->control) + wait_ms;
 }
 
-/* ---- by the clock ---- */
+/* ---- scheduling ---- */
 
-/* Begins one when it is due. Every second or so. */
+/* Starts a backup when one is due. Called about once a second. */
 static void backup_schedule_tick(struct backup_schedule *schedule, uint64_t now_ms)
 {
     if (schedule == NULL || schedule->is_busy || now_ms < schedule->due_ms ||
         schedule->control->is_ending || schedule->control->visible_index == 0)
         return;
     if (schedule->control->divergence.is_quarantined)
-        return; /* a backup of a wrong state would push a good one out */
+        return; /* a backup of a diverged state would displace a good one */
     backup_write_init(&schedule->write, schedule->control);
     schedule->is_busy = true;
     job_start(&schedule->write.job, schedule->control->loop, run, done, schedule);
 }
 
-/* When the newest one that is there grows too old. */
+/* Returns when the newest existing backup becomes too old. */
 static uint64_t first_due(const struct backup_schedule *schedule, uint64_t now_ms,
                           uint64_t wall_ms)
 {
@@ -211,13 +211,13 @@ static uint64_t first_due(const struct backup_schedule *schedule, uint64_t now_m
     if (count > 0)
         backup_schedule_is_ours(slice_from_string(names[count - 1]), node, &made_ms);
     free_names(names, count);
-    /* One from the future says nothing: clocks jump. */
+    /* A backup from the future is ignored, because clocks can jump. */
     if (made_ms == 0 || made_ms > wall_ms || wall_ms - made_ms >= schedule->every_ms)
         return now_ms;
     return now_ms + schedule->every_ms - (wall_ms - made_ms);
 }
 
-/* *ret_schedule NULL: none is asked for. */
+/* Sets *ret_schedule to NULL if no backups are configured. */
 static enum result backup_schedule_open(struct control *control,
                                         struct backup_schedule **ret_schedule,
                                         struct error *err)
@@ -240,7 +240,7 @@ static enum result backup_schedule_open(struct control *control,
     return GW_OK;
 }
 
-/* When no job is under way any more. NULL is fine. */
+/* Call it when no call or job is in progress. Accepts NULL. */
 static void backup_schedule_free(struct backup_schedule *schedule)
 {
     free(schedule);

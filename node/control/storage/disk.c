@@ -1,6 +1,6 @@
-/* Nothing here waits for the disk on the loop, but for statvfs, which asks the kernel's
- * memory. Proving the disk and ending the old member are the pool's; the new member reads
- * the log on the loop, as at a start: some 20 ms, once in the life of a full disk. */
+/* The only disk call on the loop is statvfs(), which the kernel serves from memory.
+ * The test write and closing the old member run on the thread pool. The new member
+ * reads the log on the loop, as at a start: about 20 ms, once per recovery. */
 #include "node/control/storage/disk.h"
 
 #include "base/log.h"
@@ -9,18 +9,20 @@
 #include "node/control/core/request.h"
 #include "raft/fsm/command.h"
 
-#define TRY_MS   2000          /* between two attempts to come back */
-#define ROOM_MIN (16ull << 20) /* without minFree: what a log needs to go on with */
+#define TRY_MS 2000 /* between two attempts to restart the member */
+#define ROOM_MIN \
+    (16ull << 20) /* without minFree: the space that the log needs to continue */
 
 bool disk_is_low(uint64_t free_bytes, uint64_t min_free, bool was_low)
 {
     return free_bytes < min_free + (was_low ? min_free / 8 : 0);
 }
 
-/* ---- who leads ---- */
+/* ---- leadership ---- */
 
-/* Who shall lead in this node's place: the voter that has most of the log, of those that
- * have room. 0: this node does not lead or may, or nobody else can. */
+/* Returns the node that should take over leadership: the voter with the longest log
+ * among those with enough space. Returns 0 if this node is not the leader, may remain
+ * it, or has no successor. */
 static uint64_t successor_of(const struct control *control)
 {
     const struct member_line *successor = NULL;
@@ -40,7 +42,8 @@ static uint64_t successor_of(const struct control *control)
     return successor == NULL ? 0 : successor->id;
 }
 
-/* The member decides; it is told whatever it goes by. */
+/* Passes the disk's state and the successor to the member, which decides on the
+ * transfer. */
 static void tell(struct control *control, uint64_t successor)
 {
     disk_state(control)->successor = successor;
@@ -48,8 +51,9 @@ static void tell(struct control *control, uint64_t successor)
         member_disk_low_set(control->member, control->is_disk_low, successor);
 }
 
-/* Whether a call to the member is not to be made, for want of room: then it has come back
- * already. GW_NOT_LEADER where another is about to lead, GW_DISK_LOW where nobody can. */
+/* Rejects a call to the member for lack of disk space, and returns true after it has
+ * posted the call back. The result is GW_NOT_LEADER if another node is about to lead,
+ * and GW_DISK_LOW if none can. */
 static bool disk_refuses(struct control *control, struct member_call *call)
 {
     struct command_header header;
@@ -59,7 +63,7 @@ static bool disk_refuses(struct control *control, struct member_call *call)
     if (!control->is_disk_low || call->type != MEMBER_PROPOSE ||
         !control_is_leader(control))
         return false;
-    /* Some hundred bytes, and what it says may be just this. */
+    /* An event takes a few hundred bytes, and may report this very condition. */
     if (command_decode(buffer_slice(&call->payload), &header, &body) &&
         header.number == COMMAND_EVENT)
         return false;
@@ -86,7 +90,7 @@ static bool disk_refuses(struct control *control, struct member_call *call)
     return mailbox_post(&control->mailbox, &call->head.mail);
 }
 
-/* ---- coming back ---- */
+/* ---- recovery ---- */
 
 static void start_again(struct control *control)
 {
@@ -124,7 +128,7 @@ static void old_closed(struct job *job)
         start_again(control);
 }
 
-/* Pool. */
+/* Runs on the thread pool. */
 static void close_old(struct job *job)
 {
     struct control *control = job->owner;
@@ -132,7 +136,7 @@ static void close_old(struct job *job)
     member_close(disk_state(control)->old);
 }
 
-/* Pool. The old member's store writes nothing any more. */
+/* Runs on the thread pool. The old member's store no longer writes. */
 static void prove(struct job *job)
 {
     struct control *control = job->owner;
@@ -155,7 +159,7 @@ static void proved(struct job *job)
     }
     disk->is_back_under_way = false;
     if (disk->proved == GW_OK || disk->proved == GW_DISK_LOW)
-        return; /* another time */
+        return; /* retried later */
     disk->is_hopeless = true;
     log_event(LOG_ERROR, "disk", "the disk has room again and takes no write",
               LOG_STR("why", result_text(disk->proved)),
@@ -175,7 +179,7 @@ static void come_back(struct control *control, uint64_t now_ms)
          control->is_disk_low || disk->free_bytes < ROOM_MIN))
         return;
     disk->tried_ms = now_ms;
-    if (control->member == NULL) { /* the old one is gone already */
+    if (control->member == NULL) { /* the old member is already closed */
         start_again(control);
         return;
     }
@@ -213,7 +217,7 @@ static void disk_tick(struct control *control, uint64_t now_ms)
     come_back(control, now_ms);
 }
 
-/* Before the loop ends: nothing is under way any more. */
+/* Waits until no job is in progress. Call it before the loop ends. */
 static void disk_settle(struct control *control)
 {
     while (disk_state(control)->is_back_under_way)

@@ -1,11 +1,12 @@
-/* The disk under the data directory: how much room it has, and what follows from that.
+/* Monitors the free space of the data directory's disk. Control thread only.
  *
- * Below `store.minFree` this node does not lead: its member is told so, and of a voter
- * whose disk has room, to hand leadership to (raft/rules/step_down.h); where nobody else
- * can lead it takes no proposals (503 disk_low). It follows and serves as before. A log
- * that finds no room at all halts the member, as any failed write does; but once there is
- * room again, and the disk has taken a write whole, a new member is started in the old
- * one's place: to the others it looks like a node that was restarted. Loop's thread. */
+ * Below `store.minFree`, this node does not lead: its member transfers leadership to a
+ * voter that has enough space (raft/rules/step_down.h). If no other node can lead, it
+ * rejects proposals (503 disk_low). It still follows the log and serves traffic.
+ *
+ * A full disk halts the member, like any failed write. Once there is space again and a
+ * test write succeeds, a new member replaces the old one. To its peers, that looks
+ * like a restart. */
 #ifndef GW_NODE_CONTROL_STORAGE_DISK_H
 #define GW_NODE_CONTROL_STORAGE_DISK_H
 
@@ -17,18 +18,19 @@ struct member;
 
 struct disk {
     uint64_t free_bytes;
-    bool is_back_under_way; /* the old member is gone, or about to be */
-    bool is_hopeless;       /* the disk is not full but broken */
+    bool is_back_under_way; /* the old member is closed or closing */
+    bool is_hopeless;       /* the disk is broken, not just full */
     struct job job;
     enum result proved;
     struct member *old;
-    uint64_t successor;        /* as the member was told; 0: none */
-    uint64_t tried_ms;         /* the last attempt to come back; 0: never */
-    uint64_t returns, refused; /* only rise */
+    uint64_t successor;        /* as last passed to the member; 0: none */
+    uint64_t tried_ms;         /* the last attempt to restart the member; 0: never */
+    uint64_t returns, refused; /* counters */
 };
 
-/* Pure: whether a disk with so much room is low. Once it is, some more than the least is
- * asked for, so that it is not on and off. `min_free` 0: never. */
+/* Whether this much free space counts as low. A low disk must exceed `min_free` by a
+ * margin to recover, so that the state does not flap. Never true if `min_free` is 0.
+ * Pure. */
 bool disk_is_low(uint64_t free_bytes, uint64_t min_free, bool was_low);
 
 /* Returns the module's state. */

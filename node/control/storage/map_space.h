@@ -22,7 +22,8 @@ struct map_space {
     struct env_usage usage;
     uint64_t cluster_limit_bytes; /* the store.mapSize that changes are checked against */
     enum map_level level;
-    uint64_t refused_at_bytes; /* the data's size at the last rejection; 0: room again */
+    uint64_t refused_at_bytes; /* the data's size at the last rejection; 0: there is space
+                                  again */
     uint64_t trimmed_ms;
     bool is_trimming;
 };

@@ -1,4 +1,4 @@
-/* At most some dozens are wrong at a time, so a list that is walked will do. */
+/* At most a few dozen alerts are active at a time, so a linear search is enough. */
 #include "node/control/util/active_alerts.h"
 
 #include <stdio.h>

@@ -1,14 +1,13 @@
-/* What is wrong for a while, as events tell of it: once when it begins, once when it is
- * over.
+/* Active alerts: conditions that have one event when they begin and one when they end.
  *
- * A list of what the log told the beginning of and not the end, so that whoever comes to
- * lead goes on where the last one was and says nothing twice. Pure. */
+ * The list holds those whose start is in the log and whose end is not. A new leader
+ * thus continues where the previous one stopped, and repeats no event. Pure functions. */
 #ifndef GW_NODE_CONTROL_UTIL_ACTIVE_ALERTS_H
 #define GW_NODE_CONTROL_UTIL_ACTIVE_ALERTS_H
 
 #include "raft/fsm/events.h"
 
-#define ACTIVE_ALERTS_MAX 128 /* what is beyond is not told */
+#define ACTIVE_ALERTS_MAX 128 /* further alerts are not reported */
 
 struct active_alerts {
     size_t count;
@@ -18,12 +17,13 @@ struct active_alerts {
     } items[ACTIVE_ALERTS_MAX];
 };
 
-/* An event of the log, in order. Others than those about troubles are passed over. */
+/* Updates the list from an event. Pass events in log order. Other event types are
+ * ignored. */
 void active_alerts_recall(struct active_alerts *active_alerts, const struct event *event);
-/* Does the log say other than that `object` is in the state `value`? */
+/* Whether `value` differs from the state of `object` that the log last recorded. */
 bool active_alerts_are_news(const struct active_alerts *active_alerts, enum event_type type,
                             struct slice object, struct slice value);
-/* The value by which it is over: "enough", "same", "renewed". */
+/* Returns the value that ends an alert of this type: "enough", "same" or "renewed". */
 struct slice active_alerts_end(enum event_type type);
 
 #endif

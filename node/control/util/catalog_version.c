@@ -1,8 +1,8 @@
-/* Reading takes from the history what changed since the edition before, and reads those
- * records only; what did not change is shared. Where the history does not reach
- * back that far, and at the start, two sorted runs are merged, the records and the
- * catalog before: an object that did not change costs a comparison and a count, and
- * only changed ones are decoded. That walk costs a microsecond per record. */
+/* A read uses the history to find what changed since the previous version, and reads
+ * only those records. Unchanged resources are shared. At the start, or if the history
+ * is too short, it merges two sorted runs: the records and the previous catalog. An
+ * unchanged object then costs a comparison and a reference count, and only changed
+ * ones are decoded. That walk costs a microsecond per record. */
 #include "node/control/util/catalog_version.h"
 
 #include "store/history.h"
@@ -48,7 +48,7 @@ struct catalog_version *catalog_version_tentative(const struct catalog_version *
 
 struct reading {
     enum kind kind;
-    struct cow_set_cursor before; /* names up to here are passed */
+    struct cow_set_cursor before; /* the position in the previous catalog */
     const struct resource *ahead; /* the next of `before` */
     struct catalog *catalog;
     enum result result;
@@ -132,14 +132,14 @@ static enum result read_kinds(struct txn *txn, const struct catalog_version *bef
     return GW_OK;
 }
 
-/* What may be looked at in one go. */
+/* Limits the work of one read. */
 struct budget {
     uint64_t records, bytes;
 };
 
 static const struct budget few = {.records = 256, .bytes = 256 << 10};
 
-/* Without a budget, whatever it takes. */
+/* A NULL budget is unlimited. */
 static bool spend(struct budget *budget, uint64_t records, uint64_t bytes)
 {
     if (budget == NULL)
@@ -151,7 +151,7 @@ static bool spend(struct budget *budget, uint64_t records, uint64_t bytes)
     return true;
 }
 
-/* The record of a key that some entry of the history changed, as it is now. */
+/* Reads the current record of a key that a history entry changed. */
 static enum result take_changed(struct txn *txn, struct slice key, struct catalog *catalog,
                                 struct budget *budget, struct error *err)
 {
@@ -171,14 +171,15 @@ static enum result take_changed(struct txn *txn, struct slice key, struct catalo
         return error_set(err, result, "read record '%.*s': %s", SLICE_ARG(key),
                          result_text(result));
     if (old != NULL && old->mod_revision == record.mod_revision)
-        return GW_OK; /* changed more than once, and read */
+        return GW_OK; /* changed more than once, and already read */
     if (!spend(budget, 0, record.value.size))
         return GW_LIMIT;
     return decode_record(catalog, key, &record, err);
 }
 
-/* GW_NOT_FOUND: the history does not tell all that changed. Entries are dropped from its
- * old end only, so if one no newer than `before` is left, none after is missing. */
+/* Returns GW_NOT_FOUND if the history does not cover all changes. Only the oldest
+ * entries are dropped, so if one that is no newer than `before` remains, no later one
+ * is missing. */
 static enum result read_changes(struct txn *txn, const struct catalog_version *before,
                                 uint64_t revision, struct catalog_version *catalog_version,
                                 struct budget *budget, struct error *err)
@@ -291,6 +292,6 @@ enum result catalog_version_read_few(struct env *env, const struct catalog_versi
     struct budget budget = few;
 
     if (before == NULL || (has_index && !before->catalog.is_indexed))
-        return GW_LIMIT; /* all of it has to be looked at */
+        return GW_LIMIT; /* a full scan is needed */
     return read_catalog_version(env, before, has_index, &budget, ret_catalog_version, err);
 }

@@ -1,7 +1,7 @@
-/* One state of the catalog. Made from the visible records it never changes any more, and
- * the control thread and jobs on the pool share it by an atomic count. A tentative
- * one belongs to the proposer alone: a visible one with what the leader has in
- * flight, changed in place by one write after the other. */
+/* One version of the catalog. A version read from the visible records is immutable,
+ * and the control thread and pool jobs share it through an atomic reference count. A
+ * tentative version belongs to the proposer alone: it is a visible version plus the
+ * leader's writes in flight, and each write changes it in place. */
 #ifndef GW_NODE_CONTROL_UTIL_CATALOG_VERSION_H
 #define GW_NODE_CONTROL_UTIL_CATALOG_VERSION_H
 
@@ -13,33 +13,35 @@
 struct catalog_version {
     struct catalog catalog;
     _Atomic uint64_t
-        applied;            /* index that it still holds at: rises while nothing changes */
+        applied; /* the index up to which it is current; rises while nothing changes */
     uint64_t conf_sequence; /* what the next transaction extends */
-    bool is_tentative;      /* holds what is not visible yet */
-    bool is_broken;         /* memory ran out in the middle of a change: no use any more */
+    bool is_tentative;      /* includes changes that are not visible yet */
+    bool is_broken;         /* unusable: memory ran out during a change */
     atomic_uint references;
 };
 
-/* An empty one, with one reference. NULL: out of memory. */
+/* Returns an empty version with one reference, or NULL when out of memory. */
 struct catalog_version *catalog_version_new(void);
 struct catalog_version *catalog_version_ref(struct catalog_version *catalog_version);
-/* NULL is fine. */
+/* Accepts NULL. */
 void catalog_version_unref(struct catalog_version *catalog_version);
 
-/* Pool. What is visible now: shares the resources of `before` (may be NULL) whose
- * modRevision still holds, decodes the others. With an index where the leader checks
- * changes against it; one that `before` has is kept. GW_DAMAGED names the record. */
+/* Reads the visible catalog, on the thread pool. It shares the resources of `before`
+ * (may be NULL) whose modRevision is unchanged, and decodes the others. The version
+ * can have an index, with which the leader validates changes; an index of `before` is
+ * kept. The error of GW_DAMAGED names the record. */
 enum result catalog_version_read(struct env *env, const struct catalog_version *before,
                                  bool has_index,
                                  struct catalog_version **ret_catalog_version,
                                  struct error *err);
-/* Any thread: the same where only little changed since `before`; else GW_LIMIT, with *err
- * as it was. */
+/* The same, if little has changed since `before`. Otherwise it returns GW_LIMIT and
+ * leaves *err unchanged. Any thread. */
 enum result catalog_version_read_few(struct env *env, const struct catalog_version *before,
                                      bool has_index,
                                      struct catalog_version **ret_catalog_version,
                                      struct error *err);
-/* One for the proposer, not tentative yet. NULL: out of memory. */
+/* Returns a copy for the proposer, not yet marked tentative, or NULL when out of
+ * memory. */
 struct catalog_version *catalog_version_tentative(const struct catalog_version *visible);
 
 #endif

@@ -1,4 +1,4 @@
-/* The marks are "path\0time size number\0" of each file, one behind the other. */
+/* The stamps are a sequence of "path\0time size inode\0", one for each file. */
 #include "node/control/util/file_stamp.h"
 
 #include <stdio.h>

@@ -1,13 +1,15 @@
-/* How files of the node's were when they were read, so that it shows when they are others:
- * of each its time, size and number. Blocking, a stat per file: pool. */
+/* File stamps: the modification time, size and inode of node files, recorded to detect
+ * changes. The functions block on one stat() per file, so call them on the thread
+ * pool. */
 #ifndef GW_NODE_CONTROL_UTIL_FILE_STAMP_H
 #define GW_NODE_CONTROL_UTIL_FILE_STAMP_H
 
 #include "base/buffer.h"
 
-/* Before it is read: what changes meanwhile is then seen as a change. */
+/* Records a file's stamp. Call it before the read, so that a concurrent change is
+ * detected. */
 void file_stamp_note(struct buffer *marks, const char *path);
-/* Whether one of them is another by now, or there or gone. */
+/* Whether one of the files has changed, appeared or disappeared. */
 bool file_stamp_are_stale(const struct buffer *marks);
 
 #endif

@@ -1,6 +1,6 @@
-/* Work for libuv's pool: whatever would keep the control loop busy for longer
- * than 5 ms. `run` is on a pool thread and touches only what `owner` lends it,
- * `done` is on the loop again. */
+/* Jobs on libuv's thread pool, for work that would block the control loop for more
+ * than 5 ms. `run` runs on a pool thread and touches only what `owner` lends it.
+ * `done` runs on the loop afterwards. */
 #ifndef GW_NODE_CONTROL_UTIL_JOB_H
 #define GW_NODE_CONTROL_UTIL_JOB_H
 
@@ -11,7 +11,7 @@
 struct job;
 typedef void (*job_fn)(struct job *job);
 
-struct job { /* embedded; the owner's memory until `done` ran */
+struct job { /* embedded in its owner, which must stay valid until `done` has run */
     uv_work_t work;
     job_fn run, done;
     void *owner;

@@ -1,5 +1,5 @@
-/* At most MEMBER_PEERS records, read whole whenever more is visible: cheaper
- * than knowing which entries were about nodes. */
+/* There are at most MEMBER_PEERS records. Reading all of them whenever more entries
+ * are visible is cheaper than tracking which entries changed nodes. */
 #include "node/control/util/nodes.h"
 
 #include "base/hash.h"

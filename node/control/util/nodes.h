@@ -1,6 +1,6 @@
-/* The members as the replicated node records describe them, and what stands
- * beside the resources: cluster, tokens, digest. Copied out of a read
- * transaction of some microseconds. Control thread. */
+/* The replicated node records, and the other state that is not a resource: cluster,
+ * tokens and digest. They are copied in a read transaction of a few microseconds.
+ * Control thread only. */
 #ifndef GW_NODE_CONTROL_UTIL_NODES_H
 #define GW_NODE_CONTROL_UTIL_NODES_H
 
@@ -16,27 +16,29 @@ struct node_entry {
 };
 
 struct nodes {
-    struct record_state state; /* at which it was read */
+    struct record_state state; /* at the time of the read */
     size_t count;
     struct node_entry items[MEMBER_PEERS];
     char cluster_name[64];
-    uint64_t format; /* stored */
+    uint64_t format; /* the stored format */
 };
 
-/* GW_OK, or what the store said. */
+/* Returns GW_OK or the store's error. */
 enum result nodes_read(struct env *env, struct nodes *ret_nodes);
 const struct node_entry *nodes_by_id(const struct nodes *nodes, uint64_t id);
 const struct node_entry *nodes_by_name(const struct nodes *nodes, struct slice name);
 bool nodes_is_witness(const struct node_entry *node);
-/* Those of a region that are witnesses, or those that are not. */
+/* Counts either the witnesses or the other nodes of a region. */
 unsigned nodes_count_in(const struct nodes *nodes, struct slice region, bool are_witnesses);
-/* Those whom a recovery left behind. */
+/* Lists the nodes that `cluster recover` excluded. */
 size_t nodes_formers(struct env *env, struct member_former *out, size_t max);
-/* Tells the member: whom to dial, who wants which role. */
+/* Passes the peers' addresses and requested roles to the Raft member. */
 void nodes_tell(const struct nodes *nodes, struct member *member);
-/* Who counts as a voter: who is one now, or also every gateway that may be made one. */
+/* Which nodes count as voters: the current ones, or also every gateway that may become
+ * one. */
 enum nodes_votes { NODES_VOTING, NODES_WILLING };
-/* Name, region and vote of each; texts are borrowed from `nodes`. `view` may be NULL. */
+/* Lists each node's name, region and vote. The strings are borrowed from `nodes`.
+ * `view` may be NULL. */
 size_t nodes_regions(const struct nodes *nodes, const struct member_view *view,
                      enum nodes_votes votes, struct member_region *out, size_t max);
 

@@ -49,7 +49,7 @@ enum result secrets_read(const struct secret_keys *keys, const struct resource *
     }
 }
 
-/* --- the one before ------------------------------------------------------- */
+/* --- the previous resource ------------------------------------------------ */
 
 struct finding {
     const char *path;
@@ -66,7 +66,7 @@ static void find(void *context, const char *path, const struct field *field,
         finding->found = blob;
 }
 
-/* A walk never writes unless it is told to. */
+/* Casting away const is safe: a walk writes only if its visitor does. */
 static void *spec_of(const struct resource *resource)
 {
     union {
@@ -190,7 +190,7 @@ static bool may_keep(const struct settling *settling, const struct submission *g
            strcmp(origin, given->origin) == 0;
 }
 
-/* Takes over what is stored, if it is the same: *ret_is_kept. */
+/* Keeps the stored text if its content is equal, and sets *ret_is_kept. */
 static void keep_same(const struct settling *settling, const char *path,
                       const struct submission *given, struct blob *blob, bool *ret_is_kept)
 {
@@ -342,7 +342,8 @@ static void settle(void *context, const char *path, const struct field *field,
                     blob->value, &plain, &is_old, &err);
     }
     if (err.code != GW_OK) {
-        /* What nobody opens any more, and nobody changes, is not in the way of the rest. */
+        /* An unchanged secret that no key decrypts does not block the rest of the
+         * change. */
         if (!secrets_is_unchanged(settling->old, path, blob))
             complain(settling, path, err.text);
     } else if (check_content(settling, path, field, buffer_slice(&plain))) {

@@ -1,8 +1,9 @@
-/* Secrets in a change, before it is compared and checked: what a client gave sealed to the
- * cluster, or in clear, is sealed by the cluster key for its field. One whose content is as
- * it was stays as it was, since sealing is by chance: so an apply twice changes nothing.
+/* Seals the secrets in a change before the change is compared and validated. A secret
+ * that a client sent in clear text or sealed to the cluster is sealed with the cluster
+ * key, bound to its field. Sealing is randomized, so a secret with unchanged content
+ * keeps its stored text, and a repeated apply changes nothing.
  *
- * Any thread; a change at the leader alone. */
+ * Any thread. Only the leader processes changes. */
 #ifndef GW_NODE_CONTROL_UTIL_SECRETS_H
 #define GW_NODE_CONTROL_UTIL_SECRETS_H
 
@@ -20,7 +21,7 @@ struct secret_author {
     struct table supplied;
 };
 
-/* Problems are placed at the objects. */
+/* Reports each problem at the object that has it. */
 void secrets_settle(const struct secret_keys *keys, struct change *change,
                     const struct catalog *before, struct secret_author *author,
                     struct diagnostics *diagnostics);
@@ -34,16 +35,17 @@ void secrets_each(const struct resource *resource, blob_fn visit, void *context)
 /* Whether anything in the catalog is sealed by the other key. */
 bool secrets_are_old(const struct secret_keys *keys, const struct catalog *catalog);
 bool secrets_of_are_old(const struct secret_keys *keys, const struct resource *resource);
-/* A {nodeFile} of a secret that is sent to others, which `old` (may be NULL) does not have
- * in that field; empty: none. */
+/* Returns a {nodeFile} of a secret that nodes send out, if `old` (may be NULL) does
+ * not have it in the same field. Empty if there is none. */
 struct slice secrets_newly_sent_file(const struct resource *old,
                                      const struct resource *resource);
-/* Appends the content of the field at `path`, whatever its form; a file below the limit
- * of `out`, noted in `marks` (file_stamp.h) unless that is NULL. */
+/* Appends the content of the field at `path`, in whatever form it is stored. A file
+ * must fit the limit of `out`, and is recorded in `marks` (file_stamp.h) unless that
+ * is NULL. */
 enum result secrets_read(const struct secret_keys *keys, const struct resource *resource,
                          const char *path, const struct blob *blob, struct buffer *marks,
                          struct buffer *out, struct error *err);
-/* "certificate/shop/spec.key". */
+/* Returns the secret's location, such as "certificate/shop/spec.key". */
 struct slice secret_place(const struct resource *resource, const char *path, char out[256]);
 
 #endif
